@@ -109,3 +109,12 @@ export function createAsyncStorage<Value>(): AsyncStorage<Value> | undefined {
   const hooks = process?.getBuiltinModule?.('node:async_hooks');
   return hooks && new hooks.AsyncLocalStorage<Value>();
 }
+
+/** In a worker thread of Node.js, the pid and start time of its process; otherwise `undefined`. */
+export function processOfWorkerThread():
+  | { readonly pid: number | undefined; readonly startTimeUs: number }
+  | undefined {
+  const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
+  if (process?.getBuiltinModule?.('node:worker_threads')?.isMainThread !== false) return undefined;
+  return { pid: process.pid, startTimeUs: Math.round(performance.timeOrigin * 1000) };
+}

@@ -31,6 +31,46 @@ export type Accepted = { readonly change: string; readonly tests: readonly Accep
 /** A failure that fits none of the reasons is a break: fix the source. */
 export const ACCEPTED: readonly Accepted[] = [
   {
+    reason: 'corrected wrong result',
+    change: 'The first heartbeat goes out at once.',
+    provenBy: {
+      file: 'stress/heartbeats/intervals.system.test.ts',
+      name: 'a default monitor of a sender with an interval of 60000 ms sees its start, restart and reconnection at once',
+    },
+    tests: [
+      {
+        file: 'traffic/detector/heartbeats/heartbeats.test.ts',
+        name: 'Heartbeats over a transport exchanges heartbeats in both directions, and reports the status of each peer',
+        failsWith: 'heartbeats: 61',
+      },
+      {
+        file: 'traffic/detector/heartbeats/heartbeats.test.ts',
+        name: 'Heartbeats over a transport after a peer calls `stop`, trusts its replacement with the same process id on the first heartbeat',
+        failsWith: "to match object { condition: 'trusted'",
+      },
+      {
+        file: 'traffic/detector/heartbeats/heartbeats.test.ts',
+        name: 'Heartbeats over a transport after a peer calls `close`, trusts its replacement with the same process id on the first heartbeat',
+        failsWith: "to match object { condition: 'trusted'",
+      },
+    ],
+  },
+  {
+    reason: 'corrected wrong result',
+    change: "A monitor waits five of the peer's intervals, however long they are.",
+    provenBy: {
+      file: 'stress/heartbeats/intervals.system.test.ts',
+      name: 'a default monitor of a sender with an interval of 60000 ms suspects it only after five silent intervals',
+    },
+    tests: [
+      {
+        file: 'traffic/detector/heartbeats/hostile.system.test.ts',
+        name: 'a hostile peer cannot delay suspicion by announcing a one-day heartbeat interval',
+        failsWith: "expected [ 'suspected c' ]",
+      },
+    ],
+  },
+  {
     reason: 'accepts more',
     change: 'The proxy ignores the upgrade offer of a request that cannot be upgraded.',
     tests: [

@@ -15,9 +15,9 @@ import {
   type Report,
   type ReportOptions,
 } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
-import type { Channel, Transport } from '../../../base/core/transport.js';
-import type { WithGpidOrText } from '../../../base/id/gpid.js';
+import { checkClock, processOfWorkerThread, systemClock } from '../../../base/core/system.js';
+import type { Transport } from '../../../base/core/transport.js';
+import { formatGpid, parseGpidFields, type Gpid, type WithGpidOrText } from '../../../base/id/gpid.js';
 import { deferred, holdProcessUntil } from '../../../base/waiting/index.js';
 import { Driver } from '../../../io/driver/driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
@@ -32,8 +32,9 @@ import type {
   PeerSuspected,
   PeerTrusted,
 } from './commands.js';
+import { HeartbeatLink } from './link.js';
 import { HeartbeatMachine } from './machine.js';
-import { checkLoad, checkMetadata, parseMessage, type HeartbeatMessage } from './messages.js';
+import { checkLoad, checkMetadata, type HeartbeatMessage } from './messages.js';
 import type { HeartbeatOptions } from './options.js';
 import { LocalIncarnation } from './local-incarnation.js';
 import type { HeartbeatPeer } from './peer.js';
@@ -45,7 +46,7 @@ export interface HeartbeatsOptions extends HeartbeatOptions, ReportOptions {
    * Carries the heartbeats and reports lost connections. Use the transport that carries your work, so that heartbeats
    * test the same connection. Closing the heartbeats leaves it open.
    */
-  readonly transport: Pick<Transport, 'channel'> & Partial<Pick<Transport, 'id'>>;
+  readonly transport: Pick<Transport, 'channel'> & Partial<Pick<Transport, 'id' | 'status'>>;
   /**
    * The name of the transport channel for heartbeats. All peers must use the same name.
    *
@@ -115,21 +116,18 @@ export interface HeartbeatsStatus extends HeartbeatCounters {
  * dead peer after five or six wake-ups.
  *
  * To resume after `stop` or `close`, create a new instance with the same gpid. Monitors report it as `restarted`, with
- * a run whose start time is one microsecond later.
+ * a run whose start time is one microsecond later. In a worker thread, a run starts when its instance is created.
  */
 export class Heartbeats extends Emitter<HeartbeatsEvents> {
   readonly #clock: Clock;
   readonly #self: NodeId | undefined;
-  readonly #channel: Channel;
+  readonly #link: HeartbeatLink;
   readonly #logger: HeartbeatsLogger | undefined;
   readonly #log: Log | undefined;
   readonly #report: Report;
   readonly #machine: HeartbeatMachine;
   readonly #driver: Driver<HeartbeatMessage, HeartbeatCommand, HeartbeatOutput, never, HeartbeatState>;
   readonly #stopListening: () => void;
-  /** Calls of `progress` reach the machine at most this often: an eighth of `progressTimeoutMs`. */
-  readonly #progressEveryMs: number;
-  #progressAt = -Infinity;
   #malformed = 0;
   #dropped = 0;
   readonly #stopAnnounced = deferred();
@@ -145,7 +143,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   constructor(options: WithGpidOrText<HeartbeatsOptions>) {
     super();
     checkOptions('options', options, 'an object with a gpid and a transport');
-    const { transport, channelName = 'heartbeats', logger, progressTimeoutMs } = options;
+    const { transport, channelName = 'heartbeats', logger } = options;
     checkOptionKeys('Heartbeats', options, OPTION_KEYS);
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
@@ -153,25 +151,28 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#logger = logger;
     this.#log = resolveLogOption(options);
     this.#report = reporter(options, 'heartbeats have too many peers');
-    const incarnation = new LocalIncarnation(options.gpid, JSON.stringify([transport.id, channelName]), this.#clock);
+    const fields = parseGpidFields(formatGpid(options.gpid));
+    const gpid = { ...fields, startTimeUs: startTimeInThread(fields) };
+    const incarnation = new LocalIncarnation(gpid, JSON.stringify([transport.id, channelName]), this.#clock);
     // Use `Object.create`, because a spread would drop inherited options.
     const machineOptions = Object.create(options, { gpid: { value: incarnation.gpid } }) as HeartbeatOptions;
-    this.#machine = new HeartbeatMachine(machineOptions, initialState(options));
-    this.#progressEveryMs = (progressTimeoutMs ?? Infinity) / 8;
+    const state = initialState(options);
+    const channel = transport.channel(channelName);
+    this.#link = new HeartbeatLink(channel, transport);
+    this.#machine = new HeartbeatMachine(machineOptions, state, this.#link);
     this.#self = transport.id;
-    this.#channel = transport.channel(channelName);
     this.#driver = new Driver({
       machine: this.#machine,
       clock: this.#clock,
       send: (to, message) => {
         incarnation.markUsed();
-        if (!this.#channel.send(to, message)) this.#dropped++;
+        if (!this.#link.send(to, message)) this.#dropped++;
       },
       store: async () => {}, // the machine has no durable state
       deliver: (output) => this.#deliver(output),
       failed: (error) => this.#fail(error, resolveOnError(options)),
     });
-    this.#stopListening = this.#channel.listen({
+    this.#stopListening = channel.listen({
       message: (from, message) => this.#receive(from, message),
       peer: (id, up) => this.#driver.input({ type: 'peer', id, up }),
     });
@@ -179,8 +180,8 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   }
 
   /**
-   * Starts sending heartbeats to a peer, connected or not. This node's own id is ignored, so you can loop over all
-   * members.
+   * Starts sending heartbeats to a peer, connected or not. One goes out at once, and whenever the peer connects. This
+   * node's own id is ignored, so you can loop over all members.
    *
    * @throws InvalidOptionError for an invalid id, {@link ClosedError} once closed
    */
@@ -189,7 +190,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     if (peer !== this.#self) this.#command({ type: 'beatTo', peer });
   }
 
-  /** Stops sending heartbeats to a peer, without notice. The peer will suspect this process if it is still watching. */
+  /** Stops sending heartbeats to a peer. The peer will suspect this process if it is still watching. */
   stopBeatingTo(peer: NodeId): void {
     this.#driver.input({ type: 'command', command: { type: 'stopBeatingTo', peer } });
   }
@@ -228,11 +229,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
    * nothing without that option, or once closed.
    */
   progress(): void {
-    if (this.#progressEveryMs === Infinity) return;
-    const now = this.#clock.now();
-    if (now - this.#progressAt < this.#progressEveryMs) return;
-    this.#progressAt = now;
-    this.#driver.input({ type: 'command', command: { type: 'progress' } });
+    this.#machine.recordProgress(this.#clock.now());
   }
 
   /** Returns the state of every watched peer. */
@@ -263,8 +260,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   }
 
   /**
-   * Closes at once without telling peers. They will suspect this process unless you called `stop` first. Safe to call
-   * twice.
+   * Closes at once. Peers will suspect this process unless you called `stop` first. Safe to call twice.
    */
   async close(): Promise<void> {
     this.#end();
@@ -286,10 +282,11 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#stopListening();
     this.#driver.close();
     this.#stopAnnounced.resolve();
+    this.#link.announceSilence();
   }
 
   #fail(cause: unknown, onError: ReportOptions['onError']): void {
-    this.#end();
+    callListeners(() => this.#end()); // ending uses the transport, which may be the cause of the failure
     const message = `heartbeats have failed: ${reasonOf(cause)}; fix that and create new Heartbeats`;
     const error = new QuorateError('heartbeats-failed', message, { cause });
     this.#failed = error;
@@ -299,8 +296,9 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   }
 
   #receive(from: NodeId, value: unknown): void {
-    const message = parseMessage(value);
+    const message = this.#link.parse(value);
     if (message === undefined) this.#malformed++;
+    else if (message === 'request') this.#driver.input({ type: 'peer', id: from, up: true });
     else this.#driver.input({ type: 'message', from, message });
   }
 
@@ -349,3 +347,13 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
 
 /** Adds the remaining methods of an event emitter to `Heartbeats`. */
 export interface Heartbeats extends NodeEmitter {}
+
+/**
+ * Worker threads share the start time of their process, and cannot count each other's instances. So a worker thread
+ * replaces that start time with the current time, by the monotonic clock that all threads share.
+ */
+function startTimeInThread({ pid, startTimeUs }: Gpid): number {
+  const host = processOfWorkerThread();
+  const isShared = host !== undefined && host.pid === pid && host.startTimeUs === startTimeUs;
+  return isShared ? startTimeUs + Math.round(systemClock.now() * 1000) : startTimeUs;
+}

@@ -3,6 +3,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { WithGpidOrText } from '../../../base/id/gpid.js';
 import { readTime } from '../times.js';
 import type { HeartbeatCommand, HeartbeatOutput } from './commands.js';
+import type { HeartbeatLink } from './link.js';
 import type { HeartbeatMessage } from './messages.js';
 import { Monitor } from './monitor.js';
 import { resolveOptions, type HeartbeatOptions, type ResolvedHeartbeatOptions } from './options.js';
@@ -17,6 +18,9 @@ import { withInfinities, type HeartbeatCounters, type HeartbeatState } from './s
  * Each heartbeat carries the gpid of the sender's run, so a process that comes back is reported as restarted. A peer is
  * suspected only after all received messages are processed, and never for heartbeats missed while this process was
  * paused.
+ *
+ * On its own, it sends only scheduled heartbeats. `Heartbeats` adds the immediate first heartbeat, and allows for busy
+ * links.
  *
  * Receiving a heartbeat is O(1). Sending a round is O(peers sent to).
  *
@@ -40,13 +44,16 @@ export class HeartbeatMachine implements Machine<
   #outputs: Decision<HeartbeatOutput>[] = [];
 
   /** @throws InvalidOptionError */
-  constructor(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState) {
+  constructor(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState);
+  /** @internal */
+  constructor(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState, link: HeartbeatLink);
+  constructor(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState, link?: HeartbeatLink) {
     this.#options = resolveOptions(options);
     state = withInfinities(state);
     const emit = (output: HeartbeatOutput): void => void this.#outputs.push({ output, after: 0 });
     const counters = (this.#counters = { ...state.counters });
-    this.#sender = new Sender(this.#options, { ...state, counters }, emit);
-    this.#monitor = new Monitor(this.#options, { ...state, counters }, emit);
+    this.#sender = new Sender(this.#options, { ...state, counters }, emit, link);
+    this.#monitor = new Monitor(this.#options, { ...state, counters }, emit, link);
     this.#startedAt = state.startedAt;
     this.#tickAt = state.tickAt;
   }
@@ -60,7 +67,7 @@ export class HeartbeatMachine implements Machine<
     this.#advanceTo(now);
     if (input.type === 'message') this.#monitor.receive(input.from, input.message, now);
     else if (input.type === 'command') this.#command(input.command, now);
-    else if (input.type === 'peer' && input.up) this.#monitor.connected(input.id);
+    else if (input.type === 'peer' && input.up) this.#connected(input.id);
     else if (input.type === 'peer') this.#monitor.disconnected(input.id, now);
     const hasPeers = this.#sender.size > 0 || this.#monitor.size > 0;
     if (hasPeers === (this.#tickAt === Infinity))
@@ -69,7 +76,8 @@ export class HeartbeatMachine implements Machine<
 
   take(): Effects<HeartbeatMessage, HeartbeatOutput, never> {
     this.#monitor.expire(this.#now);
-    const messages = this.#sender.take();
+    const sequence = this.#sequenceAt(this.#now);
+    const messages = this.#sender.take(this.#now, sequence, this.#dueAt(sequence));
     const outputs = this.#outputs;
     if (messages.length + outputs.length === 0) return NOTHING;
     this.#outputs = [];
@@ -104,11 +112,22 @@ export class HeartbeatMachine implements Machine<
     return { ...this.#counters };
   }
 
+  /** Like the command `progress`, without the cost of a step. @internal */
+  recordProgress(now: number): void {
+    this.#sender.progress(now);
+  }
+
+  #connected(peer: NodeId): void {
+    this.#monitor.connected(peer);
+    this.#sender.sendAtOnce(peer);
+  }
+
   /** Advances to `now`: detects a pause of this process, and queues a heartbeat if one is due. */
   #advanceTo(now: number): void {
     if (now === this.#now) return;
     const lateMs = now - this.wakeAt;
     this.#now = now;
+    this.#monitor.shortPauseMs = 0;
     if (this.#startedAt === -Infinity) {
       this.#startedAt = now;
       this.#sender.progress(now);
@@ -116,6 +135,8 @@ export class HeartbeatMachine implements Machine<
       this.#counters.pauses++;
       this.#outputs.push({ output: { type: 'paused', ms: lateMs }, after: 0 });
       this.#monitor.resume(now, lateMs);
+    } else if (!this.#options.hasPauseTolerance) {
+      this.#monitor.shortPauseMs = lateMs;
     }
     if (now < this.#tickAt) return;
     const sequence = this.#sequenceAt(now);

@@ -26,6 +26,16 @@ export interface Heartbeat {
   readonly load?: number;
   /** The sender's metadata. */
   readonly metadata?: HeartbeatMetadata;
+  /**
+   * Set on a heartbeat that is sent outside the schedule, as to a new peer: the milliseconds since `sequence` was due.
+   * Detectors do not learn from its arrival time.
+   */
+  readonly offsetMs?: number;
+  /**
+   * If `true`, the sender repeats its last heartbeat with `false` when it ends or withholds heartbeats. Until then, its
+   * other messages show that it is alive.
+   */
+  readonly continues?: boolean;
 }
 
 /** Announces that this run stops on purpose, and sends no more heartbeats. @group Machine */
@@ -44,6 +54,11 @@ export const MAX_METADATA_CHARACTERS = 512;
 
 /** The longest heartbeat interval: one day. */
 export const MAX_INTERVAL_MS = 86_400_000;
+/**
+ * How far a heartbeat's arrival may be from the time that its sequence number implies, unless its interval is long. A
+ * minute exceeds usual network delays, and limits how long a bogus high number can make real heartbeats look stale.
+ */
+export const MAX_SKEW_MS = 60_000;
 /** The maximum uptime that a sender may claim: about 1,000 years. Within it, times are exact to 0.01 ms. */
 const MAX_AGE_MS = 2 ** 45;
 /** An upper bound on the length of a gpid string. */
@@ -66,13 +81,16 @@ export function parseMessage(value: unknown): HeartbeatMessage | undefined {
 }
 
 function parseBeat(run: string, fields: Fields): Heartbeat | undefined {
-  const { sequence, sentAt, intervalMs, load, metadata } = fields;
+  const { sequence, sentAt, intervalMs, load, metadata, offsetMs, continues } = fields;
   if (typeof sequence !== 'number' || typeof sentAt !== 'number' || typeof intervalMs !== 'number') return undefined;
   if (!(intervalMs >= 1 && intervalMs <= MAX_INTERVAL_MS) || !Number.isFinite(sentAt)) return undefined;
   if (!Number.isSafeInteger(sequence) || sequence < 0 || sequence * intervalMs > MAX_AGE_MS) return undefined;
   if (load !== undefined && !Number.isFinite(load)) return undefined;
   if (metadata !== undefined && !isMetadata(metadata)) return undefined;
-  return newHeartbeat({ run, sequence, sentAt, intervalMs }, load as number | undefined, metadata);
+  const beat = newHeartbeat({ run, sequence, sentAt, intervalMs }, load as number | undefined, metadata);
+  if (typeof continues === 'boolean') beat.continues = continues;
+  if (Number.isFinite(offsetMs)) beat.offsetMs = offsetMs as number;
+  return beat;
 }
 
 /**
@@ -83,7 +101,7 @@ export function newHeartbeat(
   { run, sequence, sentAt, intervalMs }: Pick<Heartbeat, 'run' | 'sequence' | 'sentAt' | 'intervalMs'>,
   load?: number,
   metadata?: HeartbeatMetadata,
-): Heartbeat {
+): { -readonly [Field in keyof Heartbeat]: Heartbeat[Field] } {
   if (load === undefined) {
     if (metadata === undefined) return { type: 'beat', run, sequence, sentAt, intervalMs };
     return { type: 'beat', run, sequence, sentAt, intervalMs, metadata };

@@ -6,6 +6,7 @@ import { LinkedMap } from '../../../base/collections/linked-map.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { HeartbeatOutput, SuspicionReason } from './commands.js';
 import { DeadlineQueue } from './deadline-queue.js';
+import type { HeartbeatLink } from './link.js';
 import type { Heartbeat, HeartbeatMessage } from './messages.js';
 import type { ResolvedHeartbeatOptions } from './options.js';
 import { classifyIncarnation, Peer, startTimeOf } from './peer.js';
@@ -16,6 +17,16 @@ import type { HeartbeatCounters, HeartbeatState, PeerCondition, PeerState } from
  * deadline.
  */
 const TICKS_PER_INTERVAL = 64;
+/** A peer with a short interval makes the ticks shorter, but not shorter than this. */
+const MIN_PEER_TICK_MS = 16;
+/** An awaited peer is checked this many times within `firstHeartbeatMs`, to ask it for a heartbeat. */
+const CHECKS_WHILE_AWAITED = 4;
+/**
+ * How long other messages can stand in for heartbeats: the longer of these limits. There must be a limit, because a
+ * full queue may drop the notice that heartbeats have ended.
+ */
+const MAX_BUSY_MS = 600_000;
+const MAX_BUSY_INTERVALS = 100;
 /**
  * How long a guest is remembered after it is suspected or stops: a day, as in HashiCorp's Serf. A guest is a peer that
  * was added automatically by the option `watchAll`, rather than by `watch`.
@@ -37,7 +48,9 @@ export class Monitor {
   readonly #peers = new Map<NodeId, Peer>();
   /** Guests that are suspected or stopped, in eviction order: oldest first. */
   readonly #departedGuests = new LinkedMap<NodeId, Peer>();
-  readonly #queue: DeadlineQueue;
+  readonly #link: HeartbeatLink | undefined;
+  #tickMs: number;
+  #queue: DeadlineQueue;
   /** The peers by their index in the deadline queue. */
   readonly #byIndex: (Peer | undefined)[] = [];
   readonly #freeIndexes: number[] = [];
@@ -48,14 +61,23 @@ export class Monitor {
   graceUntil: number;
   /** Whether reaching `maxPeers` was already reported. */
   full: boolean;
+  /** How late the current step is, if that is too little for a `paused` event. It matters to fast senders. */
+  shortPauseMs = 0;
 
-  constructor(options: ResolvedHeartbeatOptions, state: HeartbeatState, emit: (output: HeartbeatOutput) => void) {
+  constructor(
+    options: ResolvedHeartbeatOptions,
+    state: HeartbeatState,
+    emit: (output: HeartbeatOutput) => void,
+    link?: HeartbeatLink,
+  ) {
+    this.#link = link;
     this.#options = options;
     this.#counters = state.counters;
     this.#emit = emit;
     this.graceUntil = state.graceUntil;
     this.full = state.full ?? false;
-    this.#queue = new DeadlineQueue(Math.max(1, Math.ceil(options.intervalMs / TICKS_PER_INTERVAL)));
+    this.#tickMs = Math.ceil(options.intervalMs / TICKS_PER_INTERVAL);
+    this.#queue = new DeadlineQueue(this.#tickMs);
     for (const peer of state.peers) this.#restore(peer);
   }
 
@@ -104,8 +126,11 @@ export class Monitor {
   }
 
   receive(from: NodeId, message: HeartbeatMessage, now: number): void {
-    const peer = this.#peers.get(from) ?? this.#admitGuest(from, message, now);
+    const isSilenceNotice = message.type === 'beat' && message.continues === false;
+    const peer = this.#peers.get(from) ?? (isSilenceNotice ? undefined : this.#admitGuest(from, message, now));
     if (peer === undefined) return;
+    peer.continues = false; // a rejected message must not count as a sign of life
+    if (isSilenceNotice) return;
     const verdict = classifyIncarnation(peer, message);
     if (verdict === 'begins') this.#startIncarnation(peer, message.run, now);
     else if (verdict !== 'current') return void this.#counters[verdict]++;
@@ -116,6 +141,7 @@ export class Monitor {
   /** Handles the loss of the connection to a peer. */
   disconnected(id: NodeId, now: number): void {
     const peer = this.#peers.get(id);
+    if (peer !== undefined) peer.continues = false;
     if (peer?.trusted !== true || !this.#options.suspectOnDisconnect) return;
     if (now >= this.graceUntil) return this.#suspect(peer, 'disconnected', now);
     // A pause of this process may have broken the connection, so suspect the peer only if it has not reconnected by
@@ -137,7 +163,10 @@ export class Monitor {
   resume(now: number, ms: number): void {
     const { intervalMs, firstHeartbeatMs } = this.#options;
     this.graceUntil = now + intervalMs;
-    for (const peer of this.#peers.values()) peer.allowForPause(now, Math.max(0, ms - intervalMs), firstHeartbeatMs);
+    for (const peer of this.#peers.values()) {
+      const countedMs = peer.trusted ? Math.min(intervalMs, peer.intervalMs) : intervalMs;
+      peer.allowForPause(now, Math.max(0, ms - countedMs), firstHeartbeatMs);
+    }
   }
 
   /** Suspects the late peers. Call it after all received messages are processed. O(1) for each peer that is due. */
@@ -148,13 +177,44 @@ export class Monitor {
     const late: { readonly peer: Peer; readonly deadline: number }[] = [];
     for (const index of this.#queue.take(now)) {
       const peer = this.#byIndex[index]!;
+      this.#allowForShortPause(peer, now);
+      this.#allowForBusyLink(peer, now);
       const { deadline } = peer;
+      if (peer.condition === 'awaited' && deadline > now) this.#link?.requestHeartbeat(peer.id);
       if (deadline <= now) late.push({ peer, deadline });
       else this.#scheduleCheck(peer, deadline, now);
     }
     // Sort for determinism: a restored machine's queue has a different order.
     late.sort((a, b) => a.deadline - b.deadline || (a.peer.id < b.peer.id ? -1 : 1));
     for (const { peer } of late) this.#suspect(peer, peer.lostUntil <= now ? 'disconnected' : 'silence', now);
+  }
+
+  #allowForShortPause(peer: Peer, now: number): void {
+    if (!peer.trusted || this.shortPauseMs <= peer.intervalMs) return;
+    peer.allowForPause(now, this.shortPauseMs - peer.intervalMs, this.#options.firstHeartbeatMs);
+    peer.disturbed = true;
+  }
+
+  /** Restarts a peer's timeout if other messages have arrived from it since its heartbeat became overdue. */
+  #allowForBusyLink(peer: Peer, now: number): void {
+    if (this.#link === undefined || !peer.continues || !peer.trusted || now < overdueAt(peer, peer.deadline)) return;
+    if (now - peer.heardAt > Math.max(MAX_BUSY_MS, MAX_BUSY_INTERVALS * peer.intervalMs)) return;
+    const before = peer.traffic;
+    peer.traffic = this.#link.receivedFrom(peer.id, now);
+    if (before === null || peer.traffic <= before) return;
+    peer.detector!.expectFrom(now);
+    peer.silentFrom = -Infinity;
+    peer.disturbed = true;
+  }
+
+  /** Makes the deadline queue precise enough for a peer with this interval. */
+  #refineQueue(intervalMs: number): void {
+    const tickMs = Math.max(MIN_PEER_TICK_MS, Math.ceil(intervalMs / TICKS_PER_INTERVAL));
+    if (2 * tickMs > this.#tickMs) return;
+    const queue = new DeadlineQueue(tickMs);
+    for (const { index } of this.#peers.values()) queue.set(index, this.#queue.deadline(index));
+    this.#tickMs = tickMs;
+    this.#queue = queue;
   }
 
   #admitGuest(id: NodeId, message: HeartbeatMessage, now: number): Peer | undefined {
@@ -194,6 +254,7 @@ export class Monitor {
     const peer = Peer.from(state, this.#byIndex.length, detector && this.#options.detector(id, intervalMs));
     this.#register(peer);
     this.#queue.set(peer.index, nextCheckAt);
+    if (intervalMs > 0) this.#refineQueue(intervalMs);
   }
 
   #register(peer: Peer): void {
@@ -227,8 +288,17 @@ export class Monitor {
 
   #onHeartbeat(peer: Peer, beat: Heartbeat, now: number): void {
     const verdict = peer.detector === null ? 'renumbered' : peer.classify(beat, now);
+    if (verdict === 'early') peer.earlySequence = beat.sequence;
+    else peer.continues = beat.continues === true && beat.sequence >= peer.last;
     if (verdict === 'stale' || verdict === 'early') return void this.#counters[verdict]++;
-    if (verdict === 'renumbered') peer.resetSequence(beat, this.#options.detector(peer.id, beat.intervalMs));
+    if (verdict === 'renumbered') {
+      peer.resetSequence(beat, this.#options.detector(peer.id, beat.intervalMs));
+      this.#refineQueue(beat.intervalMs);
+    } else if (this.shortPauseMs > peer.intervalMs) {
+      peer.disturbed = true;
+    } else if (peer.trackSchedule(beat, now)) {
+      peer.detector = this.#options.detector(peer.id, peer.intervalMs);
+    }
     this.#counters.received++;
     peer.recordHeartbeat(beat, now, now >= this.graceUntil);
     const deadline = peer.detector!.deadline();
@@ -257,9 +327,25 @@ export class Monitor {
    * Schedules a peer's deadline check, but never postpones one. An early check reschedules itself, so heartbeats rarely
    * touch the queue.
    */
-  #scheduleCheck({ index }: Peer, deadline: number, now: number): void {
+  #scheduleCheck(peer: Peer, deadline: number, now: number): void {
     const queue = this.#queue;
-    if (deadline >= queue.deadline(index)) return;
-    queue.set(index, Math.min(Math.max(deadline, now), now + queue.horizonMs));
+    const at = Math.min(deadline, this.#earlyCheckAt(peer, deadline, now));
+    if (at >= queue.deadline(peer.index)) return;
+    queue.set(peer.index, Math.min(Math.max(at, now), now + queue.horizonMs));
   }
+
+  /** When to check a peer before its deadline: to ask for a heartbeat, count its messages, or notice a short pause. */
+  #earlyCheckAt(peer: Peer, deadline: number, now: number): number {
+    const { firstHeartbeatMs, intervalMs } = this.#options;
+    if (!peer.trusted) return this.#link === undefined ? Infinity : now + firstHeartbeatMs / CHECKS_WHILE_AWAITED;
+    if (!peer.continues && peer.intervalMs >= intervalMs) return Infinity;
+    const at = overdueAt(peer, deadline);
+    return at > now ? at : now + peer.intervalMs;
+  }
+}
+
+/** When a peer's next heartbeat is overdue: an interval after it is expected, or halfway from then to the deadline. */
+function overdueAt({ heardAt, intervalMs }: Peer, deadline: number): number {
+  const expectedAt = heardAt + intervalMs;
+  return Math.min(expectedAt + intervalMs, (expectedAt + deadline) / 2);
 }

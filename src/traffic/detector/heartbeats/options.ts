@@ -28,15 +28,16 @@ export interface HeartbeatOptions {
    */
   readonly progressTimeoutMs?: number;
   /**
-   * Creates the failure detector for a run of a peer, at its first heartbeat. `intervalMs` is the interval that the
-   * peer announces. Equal arguments must give equal detectors.
+   * Creates the failure detector for a run of a peer, at its first heartbeat and when a pause has shifted its
+   * schedule. `intervalMs` is the interval that the peer announces. Equal arguments must give equal detectors.
    *
-   * @defaultValue a `FixedTimeout` of five intervals, which tolerates four missed heartbeats in a row and uses little
-   * memory. The peer's interval is capped at ten times that of this process, so a peer cannot delay detection at will
+   * @defaultValue a `FixedTimeout` of five of the peer's intervals, which tolerates four missed heartbeats in a row and
+   * uses little memory
    */
   readonly detector?: (peer: NodeId, intervalMs: number) => FailureDetector;
   /**
-   * How long to wait for a newly watched peer's first heartbeat before suspecting it, in milliseconds.
+   * How long to wait for a newly watched peer's first heartbeat before suspecting it, in milliseconds. Meanwhile,
+   * `Heartbeats` asks the peer for one, so this may be shorter than the peer's interval.
    *
    * @defaultValue 10000, or ten intervals if that is longer. This gives the peer time to start and to connect
    */
@@ -64,7 +65,8 @@ export interface HeartbeatOptions {
    * How late a timer may fire before this process considers itself paused, in milliseconds. It does not suspect peers
    * for heartbeats missed during a pause.
    *
-   * @defaultValue the value of `intervalMs`
+   * @defaultValue the value of `intervalMs`. A peer with a shorter interval is also excused when a timer is late by
+   * more than that interval, without a `paused` event
    */
   readonly pauseToleranceMs?: number;
 }
@@ -73,6 +75,8 @@ export interface HeartbeatOptions {
 export interface ResolvedHeartbeatOptions extends Required<Omit<HeartbeatOptions, 'gpid'>> {
   /** The gpid as a string, which identifies this incarnation. */
   readonly run: string;
+  /** Whether `pauseToleranceMs` was given, and so applies to all peers. */
+  readonly hasPauseTolerance: boolean;
 }
 
 /** Validates the options, and applies their defaults. @throws InvalidOptionError */
@@ -80,7 +84,7 @@ export function resolveOptions(options: WithGpidOrText<HeartbeatOptions>): Resol
   const { gpid, intervalMs = 1000, progressTimeoutMs } = checkOptions('options', options, 'an object with a gpid');
   checkNumber('intervalMs', intervalMs, { min: 1, max: MAX_INTERVAL_MS, integer: false });
   const { firstHeartbeatMs = Math.max(10_000, 10 * intervalMs), pauseToleranceMs = intervalMs } = options;
-  const { detector = defaultDetector(10 * intervalMs) } = options;
+  const { detector = defaultDetector } = options;
   const duration = { min: 0.001, integer: false };
   checkFunction('detector', detector, 'a function that makes a failure detector');
   return {
@@ -93,6 +97,7 @@ export function resolveOptions(options: WithGpidOrText<HeartbeatOptions>): Resol
     watchAll: checkBoolean('watchAll', options.watchAll ?? false),
     maxPeers: checkNumber('maxPeers', options.maxPeers ?? 100_000, { min: 1, max: 2 ** 24 }),
     suspectOnDisconnect: checkBoolean('suspectOnDisconnect', options.suspectOnDisconnect ?? true),
+    hasPauseTolerance: options.pauseToleranceMs !== undefined,
     pauseToleranceMs: checkNumber('pauseToleranceMs', pauseToleranceMs, duration),
   };
 }
@@ -106,6 +111,6 @@ function checkDetector(detector: FailureDetector): FailureDetector {
   throw new InvalidOptionError('the result of detector()', detector, 'a failure detector, such as new NormalPhi()');
 }
 
-function defaultDetector(maxIntervalMs: number): ResolvedHeartbeatOptions['detector'] {
-  return (_peer, intervalMs) => new FixedTimeout({ timeoutMs: 5 * Math.min(intervalMs, maxIntervalMs) });
+function defaultDetector(_peer: NodeId, intervalMs: number): FailureDetector {
+  return new FixedTimeout({ timeoutMs: 5 * intervalMs });
 }

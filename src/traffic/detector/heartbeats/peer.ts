@@ -7,16 +7,13 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { parseGpidFields } from '../../../base/id/gpid.js';
 import type { FailureDetector } from '../failure-detector.js';
 import type { SuspicionReason } from './commands.js';
-import type { Heartbeat, HeartbeatMessage, HeartbeatMetadata } from './messages.js';
+import { MAX_SKEW_MS, type Heartbeat, type HeartbeatMessage, type HeartbeatMetadata } from './messages.js';
 import type { PeerCondition, PeerState, RetiredRun } from './state.js';
 
 /** How many previous incarnations are remembered, to recognise their late messages. */
 const MAX_RETIRED = 4;
-/**
- * How far a heartbeat's arrival may be from the time that its sequence number implies. A minute exceeds usual network
- * delays, and limits how long a bogus high number can make real heartbeats look stale.
- */
-const MAX_SKEW_MS = 60_000;
+/** A suspected peer's heartbeat that is this many intervals late is no sample of the network's usual delay. */
+const OUTLIER_INTERVALS = 3;
 
 const NO_RUNS: readonly RetiredRun[] = [];
 
@@ -51,6 +48,12 @@ export class Peer {
   /** Whether the peer is watched only because of the option `watchAll`. */
   guest = false;
   goneAt = Infinity;
+  disturbed = false;
+  earlySequence: number | null = null;
+  /** Whether the peer's other messages count as signs of life. Like `traffic`, it is not saved. */
+  continues = false;
+  /** The transport's count of the peer's messages at the last check; `null` until a heartbeat is overdue. */
+  traffic: number | null = null;
   /** The peer's most recent incarnations that have ended. */
   retired = NO_RUNS;
   /** When heartbeat 0 would have arrived, extrapolated from the latest heartbeat. */
@@ -93,6 +96,8 @@ export class Peer {
       lostUntil: this.lostUntil,
       guest: this.guest,
       goneAt: this.goneAt,
+      disturbed: this.disturbed,
+      earlySequence: this.earlySequence,
       lookAt: nextCheckAt,
       detector: this.detector?.state() ?? null,
     };
@@ -113,7 +118,7 @@ export class Peer {
    */
   allowForPause(now: number, ms: number, firstHeartbeatMs: number): void {
     if (!this.trusted && this.condition !== 'awaited') return;
-    this.silentFrom = this.silentFrom === -Infinity ? now : this.silentFrom + ms;
+    this.silentFrom = this.silentFrom === -Infinity ? now : Math.min(now, this.silentFrom + ms);
     this.lostUntil += ms;
     if (this.trusted) this.detector!.expectFrom(this.silentFrom);
     else this.awaitedUntil = this.silentFrom + firstHeartbeatMs;
@@ -148,15 +153,41 @@ export class Peer {
    * the number is implausibly high, and `renumbered` if tracking should restart from it. Not for the first heartbeat of
    * an incarnation.
    */
-  classify({ sequence }: Heartbeat, now: number): 'next' | 'stale' | 'early' | 'renumbered' {
+  classify({ sequence, sentAt, offsetMs }: Heartbeat, now: number): 'next' | 'stale' | 'early' | 'renumbered' {
     const { intervalMs, last, trusted } = this;
+    const maxSkewMs = Math.max(MAX_SKEW_MS, 2 * intervalMs);
     if (sequence > last) {
-      if (this.#origin + sequence * intervalMs - now <= MAX_SKEW_MS) return 'next';
-      return trusted ? 'early' : 'renumbered';
+      if (-this.#delayOf(sequence, now) <= maxSkewMs) return 'next';
+      // Consecutive early heartbeats mean that this machine was suspended, together with its clock.
+      return trusted && sequence - 1 !== this.earlySequence ? 'early' : 'renumbered';
     }
+    if (sequence === last && offsetMs !== undefined && sentAt > this.sentAt) return 'next';
     // A bogus high sequence number would block all real ones. So once the peer is suspected, accept much lower numbers
     // again.
-    return trusted || (last - sequence) * intervalMs <= MAX_SKEW_MS ? 'stale' : 'renumbered';
+    return trusted || (last - sequence) * intervalMs <= maxSkewMs ? 'stale' : 'renumbered';
+  }
+
+  /**
+   * Updates `disturbed` for a new heartbeat. A disturbance ends when two heartbeats arrive at their usual distance.
+   * Returns whether it has moved the schedule, as a suspended sender does, which invalidates the detector's history.
+   */
+  trackSchedule({ sequence, offsetMs }: Heartbeat, now: number): boolean {
+    const { intervalMs } = this;
+    const delayMs = this.#origin === -Infinity ? 0 : this.#delayOf(sequence, now) - (offsetMs ?? 0);
+    if (!this.trusted && delayMs > OUTLIER_INTERVALS * intervalMs) {
+      this.disturbed = true;
+      return false;
+    }
+    // The detector found the previous heartbeat too late, and this heartbeat is no earlier.
+    if (this.heardAt > this.goneAt && Math.abs(delayMs) <= intervalMs / 2) return true;
+    if (!this.disturbed || offsetMs !== undefined) return false;
+    this.disturbed = Math.abs(now - this.heardAt - (sequence - this.last) * intervalMs) > intervalMs / 2;
+    return !this.disturbed && Math.abs(delayMs) > intervalMs / 2;
+  }
+
+  /** How much later a heartbeat arrives than the last timely heartbeat implies. */
+  #delayOf(sequence: number, now: number): number {
+    return now - (this.#origin + sequence * this.intervalMs);
   }
 
   /** Restarts sequence tracking at this heartbeat, with a new detector. */
@@ -164,13 +195,15 @@ export class Peer {
     this.detector = detector;
     this.intervalMs = intervalMs;
     this.first = sequence;
+    this.last = -1;
+    this.disturbed = false;
     this.heartbeats = 0;
     this.#origin = -Infinity;
   }
 
   /** Records a heartbeat. @param timely - false if our own pause may have delayed it */
-  recordHeartbeat({ sequence, sentAt, load, metadata }: Heartbeat, now: number, timely: boolean): void {
-    if (timely) {
+  recordHeartbeat({ sequence, sentAt, load, metadata, offsetMs }: Heartbeat, now: number, timely: boolean): void {
+    if (timely && !this.disturbed && offsetMs === undefined) {
       this.detector!.heartbeat(now, sequence);
       this.#origin = now - sequence * this.intervalMs;
     } else {
@@ -178,8 +211,9 @@ export class Peer {
     }
     this.silentFrom = -Infinity;
     this.lostUntil = Infinity;
+    this.earlySequence = this.traffic = null;
+    if (sequence !== this.last) this.heartbeats++;
     this.last = sequence;
-    this.heartbeats++;
     this.heardAt = now;
     this.sentAt = sentAt;
     this.load = load ?? null;

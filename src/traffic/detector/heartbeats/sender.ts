@@ -1,7 +1,15 @@
 import type { Outgoing } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { HeartbeatOutput, HeartbeatReport } from './commands.js';
-import { checkLoad, checkMetadata, newHeartbeat, type HeartbeatMessage, type HeartbeatMetadata } from './messages.js';
+import type { HeartbeatLink } from './link.js';
+import {
+  checkLoad,
+  checkMetadata,
+  newHeartbeat,
+  type Heartbeat,
+  type HeartbeatMessage,
+  type HeartbeatMetadata,
+} from './messages.js';
 import type { ResolvedHeartbeatOptions } from './options.js';
 import type { HeartbeatCounters, HeartbeatState } from './state.js';
 
@@ -15,6 +23,9 @@ export class Sender {
   readonly #counters: HeartbeatCounters;
   readonly #emit: (output: HeartbeatOutput) => void;
   readonly #targets: Set<NodeId>;
+  readonly #link: HeartbeatLink | undefined;
+  /** The new or reconnected peers that get a heartbeat without waiting for the schedule. */
+  readonly #newcomers = new Set<NodeId>();
   #progressAt: number;
   #load: number | null;
   #metadata: HeartbeatMetadata | null;
@@ -24,7 +35,13 @@ export class Sender {
   /** The peers that must still get the `stopping` message. */
   #stopRecipients: NodeId[] = [];
 
-  constructor(options: ResolvedHeartbeatOptions, state: HeartbeatState, emit: (output: HeartbeatOutput) => void) {
+  constructor(
+    options: ResolvedHeartbeatOptions,
+    state: HeartbeatState,
+    emit: (output: HeartbeatOutput) => void,
+    link?: HeartbeatLink,
+  ) {
+    this.#link = link;
     this.#options = options;
     this.#counters = state.counters;
     this.#emit = emit;
@@ -54,14 +71,22 @@ export class Sender {
     if (this.#hasStopped || this.#targets.has(peer)) return;
     if (this.#targets.size < this.#options.maxPeers) {
       this.#targets.add(peer);
+      this.sendAtOnce(peer);
     } else {
       this.#counters.refused++;
       this.#emit({ type: 'refused', peer, limit: this.#options.maxPeers });
     }
   }
 
+  /** Queues a heartbeat outside the schedule, if the peer receives heartbeats. */
+  sendAtOnce(peer: NodeId): void {
+    if (this.#link !== undefined && this.#targets.has(peer)) this.#newcomers.add(peer);
+  }
+
   stopSendingTo(peer: NodeId): void {
     this.#targets.delete(peer);
+    this.#newcomers.delete(peer);
+    this.#link?.announceSilence([peer]);
   }
 
   /** Sets the load and metadata that later heartbeats carry. @throws InvalidOptionError */
@@ -77,6 +102,7 @@ export class Sender {
   stop(): void {
     for (const peer of this.#targets) this.#stopRecipients.push(peer);
     this.#targets.clear();
+    this.#newcomers.clear();
     this.#hasStopped = true;
     this.#pendingBeat = null;
     this.#emit({ type: 'left' });
@@ -85,26 +111,51 @@ export class Sender {
   /** Queues a heartbeat. If several became due during a pause, only the last is sent. */
   queueHeartbeat(sequence: number, now: number): void {
     if (this.#targets.size === 0) return;
-    if (now - this.#progressAt > this.#options.progressTimeoutMs) this.#counters.withheld++;
-    else this.#pendingBeat = { sequence, sentAt: now };
+    if (this.#isProgressing(now)) {
+      this.#pendingBeat = { sequence, sentAt: now };
+    } else {
+      this.#counters.withheld++;
+      this.#link?.announceSilence();
+    }
   }
 
-  /** Returns and clears the pending messages. O(peers) per heartbeat. */
-  take(): Outgoing<HeartbeatMessage>[] {
-    const { run, intervalMs } = this.#options;
+  /**
+   * Returns and clears the pending messages. O(peers) per heartbeat.
+   *
+   * @param sequence - the number of the latest heartbeat that is due, since `dueAt`
+   */
+  take(now: number, sequence: number, dueAt: number): Outgoing<HeartbeatMessage>[] {
+    const { run } = this.#options;
     const messages: Outgoing<HeartbeatMessage>[] = [];
     if (this.#pendingBeat !== null) {
-      const { sequence, sentAt } = this.#pendingBeat;
-      const fields = { run, sequence, sentAt, intervalMs };
-      const message = newHeartbeat(fields, this.#load ?? undefined, this.#metadata ?? undefined);
+      const message = this.#newHeartbeat(this.#pendingBeat.sequence, this.#pendingBeat.sentAt);
       for (const to of this.#targets) messages.push({ to, message, after: 0 });
-      this.#counters.sent += messages.length;
       this.#pendingBeat = null;
+    } else if (this.#newcomers.size > 0 && this.#isProgressing(now)) {
+      const message = { ...this.#newHeartbeat(sequence, now), offsetMs: now - dueAt };
+      for (const to of this.#newcomers) messages.push({ to, message, after: 0 });
     }
+    if (this.#newcomers.size > 0) this.#newcomers.clear();
+    this.#counters.sent += messages.length;
     if (this.#stopRecipients.length > 0) {
       for (const to of this.#stopRecipients) messages.push({ to, message: { type: 'stopping', run }, after: 0 });
       this.#stopRecipients = [];
     }
     return messages;
+  }
+
+  #isProgressing(now: number): boolean {
+    return now - this.#progressAt <= this.#options.progressTimeoutMs;
+  }
+
+  #newHeartbeat(sequence: number, sentAt: number): Heartbeat {
+    const { run, intervalMs } = this.#options;
+    const beat = newHeartbeat(
+      { run, sequence, sentAt, intervalMs },
+      this.#load ?? undefined,
+      this.#metadata ?? undefined,
+    );
+    if (this.#link?.isOrdered === true) beat.continues = true;
+    return beat;
   }
 }

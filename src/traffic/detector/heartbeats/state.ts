@@ -75,6 +75,10 @@ export interface PeerState {
   guest?: boolean;
   /** When the peer became suspected or stopped; `Infinity` if it is neither. */
   goneAt?: number;
+  /** Whether a pause or a busy link has disturbed arrival times, so that the detector must not learn from them. */
+  disturbed?: boolean;
+  /** The sequence number of the latest heartbeat, if it was ignored as early; otherwise `null`. */
+  earlySequence?: number | null;
   /** When the peer is checked next, at the latest when it is due to be suspected; `Infinity` for never. */
   lookAt: number;
   /** The state of the peer's failure detector; `null` if there is none. */
@@ -102,7 +106,7 @@ export interface HeartbeatCounters {
   received: number;
   /** Heartbeats that were out of order, duplicated, or received after their run announced its stop. */
   stale: number;
-  /** Heartbeats that were ignored because, judging by their sequence number, they arrived more than a minute early. */
+  /** Heartbeats ignored because, by their sequence number, they were early by over a minute and over two intervals. */
   early: number;
   /** Messages from runs that have been replaced. */
   retired: number;

@@ -78,9 +78,9 @@ describe('Heartbeats over a transport', () => {
     const [peer] = a.heartbeats.peers();
     expect(peer).toEqual(a.heartbeats.peer('b'));
     expect(peer).toMatchObject({ id: 'b', condition: 'trusted', run: runOf(2, 1), load: 0.5, metadata: { zone: 'x' } });
-    expect(peer).toMatchObject({ lost: 0, heartbeats: 61, lastSequence: 61, intervalMs: 1000, threshold: 1 });
+    expect(peer).toMatchObject({ lost: 0, heartbeats: 62, lastSequence: 61, intervalMs: 1000, threshold: 1 });
     expect(a.heartbeats.peer('x')).toBeUndefined();
-    expect(a.heartbeats.status()).toMatchObject({ sent: 60, received: 61, malformed: 0, dropped: 0, pauses: 0 });
+    expect(a.heartbeats.status()).toMatchObject({ sent: 61, received: 62, malformed: 0, dropped: 0, pauses: 0 });
   });
 
   it('suspects a disconnected peer immediately, and a silent peer after its timeout', async () => {
@@ -129,7 +129,7 @@ describe('Heartbeats over a transport', () => {
         await current.transport.close();
         current = processes.start('b', 1, { intervalMs });
         current.heartbeats.beatTo('a');
-        await processes.run(intervalMs + 10);
+        await processes.run(10);
         expect(a.heartbeats.peer('b')).toMatchObject({ condition: 'trusted', intervalMs, heartbeats: 1 });
       }
     },

@@ -156,17 +156,6 @@ describe('a hostile peer', () => {
     expect(JSON.stringify(run.machine.state()).length).toBeLessThan(2000);
   });
 
-  it('cannot delay suspicion by announcing a one-day heartbeat interval', () => {
-    const run = new MachineRun();
-    run.watch('b', 'c');
-    run.beat('b', { intervalMs: 86_400_000 });
-    run.beat('c', { intervalMs: 10_000 });
-    run.run(49_900);
-    expect(run.takeEvents()).toEqual(['trusted b', 'trusted c']);
-    run.run(200);
-    expect(run.takeEvents()).toEqual(['suspected b', 'suspected c']);
-  });
-
   it('cannot lock out later incarnations by claiming the maximum start time', () => {
     const run = new MachineRun();
     run.watch('b');
