@@ -352,7 +352,9 @@ export class Group<Key, Context> {
   /** See `effectiveState`. */
   innerStateOf(node: string): ServerState {
     const { weight, reasons } = this.#servers.get(node)!;
-    return effectiveState(this.balancer, node) ?? { weight, reasons: this.#innerReasons(reasons) };
+    const state = effectiveState(this.balancer, node) ?? { weight, reasons: this.#innerReasons(reasons) };
+    // A group without healthy servers is skipped, even if a layer inside it panics.
+    return this.available > 0 || this.#panics ? state : { weight: state.weight, reasons: state.reasons | reasons };
   }
 
   /** Panic mode overrides only health. */

@@ -8,6 +8,7 @@ import type { Balancer, Lease } from '../../balancer.js';
 import { checkBalancer, checkFunction, hasNode } from '../../checks.js';
 import { cookiePairs, fieldValue, type CookiePair, type HttpRequest } from '../../keys/http-request.js';
 import { withView, type PickView } from '../../pick-view.js';
+import { effectiveState } from '../effective-state.js';
 import { queues } from '../server-queue.js';
 import {
   checkCookieOptions,
@@ -162,7 +163,7 @@ export class CookieSessions<Context = void> {
     const balancer = this.#balancer;
     if (queue !== undefined && this.#waitsWhenFull) {
       const pick = (): Lease => this.#pickSticky(parsed.found) ?? balancer.pick(context as Context);
-      return this.#toCookiePick(parsed, await queue.acquire(pick, options));
+      return this.#toCookiePick(parsed, this.#pickDraining(parsed.found) ?? (await queue.acquire(pick, options)));
     }
     const next = async (): Promise<Lease> =>
       (await balancer.acquire?.(context as Context, options)) ?? balancer.pick(context as Context);
@@ -238,6 +239,12 @@ export class CookieSessions<Context = void> {
     if (lease === undefined && this.#throwsIfUnavailable && hasNode(this.#balancer, session.node))
       throw new SessionUnavailableError(session.node);
     return lease;
+  }
+
+  /** A lease on the session's server if that is draining and free. Other requests in the queue cannot use it. */
+  #pickDraining(session: ResolvedSession | undefined): Lease | undefined {
+    const isDraining = session !== undefined && effectiveState(this.#balancer, session.node)?.weight === 0;
+    return isDraining ? this.#balancer.pickNode(session.node) : undefined;
   }
 
   /** The `Cookie` header without the balancer's cookie or prefix. */
