@@ -27,7 +27,7 @@ export interface ConsistentHash {
    * Returns `count` distinct nodes for a key in order of preference, starting with the node that `get` returns. Returns
    * fewer if there are not enough nodes.
    *
-   * For replicas, use a ring, `RendezvousHash` or `MultiProbe`. With `Maglev`, `JumpHash`, `MementoHash` and
+   * For replicas, use `HashRing`, `RendezvousHash` or `MultiProbe`. With `Maglev`, `JumpHash`, `MementoHash` and
    * `AnchorHash`, one change of nodes can replace several nodes of a key.
    */
   getN(key: Key, count: number): string[];

@@ -64,7 +64,7 @@ interface IncompleteShard {
  * finished, the shards equal those of `map.move(moves)`, primaries included.
  *
  * After a crash, or if something else changed the map, create a new rebalancer from the last published map and
- * `planMoves`, or `rebalance` with the option `replicas`.
+ * `planMoves` with the option `matchOrder`, or `rebalance` with the option `replicas`.
  *
  * @throws InvalidOptionError if a move cannot be applied to the map, or if the moves of one shard name the same node
  * twice

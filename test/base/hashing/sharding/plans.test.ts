@@ -135,3 +135,41 @@ it('`rebalance` without `replicas` warns if it raises the replica count of most 
   rebalance(unfinished, names(2));
   expect(warnings).toMatchObject([{ code: 'invalid-option' }]);
 });
+
+describe('the order of nodes', () => {
+  /** The nodes of a single shard in each map of a rebalancer. Each letter is a node. */
+  function ordersBetween(from: string, to: string, matchOrder: boolean): string[] {
+    const start = onNodes([from.split('')]);
+    const plan = planMoves(start, onNodes([to.split('')]), { matchOrder });
+    return mapsOf(new Rebalancer(start, plan)).map(({ shards }) => shards[0]!.nodes.join(''));
+  }
+
+  it.each(['bac', 'acb'])('changes from abc to %s in the first map of a `Rebalancer`, without a step', (target) => {
+    expect(ordersBetween('abc', target, true)).toEqual([target]);
+  });
+
+  it('keeps the primary until all new replicas exist', () => {
+    expect(ordersBetween('ab', 'bcda', true)).toEqual(['ab', 'abc', 'bcda']);
+  });
+
+  it('has each new replica right after the one that it replaces', () => {
+    expect(ordersBetween('ab', 'cd', false).slice(0, 3)).toEqual(['ab', 'acb', 'acbd']);
+  });
+
+  it('stays with `balancePrimaries` if the primaries are even already', () => {
+    const map = onNodes(['ab', 'ba', 'ab', 'ba'].map((nodes) => nodes.split('')));
+    expect(rebalance(map, ['a', 'b'], { balancePrimaries: true })).toEqual([]);
+  });
+
+  it('changes for the fewest shards with `balancePrimaries`, also if the shares are fractions', () => {
+    const map = ShardMap.byHash(8).assignEach(() => ['a', 'b', 'c']);
+    const plan = rebalance(map, ['a', 'b', 'c'], { balancePrimaries: true });
+    expect(map.move(plan).shards.filter(({ nodes }) => nodes[0] === 'a')).toHaveLength(3);
+  });
+
+  it('keeps the remaining primary with `balancePrimaries` when another node is replaced', () => {
+    const map = onNodes(['xa', 'ax', 'xa', 'ab', 'ba', 'bx'].map((nodes) => nodes.split('')));
+    const { shards } = map.move(rebalance(map, ['a', 'b'], { balancePrimaries: true }));
+    expect([1, 3, 4, 5].map((id) => shards[id]!.nodes[0])).toEqual(['a', 'a', 'b', 'b']);
+  });
+});
