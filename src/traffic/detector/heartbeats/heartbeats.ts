@@ -33,8 +33,10 @@ import type {
   PeerTrusted,
 } from './commands.js';
 import { HeartbeatLink } from './link.js';
-import { HeartbeatMachine } from './machine.js';
-import { checkLoad, checkMetadata, type HeartbeatMessage } from './messages.js';
+import { LinkedMachine } from './linked-machine.js';
+import type { HeartbeatMachine } from './machine.js';
+import { checkLoad, checkMetadata } from './messages.js';
+import type { LinkMessage } from './signals.js';
 import type { HeartbeatOptions } from './options.js';
 import { LocalIncarnation } from './local-incarnation.js';
 import type { HeartbeatPeer } from './peer.js';
@@ -126,7 +128,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   readonly #log: Log | undefined;
   readonly #report: Report;
   readonly #machine: HeartbeatMachine;
-  readonly #driver: Driver<HeartbeatMessage, HeartbeatCommand, HeartbeatOutput, never, HeartbeatState>;
+  readonly #driver: Driver<LinkMessage, HeartbeatCommand, HeartbeatOutput, never, HeartbeatState>;
   readonly #stopListening: () => void;
   #malformed = 0;
   #dropped = 0;
@@ -159,12 +161,14 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     const state = initialState(options);
     const channel = transport.channel(channelName);
     this.#link = new HeartbeatLink(channel, transport);
-    this.#machine = new HeartbeatMachine(machineOptions, state, this.#link);
+    const machine = new LinkedMachine(machineOptions, state, this.#link);
+    this.#machine = machine.inner;
     this.#self = transport.id;
     this.#driver = new Driver({
-      machine: this.#machine,
+      machine,
       clock: this.#clock,
       send: (to, message) => {
+        if (message.type === 'request' || message.type === 'silence') return this.#link.sendSignal(to, message);
         incarnation.markUsed();
         if (!this.#link.send(to, message)) this.#dropped++;
       },
@@ -282,7 +286,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#stopListening();
     this.#driver.close();
     this.#stopAnnounced.resolve();
-    this.#link.announceSilence();
+    this.#link.close();
   }
 
   #fail(cause: unknown, onError: ReportOptions['onError']): void {
@@ -298,7 +302,6 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   #receive(from: NodeId, value: unknown): void {
     const message = this.#link.parse(value);
     if (message === undefined) this.#malformed++;
-    else if (message === 'request') this.#driver.input({ type: 'peer', id: from, up: true });
     else this.#driver.input({ type: 'message', from, message });
   }
 

@@ -1,7 +1,8 @@
 /** Connects the heartbeat machine to a transport, for the features that need more than a schedule. */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
-import { MAX_SKEW_MS, parseMessage, type Heartbeat, type HeartbeatMessage } from './messages.js';
+import { MAX_SKEW_MS, parseMessage, type HeartbeatMessage } from './messages.js';
+import type { LinkMessage, LinkStatus, Signal } from './signals.js';
 
 /** Reading a transport's status is O(peers), so a reading is reused for this long per peer. */
 const STATUS_REUSE_MS_PER_PEER = 0.01;
@@ -10,10 +11,11 @@ const STATUS_REUSE_MS_PER_PEER = 0.01;
  * The heartbeat channel of a transport. On a busy connection, heartbeats wait behind other messages, so a monitor takes
  * those messages as signs of life. A sender that ends its heartbeats must therefore say so: see `Heartbeat.continues`.
  */
-export class HeartbeatLink {
+export class HeartbeatLink implements LinkStatus {
   readonly #channel: Channel;
   readonly #transport: Partial<Pick<Transport, 'status'>>;
-  readonly #lastSent = new Map<NodeId, Heartbeat>();
+  /** The peers that got a heartbeat with `continues`, and no notice of silence since. */
+  readonly #expectingPeers = new Set<NodeId>();
   #received = new Map<NodeId, number>();
   #receivedValidUntil = -Infinity;
 
@@ -25,54 +27,43 @@ export class HeartbeatLink {
   /** Returns `false` if the transport dropped the message. */
   send(to: NodeId, message: HeartbeatMessage): boolean {
     if (message.type === 'stopping') {
-      this.#lastSent.delete(to);
+      this.#expectingPeers.delete(to);
       return this.#channel.send(to, message);
     }
     // A monitor of 0.4.0 would derive the schedule from a very late heartbeat, and reject the following heartbeats as
     // early. It ignores this type.
-    if ((message.offsetMs ?? 0) > MAX_SKEW_MS / 2)
-      return this.#sendBeat(to, message, { ...message, type: 'late-beat' });
-    return this.#sendBeat(to, message, message);
+    const isLate = (message.offsetMs ?? 0) > MAX_SKEW_MS / 2;
+    const isSent = this.#channel.send(to, isLate ? { ...message, type: 'late-beat' } : message);
+    if (isSent && message.continues === true) this.#expectingPeers.add(to);
+    return isSent;
   }
 
-  /** Parses an untrusted value. Returns `request` if a monitor asks for a heartbeat. */
-  parse(value: unknown): HeartbeatMessage | 'request' | undefined {
+  /** Sends a signal. Silence is announced once, and only to a peer that expects more heartbeats. */
+  sendSignal(to: NodeId, signal: Signal): void {
+    if (signal.type === 'request' || this.#expectingPeers.delete(to)) this.#channel.send(to, signal);
+  }
+
+  /** Parses an untrusted value. */
+  parse(value: unknown): LinkMessage | undefined {
     const { type } = Object(value) as { readonly type?: unknown };
-    if (type === 'request') return type;
+    if (type === 'request' || type === 'silence') return { type };
     return parseMessage(type === 'late-beat' ? { ...(value as object), type: 'beat' } : value);
   }
 
-  /** Asks a peer for a heartbeat, because its next scheduled heartbeat may be hours away. */
-  requestHeartbeat(peer: NodeId): void {
-    this.#channel.send(peer, { type: 'request' });
+  /** Announces silence to all peers, once the machine no longer runs. */
+  close(): void {
+    for (const peer of this.#expectingPeers) this.sendSignal(peer, { type: 'silence' });
   }
 
-  /** Tells peers, by default all, that no further heartbeat is on its way. */
-  announceSilence(peers: Iterable<NodeId> = this.#lastSent.keys()): void {
-    for (const peer of peers) {
-      const last = this.#lastSent.get(peer);
-      if (last !== undefined) this.send(peer, { ...last, continues: false });
-      this.#lastSent.delete(peer);
-    }
-  }
-
-  /** Whether heartbeats can wait behind other messages. */
   get isOrdered(): boolean {
     return this.#channel.supports?.ordered === true;
   }
 
-  /** The number of messages received from a peer on all channels; 0 if the transport does not count them. */
   receivedFrom(peer: NodeId, now: number): number {
     if (now > this.#receivedValidUntil) {
       this.#received = new Map(this.#transport.status?.().peers.map(({ id, received }) => [id, received]));
       this.#receivedValidUntil = now + this.#received.size * STATUS_REUSE_MS_PER_PEER;
     }
     return this.#received.get(peer) ?? 0;
-  }
-
-  #sendBeat(to: NodeId, beat: Heartbeat, encoded: object): boolean {
-    const isSent = this.#channel.send(to, encoded);
-    if (isSent && beat.continues === true) this.#lastSent.set(to, beat);
-    return isSent;
   }
 }

@@ -3,12 +3,12 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { WithGpidOrText } from '../../../base/id/gpid.js';
 import { readTime } from '../times.js';
 import type { HeartbeatCommand, HeartbeatOutput } from './commands.js';
-import type { HeartbeatLink } from './link.js';
 import type { HeartbeatMessage } from './messages.js';
 import { Monitor } from './monitor.js';
 import { resolveOptions, type HeartbeatOptions, type ResolvedHeartbeatOptions } from './options.js';
 import { statusOf, type HeartbeatPeer } from './peer.js';
 import { Sender } from './sender.js';
+import type { MachineLink } from './signals.js';
 import { withInfinities, type HeartbeatCounters, type HeartbeatState } from './state.js';
 
 /**
@@ -46,8 +46,8 @@ export class HeartbeatMachine implements Machine<
   /** @throws InvalidOptionError */
   constructor(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState);
   /** @internal */
-  constructor(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState, link: HeartbeatLink);
-  constructor(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState, link?: HeartbeatLink) {
+  constructor(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState, link: MachineLink);
+  constructor(options: WithGpidOrText<HeartbeatOptions>, state: HeartbeatState, link?: MachineLink) {
     this.#options = resolveOptions(options);
     state = withInfinities(state);
     const emit = (output: HeartbeatOutput): void => void this.#outputs.push({ output, after: 0 });
@@ -115,6 +115,11 @@ export class HeartbeatMachine implements Machine<
   /** Like the command `progress`, without the cost of a step. @internal */
   recordProgress(now: number): void {
     this.#sender.progress(now);
+  }
+
+  /** Handles a peer's `silence` signal. @internal */
+  recordSilence(peer: NodeId): void {
+    this.#monitor.recordSilence(peer);
   }
 
   #connected(peer: NodeId): void {

@@ -32,8 +32,8 @@ export interface Heartbeat {
    */
   readonly offsetMs?: number;
   /**
-   * If `true`, the sender repeats its last heartbeat with `false` when it ends or withholds heartbeats. Until then, its
-   * other messages show that it is alive.
+   * If `true`, the sender gives notice when it ends or withholds heartbeats. Until then, its other messages show that
+   * it is alive.
    */
   readonly continues?: boolean;
 }

@@ -6,10 +6,10 @@ import { LinkedMap } from '../../../base/collections/linked-map.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { HeartbeatOutput, SuspicionReason } from './commands.js';
 import { DeadlineQueue } from './deadline-queue.js';
-import type { HeartbeatLink } from './link.js';
 import type { Heartbeat, HeartbeatMessage } from './messages.js';
 import type { ResolvedHeartbeatOptions } from './options.js';
 import { classifyIncarnation, Peer, startTimeOf } from './peer.js';
+import type { MachineLink } from './signals.js';
 import type { HeartbeatCounters, HeartbeatState, PeerCondition, PeerState } from './state.js';
 
 /**
@@ -48,7 +48,7 @@ export class Monitor {
   readonly #peers = new Map<NodeId, Peer>();
   /** Guests that are suspected or stopped, in eviction order: oldest first. */
   readonly #departedGuests = new LinkedMap<NodeId, Peer>();
-  readonly #link: HeartbeatLink | undefined;
+  readonly #link: MachineLink | undefined;
   #tickMs: number;
   #queue: DeadlineQueue;
   /** The peers by their index in the deadline queue. */
@@ -68,7 +68,7 @@ export class Monitor {
     options: ResolvedHeartbeatOptions,
     state: HeartbeatState,
     emit: (output: HeartbeatOutput) => void,
-    link?: HeartbeatLink,
+    link?: MachineLink,
   ) {
     this.#link = link;
     this.#options = options;
@@ -126,16 +126,20 @@ export class Monitor {
   }
 
   receive(from: NodeId, message: HeartbeatMessage, now: number): void {
-    const isSilenceNotice = message.type === 'beat' && message.continues === false;
-    const peer = this.#peers.get(from) ?? (isSilenceNotice ? undefined : this.#admitGuest(from, message, now));
+    const peer = this.#peers.get(from) ?? this.#admitGuest(from, message, now);
     if (peer === undefined) return;
     peer.continues = false; // a rejected message must not count as a sign of life
-    if (isSilenceNotice) return;
     const verdict = classifyIncarnation(peer, message);
     if (verdict === 'begins') this.#startIncarnation(peer, message.run, now);
     else if (verdict !== 'current') return void this.#counters[verdict]++;
     if (message.type === 'beat') this.#onHeartbeat(peer, message, now);
     else this.#onStopping(peer, message.run, now);
+  }
+
+  /** Stops taking a peer's other messages as signs of life, until its next heartbeat. */
+  recordSilence(id: NodeId): void {
+    const peer = this.#peers.get(id);
+    if (peer !== undefined) peer.continues = false;
   }
 
   /** Handles the loss of the connection to a peer. */
@@ -180,7 +184,7 @@ export class Monitor {
       this.#allowForShortPause(peer, now);
       this.#allowForBusyLink(peer, now);
       const { deadline } = peer;
-      if (peer.condition === 'awaited' && deadline > now) this.#link?.requestHeartbeat(peer.id);
+      if (peer.condition === 'awaited' && deadline > now) this.#link?.queueSignal(peer.id, { type: 'request' });
       if (deadline <= now) late.push({ peer, deadline });
       else this.#scheduleCheck(peer, deadline, now);
     }
@@ -200,7 +204,7 @@ export class Monitor {
     if (this.#link === undefined || !peer.continues || !peer.trusted || now < overdueAt(peer, peer.deadline)) return;
     if (now - peer.heardAt > Math.max(MAX_BUSY_MS, MAX_BUSY_INTERVALS * peer.intervalMs)) return;
     const before = peer.traffic;
-    peer.traffic = this.#link.receivedFrom(peer.id, now);
+    peer.traffic = this.#link.status.receivedFrom(peer.id, now);
     if (before === null || peer.traffic <= before) return;
     peer.detector!.expectFrom(now);
     peer.silentFrom = -Infinity;

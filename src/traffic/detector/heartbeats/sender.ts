@@ -1,7 +1,6 @@
 import type { Outgoing } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { HeartbeatOutput, HeartbeatReport } from './commands.js';
-import type { HeartbeatLink } from './link.js';
 import {
   checkLoad,
   checkMetadata,
@@ -11,6 +10,7 @@ import {
   type HeartbeatMetadata,
 } from './messages.js';
 import type { ResolvedHeartbeatOptions } from './options.js';
+import type { MachineLink } from './signals.js';
 import type { HeartbeatCounters, HeartbeatState } from './state.js';
 
 /**
@@ -23,7 +23,7 @@ export class Sender {
   readonly #counters: HeartbeatCounters;
   readonly #emit: (output: HeartbeatOutput) => void;
   readonly #targets: Set<NodeId>;
-  readonly #link: HeartbeatLink | undefined;
+  readonly #link: MachineLink | undefined;
   /** The new or reconnected peers that get a heartbeat without waiting for the schedule. */
   readonly #newcomers = new Set<NodeId>();
   #progressAt: number;
@@ -39,7 +39,7 @@ export class Sender {
     options: ResolvedHeartbeatOptions,
     state: HeartbeatState,
     emit: (output: HeartbeatOutput) => void,
-    link?: HeartbeatLink,
+    link?: MachineLink,
   ) {
     this.#link = link;
     this.#options = options;
@@ -86,7 +86,7 @@ export class Sender {
   stopSendingTo(peer: NodeId): void {
     this.#targets.delete(peer);
     this.#newcomers.delete(peer);
-    this.#link?.announceSilence([peer]);
+    this.#link?.queueSignal(peer, { type: 'silence' });
   }
 
   /** Sets the load and metadata that later heartbeats carry. @throws InvalidOptionError */
@@ -115,7 +115,7 @@ export class Sender {
       this.#pendingBeat = { sequence, sentAt: now };
     } else {
       this.#counters.withheld++;
-      this.#link?.announceSilence();
+      for (const peer of this.#targets) this.#link?.queueSignal(peer, { type: 'silence' });
     }
   }
 
@@ -155,7 +155,7 @@ export class Sender {
       this.#load ?? undefined,
       this.#metadata ?? undefined,
     );
-    if (this.#link?.isOrdered === true) beat.continues = true;
+    if (this.#link?.status.isOrdered === true) beat.continues = true;
     return beat;
   }
 }

@@ -1,0 +1,44 @@
+import type { Effects, Input, Machine, Outgoing } from '../../../base/core/machine.js';
+import type { HeartbeatCommand, HeartbeatOutput } from './commands.js';
+import { HeartbeatMachine } from './machine.js';
+import type { HeartbeatOptions } from './options.js';
+import type { LinkMessage, LinkStatus, MachineLink } from './signals.js';
+import type { HeartbeatState } from './state.js';
+
+/** The machine that `Heartbeats` runs: a `HeartbeatMachine` whose effects also include signals. */
+export class LinkedMachine implements Machine<LinkMessage, HeartbeatCommand, HeartbeatOutput, never, HeartbeatState> {
+  readonly inner: HeartbeatMachine;
+  readonly #signals: Outgoing<LinkMessage>[] = [];
+
+  constructor(options: HeartbeatOptions, state: HeartbeatState, status: LinkStatus) {
+    const link: MachineLink = {
+      status,
+      queueSignal: (to, message) => void this.#signals.push({ to, message, after: 0 }),
+    };
+    this.inner = new HeartbeatMachine(options, state, link);
+  }
+
+  get wakeAt(): number {
+    return this.inner.wakeAt;
+  }
+
+  step(input: Input<LinkMessage, HeartbeatCommand>, now: number): void {
+    if (input.type !== 'message') return this.inner.step(input, now);
+    const { from, message } = input;
+    // A request is answered like a new connection: with a heartbeat at once.
+    if (message.type === 'request') this.inner.step({ type: 'peer', id: from, up: true }, now);
+    else if (message.type === 'silence') this.inner.recordSilence(from);
+    else this.inner.step({ type: 'message', from, message }, now);
+  }
+
+  take(): Effects<LinkMessage, HeartbeatOutput, never> {
+    const effects = this.inner.take();
+    if (this.#signals.length === 0) return effects;
+    // Signals go first, because a heartbeat of the same turn ends the silence.
+    return { ...effects, messages: [...this.#signals.splice(0), ...effects.messages] };
+  }
+
+  state(): HeartbeatState {
+    return this.inner.state();
+  }
+}

@@ -1,0 +1,33 @@
+import { describe, expect, it } from 'vitest';
+import { initialState, type HeartbeatCommand } from '../../../../src/entries/detector/heartbeats.js';
+import { LinkedMachine } from '../../../../src/traffic/detector/heartbeats/linked-machine.js';
+import { gpidOf } from './any-message.js';
+
+function start(type: 'watch' | 'beatTo'): LinkedMachine {
+  const options = { gpid: gpidOf(1, 1), firstHeartbeatMs: 2000, progressTimeoutMs: 500 };
+  const machine = new LinkedMachine(options, initialState(options), { isOrdered: true, receivedFrom: () => 0 });
+  sentAfter(machine, 0, { type, peer: 'b' });
+  return machine;
+}
+
+function sentAfter(machine: LinkedMachine, now: number, ...commands: HeartbeatCommand[]): string[] {
+  machine.step({ type: 'wake' }, now);
+  for (const command of commands) machine.step({ type: 'command', command }, now);
+  return machine.take().messages.map(({ to, message }) => `${message.type} ${to}`);
+}
+
+describe('the effects of a linked heartbeat machine', () => {
+  it('include one request for the heartbeat of an awaited peer', () => {
+    const machine = start('watch');
+    expect([sentAfter(machine, 600), sentAfter(machine, 601)]).toEqual([['request b'], []]);
+  });
+
+  it('announce silence when a heartbeat is withheld', () => {
+    expect(sentAfter(start('beatTo'), 1000)).toEqual(['silence b']);
+  });
+
+  it('announce silence before the heartbeat that ends it', () => {
+    const sent = sentAfter(start('beatTo'), 100, { type: 'stopBeatingTo', peer: 'b' }, { type: 'beatTo', peer: 'b' });
+    expect(sent).toEqual(['silence b', 'beat b']);
+  });
+});
