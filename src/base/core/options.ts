@@ -181,19 +181,22 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
 
 /**
  * A lightweight {@link checkOptionKeys} for small primitives. The warning lists all options, which keeps spelling
- * suggestions and logger adapters out of the bundle. Do not use it for a call that accepts `log` or a security option.
+ * suggestions and logger adapters out of the bundle. Do not use it for a call that accepts a security option.
+ *
+ * @param warn - for a call that accepts `log`, pass `createWarnOnce(options)`
  */
 export function checkOptionKeysLite<Options extends object | undefined, const Keys extends string>(
   apiName: string,
   options: Options,
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
+  warn = warnOnce,
 ): Options {
   if (typeof options !== 'object' || options === null) return options;
   const knownKeys = parseKeys(keys);
   for (const key of Object.keys(options)) {
     if (knownKeys.has(key) || Reflect.get(options, key) === undefined) continue;
     const problem = `${key} is not an option of ${apiName}`;
-    warnOnce(problem, 'unknown-option', () => `${problem}; it takes ${[...knownKeys].join(', ')}`);
+    warn(problem, 'unknown-option', () => `${problem}; it takes ${[...knownKeys].join(', ')}`);
   }
   return options;
 }

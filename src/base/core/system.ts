@@ -96,6 +96,9 @@ export const dateAfter = (ms: number): Date => new Date(Date.now() + Math.ceil(m
 /** The `Date` of a time, in milliseconds since the Unix epoch. It reads no clock. */
 export const dateAt = (ms: number | string): Date => new Date(ms);
 
+/** The global object, where all copies of this package in a thread share state under `Symbol.for` keys. */
+export const systemGlobals: object = globalThis;
+
 /** The subset of `AsyncLocalStorage` that this library uses. */
 interface AsyncStorage<Value> {
   run<Result>(value: Value, work: () => Result): Result;

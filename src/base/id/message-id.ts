@@ -2,6 +2,7 @@
 import { MalformedError, QuorateError } from '../core/errors.js';
 import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { warnOnce } from '../core/report.js';
+import { systemGlobals } from '../core/system.js';
 import { compareGpids, formatGpid, parseGpid, parseOption, type Gpid } from './gpid.js';
 
 /** The parts of a message id. */
@@ -74,7 +75,7 @@ interface LocalIds {
 }
 
 const LOCAL_IDS = /* @__PURE__ */ Symbol.for('quorate.message-ids');
-const globals = globalThis as { [LOCAL_IDS]?: LocalIds };
+const globals: { [LOCAL_IDS]?: LocalIds } = systemGlobals;
 
 interface Counter {
   next: number;

@@ -13,15 +13,7 @@ export { deferred, unlessAborted, waitAtMost, watchTimeout, withTimeout } from '
 export type { Deferred, WaitLimit } from './timeout.js';
 export { sleep, sleepInBackground, WakeablePause } from './sleep.js';
 export { markAsBackground, holdProcess, isBackgroundSignal, holdProcessUntil } from './process-hold.js';
-export {
-  checkSignal,
-  hasStreamingBody,
-  linkAbortToBody,
-  linkAbort,
-  recordLastError,
-  onAbort,
-  withAnySignal,
-} from './signals.js';
+export { checkSignal, linkAbortToBody, linkAbort, recordLastError, onAbort, withAnySignal } from './signals.js';
 export { expectWork, runObserved, withSkippedTime } from './simulated.js';
 export { after, onDeadline, soon } from './timers.js';
 export { WaitingCalls } from './waiting-calls.js';

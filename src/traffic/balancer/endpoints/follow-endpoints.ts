@@ -1,7 +1,8 @@
 import { describeValue, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkNumber, checkOptionKeysLite, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import {
+  createWarnOnce,
   resolveOnError,
   reporter,
   type LogOptions,
@@ -70,7 +71,8 @@ export async function followEndpoints(
   options: FollowEndpointsOptions = {},
 ): Promise<void> {
   checkOptions('options', options);
-  checkOptionKeys('followEndpoints', options, 'signal onEndpoints onError log allowEmpty maxNodes');
+  const warn = createWarnOnce(options);
+  checkOptionKeysLite('followEndpoints', options, 'signal onEndpoints onError log allowEmpty maxNodes', warn);
   checkBalancer('balancer', balancer);
   if (!(Symbol.asyncIterator in Object(source)))
     throw new InvalidOptionError('source', source, 'an async iterable of lists; for one list, use replaceNodes');
