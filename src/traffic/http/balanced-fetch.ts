@@ -76,6 +76,7 @@ export interface BalancedFetchOptions extends ServersOptions {
 /** A `fetch` that spreads requests over interchangeable servers. Create one with {@link balancedFetch}. */
 export class BalancedFetch implements AsyncDisposable {
   readonly #pool: ServerPool;
+  /** Call it without `this`, or the `fetch` of a browser throws. */
   readonly #fetch: Fetch;
   readonly #origin: string | undefined;
   readonly #needsHeaders: boolean;
@@ -219,7 +220,7 @@ export class BalancedFetch implements AsyncDisposable {
       // A user's own `fetch` may add credentials to each call, so it is never given the target of a redirect.
       pendingResponse = this.#tracksRedirect(request)
         ? fetchTrackingRedirect(url, request, attempt)
-        : this.#fetch(inputFor(url, request), { ...init, signal });
+        : this.#fetch.call(undefined, inputFor(url, request), { ...init, signal });
       return await unlessAborted(pendingResponse, signal);
     } catch (error) {
       if (signal.aborted) pendingResponse?.then(discard, () => {}); // discard a late response
@@ -246,7 +247,11 @@ export class BalancedFetch implements AsyncDisposable {
     const probe = { ...init, method: 'OPTIONS', headers: {}, body: null, redirect: 'manual' } as const;
     try {
       const limit = { clock: this.#pool.clock, timeoutMs, signal, what: server };
-      discard(await withTimeout(limit, (probeSignal) => this.#fetch(`${server}/`, { ...probe, signal: probeSignal })));
+      discard(
+        await withTimeout(limit, (probeSignal) =>
+          this.#fetch.call(undefined, `${server}/`, { ...probe, signal: probeSignal }),
+        ),
+      );
       return false;
     } catch (probeError) {
       return wasNotSent(probeError) && isTlsError(probeError) === isTlsError(error);

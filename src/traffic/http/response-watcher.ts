@@ -173,7 +173,7 @@ function wrapPrototype(original: Response, watcher: ResponseWatcher): object {
     },
     clone(this: WatchedResponse): Response {
       const substitute = this[SUBSTITUTE];
-      if (substitute !== undefined) return substitute.clone();
+      if (substitute !== undefined) return cloneSubstitute(substitute, this);
       // The clone shares the attempt, because reading either copy downloads the whole body.
       return attachAttempt(original.clone.call(this), this[ATTEMPT], prototype);
     },
@@ -219,7 +219,8 @@ function substituteFor(response: WatchedResponse, original: Response, watcher: R
       while (next.value?.byteLength === 0) next = await reader.read(); // a byte stream rejects empty chunks
       if (!next.done) {
         watcher.startUnreadTimer(attempt);
-        return controller.enqueue(next.value);
+        // Copy the chunk: a byte stream detaches its buffer, which other chunks may share.
+        return controller.enqueue(Uint8Array.prototype.slice.call(next.value));
       }
       end();
       controller.close();
@@ -231,7 +232,18 @@ function substituteFor(response: WatchedResponse, original: Response, watcher: R
     },
   });
   const SameClass = original.constructor as typeof Response;
-  return new SameClass(stream, { headers: response.headers });
+  const { status, headers } = response;
+  const allowsBody = status >= 200 && status < 600 && ![204, 205, 304].includes(status);
+  return new SameClass(stream, { headers, ...(allowsBody && { status }) });
+}
+
+/** Clones a substitute, with the fields of `response` that the constructor of `Response` cannot always set. */
+function cloneSubstitute(substitute: Response, response: Response): Response {
+  const copy = (Object.getPrototypeOf(substitute) as Response).clone.call(substitute);
+  for (const key of ['ok', 'redirected', 'status', 'statusText', 'type', 'url'] as const)
+    Object.defineProperty(copy, key, { value: response[key], configurable: true });
+  const clone = (): Response => cloneSubstitute(copy, response);
+  return Object.defineProperty(copy, 'clone', { value: clone, configurable: true, writable: true });
 }
 
 /** Cancels an unwanted response, to free its connection. */

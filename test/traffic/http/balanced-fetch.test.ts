@@ -806,3 +806,13 @@ describe('balancedFetch', () => {
     expect(sent[0]!.init.signal!.reason).toBe('enough');
   });
 });
+
+it('`balancedFetch` calls a custom `fetch` without `this`, as browsers require', async () => {
+  const receivers: unknown[] = [];
+  function fetch(this: unknown): Promise<Response> {
+    receivers.push(this);
+    return Promise.resolve(new Response(null));
+  }
+  await balancedFetch({ servers: ['http://a'], fetch }).fetch('/');
+  expect(receivers).toEqual([undefined]);
+});

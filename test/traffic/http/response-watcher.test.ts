@@ -216,3 +216,27 @@ describe('a response body', () => {
     expect(await Promise.all([response.clone().text(), response.text()])).toEqual(['by a', 'by a']);
   });
 });
+
+describe('a response whose `body` was accessed', () => {
+  it.each([404, 999])('gives its status %i and its URL to its clones', async (status) => {
+    const { api } = await serve((_, response) => response.writeHead(status, 'No').end('no'));
+    const response = await api.fetch('/x');
+    expect(response.body).not.toBeNull();
+    const clone = response.clone().clone();
+    expect(clone).toMatchObject({ status, statusText: 'No', ok: false, url: response.url, type: 'basic' });
+    expect([await clone.text(), await response.text()]).toEqual(['no', 'no']);
+  });
+
+  it('streams all chunks when they share one buffer', async () => {
+    const bytes = new TextEncoder().encode('abcdef');
+    const pieces = new ReadableStream({
+      start(controller) {
+        for (const start of [0, 3]) controller.enqueue(bytes.subarray(start, start + 3));
+        controller.close();
+      },
+    });
+    const api = balancedFetch({ servers: ['http://a'], fetch: () => Promise.resolve(new Response(pieces)) });
+    const { body } = await api.fetch('/');
+    expect(await new Response(body).text()).toBe('abcdef');
+  });
+});
