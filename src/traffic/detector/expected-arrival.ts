@@ -63,7 +63,7 @@ export abstract class ExpectedArrival extends Detector {
     return slots.slice(0, Slot.End).concat(this.origins.save(slots.slice(Slot.End)));
   }
 
-  /** Continues from the {@link state} of a detector of the same class and options. */
+  /** Continues from the `state()` of a detector of the same class and options. */
   override restore(state: readonly number[]): void {
     const numbers = readState(state, this.length + this.origins.savedLength);
     super.restore([...numbers.slice(0, Slot.End), ...this.origins.restore(numbers.slice(Slot.End))]);
