@@ -85,7 +85,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
       group.done(NOT_SENT);
       if (exhausted?.has(group.node)) break; // a custom group balancer ignores `setAvailable`
       (exhausted ??= new Set()).add(group.node);
-      if (exhausted.size === MAX_CHOICES) return this.#scanGroupsAfter(group.node, context, overloadError);
+      if (exhausted.size === MAX_CHOICES) return this.#scanGroupsAfter(group.node, exhausted, context, overloadError);
     }
     throw overloadError ?? new NoNodeError(this.nodes.length);
   }
@@ -132,11 +132,12 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     this.#stale.add(key);
   }
 
-  /** Tries all groups in order, starting after `last`. */
-  #scanGroupsAfter(last: string, context: Context, overloadError: QuorateError | undefined): Lease {
+  /** Tries the remaining groups in order, starting after `last`. */
+  #scanGroupsAfter(last: string, tried: ReadonlySet<string>, context: Context, overloadError?: QuorateError): Lease {
     const groups = Array.from(this.groups);
     const next = groups.findIndex(({ key }) => key === last) + 1;
     for (const group of [...groups.slice(next), ...groups.slice(0, next)]) {
+      if (tried.has(group.key)) continue;
       const lease =
         this.#groupBalancer.stateOf?.(group.key)?.weight === 0 ? undefined : this.#groupBalancer.pickNode(group.key);
       const found = lease && this.attempt(group, context);
