@@ -141,6 +141,17 @@ export const ACCEPTED: readonly Accepted[] = [
   },
   {
     reason: 'internal or wording',
+    change: 'The private class `Members` builds its schedule from `reasons`, instead of `available`.',
+    tests: [
+      {
+        file: 'traffic/balancer/growth.system.test.ts',
+        name: 'the cost of a failed pick a balancer with no eligible node does not rescan its nodes until a node changes',
+        failsWith: 'expected function to throw an error',
+      },
+    ],
+  },
+  {
+    reason: 'internal or wording',
     change: "A pick's view replaces the internal field `isFurtherAttempt`.",
     tests: [
       {

@@ -4,6 +4,7 @@ import { ConsistentHashing, LeastConnections, NoNodeError, type Balancer, type L
 import { CookieSessions, PreferLocal, TwoLevels } from 'quorate/balancer/layers';
 import { RendezvousHash } from 'quorate/hashing';
 import { Members, UncountedMember } from '../../../src/traffic/balancer/members.js';
+import { DOWN } from '../../../src/traffic/balancer/reasons.js';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
 
@@ -18,10 +19,10 @@ describe('the cost of a failed pick', () => {
 
       protected member(node: string, order: number): UncountedMember {
         const member = new UncountedMember(node, order);
-        let available = false;
-        return Object.defineProperty(member, 'available', {
-          get: () => (looks++, available),
-          set: (value: boolean) => (available = value),
+        let reasons = DOWN;
+        return Object.defineProperty(member, 'reasons', {
+          get: () => (looks++, reasons),
+          set: (value: number) => (reasons = value),
         });
       }
     }
