@@ -118,6 +118,7 @@ export default defineConfig(
       '**/node_modules',
       'test/e2e/orms',
       'test/e2e/frameworks',
+      'test/e2e/consumers/projects',
       'test/compat/released/**/*.{js,mjs}',
     ],
   },

@@ -37,7 +37,7 @@ export default {
     },
   },
   // Packages of their own, which only their tests install.
-  ignore: ['test/e2e/{orms,frameworks}/**'],
+  ignore: ['test/e2e/{orms,frameworks}/**', 'test/e2e/consumers/projects/**'],
   // A deprecated name is a second export of the same value.
   exclude: ['duplicates'],
   ignoreExportsUsedInFile: { interface: true, type: true },
