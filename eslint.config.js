@@ -91,6 +91,8 @@ const rawForms = [
   [callOf('emitWarning'), 'reporter or warn of base/core'],
   [callOf('checkOptionNames'), 'checkOptionKeys of base/core'],
   ['ImportExpression:not(TryStatement > .block *)', 'a static import, or a try block with notLoaded of base/core'],
+  // For targets before ES2022, TypeScript moves private methods out of their class, where `super` is a syntax error.
+  ["MethodDefinition[key.type='PrivateIdentifier'] Super", 'a private field with an arrow function'],
 ].map(([selector, replacement]) => ({ selector, message: `Use ${replacement}.` }));
 const homes = [
   'src/base/waiting/*.ts',

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { defineConfig } from 'tsup';
+import { buildCommonJs } from './scripts/build-commonjs.js';
 import { entries, optionalPackages, programs } from './scripts/entries.js';
 import { filesOfThePage } from './scripts/files-of-the-page.js';
 import { mergeChunks } from './scripts/merge-chunks.js';
@@ -15,6 +16,7 @@ export default defineConfig({
   external: optionalPackages, // otherwise a copy of each would be in the package
   splitting: true,
   clean: true,
+  onSuccess: buildCommonJs,
   plugins: [
     {
       // Each entry imports every chunk that it reaches, for side effects that we do not have. Bundlers drop these too.

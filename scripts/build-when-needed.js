@@ -18,7 +18,8 @@ const scripts = [
   'scripts/entries.js',
   'scripts/merge-chunks.js',
   'scripts/describe-constructors.js',
-  'scripts/declare-platform.js',
+  'scripts/declare-entries.js',
+  'scripts/build-commonjs.js',
 ];
 /** A lock file with the pid of the building process. Other processes wait, then find the package built. */
 const lock = join(tmpdir(), `quorate-build-${root.replaceAll(/\W+/g, '-')}`);

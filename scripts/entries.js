@@ -26,6 +26,9 @@ export const entries = Object.entries(manifest.exports).flatMap(([subpath, targe
   return [{ subpath, name: manifest.name + subpath.slice(1), source: `src/${key}.ts`, output: `dist/${key}.js`, key }];
 });
 
+/** The CommonJS build. It also holds the type declarations, which both formats share. */
+export const COMMONJS_FOLDER = 'dist/cjs';
+
 /** The programs of the package, read from `bin` in package.json. */
 export const programs = Object.values(manifest.bin).map((output) => {
   const key = output.replace(/^dist\//, '').replace(/\.js$/, '');

@@ -83,14 +83,14 @@ class NodeCompatibleEmitter extends EventEmitter implements NodeEmitter {
     return this;
   }
 
-  #add(event: EventName, entry: ListenerEntry): this {
+  readonly #add = (event: EventName, entry: ListenerEntry): this => {
     if (entry.once) super.once(event, entry.listener, entry.context);
     else super.on(event, entry.listener, entry.context);
     const entries = this.#entries.get(event) ?? [];
     entries.push(entry);
     this.#entries.set(event, entries);
     return this;
-  }
+  };
 
   /** Moves the newest listener to the front. An `emit` in progress continues with the old list. */
   #moveLastToFront(event: EventName): this {

@@ -77,7 +77,7 @@ export class StepPromise extends Promise<unknown> {
 
   #derive(onValue?: Callback | null, onError?: Callback | null): StepPromise {
     this.#isDeriving = true;
-    const derived = super.then(onValue, onError) as StepPromise;
+    const derived = Promise.prototype.then.call(this, onValue, onError) as StepPromise;
     this.#isDeriving = false;
     return derived;
   }

@@ -49,9 +49,9 @@ export class SlowJournal extends MemoryJournal {
     this.#flush();
   }
 
-  #flush(): void {
+  readonly #flush = (): void => {
     const writes = this.#writes;
     this.#writes = [];
     for (const { records, resolve } of writes) resolve(super.append(records));
-  }
+  };
 }

@@ -90,7 +90,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   }
 
   /** Picks the last resort. A server that is only full is not a reason to use one. */
-  #pickEjected(context: Context, view: PickView): Lease | undefined {
+  readonly #pickEjected = (context: Context, view: PickView): Lease | undefined => {
     if (this.#ejected.size === 0 || view.allowsLastResort === false) return undefined;
     if (this.nodes.some((node) => !view.excluded.has(node) && isUsable(this, node))) return undefined;
     for (const [node, probation] of [...this.#ejected]) {
@@ -105,7 +105,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
       }
     }
     return undefined;
-  }
+  };
 
   /** Whether an overridden `allows` would let the server be picked if it were not ejected. */
   #subclassAllows(node: string): boolean {

@@ -243,14 +243,14 @@ export class SessionTable<Context> extends Layer<Context> {
   }
 
   /** A lease on the session's server, if that is available. */
-  #pickSticky(session: StickySession): Lease | undefined {
+  readonly #pickSticky = (session: StickySession): Lease | undefined => {
     const { node } = session;
     const lease = super.pickNode(node);
     if (lease === undefined && this.#waitsWhenFull) throwIfFull(this, node, this.pickView);
     if (lease !== undefined) session.mover = undefined;
     else if (this.#throwsIfUnavailable && this.has(node)) throw new SessionUnavailableError(node);
     return lease;
-  }
+  };
 
   /**
    * Moves a session whose request went to a different server. A first attempt moves the session at once, and moves it

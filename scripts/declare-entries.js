@@ -1,12 +1,13 @@
 /**
  * The last step of the build. It makes each entry's declarations reference the platform types they need, so that they
- * compile without a special `lib` or `@types/node`.
+ * compile without a special `lib` or `@types/node`. The declarations of the ES modules re-export those of the CommonJS
+ * build, so that a class is the same type in both.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { posix } from 'node:path';
-import { entries } from './entries.js';
+import { COMMONJS_FOLDER, entries } from './entries.js';
 
-const PLATFORM = 'dist/platform.d.ts';
+const PLATFORM = `${COMMONJS_FOLDER}/platform.d.ts`;
 
 writeFileSync(
   PLATFORM,
@@ -23,7 +24,9 @@ interface URL {}
 );
 
 for (const { key } of entries) {
-  const file = `dist/${key}.d.ts`;
+  const file = `${COMMONJS_FOLDER}/${key}.d.ts`;
   const path = posix.relative(posix.dirname(file), PLATFORM);
   writeFileSync(file, `/// <reference path="${path}" />\n${readFileSync(file, 'utf8')}`);
+  const root = '../'.repeat(key.split('/').length);
+  writeFileSync(`dist/${key}.d.ts`, `export * from '${root}${COMMONJS_FOLDER}/${key}.js';\n`);
 }
