@@ -60,6 +60,12 @@ function testBlockingCall({ prepare, timesOut }: WaitCheck): void {
 
   if (timesOut === undefined) return;
 
+  it('includes the caller in the stack of a timeout', async () => {
+    const { call } = await prepare(createFixture());
+    const placeOrder = async () => void (await call({ timeoutMs: 20 }));
+    await expect(placeOrder()).rejects.toHaveProperty('stack', expect.stringContaining('placeOrder'));
+  });
+
   it('rejects after `timeoutMs`', async () => {
     const { call } = await prepare(createFixture());
     await expect(call({ timeoutMs: 5 })).rejects.toMatchObject({ code: timesOut });

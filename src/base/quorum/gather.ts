@@ -2,6 +2,7 @@
  * `gather` sends a request to the members of a quorum system, and collects their answers until a quorum has accepted or
  * none is possible. It can start with a few members, and add more when these fail or are slow.
  */
+import { withCallerStack } from '../core/caller-stack.js';
 import type { Cancel, Clock } from '../core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
@@ -206,7 +207,9 @@ export class GatherCall<Answer> {
   }
 
   get result(): Promise<Gathered<Answer>> {
-    return this.#decision.promise;
+    return this.#decision.promise.catch((error: unknown) => {
+      throw error instanceof QuorumNotReachedError ? withCallerStack(error) : error;
+    });
   }
 
   get isDecided(): boolean {

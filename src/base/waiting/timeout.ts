@@ -1,3 +1,4 @@
+import { withCallerStack } from '../core/caller-stack.js';
 import type { Cancel, Clock } from '../core/clock.js';
 import { TimeoutError, type Outcome } from '../core/errors.js';
 import { holdProcess } from './process-hold.js';
@@ -79,9 +80,10 @@ export async function withTimeout<Result>(
     if (!awaitsAction) reject(reason); // reject before aborting, or the action's own rejection could win
     controller.abort(reason);
   };
+  let timeout: TimeoutError | undefined;
   const end = watchTimeout(
     limit,
-    () => giveUp(new TimeoutError(what, timeoutMs, { outcome, cause: lastErrorHolder.error })),
+    () => giveUp((timeout = new TimeoutError(what, timeoutMs, { outcome, cause: lastErrorHolder.error }))),
     giveUp,
   );
   const release = awaitsAction && limit.letsProcessExit !== true ? holdProcess(limit.clock) : undefined;
@@ -93,6 +95,7 @@ export async function withTimeout<Result>(
   try {
     return await promise;
   } finally {
+    if (timeout) withCallerStack(timeout);
     end();
     release?.();
   }

@@ -1,3 +1,4 @@
+import { withCallerStack } from '../../base/core/caller-stack.js';
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
 import { deferred, watchTimeout } from '../../base/waiting/index.js';
@@ -64,13 +65,15 @@ export class EngineCalls {
       reject(reason);
       call.abort(reason);
     };
-    const timeOut = (): void => giveUp(new TimeoutError(engine, timeoutMs));
+    let timeout: TimeoutError | undefined;
+    const timeOut = (): void => giveUp((timeout = new TimeoutError(engine, timeoutMs)));
     const unwatch = watchTimeout({ clock, timeoutMs, signal: callerSignal }, timeOut, giveUp);
     this.#inFlight.add(giveUp);
     try {
       action(call.signal).then(resolve, reject);
       return await promise;
     } finally {
+      if (timeout) withCallerStack(timeout);
       unwatch();
       this.#inFlight.delete(giveUp);
     }

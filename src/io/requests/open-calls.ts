@@ -1,3 +1,4 @@
+import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.js';
 import type { Clock } from '../../base/core/clock.js';
 import { TimeoutError } from '../../base/core/errors.js';
 import { checkSignal, Deadlines, deferred, holdProcess, onAbort, type Deferred } from '../../base/waiting/index.js';
@@ -116,7 +117,12 @@ export function openCall<Result>(
     const release = clock && holdProcess(clock);
     const call: OpenCall<Result> = {
       resolve: (result) => (release?.(), unwatch?.(), resolve(result)),
-      reject: (reason) => (release?.(), unwatch?.(), reject(reason)),
+      reject: (reason) => {
+        release?.();
+        unwatch?.();
+        if (isOwnTimeout(reason, signal)) resolve(rejectWithCallerStack(reason));
+        else reject(reason);
+      },
       deadline,
     };
     const unwatch = signal && onAbort(signal, () => call.reject(signal.reason));

@@ -2,6 +2,7 @@
  * Request-response calls on top of a transport channel, which itself only carries one-way messages. This file has the
  * public API and the requesting side; `RequestServer` is the serving side.
  */
+import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.js';
 import { NumberMap } from '../../base/collections/number-map.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { ERRORS } from '../../base/core/error-table.js';
@@ -299,7 +300,11 @@ export class ChannelRequests implements Requests {
   }
 
   #request(to: NodeId, body: unknown, options: RequestOptions, context?: TracedRequest): Promise<unknown> {
-    return new Promise((resolve, reject) => this.begin(to, body, options, { resolve, reject }, context?.traceparent));
+    return new Promise((resolve, reject) => {
+      const fail = (reason: unknown): void =>
+        isOwnTimeout(reason, options.signal) ? resolve(rejectWithCallerStack(reason)) : reject(reason);
+      this.begin(to, body, options, { resolve, reject: fail }, context?.traceparent);
+    });
   }
 
   /** Sends a request without allocating a promise or a trace span. @throws if the request could not be sent */

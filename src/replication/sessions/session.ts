@@ -2,6 +2,7 @@
  * The client's side of a session. It numbers each command and retries it, and the log drops the duplicates. The
  * proposer's `news` signal ends a retry's backoff early.
  */
+import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.js';
 import { LinkedMap } from '../../base/collections/linked-map.js';
 import { NumberMap } from '../../base/collections/number-map.js';
 import { checkBytes, copyBytes } from '../../base/core/bytes.js';
@@ -194,8 +195,9 @@ class PendingCommand<Result> {
   readonly length: number;
   /** The bytes of the last attempt, which end with the payload; `null` before the first attempt. */
   sent: Uint8Array | null = null;
-  readonly resolve: (result: Result) => void;
+  readonly resolve: (result: Result | Promise<never>) => void;
   readonly reject: (reason: unknown) => void;
+  readonly signal: AbortSignal | undefined;
   /** Removes the abort listener. */
   unwatch: Cancel | undefined = undefined;
   /** The sequence number; 0 while the call is queued. */
@@ -207,13 +209,14 @@ class PendingCommand<Result> {
     owner: CallOwner<PendingCommand<Result>, Result>,
     payload: Uint8Array,
     options: CallOptions | undefined,
-    resolve: (result: Result) => void,
+    resolve: (result: Result | Promise<never>) => void,
     reject: (reason: unknown) => void,
   ) {
     this.payload = payload;
     this.length = payload.length;
     this.resolve = resolve;
     this.reject = reject;
+    this.signal = options?.signal;
     this.attempts = new RetryingCall(owner, this, options);
   }
 }
@@ -376,7 +379,8 @@ class ClientSession<Result> implements Session<Result> {
   }
 
   #reject(call: PendingCommand<Result>, reason: unknown): void {
-    call.reject(reason);
+    if (isOwnTimeout(reason, call.signal)) call.resolve(rejectWithCallerStack(reason));
+    else call.reject(reason);
     this.#end(call);
   }
 

@@ -1,4 +1,5 @@
 /** The client side of a replicated state: turns method calls into requests to the leader. */
+import { withCallerStack } from '../../base/core/caller-stack.js';
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkOptions } from '../../base/core/options.js';
@@ -189,7 +190,7 @@ export class Caller {
   /** Retries on a new session if the session expired and the command certainly did not run. Otherwise throws. */
   #retryOrThrow(name: string, error: unknown, payload: Uint8Array, options: CallOptions | undefined): Promise<unknown> {
     if (isQuorateError(error, 'timeout')) throw this.#timeoutError(name, error);
-    if (!isQuorateError(error, 'session-expired')) throw withCallerStack(error);
+    if (!isQuorateError(error, 'session-expired')) throw isQuorateError(error) ? withCallerStack(error) : error;
     // The first command that finds the session expired opens a new session for all.
     if (this.#session?.status().expired === true) {
       this.#opening = null; // this client was silent for too long
@@ -243,7 +244,7 @@ export class Caller {
     try {
       result = await this.withRetries(call.name, attempt, signal);
     } catch (error) {
-      throw error === signal?.reason ? error : withCallerStack(error);
+      throw isQuorateError(error) && error !== signal?.reason ? withCallerStack(error) : error;
     }
     return valueOf(result as CallResult | null);
   }
@@ -332,14 +333,4 @@ export class Caller {
 /** Whether the previous attempt failed because the leader changed twice while the request was in flight. */
 function leaderChangedTwice(failure: QuorateError | undefined): boolean {
   return failure?.code === 'not-leader' && failure.outcome === 'unknown';
-}
-
-/**
- * An error received in a message has the transport's stack. Replaces it with the caller's stack, if the engine supports
- * that.
- */
-function withCallerStack(error: unknown): unknown {
-  const { captureStackTrace } = Error as { readonly captureStackTrace?: (error: object) => void };
-  if (isQuorateError(error)) captureStackTrace?.(error);
-  return error;
 }

@@ -1,3 +1,4 @@
+import { isOwnTimeout, withCallerStack } from '../../base/core/caller-stack.js';
 import { TimeoutError } from '../../base/core/errors.js';
 import { Batch, checkSignal, deferred, waitAtMost } from '../../base/waiting/index.js';
 import { SendBuffer } from '../engine-client/send-buffer.js';
@@ -85,7 +86,7 @@ export class Adder {
       return added;
     } catch (error) {
       fail(request, error);
-      throw error;
+      throw isOwnTimeout(error, signal) ? withCallerStack(error) : error;
     }
   }
 

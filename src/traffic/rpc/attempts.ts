@@ -2,6 +2,7 @@
  * The client side of one RPC call: picks a server, and retries or hedges the call. An error's `outcome` is `failed` if
  * the call certainly had no effect, and otherwise `unknown`.
  */
+import { isOwnTimeout, withCallerStack } from '../../base/core/caller-stack.js';
 import type { Clock } from '../../base/core/clock.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
@@ -209,6 +210,7 @@ export class Attempts implements Waiter {
     } catch (lastError) {
       const error = lastError instanceof NoNodeError && lastError.nodes === 0 ? noServersError(call) : lastError;
       markCallError(error);
+      if (isOwnTimeout(error, call.signal)) withCallerStack(error);
       throw this.#uncertainAttempts > 0 && error !== call.signal?.reason ? withUnknownOutcome(error) : error;
     }
   }

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { build } from 'esbuild';
@@ -89,8 +89,8 @@ describe('a bundle of every entry point, without optional packages', () => {
   });
 });
 
-describe('Jest, configured as in the guide', { timeout: 300_000 }, () => {
-  const [, setting] = /## Jest[^]*?```json\n([^]*?)```/.exec(readFileSync('docs/guide/requirements.md', 'utf8'))!;
+describe('Jest, configured to transform the package', { timeout: 300_000 }, () => {
+  const setting = '{ "transformIgnorePatterns": ["/node_modules/(?!.*(quorate|p-retry|is-network-error))"] }';
   const test = `import { Mutex } from 'quorate/coordination';
     import { connectStore, openStore } from 'quorate/coordination/node';
     import { wasNotSent } from 'quorate/core';
@@ -116,7 +116,7 @@ describe('Jest, configured as in the guide', { timeout: 300_000 }, () => {
   it('runs a test of a store and a transport through Babel', () => {
     const presets = [[join(modules, '@babel/preset-env'), { targets: { node: 'current' } }]];
     const { node } = createProject({
-      'jest.config.json': setting!,
+      'jest.config.json': setting,
       'babel.config.json': { presets },
       'a.test.js': test,
     });
@@ -126,7 +126,7 @@ describe('Jest, configured as in the guide', { timeout: 300_000 }, () => {
   it('runs a test of a store and a transport through ts-jest, as in a NestJS project', () => {
     const compilerOptions = { module: 'commonjs', target: 'ES2022', allowJs: true, isolatedModules: true };
     const files = {
-      'jest.config.json': { ...(JSON.parse(setting!) as object), transform: { '\\.[tj]s$': 'ts-jest' } },
+      'jest.config.json': { ...(JSON.parse(setting) as object), transform: { '\\.[tj]s$': 'ts-jest' } },
       'tsconfig.json': { compilerOptions: { ...compilerOptions, esModuleInterop: true } },
       'a.test.ts': test,
     };

@@ -19,7 +19,7 @@ import {
 } from '../store/store.js';
 import { DeferredCreation } from './deferred-creation.js';
 import { recordSagaStart, startupEndFor } from './compat.js';
-import { needsAttentionError } from './errors.js';
+import { needsAttentionError, rethrowToCaller } from './errors.js';
 import { sendEvent } from './events.js';
 import { Housekeeping } from './housekeeping.js';
 import { TransactionOperator } from './operator.js';
@@ -170,7 +170,7 @@ export class Coordinator implements AsyncDisposable {
   ): Promise<unknown> {
     this.#waiters.requireCapacity();
     const signal = checkSignal(checkOptionKeys(call, options, 'signal', this.#options)?.signal);
-    return waitAtMost({ clock: this.#options.clock, signal }, wait(signal));
+    return waitAtMost({ clock: this.#options.clock, signal }, wait(signal)).catch(rethrowToCaller);
   }
 
   async #run(request: StartRequest, signal?: AbortSignal): Promise<unknown> {

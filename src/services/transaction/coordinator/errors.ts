@@ -2,6 +2,7 @@
  * Classifies the errors of saga steps (whether to retry, and whether the step may have taken effect), and converts
  * errors to and from their stored form.
  */
+import { withCallerStack } from '../../../base/core/caller-stack.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
@@ -156,4 +157,9 @@ export function restoredError({ step, code, message, outcome, details, bigints =
   const error = code === 'final' ? new FinalError(message, { outcome }) : new QuorateError(code, message, { outcome });
   if (step !== undefined) setErrorStep(error, step);
   return details === undefined ? error : Object.assign(error, { details: valueOf({ value: details, bigints }) });
+}
+
+/** Rethrows the error of a wait for a transaction. An abort gets the stack of the waiting caller. */
+export function rethrowToCaller(error: unknown): never {
+  throw error instanceof TransactionAbortedError ? withCallerStack(error) : error;
 }

@@ -1,4 +1,5 @@
 /** An RPC client that sends each call as an HTTP request with `fetch`. Streams are sent as newline-delimited JSON. */
+import { isOwnTimeout, withCallerStack } from '../../../base/core/caller-stack.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
@@ -155,7 +156,7 @@ async function send(input: unknown, call: OutgoingCall, sender: SendSettings): P
   } catch (cause) {
     const error = callError(cause, controller.signal);
     markCallError(error);
-    throw error;
+    throw isOwnTimeout(error, signal) ? withCallerStack(error) : error;
   } finally {
     unwatch();
     if (call.stream !== 'none') controller.abort(new ClosedError('the stream'));
