@@ -3,11 +3,17 @@ import { beforeAll, beforeEach, expect } from 'vitest';
 import { seededRandom, streamOf } from '../../src/base/core/random.js';
 import { resetWarnings } from '../../src/base/core/report.js';
 import { budget, FIRST_SEED } from './budget.js';
+import { skipReasonOf } from './platforms.js';
 import { isGuideTest } from './suites.js';
 import { catchWarningsOfChildren } from './warnings.js';
 
 // Property tests run a fixed number of cases, determined by the seed.
 fc.configureGlobal({ seed: FIRST_SEED, numRuns: budget(25, 200) });
+
+beforeEach((context) => {
+  const reason = skipReasonOf(`${context.task.file.name} > ${context.task.fullTestName}`);
+  if (reason !== undefined) context.skip(reason);
+});
 
 // Seed `Math.random` per test, so that code without an injected `random` is also reproducible.
 beforeEach(({ task }) => {

@@ -179,8 +179,8 @@ function stopListening(): void {
 function exit(signal: NodeJS.Signals): void {
   stopListening();
   // Re-raise the signal, so that the parent process sees it. This runs after the other exit listeners, in which loggers
-  // flush.
-  process.once('exit', () => process.kill(process.pid, signal));
+  // flush. On Windows, it would only replace the exit code with 1.
+  if (process.platform !== 'win32') process.once('exit', () => process.kill(process.pid, signal));
   // The conventional exit code, in case the signal has no effect, as for PID 1.
   process.exit(128 + constants.signals[signal]);
 }

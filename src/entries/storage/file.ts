@@ -1,5 +1,5 @@
 /**
- * A `Journal` (write-ahead log) in a directory on a local disk. Needs Node.js and a POSIX system.
+ * A `Journal` (write-ahead log) in a directory on a local disk. Needs Node.js.
  *
  * @module storage/file
  */

@@ -1,4 +1,4 @@
-import { readdir, rename, rm } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
 import { checkNodeId } from '../../base/core/node-id.js';
@@ -87,7 +87,7 @@ async function restore(command: RestoreCommand, print: Print, fileLayer: FileLay
     }
     // Rename the directories only once all are complete, because journals from two different restores must not be
     // mixed.
-    for (const directory of directories) await rename(`${directory}.unfinished`, directory);
+    for (const directory of directories) await fileLayer.rename(`${directory}.unfinished`, directory);
     for (const directory of [target, dirname(target)]) await fileLayer.syncDirectory(directory, 'journal-parent');
   } catch (error) {
     for (const name of await readdir(target)) await rm(join(target, name), { recursive: true, force: true });

@@ -8,7 +8,7 @@ import type { CheckpointOptions } from '../../../base/core/journal.js';
 import { Interruptible } from '../../../base/waiting/index.js';
 import type { BatchWriter } from './batch-writer.js';
 import { CheckpointDataWriter, CheckpointFile, checkpointPath, type CheckpointFooter } from './checkpoint-file.js';
-import type { OpenFile } from './file-layer.js';
+import { FileInUseError, type OpenFile } from './file-layer.js';
 import type { GroupState } from './group-state.js';
 import { METADATA_NAME, TEMPORARY_SUFFIX, writeMetadata } from './metadata.js';
 import { requestCheckpoints, reclaim } from './reclaim.js';
@@ -37,6 +37,8 @@ export class CheckpointWriter {
   #stopReason: Error | undefined;
   /** Serializes space reclamation, which rewrites the metadata and modifies the segment list. */
   #reclaiming: Promise<void> = Promise.resolve();
+  /** The paths of superseded checkpoints that are still on the disk. */
+  readonly #superseded = new Set<string>();
 
   constructor(store: JournalState, batches: BatchWriter) {
     this.#store = store;
@@ -144,15 +146,25 @@ export class CheckpointWriter {
     return old;
   }
 
-  /** Records the new checkpoint in the metadata, and only then removes the files that it replaces. */
+  /**
+   * Records the new checkpoint in the metadata, and only then removes the files that it replaces. A file in use
+   * postpones the remaining steps until the next checkpoint, which leaves the disk as a crash at that step would.
+   */
   #reclaim(old: CheckpointFile | undefined): Promise<void> {
     const store = this.#store;
     const run = async (): Promise<void> => {
+      if (old !== undefined) this.#superseded.add(old.path);
       await writeMetadata(store.fileLayer, join(store.directory, METADATA_NAME), store.currentMetadata());
-      if (old !== undefined) await store.fileLayer.remove(old.path);
+      for (const path of this.#superseded) {
+        await store.fileLayer.remove(path);
+        this.#superseded.delete(path);
+      }
       await reclaim(store);
     };
-    const reclaimed = this.#reclaiming.then(() => store.changeFiles(run));
+    const postponeIfInUse = (error: unknown): void => {
+      if (!(error instanceof FileInUseError)) throw error;
+    };
+    const reclaimed = this.#reclaiming.then(() => store.changeFiles(() => run().catch(postponeIfInUse)));
     this.#reclaiming = reclaimed.catch(() => undefined);
     return reclaimed;
   }

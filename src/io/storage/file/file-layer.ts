@@ -17,6 +17,13 @@ export type SyncPurpose =
 /** The mode for {@link FileLayer.open}. `create` empties an existing file; the other modes need the file to exist. */
 export type OpenMode = 'create' | 'read' | 'update';
 
+/** A file cannot be replaced or removed until another handle on it is closed. Only Windows has this rule. */
+export class FileInUseError extends Error {
+  constructor(path: string, cause: unknown) {
+    super(`${path} is in use, for example by a backup or a virus scanner`, { cause });
+  }
+}
+
 /** An open file of a {@link FileLayer}. */
 export interface OpenFile {
   /** Reads from `position` until `target` is full or the file ends; resolves to how many bytes were read. */

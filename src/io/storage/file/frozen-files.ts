@@ -129,6 +129,9 @@ async function captureFiles(
     if (ino !== currentInode) return void (await release(files, name));
     frozen.set(name, { handle, size, tail: await readTail(handle, isAttached(name) ? 0 : size) });
   }
+  // Windows cannot replace the metadata or a stub while it is open here. Such small files are in memory by now.
+  if (process.platform === 'win32')
+    await closeAll([...frozen.values()].filter(({ size, tail }) => size === tail.length));
   return frozenFiles(frozen);
 }
 

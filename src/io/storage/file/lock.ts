@@ -1,7 +1,19 @@
 import { randomBytes } from 'node:crypto';
-import { chmod, constants, mkdir, open, readdir, rename, rm, rmdir, type FileHandle } from 'node:fs/promises';
+import {
+  chmod,
+  constants,
+  mkdir,
+  open,
+  readdir,
+  rename,
+  rm,
+  rmdir,
+  symlink,
+  unlink,
+  type FileHandle,
+} from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
-import { join, relative } from 'node:path';
+import { join, relative, resolve as resolvePath } from 'node:path';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { JournalError, unusableDirectory } from './errors.js';
 import { NO_SOCKETS, openFailure } from './system-failure.js';
@@ -28,7 +40,6 @@ const MAX_SOCKET_PATH_BYTES = 103;
  *   `journal-directory` if no socket can be created in the directory
  */
 export async function lockDirectory(directory: string): Promise<() => Promise<void>> {
-  if (process.platform === 'win32') throw unusableDirectory(directory, 'file journals need a POSIX system');
   const handle = await open(directory, constants.O_RDONLY | constants.O_DIRECTORY);
   const name = `${process.pid}-${randomBytes(6).toString('hex')}`;
   const server = createServer((socket) => socket.destroy());
@@ -37,7 +48,7 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
     await new Promise<void>((resolve) => server.close(() => resolve()));
   };
   try {
-    await listen(server, socketPath(directory, handle, `claim-${name}`), directory);
+    await withSocketPath(directory, handle, `claim-${name}`, (path) => listen(server, path, directory));
     await publishClaim(directory, name);
     await checkNotHeld(directory, handle, `lock-${name}`);
     return release;
@@ -68,7 +79,7 @@ async function publishClaim(directory: string, name: string): Promise<void> {
 async function checkNotHeld(directory: string, handle: FileHandle, ownName: string): Promise<void> {
   for (const name of await readdir(directory)) {
     if (name === ownName || !LOCK_NAME.test(name)) continue;
-    const state = name.startsWith('lock-') ? await probeLock(socketPath(directory, handle, name)) : 'gone';
+    const state = name.startsWith('lock-') ? await withSocketPath(directory, handle, name, probeLock) : 'gone';
     if (state !== 'gone') throw lockHeldError(directory, name, state);
     await rm(join(directory, name), { force: true });
   }
@@ -132,15 +143,28 @@ function probeLock(path: string): Promise<'there' | 'gone' | 'hidden'> {
   });
 }
 
-/** An address of the socket that is short enough: socket addresses are limited to about a hundred bytes. */
-function socketPath(directory: string, handle: FileHandle, name: string): string {
+/**
+ * Calls `use` with a short address of a socket, because addresses are limited to about a hundred bytes. The socket
+ * itself is always in the directory.
+ */
+async function withSocketPath<T>(
+  directory: string,
+  handle: FileHandle,
+  name: string,
+  use: (path: string) => Promise<T>,
+): Promise<T> {
   const path = join(directory, name);
-  if (isShort(path)) return path;
+  if (isShort(path)) return use(path);
   const candidates = [fromWorkingDirectory(path)];
   if (process.platform === 'linux') candidates.push(`/proc/self/fd/${handle.fd}/${name}`);
   const short = candidates.find(isShort);
-  if (short === undefined) throw unusableDirectory(directory, 'its path is too long for a lock socket');
-  return short;
+  if (short !== undefined) return use(short);
+  const link = `/tmp/quorate-lock-${randomBytes(8).toString('hex')}`; // `tmpdir()` is itself long on macOS
+  await symlink(resolvePath(directory), link).catch((cause: unknown) => {
+    const reason = 'its path is too long for a lock socket; choose a shorter one, or make /tmp writable';
+    throw unusableDirectory(directory, reason, cause);
+  });
+  return use(join(link, name)).finally(() => unlink(link));
 }
 
 function isShort(path: string): boolean {

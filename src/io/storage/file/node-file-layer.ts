@@ -3,6 +3,7 @@ import { constants, fstatSync, readlinkSync, write } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, type FileHandle } from 'node:fs/promises';
 import type { FileLayer, OpenFile, OpenMode } from './file-layer.js';
 import { lockDirectory } from './lock.js';
+import { adaptToWindows, lockByHandle } from './windows.js';
 import { writeAll, type WriteSome } from './write-all.js';
 
 const { O_CREAT, O_DSYNC, O_RDONLY, O_RDWR, O_TRUNC } = constants;
@@ -22,11 +23,9 @@ const SYNC_FLAG = process.platform === 'linux' ? O_DSYNC : 0;
 const PRIVATE_FILE = 0o600;
 const PRIVATE_DIRECTORY = 0o700;
 
-/**
- * The file system of the machine, through `node:fs`. Creates files and directories with owner-only permissions. POSIX
- * only: Windows cannot sync a directory.
- */
-export const nodeFileLayer: FileLayer = {
+const IS_WINDOWS = process.platform === 'win32';
+
+const systemLayer: FileLayer = {
   async makeDirectory(path) {
     try {
       await mkdir(path, PRIVATE_DIRECTORY);
@@ -44,15 +43,21 @@ export const nodeFileLayer: FileLayer = {
   rename: (from, to) => rename(from, to),
   remove: (path) => rm(path, { force: true }),
   async syncDirectory(path) {
-    const handle = await open(path, 'r');
+    const handle = await open(path, IS_WINDOWS ? 'r+' : 'r'); // Windows flushes only writable handles
     try {
       await handle.sync();
     } finally {
       await handle.close();
     }
   },
-  lock: (directory) => lockDirectory(directory),
+  lock: (directory) => (IS_WINDOWS ? lockByHandle(directory) : lockDirectory(directory)),
 };
+
+/**
+ * The file system of the machine, through `node:fs`. Creates files and directories with owner-only permissions, except
+ * on Windows, where they inherit the permissions of their parent.
+ */
+export const nodeFileLayer: FileLayer = IS_WINDOWS ? /* @__PURE__ */ adaptToWindows(systemLayer) : systemLayer;
 
 /** Reads from `position` until `target` is full or the file ends; resolves to how many bytes were read. */
 export async function readFully(handle: FileHandle, target: Uint8Array, position: number): Promise<number> {

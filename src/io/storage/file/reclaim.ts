@@ -60,7 +60,9 @@ function unneededRuns(store: JournalState): Segment[][] {
     if (segment.stub || !isNeeded(store.groups.values(), segment)) runs.at(-1)!.push(segment);
     else runs.push([]);
   }
-  return runs.filter((run) => run.length > 1 || run.some((segment) => !segment.stub));
+  return runs.filter(
+    (run) => run.length > 1 || run.some(({ stub, pendingPaths }) => !stub || pendingPaths !== undefined),
+  );
 }
 
 function isNeeded(groups: Iterable<GroupState>, segment: Segment): boolean {
@@ -74,7 +76,7 @@ function isNeeded(groups: Iterable<GroupState>, segment: Segment): boolean {
 
 /**
  * Replaces adjacent segments with one stub. The stub is renamed over the first segment, and the other segments are
- * removed only once that rename is durable.
+ * removed only once that rename is durable. If a file is in use, the next call finishes the work.
  */
 async function replaceByStub(store: JournalState, run: readonly Segment[]): Promise<void> {
   const { fileLayer, directory } = store;
@@ -84,13 +86,21 @@ async function replaceByStub(store: JournalState, run: readonly Segment[]): Prom
   try {
     await file.write(encodeSegmentHeader(store.metadata.format, first.base, last.end), 0);
     await file.sync('stub-file');
-    await fileLayer.rename(first.path + TEMPORARY_SUFFIX, first.path);
   } catch (error) {
     await Promise.allSettled([stub.release(), fileLayer.remove(first.path + TEMPORARY_SUFFIX)]);
     throw error;
   }
-  if (run.length > 1) await fileLayer.syncDirectory(directory, 'stub-directory');
-  for (const segment of run.slice(1)) await fileLayer.remove(segment.path);
+  const paths = run.flatMap(({ path, pendingPaths }) => pendingPaths ?? path);
+  stub.pendingPaths = paths;
   store.segments.splice(store.segments.indexOf(first), run.length, stub);
-  for (const segment of run) await segment.release();
+  try {
+    for (const segment of run) await segment.release(); // Windows cannot replace an open file
+    await fileLayer.rename(first.path + TEMPORARY_SUFFIX, first.path);
+  } catch (error) {
+    await Promise.allSettled([fileLayer.remove(first.path + TEMPORARY_SUFFIX)]);
+    throw error;
+  }
+  if (paths.length > 1) await fileLayer.syncDirectory(directory, 'stub-directory');
+  for (const path of paths.slice(1)) await fileLayer.remove(path);
+  stub.pendingPaths = undefined;
 }

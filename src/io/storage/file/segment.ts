@@ -33,6 +33,8 @@ export class Segment extends SharedFile {
   readonly stub: boolean;
   /** How far this journal instance has written the file, including zero padding; 0 if it has not written to it. */
   size = 0;
+  /** For a stub: the paths of the files that it has yet to replace on the disk, starting with its own path. */
+  pendingPaths: readonly string[] | undefined;
 
   constructor(path: string, range: Pick<Segment, 'base' | 'end' | 'stub'>, file: OpenFile) {
     super(path, file);

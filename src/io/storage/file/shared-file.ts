@@ -2,7 +2,7 @@ import { readFailure } from './errors.js';
 import type { OpenFile } from './file-layer.js';
 
 /**
- * A reference-counted open file. A reader can continue after the file is deleted, because POSIX keeps a deleted file's
+ * A reference-counted open file. A reader can continue after the file is deleted, because a deleted file keeps its
  * contents while it is open.
  */
 export class SharedFile {

@@ -42,11 +42,17 @@ async function load<Module>(name: string): Promise<Module> {
 
 type Handle = SqliteHandle & { exec(text: string): unknown; close(): unknown };
 
+/** As in a `file:` URL, slashes may precede a drive letter: `sqlite:///C:/data/app.db`. */
+function pathOf(address: string): string {
+  const path = address.slice('sqlite:'.length);
+  return process.platform === 'win32' ? path.replace(/^\/+(?=[a-z]:)/i, '') : path;
+}
+
 function sqliteDriver(name: string, className = 'default'): OpenDatabase {
   return async (address, settings) => {
     const { source, creates } = settings;
     const Sqlite = (await load<Record<string, new (path: string) => Handle>>(name))[className]!;
-    const path = address.slice('sqlite:'.length);
+    const path = pathOf(address);
     if (!creates && !existsSync(path)) throw source.error(`${source.name} names a file that does not exist: ${path}`);
     if (!existsSync(dirname(path))) throw source.error(`${source.name} names ${path}; create its directory first`);
     let handle: Handle | undefined;

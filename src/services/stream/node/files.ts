@@ -1,4 +1,4 @@
-import { constants, open, readdir, rm, stat, type FileHandle } from 'node:fs/promises';
+import { constants, open, readdir, stat, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nodeFileLayer, readFully } from '../../../io/storage/file/node-file-layer.js';
 import { SUFFIX } from '../embedded/disk.js';
@@ -50,7 +50,7 @@ export class DirectoryFiles implements SegmentFiles {
 
   async remove(name: string): Promise<void> {
     await this.#release(name);
-    await rm(this.#path(name), { force: true });
+    await nodeFileLayer.remove(this.#path(name));
   }
 
   /**

@@ -85,8 +85,8 @@ async function runChild(
 ): Promise<number | null> {
   const env = { ...process.env, QUORATE_LOCK: name, QUORATE_TOKEN: String(grant.token) };
   // Run the command in its own process group, so that its descendants can be killed too. Not on a terminal, though:
-  // only the foreground process group may read from it.
-  const ownGroup = process.stdin.isTTY !== true;
+  // only the foreground process group may read from it. Windows has no process groups.
+  const ownGroup = process.stdin.isTTY !== true && process.platform !== 'win32';
   // The lock is renewed every third of its TTL, so it stays held for more than half of the TTL after this process dies.
   // The watchdog must kill the command within that time.
   const watchdog = startWatchdog(Math.min(graceMs, ttlMs / 2), ({ message }) =>
@@ -156,6 +156,8 @@ const WATCHDOG_SCRIPT = `read target && [ -n "$target" ] && ! read _ && kill -s 
  * @param graceMs - the time between SIGTERM and SIGKILL
  */
 function startWatchdog(graceMs: number, onError: (error: Error) => void): Watchdog {
+  // On Windows, Node.js puts its children in a job object, which kills them when this process ends.
+  if (process.platform === 'win32') return { watch() {}, disarm() {} };
   const args = ['-c', WATCHDOG_SCRIPT, 'quorate-watchdog', (graceMs / 1000).toFixed(3)];
   const shell = spawn('/bin/sh', args, { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
   shell.on('error', onError);
