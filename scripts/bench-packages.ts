@@ -30,8 +30,8 @@ export function installPackages(folder: URL): void {
   try {
     for (const name of ['package.json', 'package-lock.json', '.npmrc'])
       if (existsSync(join(target, name))) copyFileSync(join(target, name), join(cwd, name));
-    const args = ['ci', '--ignore-scripts', '--loglevel=error', '--no-engine-strict'];
-    if (spawnSync('npm', args, { cwd, stdio: ['ignore', 2, 2] }).status !== 0)
+    const command = 'npm ci --ignore-scripts --loglevel=error --no-engine-strict';
+    if (spawnSync(command, { cwd, shell: true, stdio: ['ignore', 2, 2] }).status !== 0)
       throw new Error(`npm ci for ${target} failed`);
     writeFileSync(join(cwd, 'node_modules', STAMP), lock);
     if (existsSync(modules) && !isInstalled()) renameSync(modules, join(cwd, 'old'));
@@ -51,5 +51,5 @@ export function installPackages(folder: URL): void {
 export function installBenchPackages(): void {
   installPackages(bench);
   const link = new URL('node_modules/quorate', bench);
-  if (!existsSync(link)) symlinkSync('../..', link, 'dir');
+  if (!existsSync(link)) symlinkSync('../..', fileURLToPath(link), 'junction'); // needs no privilege on Windows
 }

@@ -68,7 +68,10 @@ function build() {
   try {
     if (isBuilt()) return 0;
     const script = isCodeEnough ? 'build:code' : 'build';
-    return spawnSync('npm', ['run', '--silent', script], { cwd: root, stdio: 'inherit' }).status ?? 1;
+    // On Windows, npm is a batch file, which only a shell can start.
+    const { status, error } = spawnSync(`npm run --silent ${script}`, { cwd: root, stdio: 'inherit', shell: true });
+    if (error !== undefined) throw error;
+    return status ?? 1;
   } finally {
     rmSync(lock, { force: true });
   }

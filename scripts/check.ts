@@ -24,7 +24,7 @@ async function runLane(steps: readonly string[]): Promise<Outcome[]> {
 
 function runStep(step: string): Promise<Outcome> {
   const start = performance.now();
-  const child = spawn('npm', ['run', '--silent', step], { stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(`npm run --silent ${step}`, { shell: true, stdio: ['ignore', 'pipe', 'pipe'] });
   const output: Buffer[] = [];
   child.stdout.on('data', (chunk: Buffer) => output.push(chunk));
   child.stderr.on('data', (chunk: Buffer) => output.push(chunk));

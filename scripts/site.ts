@@ -1,5 +1,5 @@
 /** Builds the site in `docs/site`: the start page, the guides, the API reference and the playground. */
-import { execFileSync } from 'node:child_process';
+import { execSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { Command } from 'commander';
@@ -68,5 +68,5 @@ function copyPage(file: string): void {
 
 function run(...command: readonly string[]): void {
   const env = { ...process.env, NODE_OPTIONS: '--max-old-space-size=8192' };
-  execFileSync('npx', ['--no', '--', ...command], { stdio: 'inherit', env });
+  execSync(`npx --no -- ${command.map((word) => `"${word}"`).join(' ')}`, { stdio: 'inherit', env });
 }

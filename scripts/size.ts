@@ -8,7 +8,7 @@ interface SizeResult {
   readonly sizeLimit?: number;
 }
 
-const { stdout, stderr } = spawnSync('size-limit', ['--json'], { encoding: 'utf8' });
+const { stdout, stderr } = spawnSync('size-limit --json', { shell: true, encoding: 'utf8' });
 if (!stdout.startsWith('[')) {
   process.stderr.write(`size-limit could not measure; is the package built?\n${stdout}${stderr}`);
   process.exit(2);

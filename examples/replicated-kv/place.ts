@@ -38,6 +38,10 @@ const MAX_SOCKET_PATH = 100;
 
 /** Includes the user id, because all users share the temporary folder. */
 function registrationFolder(): string {
+  if (process.platform === 'win32')
+    throw new UsageError(
+      '--keep and its commands need Unix sockets; on Windows, run the demo without them, or in WSL 2',
+    );
   return join(tmpdir(), `quorate-demo-${userId()}`);
 }
 
