@@ -26,3 +26,26 @@ jobs:
       - run: bash .ci/run install servers
       - run: bash .ci/run checks quick system previous released demo
         timeout-minutes: 60
+
+  platforms:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-latest, macos-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - run: npm ci
+      - run: npm pack
+      - run: npm run demo
+      - run: npm test test/io/storage
+      - name: Kill, back up and restore with the packed package
+        shell: bash
+        working-directory: test/e2e/consumers/projects/windows
+        run: |
+          npm install --ignore-scripts ../../../../../quorate-*.tgz
+          for program in journal readme files; do node "$program.mjs"; done

@@ -1,0 +1,81 @@
+/** Runs the package in Node.js for Windows, under Wine. That tests Windows's rules for open files, but not NTFS. */
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { build } from 'esbuild';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { condaFolder, findProgram } from '../../support/servers/installed.js';
+import { run } from '../../tooling/installed-package.js';
+import { consumerProject } from './consumer.js';
+
+const TIMEOUT_MS = 600_000;
+const NODE_VERSION = '22.22.2';
+
+const project = consumerProject('windows');
+const nodeFolder = condaFolder(`nodejs-${NODE_VERSION}-win-64`);
+const node = join(nodeFolder, 'node.exe');
+const env = {
+  ...process.env,
+  WINEPREFIX: join(project, 'wine'),
+  WINEDEBUG: '-all',
+  WINEDLLOVERRIDES: 'mscoree,mshtml=',
+  NODE_OPTIONS: '--require ./wine.cjs',
+};
+
+/** Runs a Windows program and returns its output. It uses files, because a Unix pipe gives EBADF under Wine. */
+async function wine(...args: string[]): Promise<string> {
+  await using input = await open(join(project, 'input'), 'w+');
+  await using output = await open(join(project, 'output'), 'w');
+  const child = spawn('wine', args, { cwd: project, env, stdio: [input.fd, output.fd, output.fd] });
+  await once(child, 'exit');
+  const text = readFileSync(join(project, 'output'), 'utf8');
+  expect(child.exitCode, text).toBe(0);
+  return text;
+}
+
+function aptGet(...args: string[]): void {
+  run('.', process.getuid?.() === 0 ? 'env' : 'sudo', ['DEBIAN_FRONTEND=noninteractive', 'apt-get', '-qq', ...args]);
+}
+
+beforeAll(async () => {
+  if (findProgram('wine') === null) {
+    aptGet('update');
+    aptGet('install', '--no-install-recommends', 'wine', 'wine64');
+  }
+  const source = ['--platform', 'win-64', '-c', 'conda-forge', `nodejs=${NODE_VERSION}`];
+  if (!existsSync(node)) run('.', 'micromamba', ['create', '-q', '-y', '-p', nodeFolder, ...source]);
+  await wine('winecfg', '-v', 'win10');
+}, TIMEOUT_MS);
+
+// Ends the processes of this Wine prefix only.
+afterAll(() => void spawnSync('wineserver', ['-k'], { env }));
+
+it.each([
+  ['the journal is locked, compacted and backed up, and survives kills', 'journal.mjs'],
+  ["the README's app survives kills and loses nothing", 'readme.mjs'],
+  ['SQLite URLs take drive letters, and a stream is restored from a backup', 'files.mjs'],
+])('%s', { timeout: TIMEOUT_MS }, async (_, program) => {
+  expect(await wine(node, program)).toContain('passed on win32');
+});
+
+it('the demo survives two kills and loses nothing', { timeout: TIMEOUT_MS }, async () => {
+  // Compile it here: tsx needs esbuild, which does not start under Wine 8.
+  const { outputFiles } = await build({
+    entryPoints: ['examples/replicated-kv/main.ts', 'examples/replicated-kv/server.ts'],
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    tsconfig: 'tsconfig.run.json',
+    target: 'es2022',
+    external: ['quorate'],
+    banner: { js: "const require = process.getBuiltinModule('module').createRequire(import.meta.url);" },
+    outdir: project,
+    write: false,
+  });
+  for (const { path, text } of outputFiles) writeFileSync(path, text.replace('"./server.ts"', '"./server.js"'));
+  const [line] = /^\{.*\}/m.exec(await wine(node, 'main.js', '--json'))!;
+  expect(JSON.parse(line)).toMatchObject({ lost: 0, replicasEqual: true, linearizable: true });
+  expect(JSON.parse(line)).toHaveProperty('failoverMs.length', 2);
+});
