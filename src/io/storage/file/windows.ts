@@ -5,7 +5,8 @@
 import { randomUUID } from 'node:crypto';
 import { constants, open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { systemClock } from '../../../base/core/system.js';
+import { sleep } from '../../../base/waiting/index.js';
 import { JournalError, unusableDirectory } from './errors.js';
 import { FileInUseError, type FileLayer } from './file-layer.js';
 
@@ -59,7 +60,7 @@ async function renameWithRetries(layer: FileLayer, from: string, to: string): Pr
       if (!mayBeInUse(error)) throw error;
       if (backoffMs > SHORT_BACKOFF_MS && (await mayWrite(layer, to))) throw new FileInUseError(to, error);
       if (backoffMs > MAX_BACKOFF_MS) throw codeOf(error) === 'EBUSY' ? new FileInUseError(from, error) : error;
-      await sleep(backoffMs);
+      await sleep(systemClock, backoffMs);
     }
   }
 }
@@ -85,7 +86,7 @@ export async function lockByHandle(directory: string): Promise<() => Promise<voi
       if (codeOf(error) !== 'EBUSY') throw error;
       return null;
     });
-  const handle = (await tryOpen()) ?? (await sleep(SHORT_BACKOFF_MS).then(tryOpen));
+  const handle = (await tryOpen()) ?? (await sleep(systemClock, SHORT_BACKOFF_MS).then(tryOpen));
   if (handle === null) {
     const message = `The journal in ${directory} is open already, in this or another process. Close it there first`;
     throw new JournalError('journal-locked', message, { path: directory });
