@@ -12,6 +12,9 @@ export class NotEncodableError extends QuorateError {
     return 'NotEncodableError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** Where the offending part is, for example `entries[3].data`; empty for the value itself. */
   readonly path: string;
 

@@ -18,6 +18,9 @@ export class ConfigError extends QuorateError {
     return 'ConfigError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   readonly problems: readonly ConfigProblem[];
 
   constructor(problems: readonly ConfigProblem[]) {

@@ -1,3 +1,4 @@
+import { isInstance } from '../core/copies.js';
 import type { ReportProblem } from './schema-names.js';
 import { stringsIn } from './coercion.js';
 import type { ReferenceResolver, ValueUse } from './references.js';
@@ -18,14 +19,14 @@ export function checkSecrets(
 ): void {
   for (const { from, to } of followed)
     for (const [subpath] of stringsIn(valueAt(settings, from), []))
-      if (valueAt(settings, [...to, ...subpath]) instanceof Secret)
+      if (isInstance(valueAt(settings, [...to, ...subpath]), Secret))
         reportProblem(
           [...from, ...subpath],
           `contains the secret ${[...to, ...subpath].join('.')}: mark it as secret, too`,
         );
   const isSecret = ({ path, value }: ValueUse): boolean => {
     const setting = valueAt(settings, path);
-    return value !== '' && setting instanceof Secret && setting.reveal() === value;
+    return value !== '' && isInstance(setting, Secret) && setting.reveal() === value;
   };
   const secrets = new Set(uses.filter(isSecret).map(({ name }) => name));
   for (const { path, name } of uses)

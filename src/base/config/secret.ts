@@ -1,3 +1,5 @@
+import { sharedSymbol } from '../core/copies.js';
+
 const REDACTED = '[secret]';
 
 /**
@@ -5,6 +7,11 @@ const REDACTED = '[secret]';
  * Create it with {@link secret}.
  */
 export class Secret<Value = string> {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('Secret');
+  }
+
   readonly #value: Value;
 
   /** @internal */

@@ -1,4 +1,5 @@
 /** Helpers that look up, merge and compare values in a tree of nested settings. */
+import { isInstance } from '../core/copies.js';
 import { isDate } from '../core/date.js';
 import { isPlain } from '../core/is-plain.js';
 import { Secret } from './secret.js';
@@ -98,7 +99,7 @@ function hasOnlyIndexes(group: ConfigValues, list: readonly unknown[]): boolean 
 export function isDeepEqual(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
   if (isDate(a) && isDate(b)) return JSON.stringify(a) === JSON.stringify(b);
-  if (a instanceof Secret && b instanceof Secret) return isDeepEqual(a.reveal(), b.reveal());
+  if (isInstance(a, Secret) && isInstance(b, Secret)) return isDeepEqual(a.reveal(), b.reveal());
   if (Array.isArray(a) && Array.isArray(b))
     return a.length === b.length && a.every((item, i) => isDeepEqual(item, b[i]));
   if (!isGroup(a) || !isGroup(b)) return false;

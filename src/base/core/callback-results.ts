@@ -3,11 +3,12 @@
  * is required.
  */
 import { InvalidOptionError } from './errors.js';
+import { isObject } from './is-object.js';
 import { checkFunction } from './options.js';
 
 /** Whether a value is a thenable. Unlike `instanceof`, this recognises promises from other libraries and realms. */
 export function isPromise(value: unknown): value is PromiseLike<unknown> {
-  return typeof value === 'object' && value !== null && 'then' in value && typeof value.then === 'function';
+  return isObject(value) && 'then' in value && typeof value.then === 'function';
 }
 
 /** Whether a value is the result of a generator function, async or not. Its body runs only when it is read. */

@@ -1,4 +1,5 @@
 import type { ErrorCode } from './error-table.js';
+import { isObject } from './is-object.js';
 import { isError } from './reason.js';
 
 /** Marks every error of this library. A registered symbol is shared by all loaded copies of the package. */
@@ -23,9 +24,13 @@ export interface QuorateErrorOptions {
   readonly outcome?: Outcome;
 }
 
+/** Identifies an error class: ours by name, which is the same in all copies of the package, and others by prototype. */
+export const errorClassOf = (prototype: object): unknown =>
+  Object.hasOwn(prototype, 'ofQuorate') ? prototype.constructor.name : prototype;
+
 /**
  * The base class of all errors of this library. Compare `code`, which is stable across versions; the message may
- * change. If two copies of the package may be loaded, use {@link isQuorateError} instead of `instanceof`.
+ * change. `instanceof` also accepts errors from another loaded copy of the package.
  */
 export class QuorateError extends Error {
   // Each class spells out its name, because minifiers rename classes. Subclasses do not inherit it.
@@ -33,20 +38,30 @@ export class QuorateError extends Error {
     return 'QuorateError';
   }
 
+  /** Makes `instanceof` accept errors from other copies of the package. @internal */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    while ((value &&= Object.getPrototypeOf(value) as unknown))
+      if (errorClassOf(value as object) === errorClassOf(this.prototype)) return true;
+    return false;
+  }
+
+  /** Each error class of this library redefines this marker, which tells it from a user's subclass. @internal */
+  ofQuorate?(): void {}
+
   /** A stable, kebab-case name of what went wrong: one of {@link ErrorCode}, or a custom code. */
-  readonly code: ErrorCode | (string & {});
+  declare readonly code: ErrorCode | (string & {});
   /** Whether the request may have taken effect: `failed` if it did not, `unknown` if it may have. */
-  readonly outcome: Outcome;
+  declare readonly outcome: Outcome;
   /**
    * On a `conflict` from a stream or an aggregate whose key did not have the `expected` version: the version it had.
    */
   declare readonly actualVersion?: number;
 
   constructor(code: ErrorCode | (string & {}), message: string, options: QuorateErrorOptions = {}) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause });
-    this.name = new.target.name;
+    super(message, options.cause === undefined ? {} : options);
     this.code = code;
     this.outcome = options.outcome ?? 'failed';
+    this.name = new.target.name;
     Object.defineProperty(this, BRAND, { value: true });
   }
 }
@@ -92,10 +107,13 @@ export class InvalidOptionError extends QuorateError {
     return 'InvalidOptionError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** The name of the option. */
-  readonly option: string;
+  declare readonly option: string;
   /** A description of the allowed values, as it appears in the error message. */
-  readonly allowed: string;
+  declare readonly allowed: string;
 
   constructor(option: string, value: unknown, allowed: string) {
     super('invalid-option', `${option} is ${describeValue(value)}; it must be ${allowed}`);
@@ -110,6 +128,9 @@ export class ClosedError extends QuorateError {
     return 'ClosedError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   constructor(subject: string, options: QuorateErrorOptions = {}) {
     super('closed', `${subject} is closed`, options);
   }
@@ -123,6 +144,9 @@ export class TimeoutError extends QuorateError {
   static override get name(): string {
     return 'TimeoutError';
   }
+
+  /** @internal */
+  override ofQuorate?(): void {}
 
   constructor(subject: string, timeoutMs: number, options: QuorateErrorOptions = {}) {
     const last = isError(options.cause) ? `; the last error was: ${options.cause.message}` : '';
@@ -139,6 +163,9 @@ export class OverloadedError extends QuorateError {
     return 'OverloadedError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   constructor(subject: string, limit: number | string, options: QuorateErrorOptions = {}) {
     super('overloaded', `${subject} reached its limit of ${limit}; try again later`, options);
     brand(this, 'OverloadedError');
@@ -151,6 +178,9 @@ export class MalformedError extends QuorateError {
     return 'MalformedError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   constructor(message: string, options: QuorateErrorOptions = {}) {
     super('malformed', message, options);
     brand(this, 'MalformedError');
@@ -161,8 +191,8 @@ export class MalformedError extends QuorateError {
 export function describeValue(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value.length > 80 ? `${value.slice(0, 77)}...` : value);
   if (typeof value === 'function') return 'a function';
-  if (typeof value !== 'object' || value === null) return String(value);
+  if (!isObject(value)) return String(value);
   if (Array.isArray(value)) return 'an array';
-  const type = Object.prototype.toString.call(value).slice('[object '.length, -1);
+  const type = {}.toString.call(value).slice('[object '.length, -1);
   return type === 'Object' ? 'an object' : `a value of type ${type}`;
 }

@@ -1,3 +1,4 @@
+import { shared } from './copies.js';
 import type { NodeId } from './node-id.js';
 
 /**
@@ -81,11 +82,14 @@ export interface Decision<Output> {
 }
 
 /** The one value that `take()` returns when there is nothing to do. Compare by identity. */
-export const NOTHING: Effects<never, never, never> = /* @__PURE__ */ Object.freeze({
-  writes: /* @__PURE__ */ Object.freeze([]),
-  messages: /* @__PURE__ */ Object.freeze([]),
-  outputs: /* @__PURE__ */ Object.freeze([]),
-});
+export const NOTHING: Effects<never, never, never> = /* @__PURE__ */ shared(
+  'NOTHING',
+  /* @__PURE__ */ Object.freeze({
+    writes: /* @__PURE__ */ Object.freeze([]),
+    messages: /* @__PURE__ */ Object.freeze([]),
+    outputs: /* @__PURE__ */ Object.freeze([]),
+  }),
+);
 
 /**
  * Appends an item to a list of effects, and returns the list to use from now on. Start with an empty list of

@@ -1,5 +1,6 @@
 /** Validation of user options: checks of values, and detection of unknown or misspelled option names. */
 import { InvalidOptionError, QuorateError } from './errors.js';
+import { isObject } from './is-object.js';
 import { warn, createWarnOnce, warnerOf, warnOnce, type LogOptions, type WarningOwner } from './report.js';
 
 /** The range that {@link checkNumber} accepts. @group Inner */
@@ -65,7 +66,7 @@ export function checkOptions<Options extends object>(
   value: Options,
   allowed = 'an object of options',
 ): Options {
-  if (typeof value === 'object' && (value as Options | null) !== null) return value;
+  if (isObject(value)) return value;
   throw new InvalidOptionError(name, value, allowed);
 }
 
@@ -78,7 +79,7 @@ export function checkOptions<Options extends object>(
  */
 export function checkList<Item>(name: string, value: Iterable<Item>, items: string): readonly Item[] {
   if (Array.isArray(value)) return value as readonly Item[];
-  const isIterable = typeof value === 'object' && (value as object | null) !== null && Symbol.iterator in value;
+  const isIterable = isObject(value) && Symbol.iterator in value;
   if (isIterable) return Array.from(value);
   throw new InvalidOptionError(name, value, `a list of ${items}, such as an array`);
 }
@@ -164,7 +165,7 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
   owner?: WarningOwner,
 ): Options {
-  if (typeof options !== 'object' || options === null) return options;
+  if (!isObject(options)) return options;
   const knownKeys = parseKeys(keys);
   const values = options as Readonly<Record<string, unknown>>;
   for (const key of Object.keys(values)) {
@@ -191,10 +192,10 @@ export function checkOptionKeysLite<Options extends object | undefined, const Ke
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
   warn = warnOnce,
 ): Options {
-  if (typeof options !== 'object' || options === null) return options;
+  if (!isObject(options)) return options;
   const knownKeys = parseKeys(keys);
   for (const key of Object.keys(options)) {
-    if (knownKeys.has(key) || Reflect.get(options, key) === undefined) continue;
+    if (knownKeys.has(key) || (options as Record<string, unknown>)[key] === undefined) continue;
     const problem = `${key} is not an option of ${apiName}`;
     warn(problem, 'unknown-option', () => `${problem}; it takes ${[...knownKeys].join(', ')}`);
   }

@@ -1,3 +1,4 @@
+import { isObject } from './is-object.js';
 import { isPlain } from './is-plain.js';
 
 /** A list of nodes, each a name (weight 1) or a name with a weight: `['a', ['b', 2]]`. */
@@ -13,6 +14,6 @@ export type NodesLike = Nodes | Readonly<Record<string, number>>;
  * object.
  */
 export function isWeights(nodes: unknown): nodes is Readonly<Record<string, number>> {
-  if (typeof nodes !== 'object' || nodes === null) return false;
+  if (!isObject(nodes)) return false;
   return isPlain(nodes) && !(Symbol.iterator in nodes || Symbol.asyncIterator in nodes);
 }

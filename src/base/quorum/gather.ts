@@ -394,6 +394,9 @@ export class QuorumNotReachedError extends QuorateError implements Gathered<unkn
     return 'QuorumNotReachedError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   declare readonly yes: ReadonlyMap<NodeId, unknown>;
   declare readonly no: ReadonlyMap<NodeId, unknown>;
   declare readonly unknown: ReadonlyMap<NodeId, unknown>;

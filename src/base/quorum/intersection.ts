@@ -14,6 +14,9 @@ export class DisjointQuorumsError extends QuorateError {
     return 'DisjointQuorumsError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** A quorum of the first system. */
   readonly first: readonly NodeId[];
   /** A quorum of the second system that shares no member with `first`. */

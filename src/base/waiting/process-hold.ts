@@ -3,6 +3,7 @@
  * process could otherwise exit in the middle of a call. Each open wait takes one hold.
  */
 import type { Cancel, Clock } from '../core/clock.js';
+import { sharedWeakSet } from '../core/copies.js';
 import { systemClock } from '../core/system.js';
 import type { SimulatedClock } from './simulated.js';
 
@@ -50,7 +51,7 @@ export function processHolds(): number {
   return holds;
 }
 
-const backgroundSignals = /* @__PURE__ */ new WeakSet<AbortSignal>();
+const backgroundSignals = /* @__PURE__ */ sharedWeakSet<AbortSignal>('backgroundSignals');
 
 /** Marks a signal as belonging to background work, whose sockets should not keep the process alive. */
 export function markAsBackground(signal: AbortSignal): AbortSignal {

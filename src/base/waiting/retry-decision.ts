@@ -19,6 +19,9 @@ export class FinalError extends QuorateError {
     return 'FinalError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   constructor(message: string, options: QuorateErrorOptions = {}) {
     super('final', message, options);
   }
@@ -45,6 +48,9 @@ export class RetryLaterError extends QuorateError {
   static override get name(): string {
     return 'RetryLaterError';
   }
+
+  /** @internal */
+  override ofQuorate?(): void {}
 
   /** The delay, in milliseconds. */
   readonly retryAfterMs: number;

@@ -5,6 +5,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { constants } from 'node:os';
 import type { Cancel } from '../core/clock.js';
+import { sharedSymbol } from '../core/copies.js';
 import { isQuorateError, TimeoutError } from '../core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.js';
@@ -77,6 +78,14 @@ export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions
     log: options.log,
     report: reporter(options, 'a part of the program did not stop'),
   };
+  // One copy of the package handles the signals. Two would each wait for the other to end the process.
+  const key = sharedSymbol('addStopHook');
+  Reflect.set(onSignal, key, addHook);
+  const listener = process.rawListeners('SIGTERM').find((handler) => key in handler) ?? onSignal;
+  return (Reflect.get(listener, key) as typeof addHook)(hook);
+}
+
+function addHook(hook: StopHook): Cancel {
   // Prepend the listener, so that it can count `once` handlers before they remove themselves.
   if (hooks.push(hook) === 1 && !isStopping) for (const signal of SIGNALS) process.prependListener(signal, onSignal);
   return () => {

@@ -3,6 +3,7 @@
  * drain those components, which lets running code finish, before the storage backends (engines) close.
  */
 import type { Cancel, Clock } from '../core/clock.js';
+import { shared } from '../core/copies.js';
 import { waitAtMost } from './timeout.js';
 
 /** How long background work gets to finish during a graceful shutdown, in milliseconds. */
@@ -43,15 +44,18 @@ export interface DrainableWork {
  * All registered components. The references are weak, because a process that crashes in a simulation never unregisters
  * its components, which would leak.
  */
-const registry = /* @__PURE__ */ new Set<WeakRef<DrainableWork>>();
+const registry = /* @__PURE__ */ shared('work.registry', /* @__PURE__ */ new Set<WeakRef<DrainableWork>>());
 /** The components that `closeAfterDrain` has paused, and that `resumeWork` may restart. */
-const drained = /* @__PURE__ */ new Set<DrainableWork>();
-/** The number of engines that are being closed from `stopOnSignals` callbacks. */
-let closingEngines = 0;
-/**
- * Returns whether the caller runs inside a `stopOnSignals` callback. Undefined until the first shutdown signal arrives.
- */
-let isInStopFunction: (() => boolean) | undefined;
+const drained = /* @__PURE__ */ shared('work.drained', /* @__PURE__ */ new Set<DrainableWork>());
+
+interface ShutdownState {
+  /** The number of engines that are being closed from `stopOnSignals` callbacks. */
+  closingEngines: number;
+  /** Returns whether the caller runs inside a `stopOnSignals` callback. Undefined until the first signal arrives. */
+  isInStopFunction?: (() => boolean) | undefined;
+}
+
+const shutdown = /* @__PURE__ */ shared<ShutdownState>('work.shutdown', { closingEngines: 0 });
 
 /**
  * Registers work until the returned function is called. The caller must retain that function, which protects the work
@@ -101,19 +105,19 @@ export function workOf(owners: readonly unknown[]): DrainableWork[] {
 
 /** Records that a shutdown signal has arrived. `isInside` returns whether it is called from within a stop function. */
 export function setStopping(isInside: () => boolean): void {
-  isInStopFunction = isInside;
+  shutdown.isInStopFunction = isInside;
 }
 
 /** Clears all registered work and the shutdown state, for tests that share a process. */
 export function resetWork(): void {
   registry.clear();
   drained.clear();
-  isInStopFunction = undefined;
+  shutdown.isInStopFunction = undefined;
 }
 
 /** Whether a shutdown signal has arrived. */
 export function isProcessStopping(): boolean {
-  return isInStopFunction !== undefined;
+  return shutdown.isInStopFunction !== undefined;
 }
 
 /**
@@ -132,12 +136,12 @@ export function closeAfterDrain(
   close: () => Promise<void>,
   appWork: readonly DrainableWork[] = [],
 ): Promise<void> {
-  if (isInStopFunction?.() !== true) return close();
+  if (shutdown.isInStopFunction?.() !== true) return close();
   const components = registeredWork().filter((work) => 'isBusy' in work || appWork.includes(work));
   const isBusy = components.some((work) => work.owner !== owner && work.isBusy?.());
   if (isBusy) for (const work of components) drained.add(work);
-  closingEngines++;
-  return (isBusy ? drainTogether(components).then(close) : close()).finally(() => closingEngines--);
+  shutdown.closingEngines++;
+  return (isBusy ? drainTogether(components).then(close) : close()).finally(() => shutdown.closingEngines--);
 }
 
 /**
@@ -145,7 +149,7 @@ export function closeAfterDrain(
  * callback waits for a paused worker. Does nothing while an engine is closing.
  */
 export function resumeWork(): void {
-  if (closingEngines > 0) return;
+  if (shutdown.closingEngines > 0) return;
   for (const work of drained) work.resume?.();
   drained.clear();
 }

@@ -1,5 +1,6 @@
 import { withCallerStack } from '../../base/core/caller-stack.js';
 import type { Clock } from '../../base/core/clock.js';
+import { sharedWeakSet } from '../../base/core/copies.js';
 import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
 import { deferred, watchTimeout } from '../../base/waiting/index.js';
 
@@ -17,7 +18,7 @@ export interface EngineCallsOptions {
  */
 const MAX_IN_FLIGHT = 10_000;
 
-const maintenanceSignals = new WeakSet<AbortSignal>();
+const maintenanceSignals = /* @__PURE__ */ sharedWeakSet<AbortSignal>('maintenanceSignals');
 
 /**
  * Exempts the call with this signal from the in-flight limit, so that load cannot starve session renewals. Each session

@@ -45,6 +45,13 @@ export function throttleReports(clock: Clock, report: Report, quietMs = QUIET_MS
  * find the stored value and report success, although a failover could still lose it.
  */
 export class UnconfirmedError extends QuorateError {
+  static override get name(): string {
+    return 'UnconfirmedError';
+  }
+
+  /** @internal */
+  override ofQuorate?(): void {}
+
   constructor(message: string) {
     super('unavailable', message, { outcome: 'unknown' });
   }

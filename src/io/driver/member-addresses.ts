@@ -2,6 +2,7 @@
  * Passes the addresses of cluster members to a transport. Several groups (clusters) can share a transport, so an
  * address is removed only when no group needs it.
  */
+import { sharedWeakMap } from '../../base/core/copies.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';
@@ -15,14 +16,14 @@ interface SharedState {
   readonly managedAddresses: Map<NodeId, string>;
 }
 
-const transports = new WeakMap<Transport, SharedState>();
+const transports = /* @__PURE__ */ sharedWeakMap<Transport, SharedState>('member-addresses.transports');
 
 /**
  * Maps the member addresses stored in a log to the addresses to dial. A member with the address `null` is not dialed.
  */
 export type AddressRedirect = (stored: readonly Member[]) => readonly Member[];
 
-const redirects = new WeakMap<Transport, AddressRedirect>();
+const redirects = /* @__PURE__ */ sharedWeakMap<Transport, AddressRedirect>('member-addresses.redirects');
 
 /**
  * Overrides the member addresses stored in the log, for all nodes on this transport. Call it before a node opens, or a
@@ -103,7 +104,7 @@ export class MemberAddresses {
 }
 
 /** A transport's groups with fixed members share one instance, so that opening and closing nodes leaks no memory. */
-const fixedMemberAddresses = new WeakMap<Transport, MemberAddresses>();
+const fixedMemberAddresses = /* @__PURE__ */ sharedWeakMap<Transport, MemberAddresses>('fixedMemberAddresses');
 
 /** Gives a transport the addresses of a fixed set of members: see {@link MemberAddresses.add}. */
 export function setAddresses(transport: Transport, members: readonly Member[]): void {

@@ -1,10 +1,11 @@
+import { sharedWeakMap } from '../../base/core/copies.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
 import { isPromise } from '../../base/core/callback-results.js';
 import { isSealed } from '../../base/core/sealed.js';
 import { pendingCheckpoint } from './checkpoint.js';
 
-const replayedSizes = new WeakMap<Journal, Map<string, number>>();
+const replayedSizes = /* @__PURE__ */ sharedWeakMap<Journal, Map<string, number>>('replayedSizes');
 
 /** The total size of the records in the last replay of a group. */
 export function replayedBytes(journal: Journal, group: string): number {

@@ -5,6 +5,7 @@
 import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.js';
 import { NumberMap } from '../../base/collections/number-map.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
+import { sharedSymbol } from '../../base/core/copies.js';
 import { ERRORS } from '../../base/core/error-table.js';
 import {
   brand,
@@ -132,6 +133,9 @@ export class RequestError extends QuorateError {
     return 'RequestError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** Plain data that the peer attached, such as a hint where the leader is. It is untrusted: validate it. */
   readonly details: unknown;
   /** How long to wait before a retry may succeed, in milliseconds, if the peer knows. */
@@ -222,6 +226,11 @@ interface PendingRequest {
  * that replies from before a restart are ignored.
  */
 export class ChannelRequests implements Requests {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('ChannelRequests');
+  }
+
   /** Listeners called when a peer connects. */
   readonly onPeerUp = new Set<(id: NodeId) => void>();
   /** Listeners called on close. */

@@ -2,6 +2,7 @@
  * Lets an ORM take part in a transaction of this library. The ORM gets a proxy of the driver's connection, which routes
  * its statements through the transaction's queue (`Statements`) and rejects them once the transaction has ended.
  */
+import { sharedWeakMap } from '../../base/core/copies.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { transactionControlOf } from './transaction-state.js';
 import type { DriverQuery } from './query.js';
@@ -10,7 +11,7 @@ import { statementsOf, type Statements } from './statements.js';
 type Method = (...args: unknown[]) => unknown;
 type Members = Record<string | symbol, unknown>;
 
-const proxyByTransaction = new WeakMap<Statements, unknown>();
+const proxyByTransaction = /* @__PURE__ */ sharedWeakMap<Statements, unknown>('proxyByTransaction');
 
 /**
  * Returns a transaction's underlying driver connection, for use with an ORM: a `pg` client, a reserved `postgres`

@@ -4,6 +4,7 @@
  * found and killed on the server. `database.through(connect)` is a copy of the database that gets its connections from
  * `connect`.
  */
+import { sharedWeakMap } from '../../base/core/copies.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import {
   backOffMs,
@@ -42,7 +43,10 @@ const MAX_KILL_ATTEMPTS = 20;
 /** The backoff between checks that a killed statement has stopped. */
 const CHECK_BACKOFF = { backoffMs: 50, maxBackoffMs: 1000 };
 
-const shares = new WeakMap<KnownPool, { readonly inPool: PoolShare; readonly extra: PoolShare | undefined }>();
+const shares = /* @__PURE__ */ sharedWeakMap<
+  KnownPool,
+  { readonly inPool: PoolShare; readonly extra: PoolShare | undefined }
+>('pool-share.shares');
 
 /**
  * Returns the database to use for one engine call. All engines together are limited to a share of the pool. When the

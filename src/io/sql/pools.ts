@@ -2,6 +2,7 @@
  * Records which driver pool is behind each `Database`, and reads driver internals. The engines (the library's SQL
  * backends) need these to share the application's pool without exhausting it.
  */
+import { sharedWeakMap } from '../../base/core/copies.js';
 import type { Database, SqlConnection } from './database.js';
 
 /** Acquires a connection. */
@@ -19,7 +20,7 @@ export interface KnownPool {
 }
 
 /** Keyed by the driver's pool, which several databases may share. */
-const knownPools = new WeakMap<object, KnownPool>();
+const knownPools = /* @__PURE__ */ sharedWeakMap<object, KnownPool>('knownPools');
 
 /** Records which pool a database was created from. */
 export function registerPool(pool: object, database: Database, knownPool: KnownPool | undefined): Database {

@@ -5,7 +5,7 @@
 import type postgres from 'postgres';
 import { isBytes } from '../../base/core/bytes.js';
 import { isQuorateError } from '../../base/core/errors.js';
-import { missingPackageError } from '../../base/core/optional-package.js';
+import { installed, missingPackageError } from '../../base/core/optional-package.js';
 import { backOffMs, onAbort } from '../../base/waiting/index.js';
 import type { ServerSettings } from '../client/settings.js';
 import type { SqlConnection } from './database.js';
@@ -50,7 +50,7 @@ export interface PostgresClientOptions extends ServerSettings {
  */
 export async function loadPostgres(call: string): Promise<Postgres> {
   try {
-    return (await import('postgres')).default;
+    return installed(await import('postgres')).default;
   } catch (cause) {
     throw missingPackageError('postgres', call, cause);
   }

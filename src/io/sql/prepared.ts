@@ -3,6 +3,7 @@
  * as PgBouncer, which switches sessions. Only marked statements are prepared, and only while no pooler has been
  * detected.
  */
+import { sharedWeakMap, sharedWeakSet } from '../../base/core/copies.js';
 import { crc32 } from '../../base/core/crc32.js';
 import { encoder } from '../../base/core/utf8.js';
 
@@ -18,10 +19,10 @@ const PREPARE_MARKER = ' /* prepared */';
 const MAX_PREPARED = 100;
 
 /** For each `pg` client, the names of its prepared statements, keyed by statement text. */
-const namesByClient = /* @__PURE__ */ new WeakMap<PgClient, Map<string, string>>();
+const namesByClient = /* @__PURE__ */ sharedWeakMap<PgClient, Map<string, string>>('namesByClient');
 
 /** The `pg` pools whose connections do not stay on one server session, as behind PgBouncer. */
-const poolsBehindPooler = /* @__PURE__ */ new WeakSet<object>();
+const poolsBehindPooler = /* @__PURE__ */ sharedWeakSet<object>('poolsBehindPooler');
 
 interface PgClient {
   query(statement: string | { readonly name: string; readonly text: string }, values: unknown[]): Promise<unknown>;

@@ -2,6 +2,7 @@
  * The statement queue of one SQL transaction. It also detects when the transaction ends early: either an error aborts
  * it, or a user statement such as COMMIT splits it into several transactions.
  */
+import { sharedWeakMap } from '../../base/core/copies.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { causesOf } from '../../base/core/reason.js';
 import type { WarnOnce } from '../../base/core/report.js';
@@ -21,7 +22,7 @@ import { withoutPrepareMark } from './prepared.js';
 import type { DriverQuery, Query } from './query.js';
 
 /** Maps each transaction's query function to the transaction, across all databases. */
-const transactions = new WeakMap<DriverQuery, Statements>();
+const transactions = /* @__PURE__ */ sharedWeakMap<DriverQuery, Statements>('statements.transactions');
 
 /**
  * Calls `listener` once the transaction of a query has committed; never for transactions that a `Database` did not

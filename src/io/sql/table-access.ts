@@ -3,6 +3,7 @@
  * transaction settings, and error translation. A qualifier is the schema prefix of a table name. `TransactionBounds`
  * are the statements that begin, commit (`end`) and roll back (`undo`) a transaction.
  */
+import { sharedWeakMap } from '../../base/core/copies.js';
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
 import type { LogOptions } from '../../base/core/report.js';
@@ -109,7 +110,7 @@ interface Tables<Session> {
 }
 
 /** The resolved location of the tables, shared by engines on the same connections, such as streams and their store. */
-const locations = new WeakMap<Connections, TableLocation>();
+const locations = /* @__PURE__ */ sharedWeakMap<Connections, TableLocation>('table-access.locations');
 
 /** Runs an engine's SQL sessions. Creates missing tables first, and translates database errors into engine errors. */
 export class TableAccess<Session> {

@@ -3,6 +3,7 @@
  * and at most one checkpoint.
  */
 import { checkBytes, copyBytes, joinBytes } from '../../base/core/bytes.js';
+import { isInstance, sharedSymbol } from '../../base/core/copies.js';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import type {
   CheckpointOptions,
@@ -48,6 +49,11 @@ interface MemoryGroup {
  * again. Only one open journal at a time should use it.
  */
 export class MemoryStore {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('MemoryStore');
+  }
+
   /** How many records were ever appended. @internal */
   end = 0;
   /** @internal */
@@ -87,7 +93,7 @@ export class MemoryJournal implements Journal {
   constructor(options: MemoryJournalOptions = {}) {
     checkOptionKeys('MemoryJournal', options, 'store');
     this.#store = checkOptions('options', options).store ?? new MemoryStore();
-    if (!(this.#store instanceof MemoryStore)) throw new InvalidOptionError('store', this.#store, 'a MemoryStore');
+    if (!isInstance(this.#store, MemoryStore)) throw new InvalidOptionError('store', this.#store, 'a MemoryStore');
     for (const group of this.#store.groups.values()) group.checkpointing = false;
   }
 

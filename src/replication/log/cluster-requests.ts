@@ -3,6 +3,7 @@
  * same addresses.
  */
 import type { Clock } from '../../base/core/clock.js';
+import { isInstance } from '../../base/core/copies.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Report } from '../../base/core/report.js';
@@ -18,7 +19,7 @@ import { internalsOf } from './node-internals.js';
  */
 export function serveOwnCluster(requests: Requests, node: object): void {
   const id = internalsOf(node).clusterId;
-  if (id === undefined || !(requests instanceof ChannelRequests)) return;
+  if (id === undefined || !isInstance(requests, ChannelRequests)) return;
   requests.servedCluster = {
     reportedId: () => id.advertised,
     refusalReason: (expected) => (id.matches(expected) ? null : mismatchMessage('this member', id.final, expected)),
@@ -28,7 +29,7 @@ export function serveOwnCluster(requests: Requests, node: object): void {
 /** Like {@link serveOwnCluster}, for a channel on which the member also calls the other members. */
 export function keepInCluster(requests: Requests, node: object): void {
   const id = internalsOf(node).clusterId;
-  if (id === undefined || !(requests instanceof ChannelRequests)) return;
+  if (id === undefined || !isInstance(requests, ChannelRequests)) return;
   serveOwnCluster(requests, node);
   requests.calledCluster = { expectedId: () => id.final };
 }

@@ -11,6 +11,9 @@ export class NotLeaderError extends QuorateError {
     return 'NotLeaderError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** The leader, as far as this node knows. */
   readonly leader: NodeId | null;
 

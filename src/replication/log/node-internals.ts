@@ -1,3 +1,4 @@
+import { sharedSymbol } from '../../base/core/copies.js';
 import type { ClusterId } from './cluster-id.js';
 import type { MemberProblem } from './problems.js';
 
@@ -29,7 +30,7 @@ interface NodeInternals {
 /**
  * The property key of a node's internals. As a property, they are also reachable through a copy or a proxy of the node.
  */
-export const INTERNALS = /* @__PURE__ */ Symbol('internals');
+export const INTERNALS: unique symbol = /* @__PURE__ */ sharedSymbol('node-internals') as never;
 
 /** Returns a node's internals, and creates them on first use. */
 export function internalsOf(node: object): NodeInternals {

@@ -23,6 +23,9 @@ export class NotReadyError extends QuorateError {
     return 'NotReadyError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** The problems that keep the node from working, as in its status. */
   readonly problems: readonly MemberProblem[];
 

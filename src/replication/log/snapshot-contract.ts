@@ -1,4 +1,5 @@
 import { copyBytes, isBytes } from '../../base/core/bytes.js';
+import { sharedWeakMap } from '../../base/core/copies.js';
 import { describeValue, QuorateError } from '../../base/core/errors.js';
 import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { isGenerator, isPromise } from '../../base/core/callback-results.js';
@@ -21,7 +22,7 @@ interface WrapperInfo {
   readonly setWarner: (warnOnce: WarnOnce) => void;
 }
 
-const wrappers = /* @__PURE__ */ new WeakMap<AnyStateMachine, WrapperInfo>();
+const wrappers = /* @__PURE__ */ sharedWeakMap<AnyStateMachine, WrapperInfo>('snapshot-contract.wrappers');
 
 /**
  * Registers a state machine that wraps the user's state machine, so that the checks in this file inspect the user's

@@ -298,6 +298,9 @@ export class ReplicaBehindError extends QuorateError {
     return 'ReplicaBehindError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** The shard that is behind. */
   readonly shard: string;
   /** The position that the replica has reached. */

@@ -70,6 +70,9 @@ export class SessionExpiredError extends QuorateError {
     return 'SessionExpiredError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** @param outcome - `unknown` when an earlier attempt at the same command may have been applied */
   constructor(outcome: Outcome, cause?: unknown) {
     super('session-expired', REFUSAL_MESSAGES['session-expired'], { outcome, cause });

@@ -4,6 +4,7 @@
  */
 import { isBytes } from '../../base/core/bytes.js';
 import type { Clock } from '../../base/core/clock.js';
+import { isInstance } from '../../base/core/copies.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
@@ -92,7 +93,7 @@ export function serveClients(requests: Requests, log: ReplicatedLog): void {
 }
 
 function clockOf(requests: Requests): Clock {
-  return requests instanceof ChannelRequests ? requests.clock : systemClock;
+  return isInstance(requests, ChannelRequests) ? requests.clock : systemClock;
 }
 
 /**
@@ -179,7 +180,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     this.#members = sibling ? sibling.#members : new Set(members);
     this.#addresses = sibling ? sibling.#addresses : new RouteAddresses(transport, clockOf(requests));
     this.cluster = sibling?.cluster ?? new ClientCluster(this.#members, clockOf(requests));
-    if (!(requests instanceof ChannelRequests)) return;
+    if (!isInstance(requests, ChannelRequests)) return;
     requests.calledCluster = this.cluster;
     requests.onPeerUp.add((id) => this.#members.has(id) && this.#onConnected(id));
     if (options.leader === undefined) this.#search = this.#openSearch(requests);

@@ -1,6 +1,7 @@
 /** Sealing a value validates it as plain data, and makes a deep-frozen copy that a replicated state can store. */
 import { NotEncodableError } from '../../base/codec/encode-error.js';
 import { isBytes } from '../../base/core/bytes.js';
+import { shared } from '../../base/core/copies.js';
 import { isPlain } from '../../base/core/is-plain.js';
 import { wellFormed } from '../../base/core/key.js';
 
@@ -16,7 +17,7 @@ const MAX_LOSSLESS_KEY_LENGTH = 50;
 /**
  * Sealed objects that contain byte arrays. `null` until the first such object, so that most programs skip the lookup.
  */
-let objectsWithBytes: WeakSet<object> | null = null;
+const withBytes = /* @__PURE__ */ shared<{ objects: WeakSet<object> | null }>('sealedWithBytes', { objects: null });
 let byteArrayCount = 0;
 
 /**
@@ -29,13 +30,13 @@ let byteArrayCount = 0;
 export function seal<V>(value: V): V {
   const before = byteArrayCount;
   const sealed = sealPart(value, '', MAX_DEPTH) as V;
-  if (byteArrayCount !== before && !isBytes(sealed)) (objectsWithBytes ??= new WeakSet()).add(sealed as object);
+  if (byteArrayCount !== before && !isBytes(sealed)) (withBytes.objects ??= new WeakSet()).add(sealed as object);
   return sealed;
 }
 
 /** Whether a sealed value has bytes, which cannot be frozen. */
 export function hasBytes(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && (isBytes(value) || objectsWithBytes?.has(value) === true);
+  return typeof value === 'object' && value !== null && (isBytes(value) || withBytes.objects?.has(value) === true);
 }
 
 /** Copies a sealed value, including its byte arrays. */

@@ -1,4 +1,5 @@
 import { evictOldest } from '../../base/collections/evict.js';
+import { sharedWeakMap } from '../../base/core/copies.js';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkOptions, pickOptions } from '../../base/core/options.js';
 import type { AnyState } from '../../replication/state/define.js';
@@ -31,7 +32,7 @@ export interface AppParts {
   readonly limiters: Map<string, { readonly name: string; readonly limiter: SharedRateLimiter }>;
 }
 
-const partsByApp = new WeakMap<object, AppParts>();
+const partsByApp = /* @__PURE__ */ sharedWeakMap<object, AppParts>('partsByApp');
 
 /** The parts of an app, for inspection and metrics; `undefined` for any other object. */
 export const partsOf = (app: object): AppParts | undefined => partsByApp.get(app);

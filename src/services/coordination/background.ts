@@ -2,6 +2,7 @@
  * Keeps each store's settings for error reporting and retries. The code that runs in the background on a store
  * (sessions, watches and locks) looks them up here, because they are not part of the public store interface.
  */
+import { sharedWeakMap } from '../../base/core/copies.js';
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { checkFunction } from '../../base/core/options.js';
@@ -31,7 +32,7 @@ interface BackgroundSettings extends StoreOptions {
   retrySignal?: (() => AbortSignal) | undefined;
 }
 
-const settingsByStore = new WeakMap<CoordinationStore, BackgroundSettings>();
+const settingsByStore = /* @__PURE__ */ sharedWeakMap<CoordinationStore, BackgroundSettings>('settingsByStore');
 
 /** Remembers the options of a store for its sessions, watches and recipes. @throws InvalidOptionError */
 export function setStoreOptions(store: CoordinationStore, { onError, log, random }: StoreOptions): void {

@@ -1,4 +1,5 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
+import { isInstance, sharedSymbol } from '../../base/core/copies.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { Report } from '../../base/core/report.js';
@@ -58,18 +59,26 @@ export function createStore(engine: StoreEngine, options: StoreOptions = {}): Co
  * cannot count keys without listing them.
  */
 export async function countKeys(store: CoordinationStore, prefix: string): Promise<number | undefined> {
-  return store instanceof EngineStore ? EngineStore.count(store, prefix) : undefined;
+  return isInstance(store, EngineStore) ? classOf(store).count(store, prefix) : undefined;
 }
 
 /** Returns the engine of a store that `createStore` created, or `undefined` for any other store. */
 export function engineOf(store: CoordinationStore): StoreEngine | undefined {
-  return store instanceof EngineStore ? EngineStore.engineOf(store) : undefined;
+  return isInstance(store, EngineStore) ? classOf(store).engineOf(store) : undefined;
 }
+
+/** The class from the copy of the package that created a store. No other class can read its private fields. */
+const classOf = (store: EngineStore): typeof EngineStore => store.constructor as typeof EngineStore;
 
 /** The keys of {@link StoreOptions}. */
 export const STORE_KEYS = 'onError log random';
 
 class EngineStore implements CoordinationStore {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('EngineStore');
+  }
+
   readonly #engine: StoreEngine;
   readonly #sessions = new Set<Session>();
   readonly #shutdown = new AbortController();

@@ -8,6 +8,9 @@ export class SessionLostError extends QuorateError {
     return 'SessionLostError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** @param options - `message` replaces the whole message, for a lock that has no session */
   constructor(why: string, options: QuorateErrorOptions & { readonly message?: string } = {}) {
     const { message = `the session is lost: ${why}; its keys and locks are gone, so take them again` } = options;

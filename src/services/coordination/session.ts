@@ -1,4 +1,5 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
+import { isInstance, sharedSymbol } from '../../base/core/copies.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
@@ -80,7 +81,7 @@ const END_TIMEOUT_MS = 5000;
 
 /** Marks a session as lost, after another request's response has shown that the engine ended it. */
 export function loseSession(session: Session): void {
-  if (session instanceof RenewingSession) session.lose(ENDED_BY_ENGINE);
+  if (isInstance(session, RenewingSession)) session.lose(ENDED_BY_ENGINE);
 }
 
 /** The reason given when the engine reports that a session has ended. */
@@ -107,6 +108,11 @@ export async function renewEarly(session: EngineSession, clock: Clock): Promise<
 
 /** A session that renews itself in the background. */
 export class RenewingSession implements Session {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('RenewingSession');
+  }
+
   readonly id: string;
   readonly #session: EngineSession;
   readonly #clock: Clock;

@@ -1,5 +1,6 @@
 /** Implements `store.watch` on top of what an engine offers: a change history, pushed changes, or polling. */
 import type { Clock } from '../../base/core/clock.js';
+import { sharedWeakSet } from '../../base/core/copies.js';
 import type { Report } from '../../base/core/report.js';
 import { WakeablePause } from '../../base/waiting/index.js';
 import type { StoreEngine } from './engine.js';
@@ -38,7 +39,7 @@ export function revisionOf(change: StoreChange): bigint {
   return change.type === 'put' ? change.entry.revision : change.revision;
 }
 
-const midBatchEvents = /* @__PURE__ */ new WeakSet<WatchEvent>();
+const midBatchEvents = /* @__PURE__ */ sharedWeakSet<WatchEvent>('midBatchEvents');
 
 /** Whether more events of the same batch follow. A consumer that rebuilds a list can then wait for the last one. */
 export function hasMoreInBatch(event: WatchEvent): boolean {

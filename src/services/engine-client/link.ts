@@ -3,6 +3,7 @@
  * the workers and consumers that use it.
  */
 import type { Clock } from '../../base/core/clock.js';
+import { sharedWeakMap } from '../../base/core/copies.js';
 import { isTemporary, meaningOf, withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, pickOptions } from '../../base/core/options.js';
@@ -77,7 +78,7 @@ export interface Part {
  * The shutdown deadline for each engine of a closing app. Past the deadline, `close` keeps waiting for pending writes
  * only as long as the engine keeps responding.
  */
-export const flushDeadlines = /* @__PURE__ */ new WeakMap<object, number>();
+export const flushDeadlines = /* @__PURE__ */ sharedWeakMap<object, number>('flushDeadlines');
 
 /**
  * A process's client of a job or stream engine. It provides the retries, timeouts, ids and shutdown that all users of

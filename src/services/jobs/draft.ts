@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/core/clock.js';
+import { isInstance, sharedSymbol } from '../../base/core/copies.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkList, checkNumber } from '../../base/core/options.js';
 import { warn } from '../../base/core/report.js';
@@ -72,6 +73,11 @@ export const JOB_KEYS = 'id key priority delayMs runAt children';
 
 /** A job that has not been added yet. Made by {@link Queue.child}. */
 export class JobDraft {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('JobDraft');
+  }
+
   /** @internal */
   readonly job: NewJob;
   /** Whether the caller chose the job's id. @internal */
@@ -202,7 +208,7 @@ function parseTime(text: string): number {
 function checkChildren(value: Iterable<JobDraft>): readonly JobDraft[] {
   const children = checkList('children', value, 'results of queue.child()');
   for (const child of children)
-    if (!(child instanceof JobDraft)) throw new InvalidOptionError('a child', child, 'a result of queue.child()');
+    if (!isInstance(child, JobDraft)) throw new InvalidOptionError('a child', child, 'a result of queue.child()');
   return children;
 }
 

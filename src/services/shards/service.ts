@@ -1,3 +1,4 @@
+import { isInstance } from '../../base/core/copies.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { RequestError } from '../../io/requests/request.js';
 import type { CallContext } from '../../traffic/rpc/call-context.js';
@@ -64,7 +65,7 @@ function keyOf({ metadata }: CallContext): string {
 
 /** @throws InvalidOptionError */
 export function checkShards(shards: Shards): void {
-  if (!(shards instanceof Shards)) throw new InvalidOptionError('shards', shards, 'the awaited result of openShards');
+  if (!isInstance(shards, Shards)) throw new InvalidOptionError('shards', shards, 'the awaited result of openShards');
 }
 
 /** Checks that a service has no streaming methods. @throws InvalidOptionError */

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/core/clock.js';
+import { sharedSymbol } from '../../base/core/copies.js';
 import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { checkHandler } from '../../base/core/callback-results.js';
@@ -161,6 +162,11 @@ export function randomLabel(store: CoordinationStore): string {
  * {@link openShards}.
  */
 export class Shards implements AsyncDisposable {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('Shards');
+  }
+
   /** The id of this process, which others see as the owner. */
   readonly id: string;
   /** Whether this process can own shards: the value of the option `owns`. */

@@ -2,6 +2,7 @@
  * Implements `Stream.append`: batches concurrent calls into engine requests, splits them by partition, and retries
  * them. A call's `expected` is the version that its key must have, for optimistic concurrency.
  */
+import { sharedWeakSet } from '../../base/core/copies.js';
 import { meaningOf, withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { deferred, unlessAborted, withTimeout, type Deferred } from '../../base/waiting/index.js';
@@ -73,7 +74,7 @@ const LOCK_WAIT_MS = 1000;
  * The engine connections on which the user has appended events with custom ids inside a transaction. After a rollback
  * such an id may be reused for a different event, so it cannot validate a cached snapshot.
  */
-export const mayReuseIds = /* @__PURE__ */ new WeakSet<StreamLink>();
+export const mayReuseIds = /* @__PURE__ */ sharedWeakSet<StreamLink>('mayReuseIds');
 
 /** The maximum total size of a stream's unsent records in one process. */
 const MAX_WAITING_MIB = 64;

@@ -57,7 +57,7 @@ export function unescapeValue(text: string): Value {
  * Marks a new record whose data is JSON `null`, which is otherwise encoded like a missing value. It is a symbol so that
  * no engine stores it.
  */
-export const JSON_NULL = /* @__PURE__ */ Symbol('JSON null');
+export const JSON_NULL = /* @__PURE__ */ Symbol.for('quorate.json-null');
 
 /** The `data` of a record with this value. */
 export function toData(value: Uint8Array | null): string {

@@ -12,7 +12,7 @@ import type { Append, Appended, InTransaction, NewRecord, StreamEngine, StreamIn
 const NO_VERSION = Number.MAX_SAFE_INTEGER;
 
 /** Marks a record whose id the user chose, in an append with `expected`. No engine stores a symbol. */
-export const USER_ID_MARKER = /* @__PURE__ */ Symbol('given id');
+export const USER_ID_MARKER = /* @__PURE__ */ Symbol.for('quorate.user-id');
 
 /**
  * Engines deduplicate by partition and id, so they would drop such a record as a duplicate. This class detects that,

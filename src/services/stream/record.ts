@@ -78,6 +78,8 @@ export type Content = Pick<StreamRecord, 'key' | 'data' | 'json' | 'headers'>;
 
 /** Converts between the user's records and the strings that engines store. */
 export interface Format {
+  /** Whether the data of records is JSON. */
+  readonly isJson?: boolean;
   /** Converts a key to the form that engines store. @throws InvalidOptionError */
   keyOf(key: string): string;
   encode(draft: RecordDraft, id: string): NewRecord;
@@ -93,6 +95,7 @@ export interface Decoding {
 }
 
 export const JSON_FORMAT: Format = {
+  isJson: true,
   keyOf: (key) => checkLabel('key', key),
   encode({ key = null, data, headers }, id) {
     if (key === '') throw new InvalidOptionError('key', key, `a string that is not empty${COPY_HINT}`);

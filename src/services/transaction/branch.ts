@@ -3,6 +3,7 @@
  * exchange facts that the public interface does not expose. They are keyed by object identity, so a user's copy of a
  * branch is treated as a custom branch unless noted otherwise.
  */
+import { sharedWeakMap, sharedWeakSet } from '../../base/core/copies.js';
 import type { Query } from '../../io/sql/query.js';
 import type { BranchFence } from './fence.js';
 
@@ -62,16 +63,16 @@ export type BranchWork<Result> = (query: Query, context: BranchContext) => Resul
  * Branches whose work ends as a prepared database transaction. They can be confirmed concurrently and repeatedly.
  * Copies of a branch are excluded, because they may behave differently.
  */
-export const preparedBranches = new WeakSet<object>();
+export const preparedBranches = /* @__PURE__ */ sharedWeakSet<object>('preparedBranches');
 
 /** Contexts of `run` calls for which the coordinator knows that no earlier call took effect. */
-export const firstCalls = new WeakSet<BranchContext>();
+export const firstCalls = /* @__PURE__ */ sharedWeakSet<BranchContext>('firstCalls');
 
 /**
  * Contexts of `cancel` calls for which the coordinator knows that `run` was recorded in the fence table, which
  * deduplicates a branch's operations.
  */
-export const callsAfterRun = new WeakSet<BranchContext>();
+export const callsAfterRun = /* @__PURE__ */ sharedWeakSet<BranchContext>('callsAfterRun');
 
 /** A step's work that runs in one database transaction, which the coordinator's own writes can share. */
 export interface JointWork {
@@ -89,7 +90,7 @@ export interface JointWork {
  * Maps a branch to its equivalent {@link JointWork}. Copies of a branch are excluded, because they may behave
  * differently.
  */
-export const jointWorks = new WeakMap<object, JointWork>();
+export const jointWorks = /* @__PURE__ */ sharedWeakMap<object, JointWork>('jointWorks');
 
 /**
  * The kind of a built-in branch, which is stored with each step because one kind cannot confirm or cancel the work of
@@ -100,7 +101,7 @@ export type BranchKind = 'inDatabase' | 'XA' | 'AT' | 'held';
 /**
  * The kind of each built-in branch other than XA. Copies of a branch are excluded, because they may behave differently.
  */
-export const branchKinds = new WeakMap<object, BranchKind>();
+export const branchKinds = /* @__PURE__ */ sharedWeakMap<object, BranchKind>('branchKinds');
 
 /** The kind of a built-in branch, or `undefined` for a custom branch. */
 export function kindOf(branch: object): BranchKind | undefined {
@@ -120,4 +121,4 @@ export interface Voter {
 }
 
 /** Voters, keyed by the branch's `confirm` function so that a copy of the branch votes too. */
-export const voters = new WeakMap<object, Voter>();
+export const voters = /* @__PURE__ */ sharedWeakMap<object, Voter>('branch.voters');

@@ -3,6 +3,7 @@
  * first inserts the row of the operation that it undoes, which blocks that operation. The `inserted_by` column tells
  * the two cases apart.
  */
+import { sharedSymbol } from '../../base/core/copies.js';
 import { InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
 import { warnOfJsonLoss } from '../../base/core/json-loss.js';
 import { reasonOf } from '../../base/core/reason.js';
@@ -59,6 +60,11 @@ export interface BranchFenceOptions {
  * wins, and concurrent calls wait for it.
  */
 export class BranchFence {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('BranchFence');
+  }
+
   readonly database: Database;
   readonly #table: SqlTable;
   readonly #insert: Statement;

@@ -96,8 +96,11 @@ export class NoNodeError extends QuorateError {
     return 'NoNodeError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** How many servers there are. */
-  readonly nodes: number;
+  declare readonly nodes: number;
 
   /** @param whenNone - the message when there are no servers at all */
   constructor(nodes: number, whenNone = 'there are no servers; add some') {

@@ -1,6 +1,5 @@
 /** What one request adds to a pick. See docs/decisions/0047-reasons-and-views.md. */
 import type { Balancer } from './balancer.js';
-import { Members } from './members.js';
 import { EJECTED, EXCLUDED, setReasons } from './reasons.js';
 
 /** One request's own view of the servers. It applies to a single pick, and changes no server's state. */
@@ -36,8 +35,15 @@ export function withView<T>(
   if (!('pickView' in balancer)) return withAvailabilityOf(balancer, view, pick);
   const pickWithView = (): T => withBuiltInView(balancer, view, pick);
   // A strategy that overrides `setAvailable` may keep a record of its own, as `ConsistentHashing` does in its fallback.
-  const tracksAvailability = balancer instanceof Members && balancer.setAvailable !== Members.prototype.setAvailable;
+  const base = membersPrototypeOf(balancer);
+  const tracksAvailability = base !== null && balancer.setAvailable !== base.setAvailable;
   return tracksAvailability ? withAvailabilityOf(balancer, { excluded: view.excluded }, pickWithView) : pickWithView();
+}
+
+/** `Members.prototype` of the copy of the package that created a strategy; `null` for other balancers. */
+function membersPrototypeOf(balancer: Balancer<never>): Balancer<never> | null {
+  const prototype = Object.getPrototypeOf(balancer) as Balancer<never> | null;
+  return prototype === null || Object.hasOwn(prototype, 'memberOf') ? prototype : membersPrototypeOf(prototype);
 }
 
 /** Like {@link withView}, for a balancer in which the excluded servers are already unavailable, if it needs that. */

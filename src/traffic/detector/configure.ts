@@ -184,6 +184,9 @@ export class UnattainableQualityError extends QuorateError {
     return 'UnattainableQualityError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** The requirement that cannot be met. */
   readonly requirement: QualityRequirement;
   /**

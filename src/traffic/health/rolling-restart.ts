@@ -16,6 +16,9 @@ export class RollingRestartError extends QuorateError {
     return 'RollingRestartError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** The server at which the restart failed. */
   readonly node: string;
   readonly step: RestartStep;

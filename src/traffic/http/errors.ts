@@ -19,6 +19,9 @@ export class NoAnswerError extends QuorateError {
     return 'NoAnswerError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** All attempts, in order. */
   readonly attempts: readonly FailedAttempt[];
 
@@ -40,6 +43,9 @@ export class NoServerError extends QuorateError {
   static override get name(): string {
     return 'NoServerError';
   }
+
+  /** @internal */
+  override ofQuorate?(): void {}
 
   constructor(message: string, options: { readonly cause?: unknown } = {}) {
     super('no-server', message, options);

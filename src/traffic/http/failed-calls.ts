@@ -2,6 +2,7 @@
  * Lets HTTP balancers and proxies recognise failed RPC calls, so that they can decide whether to retry and whether to
  * blame the server.
  */
+import { sharedWeakMap } from '../../base/core/copies.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 
@@ -15,7 +16,7 @@ export const ERROR_FIELD = 'quorate-error';
  * Passes the timeout of an RPC call, in milliseconds, to `balancedFetch`, whose default timeout would otherwise cut a
  * longer call short. Keyed by the request's signal, because wrappers around `fetch` pass the signal on unchanged.
  */
-export const callTimeouts = /* @__PURE__ */ new WeakMap<AbortSignal, number>();
+export const callTimeouts = /* @__PURE__ */ sharedWeakMap<AbortSignal, number>('callTimeouts');
 
 /** Formats an error for {@link ERROR_FIELD}. A handler may use any string as a code, so unsafe codes become `other`. */
 export function formatErrorField({ code, outcome }: Pick<QuorateError, 'code' | 'outcome'>): string {

@@ -24,6 +24,9 @@ export class KubernetesError extends QuorateError {
     return 'KubernetesError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** The HTTP status, or the code of an error inside a watch. */
   readonly status: number;
   /** The server's `reason`, such as `AlreadyExists`; empty if it gave none. */

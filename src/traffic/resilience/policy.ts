@@ -89,6 +89,9 @@ export class RefusedError extends QuorateError {
     return 'RefusedError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** How long to wait before trying again, in milliseconds; `undefined` if that is unknown. */
   readonly retryAfterMs: number | undefined;
 

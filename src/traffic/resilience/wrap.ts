@@ -1,3 +1,4 @@
+import { isInstance, sharedSymbol } from '../../base/core/copies.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import type { TimeLimit } from './calls/time-limit.js';
 import {
@@ -18,6 +19,9 @@ export class PolicyOrderError extends QuorateError {
   static override get name(): string {
     return 'PolicyOrderError';
   }
+
+  /** @internal */
+  override ofQuorate?(): void {}
 
   constructor(problem: string, order: readonly PolicyKind[]) {
     super('policy-order', `${problem}; the right order is wrap(${order.map(nameOf).join(', ')})`);
@@ -65,6 +69,11 @@ const SHARED_TIMEOUT_PROBLEM = "all attempts would share one time limit (if you 
  * @typeParam Signal - what a task gets: always a signal if one of the policies is a `TimeLimit`
  */
 export class WrappedPolicy<Signal extends AbortSignal | undefined = AbortSignal | undefined> implements Policy {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('WrappedPolicy');
+  }
+
   /** The wrapped policies, the outermost first. */
   readonly parts: readonly Policy[];
 
@@ -76,7 +85,7 @@ export class WrappedPolicy<Signal extends AbortSignal | undefined = AbortSignal 
     for (const [i, policy] of policies.entries())
       if (typeof (policy as Partial<Policy> | undefined)?.run !== 'function')
         throw new InvalidOptionError(`policy ${i + 1}`, policy, 'a policy, such as new CircuitBreaker()');
-    this.parts = policies.flatMap((policy) => (policy instanceof WrappedPolicy ? policy.parts : [policy]));
+    this.parts = policies.flatMap((policy) => (isInstance(policy, WrappedPolicy) ? policy.parts : [policy]));
     checkOrder(this.parts.flatMap(({ kind }) => (kind === undefined ? [] : [kind])));
   }
 

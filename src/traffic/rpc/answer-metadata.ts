@@ -1,3 +1,4 @@
+import { isInstance } from '../../base/core/copies.js';
 import { ServedCall, type CallContext } from './call-context.js';
 import type { AnswerMetadata } from './metadata.js';
 
@@ -6,7 +7,7 @@ import type { AnswerMetadata } from './metadata.js';
  * `answerMetadata(context).trailers['cost'] = '3'`. Only gRPC and Connect send it to the caller.
  */
 export function answerMetadata(context: CallContext): AnswerMetadata {
-  return (context instanceof ServedCall ? context.answerMetadata : undefined) ?? { headers: {}, trailers: {} };
+  return (isInstance(context, ServedCall) ? context.answerMetadata : undefined) ?? { headers: {}, trailers: {} };
 }
 
 /**
@@ -16,5 +17,5 @@ export function answerMetadata(context: CallContext): AnswerMetadata {
  * @throws RequestError with code `internal` if a header is not valid
  */
 export function sendHeaders(context: CallContext): void {
-  if (context instanceof ServedCall) context.streams?.sendHeaders?.();
+  if (isInstance(context, ServedCall)) context.streams?.sendHeaders?.();
 }

@@ -1,6 +1,7 @@
 /** The context that an RPC handler receives with each call: its caller, metadata, deadline and abort signal. */
 import { callListeners } from '../../base/core/call-listener.js';
 import type { Cancel } from '../../base/core/clock.js';
+import { sharedSymbol } from '../../base/core/copies.js';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.js';
 import { warnOnce, type Report, type WarnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/callback-results.js';
@@ -97,6 +98,11 @@ export function warnerOf(context: CallContext): WarnOnce {
 
 /** The context of one call while it is served. */
 export class ServedCall implements CallContext, ObservableCall {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('ServedCall');
+  }
+
   readonly service: string;
   readonly method: string;
   readonly stream: StreamKind;

@@ -2,6 +2,7 @@
  * Service contracts: `defineService` and `method` describe an RPC service with schemas, against which inputs and
  * outputs are validated.
  */
+import { shared } from '../../base/core/copies.js';
 import { InvalidOptionError, type Outcome } from '../../base/core/errors.js';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
 import {
@@ -112,15 +113,21 @@ export function streamsOutput(kind: StreamKind): boolean {
 
 const STREAMS: readonly StreamKind[] = ['none', 'client', 'server', 'both'];
 
-const UNCHECKED: StandardSchema = {
+const UNCHECKED: StandardSchema = /* @__PURE__ */ shared<StandardSchema>('UNCHECKED', {
   '~standard': { version: 1, vendor: 'quorate', validate: (value) => ({ value }) },
-};
+});
 
 /** The input of a method that takes none. */
-export const NO_INPUT: StandardSchema = /* @__PURE__ */ Object.create(UNCHECKED) as StandardSchema;
+export const NO_INPUT: StandardSchema = /* @__PURE__ */ shared<StandardSchema>(
+  'NO_INPUT',
+  /* @__PURE__ */ Object.create(UNCHECKED) as StandardSchema,
+);
 
 /** The output of a method that returns nothing. */
-export const NO_OUTPUT: StandardSchema = /* @__PURE__ */ Object.create(UNCHECKED) as StandardSchema;
+export const NO_OUTPUT: StandardSchema = /* @__PURE__ */ shared<StandardSchema>(
+  'NO_OUTPUT',
+  /* @__PURE__ */ Object.create(UNCHECKED) as StandardSchema,
+);
 
 /** Whether a schema checks nothing. */
 export function isUnchecked(schema: AnySchema): boolean {

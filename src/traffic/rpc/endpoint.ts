@@ -3,6 +3,7 @@
  * the same channel.
  */
 import type { Clock } from '../../base/core/clock.js';
+import { sharedWeakMap } from '../../base/core/copies.js';
 import { MalformedError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkOptions } from '../../base/core/options.js';
@@ -28,7 +29,7 @@ interface Client {
   serverLeaves(server: NodeId): void;
 }
 
-const endpoints = new WeakMap<Transport, Endpoint>();
+const endpoints = /* @__PURE__ */ sharedWeakMap<Transport, Endpoint>('endpoint.endpoints');
 
 /** The RPC state of one transport, for incoming and outgoing calls. One server and any number of clients share it. */
 export class Endpoint {

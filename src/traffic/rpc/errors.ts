@@ -2,12 +2,13 @@
  * Converts the errors of RPC handlers into the errors that callers receive. An error's `outcome` is `failed` if the
  * call certainly had no effect, and otherwise `unknown`.
  */
+import { sharedWeakSet } from '../../base/core/copies.js';
 import { hasBrand, isQuorateError, type QuorateError } from '../../base/core/errors.js';
 import { reasonOf, retryAfterOf } from '../../base/core/reason.js';
 import { RequestError } from '../../io/requests/request.js';
 
 /** The errors with which this process's outgoing calls have failed. */
-const callErrors = new WeakSet<object>();
+const callErrors = /* @__PURE__ */ sharedWeakSet<object>('callErrors');
 
 /** Marks an error as coming from an outgoing call, to distinguish it from errors that a handler creates itself. */
 export function markCallError(error: unknown): void {

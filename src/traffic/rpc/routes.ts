@@ -2,6 +2,7 @@
  * Builds an RPC server's routing table: for each method, its codecs, and its handler wrapped in validation and
  * middleware.
  */
+import { isInstance } from '../../base/core/copies.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkOptions } from '../../base/core/options.js';
 import { onAbort } from '../../base/waiting/index.js';
@@ -217,6 +218,6 @@ function streamingHandler({ input: schema, stream }: Method, handler: Handler<Ca
 }
 
 function asServedCall(context: CallContext): ServedCall {
-  if (context instanceof ServedCall) return context;
+  if (isInstance(context, ServedCall)) return context;
   throw new QuorateError('invalid-middleware', 'a middleware replaced the context; pass the original context to next');
 }

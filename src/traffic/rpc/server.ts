@@ -1,5 +1,6 @@
 import { callListeners } from '../../base/core/call-listener.js';
 import type { Clock } from '../../base/core/clock.js';
+import { sharedSymbol } from '../../base/core/copies.js';
 import { ClosedError, isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
@@ -116,6 +117,11 @@ const passThrough: Deliver = (output) => output;
 
 /** A server that answers RPC calls to its services. Create one with {@link rpcServer}. */
 export class RpcServer implements AsyncDisposable {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('RpcServer');
+  }
+
   /** @internal */
   readonly routes: ReadonlyMap<string, Route>;
   /** @internal */

@@ -13,6 +13,9 @@ export class EpochMismatchError extends QuorateError {
     return 'EpochMismatchError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** The epoch of the request. */
   readonly theirs: number;
   /** The epoch of this node. */

@@ -1,3 +1,4 @@
+import { isInstance, sharedSymbol } from '../../core/copies.js';
 import { InvalidOptionError } from '../../core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeysLite } from '../../core/options.js';
 import type { KeyLike } from '../key.js';
@@ -54,6 +55,11 @@ export interface HashShardMapOptions {
  * the list of nodes.
  */
 export class ShardMap {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('ShardMap');
+  }
+
   /** The version of the map. Each change increases it by 1. */
   readonly epoch: number;
   /** Whether keys are divided by their hashes or by their order. */
@@ -108,7 +114,7 @@ export class ShardMap {
    */
   static from(value: unknown): ShardMap {
     if (value instanceof ShardMap) return value;
-    const { epoch, partition, replicas } = parseShardMap(value);
+    const { epoch, partition, replicas } = parseShardMap(isInstance(value, ShardMap) ? value.toJSON() : value);
     return new ShardMap(epoch, partition, shardsOf(partition, replicas));
   }
 
@@ -134,7 +140,7 @@ export class ShardMap {
 
   /** Whether the other map has the same shards. The nodes that hold them may differ. */
   hasSameShards(other: ShardMap): boolean {
-    return this.#partition.equals(other.#partition);
+    return this.#partition.equals(ShardMap.from(other).#partition);
   }
 
   /** Returns a new map, with the next epoch, in which `nodes` hold the shard. O(shards). @throws InvalidOptionError */

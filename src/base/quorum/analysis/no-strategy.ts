@@ -13,6 +13,9 @@ export class NoStrategyError extends QuorateError {
     return 'NoStrategyError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** The limit that cannot be met; null if each limit can be met alone, but not all together. */
   readonly limit: Measure | 'resilience' | null;
 

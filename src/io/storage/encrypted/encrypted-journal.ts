@@ -1,3 +1,4 @@
+import { sharedSymbol } from '../../../base/core/copies.js';
 import type {
   CheckpointOptions,
   CheckpointPiece,
@@ -26,6 +27,11 @@ import type { EncryptionOptions } from './keyring.js';
  * `journal-damaged` if data cannot be decrypted.
  */
 export class EncryptedJournal implements Journal {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('EncryptedJournal');
+  }
+
   readonly #journal: Journal & Partial<Pick<FileJournal, 'directory' | 'status' | 'groupsWithData'>>;
   #ciphers: Ciphers;
 

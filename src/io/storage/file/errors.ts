@@ -49,6 +49,9 @@ export class JournalError extends QuorateError {
     return 'JournalError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   declare readonly code: JournalErrorCode;
   /** The file or directory concerned. */
   readonly path: string;

@@ -42,6 +42,9 @@ export class ConnectionRefusedError extends QuorateError {
     return 'ConnectionRefusedError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   readonly reason: RefusalReason;
   /** A human-readable description of the problem. */
   readonly detail: string;

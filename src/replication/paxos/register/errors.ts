@@ -12,6 +12,9 @@ export class ChangeRejectedError extends QuorateError {
     return 'ChangeRejectedError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** What the function threw, as a string. */
   readonly reason: string;
 

@@ -1,5 +1,6 @@
 /** Lets tools discover which replication groups run on a transport. */
 import type { Clock } from '../../../base/core/clock.js';
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { ChannelRequests } from '../../../io/requests/request.js';
 
@@ -23,7 +24,7 @@ interface Listing {
   readonly requests: ChannelRequests | null;
 }
 
-const listings = /* @__PURE__ */ new WeakMap<Transport, Listing>();
+const listings = /* @__PURE__ */ sharedWeakMap<Transport, Listing>('groups.listings');
 
 /**
  * Advertises a replication group on a transport, so that the command-line tool can discover it. Returns a function that

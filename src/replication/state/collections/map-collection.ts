@@ -1,3 +1,4 @@
+import { sharedSymbol } from '../../../base/core/copies.js';
 import { describeValue, QuorateError } from '../../../base/core/errors.js';
 import type { ChangeLog } from '../change-log.js';
 import type { ValueOwner } from '../copy-on-read.js';
@@ -12,6 +13,11 @@ import { checkStateKey, isUnordered, normalizeKey, normalizeRange, type Range, t
  * watched queries. `changes.lend` makes a stored value safe to hand to user code.
  */
 export abstract class MapCollection<K extends StateKey, V> implements Collection, ValueOwner<K, V> {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('MapCollection');
+  }
+
   protected readonly changes: ChangeLog;
   protected readonly expiries: Expiries | undefined;
 

@@ -1,3 +1,4 @@
+import { isInstance } from '../../../base/core/copies.js';
 import type { Key } from '../../../base/core/key.js';
 import type { Plain } from '../plain.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
@@ -57,7 +58,7 @@ export function map<K extends StateKey = string, V = unknown>(): CollectionKind<
  * the entry does not exist or never expires. Works in commands and queries.
  */
 export function expiresAt<K extends StateKey>(collection: MapReader<K>, key: NoInfer<K>): number | undefined {
-  if (collection instanceof MapCollection) return collection.expiresAt(key);
+  if (isInstance(collection, MapCollection)) return collection.expiresAt(key);
   throw new InvalidOptionError('collection', collection, 'a map of the state');
 }
 

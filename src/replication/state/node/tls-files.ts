@@ -4,6 +4,7 @@ import { stat } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { readTextFile } from '../../../base/config/node/text-file.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { normalizePem } from '../../../base/core/pem.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
@@ -96,7 +97,7 @@ function checkContents(contents: Contents): void {
     throw new Error(`the certificate is valid only from ${validFrom} to ${validTo}`);
 }
 
-const origins = new WeakMap<TlsOptions, TlsFiles>();
+const origins = /* @__PURE__ */ sharedWeakMap<TlsOptions, TlsFiles>('tls-files.origins');
 
 /** Records the files that TLS options were read from, for {@link reloadingTls}. */
 export function fromFiles(tls: TlsOptions, files: TlsFiles): TlsOptions {

@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/core/clock.js';
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { pickOptions } from '../../../base/core/options.js';
@@ -62,7 +63,7 @@ export function createLeaseGranter(client: Pick<StoreAccess, 'with'>, random = s
   };
 }
 
-const accessByStore = new WeakMap<CoordinationStore, StoreAccess>();
+const accessByStore = /* @__PURE__ */ sharedWeakMap<CoordinationStore, StoreAccess>('accessByStore');
 
 /** Wraps a `StoreAccess` in a `CoordinationStore`. */
 export function createEmbeddedStore(access: StoreAccess, options: StoreOptions = {}): CoordinationStore {

@@ -1,3 +1,4 @@
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -13,7 +14,7 @@ const REVISION_PATTERN = /^\d{1,24}$/;
  * The keys of failed waits, which may still be in the store. The next wait deletes them first, so that this process is
  * not counted twice.
  */
-const abandonedKeys = new WeakMap<CoordinationStore, Set<string>>();
+const abandonedKeys = /* @__PURE__ */ sharedWeakMap<CoordinationStore, Set<string>>('abandonedKeys');
 
 /**
  * Makes processes wait for each other. Once `parties` processes have arrived, all of them continue, and later arrivals

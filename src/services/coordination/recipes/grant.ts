@@ -1,4 +1,5 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { isInstance, sharedSymbol, sharedWeakMap } from '../../../base/core/copies.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
@@ -76,10 +77,15 @@ export interface LockSupervisor {
  * The lock supervisor of each store that belongs to an app. The app uses it to wait for running lock callbacks at
  * shutdown.
  */
-export const supervisors = /* @__PURE__ */ new WeakMap<CoordinationStore, LockSupervisor>();
+export const supervisors = /* @__PURE__ */ sharedWeakMap<CoordinationStore, LockSupervisor>('grant.supervisors');
 
 /** An entry in a lock's queue, waiting or granted: a unique key that is attached to a session. */
 export class LockTicket implements Grant {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('LockTicket');
+  }
+
   readonly key: string;
   readonly token: bigint;
   readonly isShared: boolean = false;
@@ -206,7 +212,7 @@ export function runSupervised<Result>(
   action: (grant: Grant) => Result | Promise<Result>,
 ): Promise<Result> {
   const supervisor = supervisors.get(store);
-  if (supervisor === undefined || !(grant instanceof LockTicket)) return runWithGrant(store.clock, grant, action);
+  if (supervisor === undefined || !isInstance(grant, LockTicket)) return runWithGrant(store.clock, grant, action);
   return runWithGrant(store.clock, grant, () => supervisor.run(grant, () => checkHandler('action', action)(grant)));
 }
 

@@ -1,4 +1,5 @@
 import { LinkedMap } from '../../../base/collections/linked-map.js';
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { OverloadedError } from '../../../base/core/errors.js';
 import { deferred, recordLastError, unlessAborted } from '../../../base/waiting/index.js';
 
@@ -18,7 +19,7 @@ interface Waiter {
 }
 
 /** The local queues, by store and then by lock prefix. A queue is removed once it has no calls. */
-const queuesByStore = new WeakMap<object, Map<string, LocalLockQueue>>();
+const queuesByStore = /* @__PURE__ */ sharedWeakMap<object, Map<string, LocalLockQueue>>('queuesByStore');
 
 /**
  * Queues the calls of one process that wait for the same lock. Only the first has a key in the store, so that

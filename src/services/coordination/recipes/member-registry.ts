@@ -1,3 +1,4 @@
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { Feed, onAbort } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -18,7 +19,7 @@ import {
 } from './service-instance.js';
 
 /** The metadata keys in use by registrations. Tracked per member, since a member may have several registries. */
-const usedKeys = /* @__PURE__ */ new WeakMap<Membership, Set<string>>();
+const usedKeys = /* @__PURE__ */ sharedWeakMap<Membership, Set<string>>('usedKeys');
 
 /**
  * A service registry that needs no store. Each member of a `quorate/membership` group lists its services in its

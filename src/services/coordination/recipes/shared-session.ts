@@ -1,4 +1,5 @@
 /** Lets all locks with the same TTL share one session of a store, and tracks the keys that they hold through it. */
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
@@ -9,7 +10,9 @@ import type { CoordinationStore } from '../store.js';
 import { retryCall } from '../waits.js';
 
 /** The live or opening sessions, by store and then by TTL. */
-const sessions = new WeakMap<CoordinationStore, Map<number, Promise<Session>>>();
+const sessions = /* @__PURE__ */ sharedWeakMap<CoordinationStore, Map<number, Promise<Session>>>(
+  'shared-session.sessions',
+);
 
 /** A key that is held through a shared session. */
 export interface HeldKey {
@@ -19,9 +22,9 @@ export interface HeldKey {
   readonly onDeleted: () => void;
 }
 
-const heldKeysBySession = new WeakMap<Session, Set<HeldKey>>();
+const heldKeysBySession = /* @__PURE__ */ sharedWeakMap<Session, Set<HeldKey>>('heldKeysBySession');
 
-const nameCounters = new WeakMap<Session, number>();
+const nameCounters = /* @__PURE__ */ sharedWeakMap<Session, number>('nameCounters');
 
 /**
  * Returns a unique name for a key. The counter is per session instead of per process, so that repeating a simulation in

@@ -7,7 +7,6 @@ import { warn, type LogOptions } from '../../../base/core/report.js';
 import { checkSync, isGenerator, tryOrUndefined } from '../../../base/core/callback-results.js';
 import type { Log } from '../log.js';
 import type { Offsets } from '../position.js';
-import { JSON_FORMAT } from '../record.js';
 import type { Stream, StreamParts } from '../stream.js';
 import { serializeState } from './state-text.js';
 
@@ -51,7 +50,7 @@ export function checkEvolved<State>(state: State): State {
 export function partsOf(stream: Pick<Stream, 'parts'>): StreamParts {
   const { parts } = Object(stream) as Partial<Stream>;
   if (parts === undefined) throw new InvalidOptionError('stream', stream, 'what streams.stream(name) returns');
-  if (parts.format === JSON_FORMAT) return parts;
+  if (parts.format.isJson === true) return parts;
   throw new InvalidOptionError('format', 'bytes', 'left out for the stream of an aggregate, a projection or an outbox');
 }
 

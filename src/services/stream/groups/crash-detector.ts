@@ -1,4 +1,5 @@
 /** Detects a poison record: one that crashes the consumer process that handles it. */
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { deferred, unlessAborted, waitAtMost } from '../../../base/waiting/index.js';
 import type { RecordPage } from '../engine.js';
@@ -27,7 +28,7 @@ const MAX_SUSPECTS = 16;
  * The tail of the queue that serializes suspect attempts. All groups share it, or one group's crash would be blamed on
  * another.
  */
-const attemptQueues = new WeakMap<StreamLink, Promise<unknown>>();
+const attemptQueues = /* @__PURE__ */ sharedWeakMap<StreamLink, Promise<unknown>>('attemptQueues');
 
 /**
  * A crashed process cannot report its crash. So each run (one consumer's ownership of a partition) that starts on a

@@ -3,6 +3,7 @@
  * in the consumer's database, and `undefined` if the offset is not from a commit.
  */
 import type { Cancel } from '../../../base/core/clock.js';
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import type { StoredGroup, StreamInfo } from '../engine.js';
 import type { Log, StreamLink } from '../log.js';
 import type { Offsets } from '../position.js';
@@ -19,7 +20,7 @@ interface LocalConsumer {
   readonly applied: ((info: StreamInfo) => Promise<Offsets>) | undefined;
 }
 
-const localConsumers = new WeakMap<StreamLink, Set<LocalConsumer>>();
+const localConsumers = /* @__PURE__ */ sharedWeakMap<StreamLink, Set<LocalConsumer>>('localConsumers');
 
 /** Registers a consumer with all handles of its group, until the returned function is called. */
 export function registerLocalConsumer(link: StreamLink, local: LocalConsumer): Cancel {

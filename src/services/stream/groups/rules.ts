@@ -1,3 +1,4 @@
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { LogOptions } from '../../../base/core/report.js';
@@ -136,10 +137,10 @@ export interface GroupOptions {
 }
 
 /** For the stream engine of each app with a named schema: the app's database, and the schema prefix for table names. */
-export const namedSchemas = /* @__PURE__ */ new WeakMap<
+export const namedSchemas = /* @__PURE__ */ sharedWeakMap<
   object,
   { readonly database: Database; readonly qualifier: string }
->();
+>('namedSchemas');
 
 /**
  * Creates the position table accessor for exactly-once handling, if the options name a database.

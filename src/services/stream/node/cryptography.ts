@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { isInstance } from '../../../base/core/copies.js';
 import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journal.js';
 import { KEY_BYTES, Keyring } from '../../../io/storage/encrypted/keyring.js';
 import { RecordCipher } from '../../../io/storage/encrypted/record-cipher.js';
@@ -8,5 +9,5 @@ import type { Cryptography } from '../embedded/data-keys.js';
 export const nodeCryptography: Cryptography = {
   newKey: () => randomBytes(KEY_BYTES),
   cipherOf: (keys) => new RecordCipher(new Keyring({ keys })),
-  keyIdOf: (journal) => (journal instanceof EncryptedJournal ? journal.newestKeyId : undefined),
+  keyIdOf: (journal) => (isInstance(journal, EncryptedJournal) ? journal.newestKeyId : undefined),
 };

@@ -3,6 +3,7 @@
  * separate read would deadlock. Borrowing is safe as long as the transaction has not used the stream tables, because it
  * then sees exactly their committed state.
  */
+import { sharedWeakSet } from '../../../base/core/copies.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { TableAccess } from '../../../io/sql/table-access.js';
 import type { Database } from '../../../io/sql/database.js';
@@ -16,12 +17,12 @@ import type { StreamSession } from './tables.js';
  * must not run in them.
  */
 
-const streamTransactions = new WeakSet<DriverQuery>();
+const streamTransactions = /* @__PURE__ */ sharedWeakSet<DriverQuery>('streamTransactions');
 /**
  * The query functions created for borrowed reads. Their use does not count as the transaction accessing the stream
  * tables.
  */
-const borrowedQueries = new WeakSet<DriverQuery>();
+const borrowedQueries = /* @__PURE__ */ sharedWeakSet<DriverQuery>('borrowedQueries');
 
 /** Records that the open transaction uses the stream tables. Call it for each session on those tables. */
 export function trackSession({ openTransaction }: Database, query: DriverQuery): void {

@@ -6,6 +6,7 @@
 import { isDate } from '../../../base/core/date.js';
 import {
   ClosedError,
+  errorClassOf,
   InvalidOptionError,
   isQuorateError,
   MalformedError,
@@ -111,7 +112,7 @@ export class StepErrorCodec {
 
   #nearestDeclared(prototype: object): ErrorClassId | null {
     const declaredClass = prototypesFrom(prototype).flatMap((ancestor) =>
-      this.#declaredClasses.filter((entry) => entry.prototype === ancestor),
+      this.#declaredClasses.filter((entry) => errorClassOf(entry.prototype) === errorClassOf(ancestor)),
     );
     return declaredClass[0]?.id ?? null;
   }
@@ -133,7 +134,8 @@ export class StepErrorCodec {
       const byName =
         this.#prototypes.get(classes.slice(index).join()) ??
         (declaredClass ? undefined : this.#findDeclared({ key: name }));
-      if (byName === undefined || (base && !prototypesFrom(byName).includes(base))) continue;
+      if (byName === undefined || (base && !prototypesFrom(byName).map(errorClassOf).includes(errorClassOf(base))))
+        continue;
       const isTrusted = declaredClass === undefined || !isMinified(name);
       if (isTrusted || this.#nearestDeclared(byName) === this.#nearestDeclared(base ?? Error.prototype)) return byName;
     }

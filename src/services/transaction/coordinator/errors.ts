@@ -4,6 +4,7 @@
  */
 import { withCallerStack } from '../../../base/core/caller-stack.js';
 import type { Clock } from '../../../base/core/clock.js';
+import { sharedWeakMap, sharedWeakSet } from '../../../base/core/copies.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
 import { causesOf, reasonOf } from '../../../base/core/reason.js';
@@ -25,6 +26,9 @@ export class TransactionAbortedError extends QuorateError {
   static override get name(): string {
     return 'TransactionAbortedError';
   }
+
+  /** @internal */
+  override ofQuorate?(): void {}
 
   /** The step that failed; `null` if the transaction was aborted for another reason, such as its timeout. */
   readonly step: string | null;
@@ -74,7 +78,7 @@ export function isFinal(error: unknown): boolean {
 }
 
 /** The errors created for HTTP 4xx responses. */
-const httpRefusals = new WeakSet<object>();
+const httpRefusals = /* @__PURE__ */ sharedWeakSet<object>('httpRefusals');
 
 /**
  * Infers from an attempt's error whether the attempt took effect: it did not (`none`), the service rejected it
@@ -116,7 +120,7 @@ export function checkResponse(result: unknown, clock: Clock, owner?: WarningOwne
 }
 
 /** Maps an error to the step that threw it. */
-const stepByError = new WeakMap<object, string>();
+const stepByError = /* @__PURE__ */ sharedWeakMap<object, string>('stepByError');
 
 /** Records which step threw an error. The saga function may rethrow that error, or wrap it as a `cause`. */
 export function setErrorStep(error: unknown, step: string): void {

@@ -1,3 +1,4 @@
+import { isInstance } from '../../../base/core/copies.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { FinalError } from '../../../base/waiting/retry-decision.js';
@@ -38,7 +39,7 @@ export interface DatabaseWork<Result> {
  * @throws InvalidOptionError
  */
 export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result>): RecallingBranch<Result> {
-  if (!(fence instanceof BranchFence))
+  if (!isInstance(fence, BranchFence))
     throw new InvalidOptionError('fence', fence, 'a BranchFence, such as new BranchFence(database)');
   const { confirm, cancel, alwaysCancel = false } = checkOptions('the work', work, 'an object with run and cancel');
   checkOptionKeys('inDatabase', work, 'run confirm cancel alwaysCancel');

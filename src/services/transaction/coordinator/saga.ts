@@ -1,3 +1,4 @@
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import {
@@ -241,7 +242,7 @@ export function saga<Input, Result>(
 }
 
 /** The keys of a saga's `options.errors`, if it was given as an object. */
-export const errorKeys = /* @__PURE__ */ new WeakMap<object, readonly string[]>();
+export const errorKeys = /* @__PURE__ */ sharedWeakMap<object, readonly string[]>('errorKeys');
 
 function checkErrorClasses(errors: Required<SagaErrorKeys>['errors']): Required<SagaErrorOptions>['errors'] {
   const hasKeys = Boolean(errors) && isPlain(errors);

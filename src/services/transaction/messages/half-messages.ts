@@ -2,6 +2,7 @@
  * Half messages: a message is first stored as pending, then its local transaction runs, and the message moves to the
  * outbox only if that transaction commits. A background check settles the messages of senders that died in between.
  */
+import { isInstance } from '../../../base/core/copies.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
@@ -66,8 +67,8 @@ export class HalfMessages {
     checkOptionKeys('HalfMessages', options, 'producer outbox fence checkAfterMs onError log');
     if (typeof producer !== 'string' || !/^\w{1,20}$/.test(producer))
       throw new InvalidOptionError('producer', producer, '1 to 20 letters, digits and _');
-    if (!(outbox instanceof Outbox)) throw new InvalidOptionError('outbox', outbox, 'an Outbox');
-    if (!(fence instanceof BranchFence)) throw new InvalidOptionError('fence', fence, 'a BranchFence');
+    if (!isInstance(outbox, Outbox)) throw new InvalidOptionError('outbox', outbox, 'an Outbox');
+    if (!isInstance(fence, BranchFence)) throw new InvalidOptionError('fence', fence, 'a BranchFence');
     this.#checkAfterMs = checkNumber('checkAfterMs', checkAfterMs, { min: 0, max: 1e9 });
     this.#outbox = outbox;
     this.#fence = fence;

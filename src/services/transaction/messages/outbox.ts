@@ -2,6 +2,7 @@
  * The transactional outbox. A relay deletes each message once it is sent, so all relays of a table must have the same
  * target; the `rivals` guard detects a relay that has a different one.
  */
+import { sharedSymbol } from '../../../base/core/copies.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { createWarnOnce } from '../../../base/core/report.js';
@@ -98,6 +99,11 @@ const ADAPTER_CONCURRENCY = 256;
  * should use an `Inbox` or be idempotent.
  */
 export class Outbox {
+  /** @internal */
+  static get classId(): symbol {
+    return sharedSymbol('Outbox');
+  }
+
   readonly database: Database;
   readonly #table: MessageTable;
 

@@ -2,6 +2,7 @@
  * Detects relays that read the same outbox but send to different destinations (targets). Each message goes to only one
  * relay, so each destination would silently miss some messages.
  */
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { encoder } from '../../../base/core/utf8.js';
@@ -18,7 +19,7 @@ interface Adapter {
 
 type Send = (...values: never[]) => unknown;
 
-const adapters = /* @__PURE__ */ new WeakMap<Send, Adapter>();
+const adapters = /* @__PURE__ */ sharedWeakMap<Send, Adapter>('target.adapters');
 
 /** Registers a send function as a built-in adapter. */
 export function asAdapter<Marked extends Send>(send: Marked, adapter: Adapter): Marked {
@@ -75,7 +76,7 @@ export interface LocalRelay {
   readonly target: Target;
 }
 
-const localRelays = /* @__PURE__ */ new WeakMap<Database, Set<LocalRelay>>();
+const localRelays = /* @__PURE__ */ sharedWeakMap<Database, Set<LocalRelay>>('localRelays');
 
 /**
  * Checks a new relay against the other relays in this process. Different functions may share a destination, so only

@@ -2,6 +2,7 @@
  * Decides when an XA branch may take a connection from the pool, so that branches which wait for row locks cannot
  * starve the transaction that holds those locks.
  */
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import {
   backOffMs,
@@ -42,7 +43,7 @@ interface AdmissionRequest {
   readonly admitted: Deferred<boolean>;
 }
 
-const instances = new WeakMap<object, Admission>();
+const instances = /* @__PURE__ */ sharedWeakMap<object, Admission>('admission.instances');
 
 /**
  * Admission control for XA branches, which prevents a connection pool deadlock: branches that wait for a row lock could

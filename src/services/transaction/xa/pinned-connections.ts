@@ -2,6 +2,7 @@
  * Lets a prepared XA branch on MariaDB or MySQL keep its connection for a short time, so that it can usually be
  * committed on that same connection.
  */
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { onDeadline, sleepInBackground, holdProcessUntil } from '../../../base/waiting/index.js';
 import type { Database, TransactionBounds } from '../../../io/sql/database.js';
 import type { Query } from '../../../io/sql/query.js';
@@ -34,7 +35,7 @@ export interface BranchBounds extends TransactionBounds {
   readonly restore?: (query: Query) => Promise<unknown>;
 }
 
-const instances = new WeakMap<Database, PinnedConnections>();
+const instances = /* @__PURE__ */ sharedWeakMap<Database, PinnedConnections>('pinned-connections.instances');
 
 /**
  * Keeps a few connections checked out (pinned) between XA PREPARE and the decision. In MariaDB and MySQL, a connection

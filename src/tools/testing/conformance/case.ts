@@ -26,6 +26,9 @@ export class ConformanceError extends QuorateError {
     return 'ConformanceError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   constructor(message: string, cause?: unknown) {
     super('not-conformant', message, { cause });
   }

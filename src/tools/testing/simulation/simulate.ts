@@ -65,6 +65,9 @@ export class SimulationError extends QuorateError {
     return 'SimulationError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** The seed whose run failed. */
   readonly seed: number;
   /** The step at which the run fails when it is given only {@link SimulationError.faults}. */

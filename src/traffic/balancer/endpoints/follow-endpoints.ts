@@ -171,6 +171,9 @@ export class EndpointsRefusedError extends QuorateError {
     return 'EndpointsRefusedError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** Whether the list had no servers. @internal */
   declare isEmpty?: true;
 

@@ -3,6 +3,7 @@
  * for each attempt.
  */
 import type { Clock } from '../../../base/core/clock.js';
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber } from '../../../base/core/options.js';
@@ -56,7 +57,7 @@ export function attemptOf(lease: Lease, attempt: number, signal: AbortSignal): A
 }
 
 /** The default retry budget of each balancer. */
-const budgets = /* @__PURE__ */ new WeakMap<object, RetryBudget>();
+const budgets = /* @__PURE__ */ sharedWeakMap<object, RetryBudget>('attempts.budgets');
 
 /**
  * Returns `budget`, or else the balancer's default budget, which uses the clock of the first call.

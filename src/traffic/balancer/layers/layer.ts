@@ -243,6 +243,9 @@ export class LayerOrderError extends QuorateError {
     return 'LayerOrderError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   constructor(outer: string, inner: string, reason: string) {
     super('layer-order', `${inner} cannot be inside ${outer}: ${reason}`);
   }

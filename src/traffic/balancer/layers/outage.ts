@@ -1,3 +1,4 @@
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import type { Balancer } from '../balancer.js';
 import { isUsable } from './effective-state.js';
 import { walkLayers } from './layer.js';
@@ -8,7 +9,9 @@ const OWN_CONNECTS = 10;
 const WINDOW_MS = 10_000;
 
 /** The servers of each balancer that requests could not connect to in the current window. */
-const windows = /* @__PURE__ */ new WeakMap<object, { readonly since: number; readonly nodes: Set<string> }>();
+const windows = /* @__PURE__ */ sharedWeakMap<object, { readonly since: number; readonly nodes: Set<string> }>(
+  'outage.windows',
+);
 
 /** One request's search for a server that accepts connections. */
 interface Search {

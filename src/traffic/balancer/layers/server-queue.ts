@@ -3,6 +3,7 @@
  * all layers that wrap the `ConnectionLimits` share it.
  */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { checkSignal } from '../../../base/waiting/index.js';
@@ -17,7 +18,7 @@ import type { Balancer } from '../balancer.js';
 const POLL_INTERVAL_MS = 100;
 
 /** The queue of each `ConnectionLimits`, and of each layer around one. */
-export const queues = /* @__PURE__ */ new WeakMap<object, ServerQueue>();
+export const queues = /* @__PURE__ */ sharedWeakMap<object, ServerQueue>('server-queue.queues');
 
 /**
  * Shares an inner balancer's queue with a layer, and adds `acquire` to the layer. If several inner balancers have
@@ -37,7 +38,7 @@ export function shareQueue<Context>(layer: Balancer<Context>, inner: Balancer<Co
 const ANY_SERVER = '';
 
 /** For an `overloaded` error, a key for the servers that the request would take. */
-const waitKeys = /* @__PURE__ */ new WeakMap<object, string>();
+const waitKeys = /* @__PURE__ */ sharedWeakMap<object, string>('waitKeys');
 
 /** Marks an `overloaded` error with the servers that its request would take, and returns it. */
 export function waitsFor(error: Error, servers: { only?: string; except?: Iterable<string> | undefined }): Error {

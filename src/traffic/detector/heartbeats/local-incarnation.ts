@@ -4,6 +4,7 @@
  */
 import { evictOldest } from '../../../base/collections/evict.js';
 import type { Clock } from '../../../base/core/clock.js';
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { formatGpid, parseGpidFields, type Gpid } from '../../../base/id/gpid.js';
 
 const MAX_TRACKED_SENDERS = 10_000;
@@ -12,7 +13,7 @@ const MAX_TRACKED_SENDERS = 10_000;
  * How many `Heartbeats` instances have sent messages so far, for each combination of gpid, node and channel. Kept per
  * clock, so that simulations do not affect each other.
  */
-const incarnationCounts = new WeakMap<Clock, Map<string, number>>();
+const incarnationCounts = /* @__PURE__ */ sharedWeakMap<Clock, Map<string, number>>('incarnationCounts');
 
 /**
  * The incarnation (the `run` field of heartbeats) that one `Heartbeats` instance announces. Each instance restarts its

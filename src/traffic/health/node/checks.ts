@@ -43,6 +43,9 @@ export class HealthCheckError extends QuorateError {
     return 'HealthCheckError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   constructor(message: string, options: { readonly cause?: unknown } = {}) {
     super('health-check-failed', message, options);
   }

@@ -94,6 +94,9 @@ export class DnsError extends QuorateError {
     return 'DnsError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** @param isPartial - whether other queries or records did yield servers */
   constructor(name: string, causes: readonly unknown[], isPartial = false) {
     const why = causes.map(reasonOf).join('; ');

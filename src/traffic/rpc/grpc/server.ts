@@ -2,6 +2,7 @@ import { createServer, type Server } from 'node:http';
 import { createServer as createSecureServer, Server as SecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { formatAddress } from '../../../base/core/address.js';
+import { isInstance } from '../../../base/core/copies.js';
 import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
 import { checkBoolean, pickOptions } from '../../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
@@ -195,7 +196,7 @@ function notGrpc(): Response {
  * if this process cannot listen on it
  */
 export async function openGrpcServer(server: RpcServer, options: GrpcServerOptions): Promise<GrpcServer> {
-  if (!(server instanceof RpcServer)) throw new InvalidOptionError('server', server, 'a result of rpcServer()');
+  if (!isInstance(server, RpcServer)) throw new InvalidOptionError('server', server, 'a result of rpcServer()');
   if (server.status().state !== 'open') throw new ClosedError('the RPC server');
   return GrpcServer.open(server, options);
 }

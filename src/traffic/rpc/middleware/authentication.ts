@@ -1,3 +1,4 @@
+import { isInstance, sharedWeakMap } from '../../../base/core/copies.js';
 import { describeValue, isQuorateError } from '../../../base/core/errors.js';
 import { isError } from '../../../base/core/reason.js';
 import type { WarnOnce } from '../../../base/core/report.js';
@@ -14,7 +15,7 @@ export interface Authentication<Identity> {
 }
 
 /** The identity that the innermost `authentication` has found for each call. */
-export const callers = /* @__PURE__ */ new WeakMap<CallContext, unknown>();
+export const callers = /* @__PURE__ */ sharedWeakMap<CallContext, unknown>('authentication.callers');
 
 /**
  * Middleware that identifies the caller. It rejects unknown callers with the code `unauthenticated` before the handler
@@ -82,7 +83,7 @@ function isIdentity(identity: unknown, warnOnce: WarnOnce): boolean {
  */
 function toAuthError(error: unknown, context: CallContext): unknown {
   if (isQuorateError(error)) return error;
-  if (context instanceof ServedCall) context.report(error);
+  if (isInstance(context, ServedCall)) context.report(error);
   return unauthenticated(error);
 }
 

@@ -5,13 +5,14 @@
 import type { IncomingMessage, Server } from 'node:http';
 import { Server as SecureServer } from 'node:https';
 import type { Duplex } from 'node:stream';
+import { sharedWeakMap } from '../../../../base/core/copies.js';
 import { QuorateError } from '../../../../base/core/errors.js';
 
 /** Accepts or refuses a WebSocket upgrade request. */
 export type UpgradeHandler = (request: IncomingMessage, head: Buffer) => void;
 
 /** The user-supplied servers, shared by all transports in this process. */
-const sharedServers = new WeakMap<Server | SecureServer, SharedServer>();
+const sharedServers = /* @__PURE__ */ sharedWeakMap<Server | SecureServer, SharedServer>('sharedServers');
 
 /**
  * Routes the upgrade requests for one path of a user's server to `handler`. Requests for unregistered paths are left to

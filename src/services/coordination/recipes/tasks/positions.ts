@@ -3,6 +3,7 @@
  * due in the same millisecond also get a rank.
  */
 import { evictOldest } from '../../../../base/collections/evict.js';
+import { sharedWeakMap } from '../../../../base/core/copies.js';
 import type { CoordinationStore } from '../../store.js';
 
 /** A task's position in the due-time index. */
@@ -25,7 +26,7 @@ const MAX_DELAY_MS = 10_000;
 /** How many distinct milliseconds are tracked. */
 const MAX_REMEMBERED = 16_384;
 
-const allocators = new WeakMap<CoordinationStore, PositionAllocator>();
+const allocators = /* @__PURE__ */ sharedWeakMap<CoordinationStore, PositionAllocator>('positions.allocators');
 
 /** Assigns FIFO positions to tasks that are due at the same time. A full millisecond overflows into the next. */
 export class PositionAllocator {

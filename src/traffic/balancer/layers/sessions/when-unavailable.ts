@@ -16,6 +16,9 @@ export class SessionUnavailableError extends QuorateError {
     return 'SessionUnavailableError';
   }
 
+  /** @internal */
+  override ofQuorate?(): void {}
+
   /** The server of the session. */
   readonly node: string;
 

@@ -1,0 +1,39 @@
+/**
+ * Lets copies of this package in one thread accept each other's objects. Bundlers make such copies: Next.js has one
+ * for routes and another for pages. Private state has no stable format, so only copies of the same version share it.
+ */
+import { VERSION } from './version.js';
+
+/** A symbol that is the same in all copies. */
+export function sharedSymbol(name: string): symbol {
+  return Symbol.for(`quorate.${VERSION}.${name}`);
+}
+
+/** Returns the value that the first copy gave for this name. Names must be unique in the package. */
+export function shared<Value>(name: string, value: Value): Value {
+  const key = sharedSymbol(name);
+  Reflect.defineProperty(globalThis, key, { value }); // has no effect if the key exists, or the global object is frozen
+  return (globalThis as Record<symbol, Value>)[key] ?? value;
+}
+
+/** A `WeakMap` for keys that a user can pass from one copy to another. */
+export function sharedWeakMap<Key extends object, Value>(name: string): WeakMap<Key, Value> {
+  return shared(name, new WeakMap<Key, Value>());
+}
+
+/** A `WeakSet` for values that a user can pass from one copy to another. */
+export function sharedWeakSet<Value extends object>(name: string): WeakSet<Value> {
+  return shared(name, new WeakSet<Value>());
+}
+
+interface SharedClass<Instance> {
+  readonly prototype: Instance;
+  /** A {@link sharedSymbol}. Define it as a getter, because a static field would prevent tree-shaking. */
+  readonly classId: symbol;
+}
+
+/** Like `instanceof`, but also true for an instance from another copy, whose `#private` members are not accessible. */
+export function isInstance<Instance>(value: unknown, type: SharedClass<Instance>): value is Instance {
+  const actual = value?.constructor as Partial<SharedClass<unknown>> | undefined;
+  return actual === type || (actual?.classId !== undefined && actual.classId === type.classId);
+}

@@ -1,0 +1,14 @@
+export { NOTHING } from '../../src/base/core/machine.js';
+export { ClosedError, QuorateError, TimeoutError } from '../../src/base/core/errors.js';
+export { openApp } from '../../src/entries/app.js';
+export { RoundRobin } from '../../src/entries/balancer.js';
+export { ConnectionLimits } from '../../src/entries/balancer/layers.js';
+export { Mutex } from '../../src/entries/coordination.js';
+export { inspect } from '../../src/entries/inspect.js';
+export { FinalError } from '../../src/entries/jobs.js';
+export { stopOnSignals } from '../../src/entries/jobs/node.js';
+export { CircuitBreaker, Retry, wrap } from '../../src/entries/resilience.js';
+export { sqliteDatabase } from '../../src/entries/sql.js';
+export { Aggregate } from '../../src/entries/stream.js';
+export * as root from '../../src/index.js';
+export { NO_INPUT, NO_OUTPUT } from '../../src/traffic/rpc/contract.js';
