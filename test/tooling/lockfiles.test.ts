@@ -21,6 +21,7 @@ describe.each([
   'test/e2e/orms/',
   'test/e2e/frameworks/',
   'test/e2e/custom-transports/',
+  'test/e2e/consumers/projects/next/',
   'test/stress/mutation/stryker/',
 ])('the lockfile of ./%s', (folder) => {
   const { packages } = read<Lockfile>(`${folder}package-lock.json`);
