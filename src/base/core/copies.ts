@@ -2,6 +2,7 @@
  * Lets copies of this package in one thread accept each other's objects. Bundlers make such copies: Next.js has one
  * for routes and another for pages. Private state has no stable format, so only copies of the same version share it.
  */
+import { systemGlobals } from './system.js';
 import { VERSION } from './version.js';
 
 /** A symbol that is the same in all copies. */
@@ -12,8 +13,8 @@ export function sharedSymbol(name: string): symbol {
 /** Returns the value that the first copy gave for this name. Names must be unique in the package. */
 export function shared<Value>(name: string, value: Value): Value {
   const key = sharedSymbol(name);
-  Reflect.defineProperty(globalThis, key, { value }); // has no effect if the key exists, or the global object is frozen
-  return (globalThis as Record<symbol, Value>)[key] ?? value;
+  Reflect.defineProperty(systemGlobals, key, { value }); // has no effect if the key exists, or the global object is frozen
+  return (systemGlobals as Record<symbol, Value>)[key] ?? value;
 }
 
 /** A `WeakMap` for keys that a user can pass from one copy to another. */

@@ -41,7 +41,7 @@ export class QuorateError extends Error {
   /** Makes `instanceof` accept errors from other copies of the package. @internal */
   static override [Symbol.hasInstance](value: unknown): boolean {
     while ((value &&= Object.getPrototypeOf(value) as unknown))
-      if (errorClassOf(value as object) === errorClassOf(this.prototype)) return true;
+      if (errorClassOf(value) === errorClassOf(this.prototype)) return true;
     return false;
   }
 

@@ -10,9 +10,9 @@ import { isUp, pendingReasons, type Reasons } from './reasons.js';
 
 /** A server in a balancer. Each strategy extends it with its own data. */
 export abstract class Member {
-  readonly node: string;
+  declare readonly node: string;
   /** A sequence number that sorts servers in the order in which they were added. */
-  readonly order: number;
+  declare readonly order: number;
   weight = 1;
   available = true;
   /** Why the server is not available. */
