@@ -87,7 +87,7 @@ const rawForms = [
     "BinaryExpression[operator='*'] > BinaryExpression[operator='**'][left.value=2][right.type!='Literal']",
     'backOffMs or doubled of base/waiting',
   ],
-  [callOf('inMicrotask'), 'queueMicrotask'],
+  [callOf('queueMicrotask'), 'inMicrotask of base/core'],
   [callOf('emitWarning'), 'reporter or warn of base/core'],
   [callOf('checkOptionNames'), 'checkOptionKeys of base/core'],
   ['ImportExpression:not(TryStatement > .block *)', 'a static import, or a try block with notLoaded of base/core'],
@@ -96,7 +96,7 @@ const rawForms = [
 ].map(([selector, replacement]) => ({ selector, message: `Use ${replacement}.` }));
 const homes = [
   'src/base/waiting/*.ts',
-  'src/base/core/{system,report,histogram}.ts',
+  'src/base/core/{system,report,histogram,call-listener}.ts',
   'src/tools/testing/conformance/clock.ts',
 ];
 

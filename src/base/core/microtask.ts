@@ -1,6 +1,6 @@
-const RESOLVED = /* @__PURE__ */ Promise.resolve();
+import { callListeners } from './call-listener.js';
 
-/** Like `queueMicrotask`, but three times as fast in Node.js. */
+/** Like `queueMicrotask`, which Jest's fake timers replace with a function that waits for the test to advance time. */
 export function inMicrotask(callback: () => void): void {
-  void RESOLVED.then(callback);
+  void Promise.resolve(callback).then(callListeners);
 }

@@ -1,24 +1,46 @@
 /** Portable access to the platform's clock, timers, random numbers and hash functions. */
 import type { Clock } from './clock.js';
 import { InvalidOptionError } from './errors.js';
+import { inMicrotask } from './microtask.js';
 import { parseWaitMs } from './reason.js';
 import { encoder } from './utf8.js';
+
+/** Whether this is the runtime of Cloudflare Workers, by the check that Cloudflare documents. */
+export const isWorkerd: boolean = /* @__PURE__ */ (() =>
+  (globalThis as { readonly navigator?: { readonly userAgent?: string } }).navigator?.userAgent ===
+  'Cloudflare-Workers')();
+
+let timeSource: typeof performance | undefined;
+let offsetMs = 0;
+let lastTime = 0;
+
+/**
+ * Returns `performance.now()`. Fake timers replace `performance` with an object that counts from zero, so after each
+ * replacement an offset keeps the time monotonic.
+ */
+function monotonicNow(): number {
+  const source = performance;
+  const time = source.now();
+  if (source !== timeSource) offsetMs = Math.max(Math.ceil(lastTime - (isFake(setTimeout) ? 0 : time)), 0);
+  timeSource = source;
+  return (lastTime = time + offsetMs);
+}
 
 /**
  * The real clock. Works in Node.js, browsers and workers. Delays above 2^31 - 1 ms, which platforms treat as zero, are
  * capped at that value. To wait longer, check the time when the timer fires and set a new timer.
  */
 export const systemClock: Clock = {
-  now: () => performance.now(),
+  now: monotonicNow,
   after(ms, callback) {
     // Round up, because `setTimeout` truncates fractional delays. The timer would otherwise fire just before the
     // caller's deadline, and have to be set again.
     const timer: unknown = setTimeout(callback, Math.min(Math.max(Math.ceil(ms), 0), 0x7fff_ffff));
-    if (typeof timer === 'object' && timer !== null && 'unref' in timer) (timer as { unref(): void }).unref();
+    (timer as { unref?(): void } | undefined)?.unref?.(); // a browser's timer is a number
     return () => clearTimeout(timer as ReturnType<typeof setTimeout>);
   },
   wall: () => Date.now(),
-  soon: (callback) => runAfterIo(callback),
+  soon: runAfterIo,
 };
 
 /**
@@ -42,8 +64,7 @@ export const systemNow: () => number = () => systemClock.now();
  * Runs a callback after Node.js has read all ready sockets. Other platforms have no such phase, and use a microtask.
  */
 function runAfterIo(callback: () => void): void {
-  const { setImmediate = queueMicrotask } = globalThis as { readonly setImmediate?: (callback: () => void) => unknown };
-  if (isFake(setImmediate)) queueMicrotask(callback);
+  if (typeof setImmediate !== 'function' || isWorkerd || isFake(setImmediate)) inMicrotask(callback);
   else setImmediate(callback);
 }
 
@@ -52,8 +73,16 @@ function runAfterIo(callback: () => void): void {
  * are bound private methods. A fake fires only when the test advances time, so waiting for a fake `setImmediate` would
  * hang.
  */
-function isFake(timer: { readonly name: string }): boolean {
+export function isFake(timer: { readonly name: string }): boolean {
   return 'clock' in timer || timer.name.startsWith('bound #');
+}
+
+/**
+ * Whether a timer may be discarded before it fires, so that no call may rely on the timer of another call. Cloudflare
+ * Workers discards a request's timers when the request ends, and a test runner discards fake timers between tests.
+ */
+export function mayLoseTimers(): boolean {
+  return isWorkerd || isFake(setTimeout);
 }
 
 /** Random numbers of the platform, uniform in [0, 1). Not for secrets. */
@@ -110,7 +139,9 @@ interface AsyncStorage<Value> {
 export function createAsyncStorage<Value>(): AsyncStorage<Value> | undefined {
   const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
   const hooks = process?.getBuiltinModule?.('node:async_hooks');
-  return hooks && new hooks.AsyncLocalStorage<Value>();
+  const storage = hooks && new hooks.AsyncLocalStorage<Value>();
+  if (storage && isWorkerd) storage.disable = () => {}; // only an optimization, and workerd's method throws
+  return storage;
 }
 
 /** In a worker thread of Node.js, the pid and start time of its process; otherwise `undefined`. */

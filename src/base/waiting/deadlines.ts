@@ -1,5 +1,6 @@
 import { EventQueue } from '../collections/event-queue.js';
 import type { Cancel, Clock } from '../core/clock.js';
+import { mayLoseTimers } from '../core/system.js';
 import { onDeadline } from './timers.js';
 
 /** {@link Deadlines} removes finished calls from its queue once they outnumber the open calls by more than this. */
@@ -16,11 +17,15 @@ export interface DeadlinesOptions<Call> {
   readonly expire: (call: Call) => void;
 }
 
-/** Times out many calls with a single timer. Each call costs amortized O(log n), however the other calls end. */
+/**
+ * Times out many calls with a single timer. Each call costs amortized O(log n), however the other calls end. Where
+ * timers may be lost (see `mayLoseTimers`), each call gets its own timer instead.
+ */
 export class Deadlines<Call> {
   readonly #options: DeadlinesOptions<Call>;
   /** The calls by deadline. Finished calls are removed lazily, once they outnumber the open calls. */
   readonly #calls = new EventQueue<Call>();
+  readonly #ownTimers = new Map<Call, [deadline: number, cancel: Cancel]>();
   #timerAt = Infinity;
   #cancelTimer: Cancel = () => {};
 
@@ -30,6 +35,7 @@ export class Deadlines<Call> {
 
   /** Adds an open call. */
   add(call: Call, deadline: number): void {
+    if (mayLoseTimers()) return this.#armOwn(call, deadline);
     const { count, isOpen } = this.#options;
     // Drop finished calls from the front of the queue, so that they can be garbage-collected while they are still
     // young, which is cheap.
@@ -39,16 +45,35 @@ export class Deadlines<Call> {
     if (deadline < this.#timerAt) this.#arm(deadline);
   }
 
-  /** Stops the timer. */
+  /** Stops the own timer of a finished call, if it has one. Optional, since only open calls expire. */
+  delete(call: Call): void {
+    this.#ownTimers.get(call)?.[1]();
+    this.#ownTimers.delete(call);
+  }
+
+  /** Stops the timers. */
   close(): void {
+    for (const call of this.#ownTimers.keys()) this.delete(call);
     this.#cancelTimer();
     this.#timerAt = Infinity;
+  }
+
+  #armOwn(call: Call, deadline: number): void {
+    const { clock, count, isOpen, expire } = this.#options;
+    this.delete(call);
+    if (this.#ownTimers.size > 2 * count() + COMPACTION_SLACK)
+      for (const [other, [at]] of this.#ownTimers) if (!isOpen(other, at)) this.delete(other);
+    const cancel = onDeadline(clock, deadline - clock.now(), () => {
+      this.delete(call);
+      if (isOpen(call, deadline)) expire(call);
+    });
+    this.#ownTimers.set(call, [deadline, cancel]);
   }
 
   #arm(at: number): void {
     const { clock } = this.#options;
     this.#cancelTimer();
-    this.#timerAt = at;
+    this.#timerAt = mayLoseTimers() ? Infinity : at; // fake timers may have been installed since `add`
     this.#cancelTimer = onDeadline(clock, at - clock.now(), (now) => this.#expireUntil(now));
   }
 

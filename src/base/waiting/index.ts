@@ -12,7 +12,7 @@ export { KeyedMutex } from './keyed-mutex.js';
 export { deferred, unlessAborted, waitAtMost, watchTimeout, withTimeout } from './timeout.js';
 export type { Deferred, WaitLimit } from './timeout.js';
 export { sleep, sleepInBackground, WakeablePause } from './sleep.js';
-export { markAsBackground, holdProcess, isBackgroundSignal, holdProcessUntil } from './process-hold.js';
+export { markAsBackground, holdProcess, holdRequest, isBackgroundSignal, holdProcessUntil } from './process-hold.js';
 export { checkSignal, linkAbortToBody, linkAbort, recordLastError, onAbort, withAnySignal } from './signals.js';
 export { expectWork, runObserved, withSkippedTime } from './simulated.js';
 export { after, onDeadline, soon } from './timers.js';

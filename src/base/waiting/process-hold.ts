@@ -4,7 +4,7 @@
  */
 import type { Cancel, Clock } from '../core/clock.js';
 import { sharedWeakSet } from '../core/copies.js';
-import { systemClock } from '../core/system.js';
+import { isFake, isWorkerd, systemClock } from '../core/system.js';
 import type { SimulatedClock } from './simulated.js';
 
 /** A Node.js timer. A browser's timer is a number, and has neither method. */
@@ -20,8 +20,10 @@ const MAX_INTERVAL_MS = 0x7fff_ffff;
  * A no-op timer that keeps the process alive while any wait is open. One timer is shared, and toggled with `ref` and
  * `unref`, because creating a timer per call would add about half to the cost of a command.
  */
-let timer: Timer | null = null;
+let timer: Timer | undefined;
 let holds = 0;
+
+const doNothing = (): void => {};
 
 /**
  * Keeps the process alive until the returned function is called. Timers of the system clock do not keep it alive, so
@@ -31,14 +33,42 @@ let holds = 0;
 export function holdProcess(clock: Clock): Cancel {
   const simulated: SimulatedClock = clock;
   if (simulated.hold !== undefined) return simulated.hold();
-  if (clock.after !== systemClock.after) return () => {};
-  timer ??= setInterval(() => {}, MAX_INTERVAL_MS) as Timer;
-  if (holds++ === 0) timer.ref?.();
+  if (clock.after !== systemClock.after) return doNothing;
+  if (isWorkerd) return holdRequest();
+  // A fake interval holds nothing, and a test that runs all timers would never end.
+  if (!timer && !isFake(setInterval)) timer = setInterval(doNothing, MAX_INTERVAL_MS) as Timer;
+  if (holds++ === 0) timer?.ref?.();
   let held = true;
   return () => {
     if (held && --holds === 0) timer?.unref?.();
     held = false;
   };
+}
+
+/** The part of `process` through which workerd offers `waitUntil`, if its Node.js compatibility is on. */
+interface WorkerdGlobals {
+  readonly process?: {
+    getBuiltinModule?(name: string): { waitUntil?(promise: Promise<void>): void } | undefined;
+  };
+}
+
+/**
+ * On Cloudflare Workers, keeps the current request running until the returned function is called. Otherwise its code
+ * stops once it has responded or its client has left, and not even `finally` runs. Does nothing on other platforms.
+ */
+export function holdRequest(): Cancel {
+  let release = doNothing;
+  if (!isWorkerd) return release;
+  try {
+    // Without a timer, workerd cancels a request that waits for another request as hung. Only the request itself can
+    // clear the timer, and a promise's callbacks run in the request that created the promise.
+    const pending = setInterval(doNothing, MAX_INTERVAL_MS);
+    const released = new Promise<void>((resolve) => (release = resolve)).then(() => clearInterval(pending));
+    (globalThis as WorkerdGlobals).process?.getBuiltinModule?.('cloudflare:workers')?.waitUntil?.(released);
+  } catch {
+    // workerd refuses timers while a module loads, and offers no other way to tell. There is no request to hold.
+  }
+  return release;
 }
 
 /** Keeps the process alive until the promise settles: for a call that awaits background work. */

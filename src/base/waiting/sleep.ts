@@ -14,7 +14,19 @@ export async function sleep(clock: Clock, ms: number, signal?: AbortSignal): Pro
  * does not keep the process alive.
  */
 export function sleepInBackground(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
-  return new WakeablePause(clock).wait(ms, signal);
+  return new Promise((resolve) => (signal?.aborted ? resolve() : void startSleep(clock, ms, signal, resolve)));
+}
+
+/** Calls `onEnd` after `ms` milliseconds, when the signal aborts, or when the returned function is called. */
+function startSleep(clock: Clock, ms: number, signal: AbortSignal | undefined, onEnd: () => void): () => void {
+  const end = (): void => {
+    cancel();
+    unwatch?.();
+    onEnd();
+  };
+  const cancel = after(clock, ms, end);
+  const unwatch = signal && onAbort(signal, end);
+  return end;
 }
 
 /** A sleep for one background loop, which new work can interrupt. It does not keep the process alive. */
@@ -33,14 +45,10 @@ export class WakeablePause {
     this.#isWoken = false;
     if (isOver) return Promise.resolve();
     return new Promise((resolve) => {
-      const end = (this.#end = (): void => {
+      this.#end = startSleep(this.#clock, ms, signal, () => {
         this.#end = null;
-        cancel();
-        unwatch?.();
         resolve();
       });
-      const cancel = after(this.#clock, ms, end);
-      const unwatch = signal && onAbort(signal, end);
     });
   }
 

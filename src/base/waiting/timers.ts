@@ -1,4 +1,5 @@
 import type { Cancel, Clock } from '../core/clock.js';
+import { inMicrotask } from '../core/microtask.js';
 
 /** The longest delay that native timers support. `systemClock` caps longer delays at this value. */
 const LONGEST_TIMER_MS = 0x7fff_ffff;
@@ -14,7 +15,7 @@ export function after(clock: Clock, ms: number, callback: () => void): Cancel {
 
 /** Calls `callback` after all input that has arrived was handled; in a microtask if the clock has no `soon`. */
 export function soon(clock: Clock, callback: () => void): void {
-  if (clock.soon === undefined) queueMicrotask(callback);
+  if (clock.soon === undefined) inMicrotask(callback);
   else clock.soon(callback);
 }
 

@@ -13,6 +13,7 @@ import {
   type Outgoing,
 } from '../../base/core/machine.js';
 import type { NodeId } from '../../base/core/node-id.js';
+import { inMicrotask } from '../../base/core/microtask.js';
 import { soon } from '../../base/waiting/index.js';
 
 /** How many messages may wait for the disk: about one second of a machine's replies under heavy load. */
@@ -118,7 +119,7 @@ export class Driver<Message, Command, Output, Write, State> {
         this.#stepInbox();
         const effects = this.#options.machine.take();
         if (effects === NOTHING && this.#inbox.length === 0) break;
-        if (effects !== NOTHING && !this.#runEffects(effects)) return queueMicrotask(this.#resume);
+        if (effects !== NOTHING && !this.#runEffects(effects)) return inMicrotask(this.#resume);
       }
       this.#armTimer();
     } catch (error) {

@@ -1,6 +1,7 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { pickOptions } from '../../base/core/options.js';
+import { inMicrotask } from '../../base/core/microtask.js';
 import { sleepInBackground } from '../../base/waiting/index.js';
 import { AdaptiveTimeout } from '../client/adaptive-timeout.js';
 import { EngineCalls } from '../client/engine-calls.js';
@@ -109,7 +110,7 @@ export class ScriptClient {
    */
   listen(listener: (message: string | null) => void): Cancel {
     this.#listeners.add(listener);
-    queueMicrotask(() => this.#listeners.has(listener) && listener(null));
+    inMicrotask(() => this.#listeners.has(listener) && listener(null));
     if (!this.#isListening) void this.#keepListening();
     return () => void this.#listeners.delete(listener);
   }

@@ -5,6 +5,7 @@
 import { callListeners } from '../../base/core/call-listener.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { systemRandomId } from '../../base/core/system.js';
+import { inMicrotask } from '../../base/core/microtask.js';
 import { sleepInBackground, unlessAborted, WakeablePause, withTimeout } from '../../base/waiting/index.js';
 import type { Connections } from './table-access.js';
 import type { Listen } from './listen.js';
@@ -65,7 +66,7 @@ export class WakeNotifier {
   watch(message: string, wake: () => void): Cancel {
     const watcher = { message, wake };
     this.#watchers.add(watcher);
-    queueMicrotask(() => this.#watchers.has(watcher) && callListeners(wake));
+    inMicrotask(() => this.#watchers.has(watcher) && callListeners(wake));
     const { name, listen } = this.#channel ?? {};
     if (this.#watchers.size === 1 && listen !== undefined) {
       const { signal } = (this.#watching = new AbortController());

@@ -1,6 +1,7 @@
 import { callListeners } from '../../base/core/call-listener.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Channel, ChannelListener, ChannelSupport, DropReason } from '../../base/core/transport.js';
+import { inMicrotask } from '../../base/core/microtask.js';
 
 /**
  * What a {@link Port} needs from the transport that it belongs to. A port is the local end of a named channel, and is
@@ -76,7 +77,7 @@ export class Port implements Channel {
     this.#host.channels.attach(this);
     this.#listener = listener;
     this.#hasAnnouncedPeers = false;
-    queueMicrotask(() => this.#announcePeers(listener));
+    inMicrotask(() => this.#announcePeers(listener));
     let isStopped = false;
     return () => {
       if (isStopped) return;

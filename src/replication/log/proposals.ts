@@ -2,6 +2,7 @@ import { copyBytes } from '../../base/core/bytes.js';
 import type { Clock } from '../../base/core/clock.js';
 import { OverloadedError, type QuorateError } from '../../base/core/errors.js';
 import { Histogram } from '../../base/core/histogram.js';
+import { inMicrotask } from '../../base/core/microtask.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../io/requests/open-calls.js';
 import { lostError, replacedError } from './log-errors.js';
@@ -107,7 +108,7 @@ export class Proposals<Result> {
   #startBatch(): Batch<Result> {
     const batch: Batch<Result> = { payloads: [], proposals: [], bytes: 0 };
     this.#openBatch = batch;
-    queueMicrotask(() => {
+    inMicrotask(() => {
       if (this.#openBatch !== batch) return;
       this.#openBatch = null;
       const id = this.#options.nextId();

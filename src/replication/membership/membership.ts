@@ -8,6 +8,7 @@ import { createWarnOnce, reporter, resolveOnError } from '../../base/core/report
 import type { Report, ReportOptions, WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemSeed } from '../../base/core/system.js';
 import type { Channel, Transport } from '../../base/core/transport.js';
+import { inMicrotask } from '../../base/core/microtask.js';
 import type { WithGpidOrText } from '../../base/id/gpid.js';
 import { checkSignal, deferred, soon, waitAtMost, holdProcessUntil, type Deferred } from '../../base/waiting/index.js';
 import { Driver } from '../../io/driver/driver.js';
@@ -464,7 +465,7 @@ export class Membership extends Emitter<MembershipEvents> {
   /** Updates a member's address in the transport. Batched per microtask, because each update scans all addresses. */
   #updateAddress(member: Member): void {
     if (this.#pendingAddresses.push(member) > 1) return;
-    queueMicrotask(() => {
+    inMicrotask(() => {
       const moved = this.#pendingAddresses.splice(0);
       if (this.#isClosed) return;
       const isPresent = ({ name }: Member): boolean => (this.member(name)?.state ?? 'left') !== 'left';

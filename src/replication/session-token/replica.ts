@@ -7,6 +7,7 @@ import { ClosedError, OverloadedError, QuorateError, type Outcome } from '../../
 import { isPlain } from '../../base/core/is-plain.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { checkClock } from '../../base/core/system.js';
+import { inMicrotask } from '../../base/core/microtask.js';
 import { checkSignal, deferred, waitAtMost } from '../../base/waiting/index.js';
 import {
   comparePositions,
@@ -278,7 +279,7 @@ export class SessionReplica {
   #scheduleCheck(): void {
     if (this.#scheduled || this.#waiting.size === 0) return;
     this.#scheduled = true;
-    queueMicrotask(() => {
+    inMicrotask(() => {
       this.#scheduled = false;
       this.#checkAll();
     });

@@ -1,4 +1,5 @@
 import { isQuorateError } from '../../base/core/errors.js';
+import { inMicrotask } from '../../base/core/microtask.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 
 /** Larger commands are not batched, since the overhead of an entry is small in comparison. */
@@ -42,7 +43,7 @@ export class Batcher<Answer> {
       return this.#options.propose(command, options);
     }
     return new Promise((resolve) => {
-      if (this.#calls.length === 0) queueMicrotask(this.#flush);
+      if (this.#calls.length === 0) inMicrotask(this.#flush);
       this.#calls.push({ command, resolve });
       this.#bytes += command.length;
       if (this.#bytes >= FLUSH_BYTES) this.#flush();

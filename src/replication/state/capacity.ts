@@ -2,6 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { warn, type LogOptions } from '../../base/core/report.js';
 import { tryOrUndefined } from '../../base/core/callback-results.js';
+import { inMicrotask } from '../../base/core/microtask.js';
 import type { ReplicatedLogStatus } from '../log/replicated-log.js';
 
 /** How much of one limited resource a member uses. Plain data. */
@@ -83,7 +84,7 @@ export class CapacityMonitor {
     const now = this.#clock.now();
     if (this.#gauges.length === 0 || now - this.#checkedAt < CHECK_EVERY_MS) return;
     this.#checkedAt = now;
-    queueMicrotask(() => this.check());
+    inMicrotask(() => this.check());
   }
 
   /** Warns of each resource that is nearly full, at most once an hour. */

@@ -3,6 +3,7 @@ import type { Cancel } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { resolveLogOption, reporter, warn, type Report } from '../../base/core/report.js';
+import { inMicrotask } from '../../base/core/microtask.js';
 import { isExpectedError } from '../../io/driver/node-events.js';
 import type { MemberProblem } from '../log/problems.js';
 import { EffectComparison } from './calls/comparison.js';
@@ -174,7 +175,7 @@ export class ReplicaMaintenance {
     this.dispatcher.applied();
     if (current.every((value, at) => value === seen[at])) return;
     this.#seen = current;
-    queueMicrotask(() => this.#programsChanged());
+    inMicrotask(() => this.#programsChanged());
   }
 
   #programsChanged(): void {
@@ -196,7 +197,7 @@ export class ReplicaMaintenance {
 
   #migrationFailed(message: string): void {
     this.versions.recordFailure(message);
-    queueMicrotask(() => this.#programsChanged());
+    inMicrotask(() => this.#programsChanged());
   }
 
   #reportProblems(): void {

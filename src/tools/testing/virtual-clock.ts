@@ -2,6 +2,7 @@
 import { EventQueue } from '../../base/collections/event-queue.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { checkNumber } from '../../base/core/options.js';
+import { inMicrotask } from '../../base/core/microtask.js';
 import { checkDelay } from './simulation/settings.js';
 
 interface Timer {
@@ -79,7 +80,7 @@ export class VirtualClock implements Clock {
     this.#uses++;
     const call: Timer = { callback };
     this.#soon.add(0, call);
-    queueMicrotask(() => call.callback !== null && this.#callSoon());
+    inMicrotask(() => call.callback !== null && this.#callSoon());
   }
 
   /**

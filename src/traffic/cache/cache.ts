@@ -1,13 +1,11 @@
-/**
- * The in-memory `Cache`, with two helpers: `SharedLoads` merges concurrent loads of a key, and `CachedTime` avoids
- * reading the clock on every hit.
- */
+/** The in-memory `Cache`, and its helper `SharedLoads`, which merges concurrent loads of a key. */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { describeValue, InvalidOptionError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { ignoreRejection } from '../../base/core/callback-results.js';
-import { checkSignal, Deadlines, deferred, soon, watchTimeout } from '../../base/waiting/index.js';
+import { mayLoseTimers } from '../../base/core/system.js';
+import { checkSignal, Deadlines, deferred, watchTimeout } from '../../base/waiting/index.js';
 import { Entry, type EvictionPolicy } from './entry.js';
 import {
   resolveOptions,
@@ -24,27 +22,20 @@ import {
 export const TTL_RANGE = { min: -Infinity, max: Infinity, integer: false };
 
 /**
- * `CachedTime` rereads the clock in a microtask after this many uses. A loop that awaits only cache hits never yields
- * to the event loop, so it would otherwise see the same time forever.
- */
-const MAX_CACHED_TIME_USES = 64;
-
-/**
  * An in-memory cache with limits on the number, size and age of its values. `fetch` loads a missing value once for all
  * concurrent callers.
  *
  * The contents are lost on restart. To share a cache between processes, use `FleetCache` from `quorate/cache/fleet`.
  *
  * O(1) per call. All loads share one timer, and entries have none: an expired entry stays in memory until its key is
- * requested or its space is needed. The cache's time does not advance within synchronous code.
+ * requested or its space is needed.
  *
- * If `ttlMs` or `sizeOf` throws, `fetch` returns the value without caching it. Calls in one event loop turn may share a
- * reading of the clock.
+ * If `ttlMs` or `sizeOf` throws, `fetch` returns the value without caching it.
  */
 export class Cache<Key, Value> {
   readonly #settings: CacheSettings<Key, Value>;
   readonly #options: CacheOptions<Key, Value>;
-  readonly #time: CachedTime;
+  readonly #clock: Clock;
   readonly #entries = new Map<Key, Entry>();
   readonly #loads: SharedLoads<Key, Value> | null;
   readonly #report: Report<[key: Key]>;
@@ -66,7 +57,7 @@ export class Cache<Key, Value> {
     this.#options = options;
     this.#report = reporter(options, 'a cache could not load a value, and serves the old one');
     this.#reportStoreError = reporter(options, 'a cache could not keep a value that it loaded');
-    this.#time = new CachedTime(clock);
+    this.#clock = clock;
     this.#policy = new Policy(random);
     const store = this.#storeLoaded.bind(this);
     this.#loads = load === undefined ? null : new SharedLoads({ load, timeoutMs, maxLoads, clock, store });
@@ -75,7 +66,7 @@ export class Cache<Key, Value> {
   /** Returns the cached value of a key; `undefined` if it is missing or has expired. It never calls `load`. */
   get(key: Key): Value | undefined {
     const entry = this.#entries.get(key);
-    if (entry !== undefined && (entry.freshUntil === null || this.#time.now() < entry.freshUntil)) {
+    if (entry !== undefined && (entry.freshUntil === null || this.#clock.now() < entry.freshUntil)) {
       this.#hits++;
       this.#policy.touch(entry);
       return entry.value as Value | undefined;
@@ -177,7 +168,7 @@ export class Cache<Key, Value> {
   /** How long ago the entry expired; negative while it is fresh. */
   #staleMsOf(entry: Entry | undefined): number {
     if (entry === undefined) return Infinity;
-    return entry.freshUntil === null ? -Infinity : this.#time.now() - entry.freshUntil;
+    return entry.freshUntil === null ? -Infinity : this.#clock.now() - entry.freshUntil;
   }
 
   #joinLoad(key: Key, previous: Value | undefined): Load<Key, Value> {
@@ -223,7 +214,7 @@ export class Cache<Key, Value> {
   #store(key: Key, value: Value | undefined, loadMs: number, ttlMs = this.#ttlOf(value, key)): void {
     const { maxBytes } = this.#settings;
     const size = this.#sizeOf(value, key);
-    const freshUntil = ttlMs === Infinity ? null : this.#time.now() + ttlMs;
+    const freshUntil = ttlMs === Infinity ? null : this.#clock.now() + ttlMs;
     const existing = this.#entries.get(key);
     if (size > maxBytes) return void (existing !== undefined && this.#remove(existing));
     const entry = existing ?? this.#allocateEntry(key, size);
@@ -294,37 +285,6 @@ function shouldRefreshEarly(remainingMs: number, loadMs: number, eagerness: numb
   return -loadMs * eagerness * Math.log(random()) >= remainingMs;
 }
 
-/**
- * Reads the clock once per event loop turn, because reading the system clock on every cache hit would double its cost.
- * This needs the clock's `soon` method, which signals the end of the turn.
- */
-class CachedTime {
-  readonly #clock: Clock;
-  #now = 0;
-  #isCached = false;
-  #uses = 0;
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  now(): number {
-    if (!this.#isCached) return this.#read();
-    if (++this.#uses === MAX_CACHED_TIME_USES) queueMicrotask(() => this.#read());
-    return this.#now;
-  }
-
-  #read(): number {
-    this.#now = this.#clock.now();
-    this.#uses = 0;
-    if (this.#isCached) return this.#now;
-    // A manual test clock cannot signal the end of a turn, so its time is never cached.
-    this.#isCached = 'soon' in this.#clock;
-    if (this.#isCached) soon(this.#clock, () => (this.#isCached = false));
-    return this.#now;
-  }
-}
-
 /** One load of a key, shared by all waiting callers. It is also the context passed to the loader. */
 class Load<Key, Value> implements LoadContext {
   readonly key: Key;
@@ -391,11 +351,7 @@ class SharedLoads<Key, Value> {
       clock: options.clock,
       count: () => this.#inFlight.size,
       isOpen: (load) => this.#inFlight.has(load),
-      expire: (load) => {
-        const error = new TimeoutError(`the load of ${describeValue(load.key)}`, options.timeoutMs);
-        this.#fail(load, error);
-        load.abort(error);
-      },
+      expire: (load) => this.#timeOut(load),
     });
   }
 
@@ -406,11 +362,13 @@ class SharedLoads<Key, Value> {
 
   /** Whether the key has a running load that a new caller would join. */
   has(key: Key): boolean {
+    this.#timeOutOverdue();
     return this.#current.has(key);
   }
 
   /** Joins the key's running load, or starts one. @throws OverloadedError */
   join(key: Key, previous: Value | undefined): Load<Key, Value> {
+    this.#timeOutOverdue();
     const load = this.#current.get(key) ?? this.#begin(key, previous);
     load.waiters++;
     return load;
@@ -423,10 +381,12 @@ class SharedLoads<Key, Value> {
         reject(reason);
         if (--load.waiters === 0 && this.#end(load)) load.abort(reason);
       };
+      const { clock } = this.#options;
+      const timeoutMs = mayLoseTimers() ? this.#remainingMs(load) : Infinity;
       let unwatch: Cancel = () => {};
       load.result.promise.then(resolve, reject).finally(() => unwatch());
       if (signal?.aborted === true) leave(signal.reason); // the loader itself aborted the signal
-      else unwatch = watchTimeout({ clock: this.#options.clock, signal }, () => {}, leave);
+      else unwatch = watchTimeout({ clock, timeoutMs, signal }, () => reject(this.#timeOut(load)), leave);
     });
   }
 
@@ -466,6 +426,27 @@ class SharedLoads<Key, Value> {
     }
   }
 
+  #remainingMs(load: Load<Key, Value>): number {
+    return load.startedAt + this.#options.timeoutMs - this.#options.clock.now();
+  }
+
+  /** Ends the loads whose timer was lost, so that they block neither their key nor `maxLoads`. */
+  #timeOutOverdue(): void {
+    if (!mayLoseTimers()) return;
+    for (const load of this.#inFlight) {
+      if (this.#remainingMs(load) > 0) return;
+      this.#timeOut(load);
+    }
+  }
+
+  #timeOut(load: Load<Key, Value>): TimeoutError {
+    const error = new TimeoutError(`the load of ${describeValue(load.key)}`, this.#options.timeoutMs);
+    if (!this.#inFlight.has(load)) return error;
+    this.#fail(load, error);
+    load.abort(error);
+    return error;
+  }
+
   #fail(load: Load<Key, Value>, error: unknown): void {
     if (!this.#end(load)) return;
     this.failed++;
@@ -475,6 +456,7 @@ class SharedLoads<Key, Value> {
   /** Unregisters a load, and returns whether it was still running. */
   #end(load: Load<Key, Value>): boolean {
     if (this.#current.get(load.key) === load) this.#current.delete(load.key);
+    this.#deadlines.delete(load);
     return this.#inFlight.delete(load);
   }
 }

@@ -227,6 +227,7 @@ export class BalancedFetch implements AsyncDisposable {
       throw error;
     } finally {
       this.#pending.delete(attempt);
+      this.#deadlines.delete(attempt);
       release();
     }
   }

@@ -125,6 +125,7 @@ export class ResponseWatcher {
   /** Stops the timer, because the body is being read or has ended. */
   stopUnreadTimer(attempt: FetchAttempt): void {
     this.#unread.delete(attempt);
+    this.#deadlines.delete(attempt);
   }
 
   #expire(attempt: FetchAttempt): void {

@@ -150,6 +150,7 @@ export class WaitingQueue<Request, T> {
 
   #remove(waiter: Waiter<Request, T>): void {
     waiter.unwatch();
+    this.#deadlines.delete(waiter);
     if (this.#waiting[waiter.priority]!.delete(waiter)) this.#length--;
   }
 }

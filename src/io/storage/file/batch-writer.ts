@@ -5,6 +5,7 @@
 import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
 import { doubling, Histogram } from '../../../base/core/histogram.js';
 import type { JournalRecord } from '../../../base/core/journal.js';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import { checkRecords } from '../check-records.js';
 import { Batch } from './batch.js';
 import type { FileJournalLimits } from './options.js';
@@ -116,7 +117,7 @@ export class BatchWriter {
   #refuse(records: readonly JournalRecord[], error: Error): Error {
     const groups = records.map((record) => this.#store.group(record.group));
     for (const group of groups) group.quotaError = error;
-    queueMicrotask(() => {
+    inMicrotask(() => {
       for (const group of groups) group.quotaError = undefined;
     });
     return error;

@@ -9,6 +9,7 @@ import type {
   Transport,
   TransportStatus,
 } from '../../../base/core/transport.js';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import { Channels } from '../channels.js';
 import { Counters } from '../counters.js';
 import { Port, type PortHost } from '../port.js';
@@ -127,7 +128,7 @@ export class MemoryNode implements Transport, PortHost {
   linkChanged(id: NodeId): void {
     const peer = this.#peers.get(id) ?? this.#addPeer(id);
     if (!this.#isLinked(id)) peer.outbox.clear();
-    queueMicrotask(() => {
+    inMicrotask(() => {
       const currentNode = this.#isLinked(id) ? this.#network.nodes.get(id)! : null;
       if (this.#peers.get(id) !== peer) return;
       if (!this.#network.nodes.has(id)) this.#peers.delete(id);

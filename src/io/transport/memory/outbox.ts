@@ -1,5 +1,6 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import type { Cancel } from '../../../base/core/clock.js';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import { Transmitter } from './bandwidth.js';
 import type { MemoryNetworkCore } from './node.js';
 
@@ -71,7 +72,7 @@ export class DeliveryQueue {
     if (this.#scheduled || first === undefined) return;
     this.#scheduled = true;
     const { clock } = this.#network;
-    if (this.#isInstant) queueMicrotask(() => this.#deliverDue(0));
+    if (this.#isInstant) inMicrotask(() => this.#deliverDue(0));
     else this.#cancelTimer = clock!.after(first.dueAt - clock!.now(), () => this.#deliverDue(clock!.now()));
   }
 

@@ -7,6 +7,7 @@ import type { Cancel } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { systemClock } from '../../../base/core/system.js';
 import type { DropReason } from '../../../base/core/transport.js';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import { isChannelName } from '../port.js';
 import type { ByteStream, PeerCertificate } from './byte-stream.js';
@@ -296,7 +297,7 @@ export class Connection {
   #scheduleFlush(): void {
     if (this.#flushScheduled || this.#writing) return;
     this.#flushScheduled = true;
-    queueMicrotask(this.#flush);
+    inMicrotask(this.#flush);
   }
 
   readonly #flush = (): void => {

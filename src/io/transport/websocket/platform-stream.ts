@@ -1,5 +1,6 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { systemClock } from '../../../base/core/system.js';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import type { ByteStream, ByteStreamListener, StreamRefusal } from '../stream/byte-stream.js';
 import { sendInParts, MAX_MESSAGE_BYTES } from './message.js';
 
@@ -40,7 +41,7 @@ export function dialPlatform(WebSocket: WebSocketConstructor, url: string): Byte
 
 /** A stream that reports a synchronous dial failure like any other failure. */
 function failedStream(url: string, error: Error): ByteStream {
-  const begin = (listener: ByteStreamListener): void => queueMicrotask(() => listener.closed(error));
+  const begin = (listener: ByteStreamListener): void => inMicrotask(() => listener.closed(error));
   const noop = (): void => {};
   return { remote: url, host: url, certificate: null, begin, write: noop, end: noop, destroy: noop };
 }
@@ -75,7 +76,7 @@ class PlatformStream implements ByteStream {
     if (this.#listener === null) return;
     // `send` copies its data, so `bytes` may be reused before it has been transmitted.
     sendInParts(bytes, (part) => this.#socket.send(part as Uint8Array<ArrayBuffer>));
-    if (this.#socket.bufferedAmount <= HIGH_WATER_BYTES) queueMicrotask(written);
+    if (this.#socket.bufferedAmount <= HIGH_WATER_BYTES) inMicrotask(written);
     else this.#stopPolling = systemClock.after(DRAIN_POLL_MS, () => this.#pollDrain(written));
   }
 
@@ -90,7 +91,7 @@ class PlatformStream implements ByteStream {
   destroy(): void {
     const listener = this.#detachListener();
     this.#socket.close(1000); // some platforms emit `close` synchronously
-    queueMicrotask(() => listener?.closed(null));
+    inMicrotask(() => listener?.closed(null));
   }
 
   #pollDrain(written: () => void): void {

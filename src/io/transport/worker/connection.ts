@@ -7,6 +7,7 @@ import { FEATURES } from '../../../base/core/features.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { DropReason, PeerStatus } from '../../../base/core/transport.js';
 import { encoder } from '../../../base/core/utf8.js';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import { ConnectionRefusedError, type RefusalReason } from '../stream/refusal.js';
 import { encodeHello, findMismatch, parseHello, PROTOCOL_VERSION, type Hello } from './hello.js';
 import { openPort, type MessagePortLike, type OpenPort } from './message-port.js';
@@ -178,7 +179,7 @@ export class PortConnection {
   #scheduleFlush(): void {
     if (this.#flushScheduled) return;
     this.#flushScheduled = true;
-    queueMicrotask(this.#flush);
+    inMicrotask(this.#flush);
   }
 
   readonly #flush = (): void => {

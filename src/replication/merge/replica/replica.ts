@@ -9,6 +9,7 @@ import { checkSignal, deferred, holdProcessUntil, withTimeout, type Deferred } f
 import { decodeBlocks } from '../../../io/driver/blocks.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
 import { reporter, createWarnOnce, type Report } from '../../../base/core/report.js';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { MemberAddresses } from '../../../io/driver/member-addresses.js';
 import { emitFailure } from '../../../io/driver/node-events.js';
@@ -151,7 +152,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     const sweep = (): void => this.#runHousekeeping(() => this.#counterTombstones.sweep());
     const machine = new MergeMachine({ ...options, store, sweep }, this.#state);
     // Deferred, so that listeners do not run inside a write.
-    replica.clockWentBack = (ms) => queueMicrotask(() => this.#report(clockWentBackError(transport.id, ms)));
+    replica.clockWentBack = (ms) => inMicrotask(() => this.#report(clockWentBackError(transport.id, ms)));
     this.#checkClock = replica.checkClock;
     store.remover = replica.actor;
     store.listen({
@@ -334,7 +335,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   /** Called for the first local change of each delta. */
   #onWrite(): void {
     // Deferred, so that listeners do not run inside a write.
-    if (!this.#isOpen) queueMicrotask(() => this.#report(lateWriteError(this.#options.transport.id)));
+    if (!this.#isOpen) inMicrotask(() => this.#report(lateWriteError(this.#options.transport.id)));
     this.#driver.command({ type: 'written' });
     this.#notifyListeners();
   }

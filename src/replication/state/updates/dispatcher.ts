@@ -7,6 +7,7 @@ import { meaningOf } from '../../../base/core/error-meaning.js';
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Report } from '../../../base/core/report.js';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import { after } from '../../../base/waiting/index.js';
 import { NotLeaderError } from '../../log/log-errors.js';
 import type { ReplicatedLog } from '../../log/replicated-log.js';
@@ -229,7 +230,7 @@ export class Dispatcher {
   #recordSlow(ms: number, run: SlowRun | null): void {
     if (run !== null) this.#primary.lostRuns.add(run);
     this.#slow = { ms, until: this.#options.clock.now() + SLOW_FOR_MS };
-    queueMicrotask(() => this.reconcile());
+    inMicrotask(() => this.reconcile());
   }
 
   get #isPrimary(): boolean {

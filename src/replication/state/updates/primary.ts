@@ -6,6 +6,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { OverloadedError, type QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import { soon } from '../../../base/waiting/index.js';
 import { replacedError } from '../../log/log-errors.js';
 import { notRunError, type CommandAnswer } from '../call-result.js';
@@ -108,7 +109,7 @@ export class Primary {
   wake(): void {
     if (this.#isStepping) return;
     this.#isStepping = true;
-    queueMicrotask(this.#step);
+    inMicrotask(this.#step);
   }
 
   /** Call it after entries are applied. Resigns if the epoch has ended. */
@@ -249,8 +250,8 @@ export class Primary {
     const committed = (): void => {
       let at = 0;
       for (const { commands, resolve } of requests) resolve(answers.slice(at, (at += commands.length)));
-      for (const failure of failures) queueMicrotask(() => report(failure));
-      if (migratedFrom !== null) queueMicrotask(() => migrated(migratedFrom, update.version));
+      for (const failure of failures) inMicrotask(() => report(failure));
+      if (migratedFrom !== null) inMicrotask(() => migrated(migratedFrom, update.version));
       if (prepared !== this.#expiryUpdate) return;
       this.#expiryUpdate = null;
       // A pending migration may have been waiting for these deletions, so schedule another step.

@@ -1,6 +1,7 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import { unlessAborted, WakeablePause } from '../../../base/waiting/index.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import type { ReplicatedLog } from '../../../replication/log/replicated-log.js';
@@ -85,7 +86,7 @@ export class StreamsService {
       this.#reclaimSoon();
     };
     deps.machine.onLogGrown = () => {
-      if (deps.guard?.shouldCompact() === true) queueMicrotask(() => this.#snapshot());
+      if (deps.guard?.shouldCompact() === true) inMicrotask(() => this.#snapshot());
     };
   }
 

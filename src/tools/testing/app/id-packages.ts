@@ -3,6 +3,7 @@
 // the same seed gets different ids.
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import type { Replacements } from './replace.js';
 
 /**
@@ -81,7 +82,7 @@ function findTimestamp(file: string): void {
       if (value === -Infinity) timestamps.set(file, this);
     },
   });
-  queueMicrotask(stop);
+  inMicrotask(stop);
 }
 
 function loadFromUuid(file: string): object[] {

@@ -1,6 +1,7 @@
 import { createHook } from 'node:async_hooks';
 import { Socket } from 'node:net';
 import { QuorateError } from '../../../base/core/errors.js';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import { virtualizeImmediate, virtualizeRequest, virtualizeTimeout } from './virtualize.js';
 import { processes } from './process.js';
 import type { Replacements } from './replace.js';
@@ -56,9 +57,9 @@ function checkResource(type: string, resource: { ondone?: () => void; readonly c
   // Only asynchronous crypto and zlib calls matter, but synchronous calls create the same resources. Distinguish them
   // in a microtask, by whether a callback has been attached.
   if (!/^RANDOM|^ZLIB$/.test(type))
-    return queueMicrotask(() => resource.ondone && virtualizeRequest(simProcess, resource));
+    return inMicrotask(() => resource.ondone && virtualizeRequest(simProcess, resource));
   const error = errorOf('the thread pool', 'call the synchronous function of node:crypto or node:zlib');
-  queueMicrotask(() => void ((resource.ondone ?? resource.cb) && fail(error)));
+  inMicrotask(() => void ((resource.ondone ?? resource.cb) && fail(error)));
 }
 
 function errorOf(name: string, remedy: string): QuorateError {

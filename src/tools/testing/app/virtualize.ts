@@ -1,6 +1,7 @@
 /* eslint-disable no-restricted-syntax -- this file takes over real timers */
 import { AsyncResource } from 'node:async_hooks';
 import timers from 'node:timers';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import { deferred } from '../../../base/waiting/index.js';
 import type { SimulatedProcess } from './process.js';
 import { delayOf, IMMEDIATE_MS, VirtualTimer } from './timers.js';
@@ -34,7 +35,7 @@ export function virtualizeTimeout(simProcess: SimulatedProcess, resource: object
   // Skip Node.js's internal timers, such as the one that expires its cached Date header. They are the only timers that
   // start unreferenced and without arguments.
   if (!real.hasRef() && real._timerArgs === undefined) return;
-  queueMicrotask(() => {
+  inMicrotask(() => {
     if (real._destroyed) return;
     const callback = real._onTimeout.bind(real);
     const timer = new VirtualTimer(
@@ -56,7 +57,7 @@ export function virtualizeTimeout(simProcess: SimulatedProcess, resource: object
 /** As {@link virtualizeTimeout}, for an immediate. */
 export function virtualizeImmediate(simProcess: SimulatedProcess, resource: object): void {
   const real = resource as RealImmediate;
-  queueMicrotask(() => {
+  inMicrotask(() => {
     if (real._destroyed) return;
     const callback = real._onImmediate.bind(real);
     const timer = new VirtualTimer(simProcess, IMMEDIATE_MS, callback, real._argv);

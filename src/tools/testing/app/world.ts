@@ -6,6 +6,7 @@ import type { Cancel } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, warn, type Report } from '../../../base/core/report.js';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import { deferred } from '../../../base/waiting/index.js';
 import type { App } from '../../../services/app/app.js';
 import type { Settings } from '../state/options.js';
@@ -137,7 +138,7 @@ export class AppWorld extends World {
    * may not take one, and would hang.
    */
   #onDirectCall(): void {
-    queueMicrotask(() => this.#holds === 0 && this.timeline.clock.after(DIRECT_CALL_MS, this.hold()));
+    inMicrotask(() => this.#holds === 0 && this.timeline.clock.after(DIRECT_CALL_MS, this.hold()));
   }
 
   async #driveUntil(released: Promise<void>): Promise<void> {

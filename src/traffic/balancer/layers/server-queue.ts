@@ -6,6 +6,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { sharedWeakMap } from '../../../base/core/copies.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
+import { inMicrotask } from '../../../base/core/microtask.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { WaitOptions } from '../../resilience/policy.js';
 import { WaitingQueue } from '../../resilience/waiting-queue.js';
@@ -67,6 +68,7 @@ export class ServerQueue {
   #isServeScheduled = false;
   /** Whether a queued request would take any server, so that new requests must wait behind it. */
   #isSaturated = false;
+  #pollAt = -Infinity;
   #cancelPoll: Cancel | undefined;
 
   constructor(limit: number, timeoutMs: number, clock: Clock) {
@@ -110,7 +112,7 @@ export class ServerQueue {
     if (this.outer !== this) this.outer?.serveSoon();
     if (this.#isServeScheduled || this.length === 0) return;
     this.#isServeScheduled = true;
-    queueMicrotask(() => {
+    inMicrotask(() => {
       this.#serve();
       this.#isServeScheduled = false; // reset last, or a pick that changes availability would loop forever
     });
@@ -126,9 +128,13 @@ export class ServerQueue {
     this.#cancelPoll?.();
   }
 
+  /** Sets the timer of the next poll again, because an earlier caller's timer may be lost: see `mayLoseTimers`. */
   #poll(): void {
-    this.#cancelPoll ??= this.#clock.after(POLL_INTERVAL_MS, () => {
-      this.#cancelPoll = undefined;
+    const now = this.#clock.now();
+    // Leave a due timer running, or a stream of new requests could postpone the poll forever.
+    if (now < this.#pollAt) this.#cancelPoll?.();
+    else this.#pollAt = now + POLL_INTERVAL_MS;
+    this.#cancelPoll = this.#clock.after(this.#pollAt - now, () => {
       this.#serve();
       if (this.length > 0) this.#poll();
     });

@@ -97,6 +97,7 @@ export class TimeLimit implements Policy {
     } finally {
       this.#inFlight--;
       call.expire = null;
+      this.#deadlines.delete(call);
       unwatch();
     }
   }

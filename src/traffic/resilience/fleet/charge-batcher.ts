@@ -185,6 +185,7 @@ export class ChargeBatcher {
       this.#fail(batch, error);
     } finally {
       this.#timedOut.delete(batch);
+      this.#deadlines.delete(batch);
     }
   }
 

@@ -1,9 +1,9 @@
 import { LinkedMap } from '../../../base/collections/linked-map.js';
-import type { Clock } from '../../../base/core/clock.js';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError, OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
-import { Deadlines, deferred, watchTimeout, type Deferred } from '../../../base/waiting/index.js';
+import { checkClock, mayLoseTimers } from '../../../base/core/system.js';
+import { Deadlines, deferred, onDeadline, watchTimeout, type Deferred } from '../../../base/waiting/index.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { KeyedNumbers } from './keyed-numbers.js';
 
@@ -85,7 +85,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     this.#deadlines = new Deadlines({
       clock: this.#clock,
       count: () => this.#queues.size,
-      isOpen: () => true,
+      isOpen: (key) => this.#queues.has(key),
       expire: (key) => this.#releaseDue(key),
     });
   }
@@ -103,6 +103,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     const signal = signalOf(options);
     const { key = '' } = options ?? {};
     if (this.#closed) throw new ClosedError('the leaky queue');
+    if (mayLoseTimers()) this.#releaseOverdue(key);
     if (!this.#tryPassNow(key)) await this.#wait(key, signal);
     this.#passed++;
     return await task(signal);
@@ -150,13 +151,29 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     queue.set(waiter, waiter);
     if (!this.#queues.has(key)) this.#deadlines.add(key, this.#clock.now() + this.#msUntilNext(key));
     this.#queues.set(key, queue);
+    const stopWatching = mayLoseTimers() ? this.#watchPace(key, waitMs) : undefined;
     try {
       await waiter.promise;
     } finally {
       this.#queued--;
       queue.delete(waiter); // an aborted call frees its slot
       unwatch();
+      stopWatching?.();
     }
+  }
+
+  /** Keeps the key's queue moving from a timer of the current caller, in case the key's timer is lost. */
+  #watchPace(key: string, waitMs: number): Cancel {
+    const check = (): void => {
+      this.#releaseOverdue(key);
+      cancel = onDeadline(this.#clock, Math.max(1, this.#msUntilNext(key)), check);
+    };
+    let cancel = onDeadline(this.#clock, waitMs, check);
+    return () => cancel();
+  }
+
+  #releaseOverdue(key: string): void {
+    if (this.#queues.has(key) && this.#msUntilNext(key) === 0) this.#releaseDue(key);
   }
 
   #msUntilNext(key: string): number {

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
 import type { DropReason } from '../../../../base/core/transport.js';
+import { inMicrotask } from '../../../../base/core/microtask.js';
 import type { MessageLimits } from '../../../log/message-limits.js';
 import type { LeaderLogCommand } from '../commands.js';
 import type { LeaderLogMessage } from '../messages.js';
@@ -34,7 +35,7 @@ export class DroppedMessages {
     if (reason === 'too-large' && message.type === 'appendEntries') this.#limits().refused(to, message.entries);
     const report = dropReportFor(message);
     if (report === null) return;
-    if (this.#reports.size === 0) queueMicrotask(() => this.#flush());
+    if (this.#reports.size === 0) inMicrotask(() => this.#flush());
     this.#reports.set(to, report);
   }
 

@@ -1,0 +1,125 @@
+import { openApp } from 'quorate/app';
+import { Cache } from 'quorate/cache';
+import { systemClock } from 'quorate/core';
+import { balancedFetch } from 'quorate/http';
+import { LeakyQueue, RequestScheduler, Retry, TimeLimit } from 'quorate/resilience';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+
+/** Installs new fakes of everything that Jest fakes by default. */
+function useJestFakes(): void {
+  const timers = [
+    'setTimeout',
+    'clearTimeout',
+    'setInterval',
+    'clearInterval',
+    'setImmediate',
+    'clearImmediate',
+  ] as const;
+  vi.useRealTimers();
+  vi.useFakeTimers({ toFake: [...timers, 'Date', 'performance', 'hrtime', 'queueMicrotask'] });
+}
+
+await (await openApp('memory:')).close(); // loads the engine
+beforeEach(useJestFakes);
+afterEach(() => void vi.useRealTimers());
+
+const never = (): Promise<never> => new Promise(() => {});
+type Task = () => Promise<Response>;
+const answer: Task = async () => new Response(null);
+
+it('a memory app runs a job and a consumer, and closes, while fake time stands still', async () => {
+  await using app = await openApp('memory:');
+  const stream = app.streams.stream('s');
+  await app.jobs.queue('q').add(7);
+  app.jobs.queue('q').work(async ({ input }) => void (await stream.append({ data: input })));
+  expect(await new Promise((resolve) => stream.consume('group', ({ data }) => resolve(data)))).toBe(7);
+});
+
+it('running all timers ends after the last attempt of a Retry around a TimeLimit', async () => {
+  const limit = new TimeLimit({ timeoutMs: 100 });
+  let calls = 0;
+  const result = new Retry({ idempotent: true }).run(() => limit.run(() => (++calls < 3 ? never() : calls)));
+  await vi.runAllTimersAsync();
+  expect(await result).toBe(3);
+});
+
+it('Cache expires a value when fake time advances synchronously', () => {
+  vi.useRealTimers().useFakeTimers();
+  const cache = new Cache({ ttlMs: 1000 });
+  cache.set('a', 1);
+  vi.advanceTimersByTime(999);
+  expect(cache.get('a')).toBe(1);
+  vi.advanceTimersByTime(1);
+  expect(cache.get('a')).toBeUndefined();
+});
+
+it('systemClock does not go back when fake timers are replaced or removed', () => {
+  vi.advanceTimersByTime(60_000);
+  const before = systemClock.now();
+  useJestFakes();
+  vi.advanceTimersByTime(5);
+  expect(systemClock.now()).toBe(before + 5);
+  vi.useRealTimers();
+  expect(systemClock.now()).toBeGreaterThanOrEqual(before + 5);
+});
+
+it('LeakyQueue releases a call after the timer of an earlier call was discarded', async () => {
+  const queue = new LeakyQueue({ limit: 1, windowMs: 100, maxWaitMs: 1000 });
+  const first = queue.run(answer);
+  const second = queue.run(answer);
+  useJestFakes();
+  await Promise.all([first, second, queue.run(answer), vi.runAllTimersAsync()]);
+  expect(queue.status().passed).toBe(3);
+});
+
+describe.each<[string, (task: Task) => () => Promise<unknown>]>([
+  [
+    'TimeLimit',
+    (task) => {
+      const limit = new TimeLimit({ timeoutMs: 5000 });
+      return () => limit.run(task);
+    },
+  ],
+  [
+    'RequestScheduler',
+    (task) => {
+      const scheduler = new RequestScheduler({ maxConcurrent: 1, queueTimeoutMs: 5000 });
+      return () => Promise.all([scheduler.run(task), scheduler.run(task)]);
+    },
+  ],
+  [
+    'Cache',
+    (load) => {
+      const cache = new Cache({ load, loadTimeoutMs: 5000 });
+      return () => cache.fetch(cache.status().loads);
+    },
+  ],
+  [
+    'balancedFetch',
+    (fetch) => {
+      const api = balancedFetch({ servers: ['http://a.test'], fetch, timeoutMs: 5000 });
+      return () => api.fetch('/');
+    },
+  ],
+])('%s', (_, create) => {
+  it('leaves no fake timer after a call', async () => {
+    await create(answer)();
+    await vi.advanceTimersByTimeAsync(0);
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
+  it.each(['real', 'other fake'])('times out in fake time after a call under %s timers', async (earlier) => {
+    if (earlier === 'real') vi.useRealTimers();
+    const task = vi.fn(answer);
+    const call = create(task);
+    await call();
+    useJestFakes();
+    task.mockImplementation(never);
+    const rejected = vi.fn();
+    call().catch(rejected);
+    await vi.advanceTimersByTimeAsync(4999);
+    expect(rejected).not.toHaveBeenCalled();
+    await vi.advanceTimersByTimeAsync(1);
+    expect(rejected).toHaveBeenCalledOnce();
+  });
+});
