@@ -5,7 +5,7 @@ import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { ignoreRejection } from '../../base/core/callback-results.js';
 import { mayLoseTimers } from '../../base/core/system.js';
-import { checkSignal, Deadlines, deferred, watchTimeout } from '../../base/waiting/index.js';
+import { checkSignal, Deadlines, deferred, watchTimeout, holdRequest } from '../../base/waiting/index.js';
 import { Entry, type EvictionPolicy } from './entry.js';
 import {
   resolveOptions,
@@ -291,6 +291,8 @@ class Load<Key, Value> implements LoadContext {
   readonly previous: Value | undefined;
   readonly startedAt: number;
   readonly result = deferred<Value | undefined>();
+  /** Other requests may join a load, so it must outlive the request that started it. */
+  readonly releaseRequest = holdRequest();
   /** The number of callers waiting for the result. */
   waiters = 0;
   /** Whether its failure was reported. */
@@ -457,6 +459,7 @@ class SharedLoads<Key, Value> {
   #end(load: Load<Key, Value>): boolean {
     if (this.#current.get(load.key) === load) this.#current.delete(load.key);
     this.#deadlines.delete(load);
+    load.releaseRequest();
     return this.#inFlight.delete(load);
   }
 }

@@ -15,7 +15,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { isResourceExhausted } from '../../base/core/reason.js';
 import { reporter, createWarnOnce, type LogOptions, type Report } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
-import { markAsBackground } from '../../base/waiting/index.js';
+import { markAsBackground, holdRequest } from '../../base/waiting/index.js';
 import { checkRandom, createResultInterpreter } from './check-results.js';
 import { onFairTimeout } from './fair-timeout.js';
 import type { HealthSource } from './health-source.js';
@@ -224,6 +224,8 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   /** Servers that wait for their check, oldest first. */
   readonly #due = new Set<ServerState>();
   readonly #failureFromResult: (checkResult: unknown) => Error | null;
+  /** When the next check of each server is due, if checks start on demand. */
+  #dueAt: WeakMap<ServerState, number> | undefined;
   #runningChecks = 0;
   #closed = false;
 
@@ -318,7 +320,31 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     await this.close();
   }
 
+  /**
+   * Sets no timers between checks. Call it before `add`.
+   *
+   * @returns a function that starts the checks that are due
+   * @internal
+   */
+  checkOnDemand(): () => void {
+    const dueAt = (this.#dueAt = new WeakMap<ServerState, number>());
+    return () => {
+      const now = this.#clock.now();
+      for (const server of this.#nodes.values()) {
+        if (now < dueAt.get(server)!) continue;
+        server.cancel(); // in case the previous check was discarded with its request
+        dueAt.set(server, now + this.#settings.timeoutMs + this.#settings.intervalMs);
+        this.#due.add(server);
+      }
+      this.#startDueChecks();
+    };
+  }
+
   #schedule(server: ServerState, ms: number): void {
+    if (this.#dueAt !== undefined) {
+      server.cancel = () => {};
+      return void this.#dueAt.set(server, this.#clock.now() + ms);
+    }
     server.cancel = this.#clock.after(ms, () => {
       this.#due.add(server);
       this.#startDueChecks();
@@ -340,11 +366,13 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     const startedAt = this.#clock.now();
     const controller = new AbortController();
     const description = `the check of ${server.node}`;
+    const release = holdRequest();
     let open = true;
     const end = (result?: { readonly error: unknown }): void => {
       if (!open) return;
       open = false;
       stopTimer();
+      release();
       this.#runningChecks--;
       if (result !== undefined) this.#recordResult(server, startedAt, result.error);
       this.#startDueChecks();

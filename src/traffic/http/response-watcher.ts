@@ -3,7 +3,7 @@
  * flight on its server.
  */
 import type { Cancel, Clock } from '../../base/core/clock.js';
-import { Deadlines, linkAbort } from '../../base/waiting/index.js';
+import { Deadlines, linkAbort, holdRequest } from '../../base/waiting/index.js';
 import { ABORTED, ANSWERED, resultOf } from '../balancer/layers/attempts.js';
 import type { QueueTime } from '../balancer/layers/queue-time.js';
 import type { ServerLease } from './server.js';
@@ -51,6 +51,7 @@ export class FetchAttempt {
     this.lease = lease;
     this.#queueTime = queueTime;
     lease.abort = (error) => this.controller.abort(error);
+    lease.onDone = holdRequest();
     this.#signal = signal;
     this.linkSignal();
   }

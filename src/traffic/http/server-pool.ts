@@ -7,7 +7,7 @@ import { ClosedError, InvalidOptionError, isQuorateError } from '../../base/core
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import { createWarnOnce, type Report, type WarnOnce } from '../../base/core/report.js';
-import { checkClock, systemRandom } from '../../base/core/system.js';
+import { checkClock, systemRandom, isWorkerd } from '../../base/core/system.js';
 import { RendezvousHash } from '../../base/hashing/rendezvous.js';
 import { deferred, onAbort, waitAtMost } from '../../base/waiting/index.js';
 import type { Balancer, Lease } from '../balancer/balancer.js';
@@ -104,6 +104,8 @@ export class ServerPool<Context = HttpRequest> {
    * layer.
    */
   readonly queue: ServerQueue | undefined;
+  /** Starts the health checks that are due. Set on Cloudflare Workers, where no timer runs between requests. */
+  readonly #startDueChecks: (() => void) | undefined;
   readonly #name: string;
   readonly #parseName: ParseName;
   readonly #random: () => number;
@@ -156,6 +158,7 @@ export class ServerPool<Context = HttpRequest> {
     if (checks !== undefined) {
       const { onError, log } = options;
       this.#checks = new HealthChecks({ clock, random, onError, log, ...checks });
+      if (isWorkerd) this.#startDueChecks = this.#checks.checkOnDemand();
       balancer = this.#gate = new HealthGate(balancer, { source: this.#checks });
     }
     if (stickyKey !== undefined) balancer = new SessionTable(balancer, { key: stickyKey, now });
@@ -241,6 +244,7 @@ export class ServerPool<Context = HttpRequest> {
    */
   pick(request: Context, picker: Picker<Context> = this.balancer): ServerLease {
     if (this.#closed !== undefined) throw new ClosedError(this.#name);
+    this.#startDueChecks?.();
     try {
       return this.wrapLease(picker.pick(request));
     } catch (error) {

@@ -97,6 +97,8 @@ export class ServerLease implements OpenListItem {
   index = 0;
   /** Aborts the attempt when a drain times out. Set by the code that sends the request. */
   abort: ((error: Error) => void) | undefined;
+  /** Called once, when the lease ends. */
+  onDone: (() => void) | undefined;
   #lease: Lease | undefined;
 
   constructor(server: PooledServer, lease: Lease) {
@@ -111,6 +113,7 @@ export class ServerLease implements OpenListItem {
     const lease = this.#lease;
     if (lease === undefined) return;
     this.#lease = undefined;
+    this.onDone?.();
     const { server } = this;
     server.leases.delete(this);
     if (result?.failed === true) server.failures++;

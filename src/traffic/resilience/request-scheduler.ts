@@ -2,6 +2,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { OverloadedError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { checkClock } from '../../base/core/system.js';
+import { holdRequest } from '../../base/waiting/index.js';
 import { queuedSignalOf, type Policy, type Task, type WaitOptions } from './policy.js';
 import { WaitingQueue } from './waiting-queue.js';
 
@@ -112,9 +113,11 @@ export class RequestScheduler implements Policy, AsyncDisposable {
    */
   async run<T>(request: Task<T>, options: WaitOptions = {}): Promise<T> {
     const done = await this.acquire(options);
+    const release = holdRequest();
     try {
       return await request(options.signal);
     } finally {
+      release();
       done();
     }
   }

@@ -1,8 +1,13 @@
 import { openApp } from 'quorate/app';
 import { Cache } from 'quorate/cache';
+import { Mutex } from 'quorate/coordination';
 import { systemClock } from 'quorate/core';
 import { balancedFetch } from 'quorate/http';
+import { RaftNode } from 'quorate/raft';
 import { LeakyQueue, RequestScheduler, Retry, TimeLimit } from 'quorate/resilience';
+import { MemoryJournal } from 'quorate/storage/memory';
+import { saga } from 'quorate/transaction';
+import { MemoryNetwork } from 'quorate/transport/memory';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
 /** Installs new fakes of everything that Jest fakes by default. */
@@ -33,6 +38,36 @@ it('a memory app runs a job and a consumer, and closes, while fake time stands s
   await app.jobs.queue('q').add(7);
   app.jobs.queue('q').work(async ({ input }) => void (await stream.append({ data: input })));
   expect(await new Promise((resolve) => stream.consume('group', ({ data }) => resolve(data)))).toBe(7);
+});
+
+it('a memory app runs a saga, a contended lock and a rate limit while fake time stands still', async () => {
+  await using app = await openApp('memory:');
+  const double = saga('double', (step, n: number) => step('multiply', () => 2 * n));
+  app.sagas.work([double]);
+  expect(await app.sagas.run(double, 'id', 4)).toBe(8);
+  expect(await Promise.all([1, 2].map((n) => new Mutex(app.store, 'lock').run(() => n)))).toEqual([1, 2]);
+  expect(await app.rateLimiter('limit', { limit: 1, windowMs: 1000 }).run(() => 3)).toBe(3);
+});
+
+it('a memory app returns the results of jobs while fake time stands still', async () => {
+  await using app = await openApp('memory:');
+  const queue = app.jobs.queue<number>('q');
+  queue.work(({ input }) => input);
+  for (const n of [1, 2, 3]) expect(await queue.result((await queue.add(n)).id)).toBe(n);
+});
+
+it('Raft nodes with a leader commit, read and close while fake time stands still', async () => {
+  const network = new MemoryNetwork();
+  const members = { a: null, b: null, c: null };
+  const stateMachine = { apply: (commands: readonly unknown[]) => commands.map(() => 'applied') };
+  const options = { members, stateMachine, forwardProposals: true };
+  const open = (id: string) =>
+    RaftNode.open({ ...options, transport: network.transport(id), journal: new MemoryJournal() });
+  const nodes = await Promise.all(Object.keys(members).map(open));
+  await vi.advanceTimersByTimeAsync(10_000);
+  for (const node of nodes) expect(await node.propose(Uint8Array.of(1))).toBe('applied');
+  for (const node of nodes) await node.read();
+  await Promise.all(nodes.map((node) => node.close()));
 });
 
 it('running all timers ends after the last attempt of a Retry around a TimeLimit', async () => {

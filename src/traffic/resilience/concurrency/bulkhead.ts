@@ -1,5 +1,6 @@
 import { OverloadedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { holdRequest } from '../../../base/waiting/index.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 
 /** Options of {@link Bulkhead}. */
@@ -79,9 +80,11 @@ export class Bulkhead implements Policy {
       if (this.#inFlight >= this.#maxConcurrent) throw new OverloadedError('the bulkhead', this.#maxConcurrent);
       throw new OverloadedError('the bulkhead, for this key,', this.#maxPerKey);
     }
+    const release = holdRequest();
     try {
       return await task(signal);
     } finally {
+      release();
       this.leave(key);
     }
   }

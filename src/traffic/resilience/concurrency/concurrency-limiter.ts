@@ -5,6 +5,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { isResourceExhausted } from '../../../base/core/reason.js';
 import { ignoreRejection } from '../../../base/core/callback-results.js';
 import { checkClock } from '../../../base/core/system.js';
+import { holdRequest } from '../../../base/waiting/index.js';
 import { responseFailureOf, statusOf, tryClassify } from '../http-answers.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isOutOfTime } from '../verdict.js';
@@ -118,6 +119,7 @@ export class ConcurrencyLimiter implements Policy {
     if (!this.enter()) throw new OverloadedError('the concurrency limiter', Math.floor(this.#algorithm.limit));
     const begunAt = this.#clock.now();
     let result: 'succeeded' | 'dropped' | 'ignored' = 'ignored';
+    const release = holdRequest();
     try {
       const value = await task(signal);
       const failure = responseFailureOf(value);
@@ -128,6 +130,7 @@ export class ConcurrencyLimiter implements Policy {
       if (ignoreRejection(this.#isDrop(error, signal))) result = 'dropped';
       throw error;
     } finally {
+      release();
       const now = this.#clock.now();
       this.leave(now - begunAt, result, now);
     }
