@@ -53,13 +53,18 @@ it.each(['retry', 'hedge', 'failover', 'fallback'])('%s replaces a hung attempt 
   for (const ms of [0, HANG_MS, HANG_MS]) expect(await call(name, ms)).toBe('ok');
 });
 
-it.each(['scheduler', 'leaky', 'queued', 'streamed', 'limiter', 'throttle', 'app'])(
+it.each(['scheduler', 'leaky', 'queued', 'streamed', 'limiter', 'app'])(
   '%s serves bursts of requests',
   async (name) => {
     for (let burst = 0; burst < 2; burst++)
       expect(await Promise.all([1, 2, 3, 4].map(() => call(name, 30)))).toEqual(['ok', 'ok', 'ok', 'ok']);
   },
 );
+
+it('the throttle counts the calls of all requests', async () => {
+  expect([await call('throttle'), await call('throttle')]).toEqual(['ok', 'ok']);
+  expect(await status('throttle')).toMatchObject({ calls: 2, accepted: 2 });
+});
 
 it('a queued request times out after an earlier queued request was served', async () => {
   for (const [ms, second] of [
