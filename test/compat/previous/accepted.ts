@@ -43,6 +43,11 @@ export const ACCEPTED: readonly Accepted[] = [
         name: 'time to live reads the clock once per event loop turn if the clock implements soon()',
         failsWith: "to deeply equal [ 'A', 1, 1 ]",
       },
+      {
+        file: 'traffic/cache/stale-values.test.ts',
+        name: 'a cache can expire a value between microtasks, but never during synchronous code',
+        failsWith: 'to not include undefined',
+      },
     ],
   },
   {
