@@ -64,7 +64,8 @@ export const systemNow: () => number = () => systemClock.now();
  * Runs a callback after Node.js has read all ready sockets. Other platforms have no such phase, and use a microtask.
  */
 function runAfterIo(callback: () => void): void {
-  if (typeof setImmediate !== 'function' || isWorkerd || isFake(setImmediate)) inMicrotask(callback);
+  const { setImmediate } = globalThis as { readonly setImmediate?: (callback: () => void) => unknown };
+  if (!setImmediate || isWorkerd || isFake(setImmediate)) inMicrotask(callback);
   else setImmediate(callback);
 }
 

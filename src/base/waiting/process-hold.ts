@@ -36,7 +36,7 @@ export function holdProcess(clock: Clock): Cancel {
   if (clock.after !== systemClock.after) return doNothing;
   if (isWorkerd) return holdRequest();
   // A fake interval holds nothing, and a test that runs all timers would never end.
-  if (!timer && !isFake(setInterval)) timer = setInterval(doNothing, MAX_INTERVAL_MS) as Timer;
+  if (!timer && !isFake(setInterval)) timer = setInterval(doNothing, MAX_INTERVAL_MS);
   if (holds++ === 0) timer?.ref?.();
   let held = true;
   return () => {

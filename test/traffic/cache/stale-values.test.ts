@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Cache } from 'quorate/cache';
 import { resetWarnings } from '../../../src/base/core/report.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { ids, keyOwnedBy, setUp } from './fleet-fixtures.js';
@@ -117,5 +116,3 @@ it.each([50, 1500, () => 50, () => 2500])(
     expect(await a.fetch(keyOwnedBy('b'))).toBe('new');
   },
 );
-
-describe('a cache', () => {});
