@@ -5,8 +5,10 @@ process.execArgv.push('--import', 'tsx'); // for the servers that the demo forks
 
 // npm passes a signal only to its shell, and some shells exit without passing it on.
 const shell = process.ppid;
-setInterval(() => {
-  if (process.ppid !== shell) process.kill(process.pid, 'SIGTERM');
+const watch = setInterval(() => {
+  if (process.ppid === shell) return;
+  clearInterval(watch);
+  process.kill(process.pid, 'SIGTERM');
 }, 100).unref();
 
 await import(import.meta.resolve('tsx'));

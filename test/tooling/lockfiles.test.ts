@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
 interface Lockfile {
@@ -21,7 +21,7 @@ describe.each([
   'test/e2e/orms/',
   'test/e2e/frameworks/',
   'test/e2e/custom-transports/',
-  'test/e2e/consumers/projects/next/',
+  ...readdirSync('test/e2e/consumers/projects').map((name) => `test/e2e/consumers/projects/${name}/`),
   'test/stress/mutation/stryker/',
 ])('the lockfile of ./%s', (folder) => {
   const { packages } = read<Lockfile>(`${folder}package-lock.json`);

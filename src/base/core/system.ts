@@ -83,8 +83,14 @@ export function isFake(timer: { readonly name: string }): boolean {
  * Workers discards a request's timers when the request ends, and a test runner discards fake timers between tests.
  */
 export function mayLoseTimers(): boolean {
-  return isWorkerd || isFake(setTimeout);
+  if (setTimeout === realSetTimeout) return false;
+  if (isWorkerd || isFake(setTimeout)) return true;
+  realSetTimeout = setTimeout;
+  return false;
 }
+
+/** Remembered because `mayLoseTimers` runs on every cache hit. */
+let realSetTimeout: unknown;
 
 /** Random numbers of the platform, uniform in [0, 1). Not for secrets. */
 export const systemRandom: () => number = () => Math.random();

@@ -1,3 +1,4 @@
+import { isOwnTimeout, withCallerStack } from '../../base/core/caller-stack.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { checkHandler } from '../../base/core/callback-results.js';
@@ -148,6 +149,8 @@ export class Stream<Input = unknown, Data = Input> {
     return traceAppend<AppendResult<Position | null>>(this.name, records, (records) => {
       const request = { records, expected, mayBePassed, checked: validation, signal };
       return query === undefined ? appender.append(request) : appender.appendIn(query, request);
+    }).catch((error: unknown) => {
+      throw isOwnTimeout(error, signal) ? withCallerStack(error) : error;
     });
   }
 

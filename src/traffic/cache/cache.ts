@@ -1,4 +1,5 @@
 /** The in-memory `Cache`, and its helper `SharedLoads`, which merges concurrent loads of a key. */
+import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { describeValue, InvalidOptionError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
@@ -6,6 +7,7 @@ import { reporter, type Report } from '../../base/core/report.js';
 import { ignoreRejection } from '../../base/core/callback-results.js';
 import { mayLoseTimers } from '../../base/core/system.js';
 import { checkSignal, Deadlines, deferred, watchTimeout, holdRequest } from '../../base/waiting/index.js';
+import { CachedTime } from './cached-time.js';
 import { Entry, type EvictionPolicy } from './entry.js';
 import {
   resolveOptions,
@@ -28,14 +30,15 @@ export const TTL_RANGE = { min: -Infinity, max: Infinity, integer: false };
  * The contents are lost on restart. To share a cache between processes, use `FleetCache` from `quorate/cache/fleet`.
  *
  * O(1) per call. All loads share one timer, and entries have none: an expired entry stays in memory until its key is
- * requested or its space is needed.
+ * requested or its space is needed. The cache's time does not advance within synchronous code.
  *
- * If `ttlMs` or `sizeOf` throws, `fetch` returns the value without caching it.
+ * If `ttlMs` or `sizeOf` throws, `fetch` returns the value without caching it. Calls in one event loop turn may share a
+ * reading of the clock.
  */
 export class Cache<Key, Value> {
   readonly #settings: CacheSettings<Key, Value>;
   readonly #options: CacheOptions<Key, Value>;
-  readonly #clock: Clock;
+  readonly #time: CachedTime;
   readonly #entries = new Map<Key, Entry>();
   readonly #loads: SharedLoads<Key, Value> | null;
   readonly #report: Report<[key: Key]>;
@@ -57,7 +60,7 @@ export class Cache<Key, Value> {
     this.#options = options;
     this.#report = reporter(options, 'a cache could not load a value, and serves the old one');
     this.#reportStoreError = reporter(options, 'a cache could not keep a value that it loaded');
-    this.#clock = clock;
+    this.#time = new CachedTime(clock);
     this.#policy = new Policy(random);
     const store = this.#storeLoaded.bind(this);
     this.#loads = load === undefined ? null : new SharedLoads({ load, timeoutMs, maxLoads, clock, store });
@@ -66,7 +69,7 @@ export class Cache<Key, Value> {
   /** Returns the cached value of a key; `undefined` if it is missing or has expired. It never calls `load`. */
   get(key: Key): Value | undefined {
     const entry = this.#entries.get(key);
-    if (entry !== undefined && (entry.freshUntil === null || this.#clock.now() < entry.freshUntil)) {
+    if (entry !== undefined && (entry.freshUntil === null || this.#time.now() < entry.freshUntil)) {
       this.#hits++;
       this.#policy.touch(entry);
       return entry.value as Value | undefined;
@@ -168,7 +171,7 @@ export class Cache<Key, Value> {
   /** How long ago the entry expired; negative while it is fresh. */
   #staleMsOf(entry: Entry | undefined): number {
     if (entry === undefined) return Infinity;
-    return entry.freshUntil === null ? -Infinity : this.#clock.now() - entry.freshUntil;
+    return entry.freshUntil === null ? -Infinity : this.#time.now() - entry.freshUntil;
   }
 
   #joinLoad(key: Key, previous: Value | undefined): Load<Key, Value> {
@@ -214,7 +217,7 @@ export class Cache<Key, Value> {
   #store(key: Key, value: Value | undefined, loadMs: number, ttlMs = this.#ttlOf(value, key)): void {
     const { maxBytes } = this.#settings;
     const size = this.#sizeOf(value, key);
-    const freshUntil = ttlMs === Infinity ? null : this.#clock.now() + ttlMs;
+    const freshUntil = ttlMs === Infinity ? null : this.#time.now() + ttlMs;
     const existing = this.#entries.get(key);
     if (size > maxBytes) return void (existing !== undefined && this.#remove(existing));
     const entry = existing ?? this.#allocateEntry(key, size);
@@ -386,7 +389,9 @@ class SharedLoads<Key, Value> {
       const { clock } = this.#options;
       const timeoutMs = mayLoseTimers() ? this.#remainingMs(load) : Infinity;
       let unwatch: Cancel = () => {};
-      load.result.promise.then(resolve, reject).finally(() => unwatch());
+      const fail = (error: unknown): void =>
+        isOwnTimeout(error, signal) ? resolve(rejectWithCallerStack(error)) : reject(error);
+      load.result.promise.then(resolve, fail).finally(() => unwatch());
       if (signal?.aborted === true) leave(signal.reason); // the loader itself aborted the signal
       else unwatch = watchTimeout({ clock, timeoutMs, signal }, () => reject(this.#timeOut(load)), leave);
     });

@@ -1,3 +1,4 @@
+import { rejectWithCallerStack } from '../../base/core/caller-stack.js';
 import { LinkedMap } from '../../base/collections/linked-map.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
@@ -13,7 +14,7 @@ interface Waiter<Request, T> {
   readonly priority: number;
   readonly since: number;
   readonly timeoutMs: number;
-  readonly resolve: (value: T) => void;
+  readonly resolve: (value: T | Promise<never>) => void;
   readonly reject: (error: unknown) => void;
   readonly signal: AbortSignal | undefined;
   readonly unwatch: Cancel;
@@ -46,7 +47,10 @@ export class WaitingQueue<Request, T> {
       clock,
       count: () => this.#length,
       isOpen: (waiter) => this.#waiting[waiter.priority]!.has(waiter),
-      expire: (waiter) => this.#refuse(waiter, new TimeoutError(name, waiter.timeoutMs, { outcome: 'failed' })),
+      expire: (waiter) => {
+        this.#remove(waiter);
+        waiter.resolve(rejectWithCallerStack(new TimeoutError(name, waiter.timeoutMs, { outcome: 'failed' })));
+      },
     });
   }
 

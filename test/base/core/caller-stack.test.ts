@@ -63,7 +63,7 @@ it("a TimeoutError that a task throws keeps the task's stack", async () => {
 it("a TimeoutError that is the reason of the caller's signal keeps its stack", async () => {
   const [error, controller, running] = [new TimeoutError('the request', 1), new AbortController(), deferred()];
   const { stack } = error;
-  const scheduler = new RequestScheduler({ concurrency: 1 });
+  const scheduler = new RequestScheduler({ maxConcurrent: 1 });
   void scheduler.run(() => running.promise);
   const queued = scheduler.run(never, { signal: controller.signal });
   controller.abort(error);

@@ -32,26 +32,6 @@ export type Accepted = { readonly change: string; readonly tests: readonly Accep
 export const ACCEPTED: readonly Accepted[] = [
   {
     reason: 'corrected wrong result',
-    change: 'A cache reads the clock on every use, so that it never returns an expired value.',
-    provenBy: {
-      file: 'base/waiting/fake-timers.test.ts',
-      name: 'Cache expires a value when fake time advances synchronously',
-    },
-    tests: [
-      {
-        file: 'traffic/cache/cache.test.ts',
-        name: 'time to live reads the clock once per event loop turn if the clock implements soon()',
-        failsWith: "to deeply equal [ 'A', 1, 1 ]",
-      },
-      {
-        file: 'traffic/cache/stale-values.test.ts',
-        name: 'a cache can expire a value between microtasks, but never during synchronous code',
-        failsWith: 'to not include undefined',
-      },
-    ],
-  },
-  {
-    reason: 'corrected wrong result',
     change: 'The first heartbeat goes out at once.',
     provenBy: {
       file: 'stress/heartbeats/intervals.system.test.ts',

@@ -91,6 +91,23 @@ describe('time to live', () => {
     clock.advance(5);
     expect([cache.get('a'), cache.get('b')]).toEqual([undefined, 'xxxx']);
   });
+
+  it('reads the clock once per event loop turn if the clock implements soon()', () => {
+    let [now, reads] = [0, 0];
+    const over: (() => void)[] = [];
+    const clock = {
+      now: () => (reads++, now),
+      after: () => () => {},
+      wall: () => 0,
+      soon: (callback: () => void) => void over.push(callback),
+    };
+    const cache = new Cache<string, string>({ ttlMs: 10, clock });
+    cache.set('a', 'A');
+    now = 10;
+    expect([cache.get('a'), reads, over.length]).toEqual(['A', 1, 1]);
+    over.pop()!();
+    expect([cache.get('a'), reads]).toEqual([undefined, 2]);
+  });
 });
 
 describe('fetch', () => {

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { Cache } from 'quorate/cache';
 import { resetWarnings } from '../../../src/base/core/report.js';
 import { catchWarnings } from '../../support/warnings.js';
 import { ids, keyOwnedBy, setUp } from './fleet-fixtures.js';
@@ -116,3 +117,16 @@ it.each([50, 1500, () => 50, () => 2500])(
     expect(await a.fetch(keyOwnedBy('b'))).toBe('new');
   },
 );
+
+describe('a cache', () => {
+  it('can expire a value between microtasks, but never during synchronous code', async () => {
+    let now = 0;
+    const clock = { now: () => now, after: () => () => {}, wall: () => 0, soon: () => {} };
+    const cache = new Cache({ ttlMs: 10, clock });
+    cache.set('a', 'A');
+    now = 10;
+    expect(Array.from({ length: 200 }, () => cache.get('a'))).not.toContain(undefined);
+    await Promise.resolve();
+    expect(cache.get('a')).toBeUndefined();
+  });
+});

@@ -1,3 +1,4 @@
+import { withCallerStack } from '../../../base/core/caller-stack.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
@@ -80,10 +81,12 @@ export class TimeLimit implements Policy {
       reject(reason); // reject before aborting, since the abort may make the task reject too
       controller.abort(reason);
     };
+    let timeout: TimeoutError | undefined;
     const call: { expire: (() => void) | null } = {
       expire: () => {
         this.#timedOut++;
-        giveUp(new TimeoutError('the call', this.#timeoutMs, { cause: lastAttempt.error }));
+        timeout = new TimeoutError('the call', this.#timeoutMs, { cause: lastAttempt.error });
+        giveUp(timeout);
       },
     };
     const unwatch = watchTimeout({ clock: this.#clock, signal }, () => {}, giveUp);
@@ -95,6 +98,7 @@ export class TimeLimit implements Policy {
       linkAbortToBody(result, controller, signal);
       return result;
     } finally {
+      if (timeout) withCallerStack(timeout);
       this.#inFlight--;
       call.expire = null;
       this.#deadlines.delete(call);

@@ -1,0 +1,43 @@
+import type { Clock } from '../../base/core/clock.js';
+import { inMicrotask } from '../../base/core/microtask.js';
+import { mayLoseTimers } from '../../base/core/system.js';
+import { soon } from '../../base/waiting/index.js';
+
+/**
+ * The clock is read again in a microtask after this many uses. A loop that awaits only cache hits never yields to the
+ * event loop, so it would otherwise see the same time forever.
+ */
+const MAX_USES = 64;
+
+/**
+ * Reads the clock once per event loop turn, so that a value cannot expire between two synchronous calls. It also halves
+ * the cost of a hit. The clock's `soon` method signals the end of the turn.
+ */
+export class CachedTime {
+  readonly #clock: Clock;
+  #now = 0;
+  #isCached = false;
+  #uses = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  now(): number {
+    // Under fake timers and on Cloudflare Workers, the clock itself stands still within a turn, unless a test moves it.
+    if (mayLoseTimers()) return (this.#now = this.#clock.now());
+    if (!this.#isCached) return this.#read();
+    if (++this.#uses === MAX_USES) inMicrotask(() => this.#read());
+    return this.#now;
+  }
+
+  #read(): number {
+    this.#now = this.#clock.now();
+    this.#uses = 0;
+    if (this.#isCached) return this.#now;
+    // A manual test clock cannot signal the end of a turn, so its time is never cached.
+    this.#isCached = 'soon' in this.#clock;
+    if (this.#isCached) soon(this.#clock, () => (this.#isCached = false));
+    return this.#now;
+  }
+}
