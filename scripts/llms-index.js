@@ -8,7 +8,7 @@ const INTRODUCTION = `# quorate
 
 > A TypeScript library of distributed-systems primitives: load balancers, consistent hashing, failure detectors, quorums, and Raft and Paxos over any transport. Replicated state, locks, calls, jobs, streams and transactions are built on them.
 
-The package is not on npm yet: [install it from a clone or a tarball](docs/guide/getting-started.md#install). Import each primitive from its own path, such as \`quorate/raft\`. The package has ES modules only. Links are relative to this file. \`docs/examples\` has a short program for each class and function, on one page for each import path.
+The package is not on npm yet: [install it from a clone or a tarball](docs/guide/getting-started.md#install). Import each primitive from its own path, such as \`quorate/raft\`. Links are relative to this file. \`docs/examples\` has a short program for each class and function, on one page for each import path.
 `;
 
 const OPTIONAL = `## Optional

@@ -3,7 +3,6 @@
  * retry loop, so that a timeout can report why the attempts failed.
  */
 import type { Cancel } from '../core/clock.js';
-import { sharedWeakMap } from '../core/copies.js';
 import { InvalidOptionError } from '../core/errors.js';
 
 /** Holds the latest retry error within a `withTimeout` call, so that a timeout can report it. */
@@ -15,7 +14,7 @@ export interface LastError {
 
 const listeners = new WeakMap<AbortSignal, Set<() => void>>();
 /** The error holder of each wait. It is keyed by the wait's signal, because that signal is passed to every attempt. */
-const lastErrors = /* @__PURE__ */ sharedWeakMap<AbortSignal, LastError>('lastErrors');
+const lastErrors = new WeakMap<AbortSignal, LastError>();
 
 /**
  * Validates a signal and returns it, unless it has already aborted. `null` means no signal, as for `fetch`.

@@ -1,4 +1,4 @@
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { openApp } from '../../../src/entries/app.js';
 import { Cache } from '../../../src/entries/cache.js';
@@ -16,7 +16,7 @@ async function expectCallerInStack(code: string, call: () => Promise<unknown>): 
 }
 
 async function openMemoryApp() {
-  const app = await openApp('memory:', { log: vi.fn() });
+  const app = await openApp('memory:', { log() {} });
   onTestFinished(() => app.close());
   return app;
 }

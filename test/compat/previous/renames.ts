@@ -16,4 +16,4 @@ export interface Rename {
  * @example
  * { file: 'io/sql/poller.ts', movedTo: 'io/sql/revision-poller.ts', exports: { Poller: 'RevisionPoller' } }
  */
-export const RENAMES: readonly Rename[] = [];
+export const RENAMES: readonly Rename[] = [{ file: 'tools/inspect/version.ts', movedTo: 'base/core/version.ts' }];

@@ -5,7 +5,7 @@ import { openInspection, type OpenInspection } from '../../../src/entries/inspec
 import { defineState, map, openReplica, type Replica } from '../../../src/entries/state.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { VERSION } from '../../../src/tools/inspect/version.js';
+import { VERSION } from '../../../src/base/core/version.js';
 import { isThorough } from '../../support/budget.js';
 import { findProgram, isInstalled } from '../../support/servers/installed.js';
 import { QueuesFixture, stalledQueues } from '../queues.js';

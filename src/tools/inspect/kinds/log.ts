@@ -9,7 +9,7 @@ import type { StoreMember } from '../../../services/coordination/embedded/replic
 import { AbsenceTracker } from '../absence-tracker.js';
 import type { CommandArguments, PartArgument, PartChecks, PartCommand } from '../part.js';
 import { toJson } from '../to-json.js';
-import { VERSION } from '../version.js';
+import { VERSION } from '../../../base/core/version.js';
 import {
   eventsOf,
   failuresOf,
