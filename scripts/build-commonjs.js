@@ -24,8 +24,10 @@ export async function buildCommonJs() {
 async function convert(file) {
   const output = `${COMMONJS_FOLDER}/${file}`;
   const folder = posix.dirname(output);
-  const source = readFileSync(`dist/${file}`, 'utf8');
-  const { code } = await transform(source.replace('from "p-retry"', `from "./${posix.relative(folder, P_RETRY)}"`), {
+  const source = readFileSync(`dist/${file}`, 'utf8')
+    .replace('from "p-retry"', `from "./${posix.relative(folder, P_RETRY)}"`)
+    .replace(/^var (\w+) = (?=class \1\b)/gm, ''); // esbuild would give such a class another name
+  const { code } = await transform(source, {
     format: 'cjs',
     banner: '"use strict";',
     footer: entries.some(({ key }) => file === `${key}.js`) ? PLAIN_EXPORTS : '',
