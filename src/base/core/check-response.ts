@@ -3,6 +3,7 @@
  * resolves even if the HTTP status is an error.
  */
 import { QuorateError } from './errors.js';
+import { isError } from './reason.js';
 import { warnOnce as warnProcessOnce, type WarnOnce } from './report.js';
 import { IS_FAILURE_STATUS, isErrorResponse } from './response.js';
 
@@ -28,7 +29,7 @@ export function checkResponse(
 ): void {
   const warnTreatedAsSuccess = (problem: string, remedy: string): void =>
     warnOnce(problem, 'invalid-option', () => `${problem}, which counts as a success; ${remedy}`);
-  if (result instanceof Error) warnTreatedAsSuccess(`${name} returned an error`, 'throw it');
+  if (isError(result)) warnTreatedAsSuccess(`${name} returned an error`, 'throw it');
   if (!isErrorResponse(result)) return;
   const { status } = result;
   const message = `${name} was answered with HTTP status ${status}`;

@@ -1,4 +1,5 @@
 /** Warnings for values that do not survive a round trip through JSON. */
+import { isMap, isSet } from './realms.js';
 import { warnerOf, type LogOptions } from './report.js';
 
 /**
@@ -15,7 +16,7 @@ export function warnOfJsonLoss(label: string, value: unknown, text: string, opti
 function hasCollection(value: unknown): boolean {
   let isFound = false;
   JSON.stringify(value, (_, part: unknown) => {
-    isFound ||= (part instanceof Map || part instanceof Set) && part.size > 0;
+    isFound ||= (isMap(part) || isSet(part)) && part.size > 0;
     return typeof part === 'bigint' ? undefined : part;
   });
   return isFound;

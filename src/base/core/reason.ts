@@ -3,7 +3,7 @@
  * `instanceof Error`.
  */
 export function isError(value: unknown): value is Error {
-  return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
+  return value instanceof Error || / (Error|DOMException)]/.test({}.toString.call(value));
 }
 
 /**

@@ -1,6 +1,7 @@
 import { callListeners } from '../../base/core/call-listener.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { isError } from '../../base/core/reason.js';
 
 export { callListeners };
 
@@ -18,7 +19,7 @@ export function emitFailure(error: unknown, emit: () => boolean, onError?: (erro
 
 /** The error that rejects pending calls when the node fails. Code `node-failed`, outcome `unknown`. */
 export function nodeFailedError(error: unknown): QuorateError {
-  const why = error instanceof Error ? error.message : String(error);
+  const why = isError(error) ? error.message : String(error);
   const remedy = isQuorateError(error) ? '' : '; restart this server'; // a QuorateError names its own remedy
   const message = `the node has failed: ${why}${remedy}`;
   return new QuorateError('node-failed', message, { cause: error, outcome: 'unknown' });

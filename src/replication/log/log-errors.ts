@@ -1,5 +1,6 @@
 import { isQuorateError, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
+import { isError } from '../../base/core/reason.js';
 import { MAX_MEMBERS } from '../../io/driver/members.js';
 import type { Refusal } from './log-machine.js';
 import type { MemberProblem } from './problems.js';
@@ -144,7 +145,7 @@ export function refusedError(reason: Exclude<Refusal, 'overloaded'>, leader: Nod
 export function applyError(cause: unknown, commands: readonly CommittedCommand[]): QuorateError {
   const [first, last] = [commands[0]!.index, commands.at(-1)!.index];
   const location = first === last ? `entry ${first}` : `one of the entries ${first} to ${last}`;
-  const detail = `the state machine threw while applying ${location}: ${cause instanceof Error ? cause.message : String(cause)}`;
+  const detail = `the state machine threw while applying ${location}: ${isError(cause) ? cause.message : String(cause)}`;
   // The cause already names a remedy.
   if (isQuorateError(cause)) return new QuorateError('state-machine', detail, { cause });
   const remedy = 'every member will fail at that entry: fix the state machine, then restart the servers';

@@ -1,3 +1,5 @@
+import { isNativePromise } from '../../base/core/realms.js';
+
 /**
  * Runs jobs one after the other. A job that returns no promise is done when it returns, so that a chain of synchronous
  * jobs costs no turn of the event loop.
@@ -36,7 +38,7 @@ export class SerialQueue {
     try {
       for (let job = this.#jobs.shift(); job !== undefined; job = this.#jobs.shift()) {
         const result = job();
-        if (!(result instanceof Promise)) continue;
+        if (!isNativePromise(result)) continue;
         result.then(
           () => this.#next(),
           (error: unknown) => this.#fail(error),

@@ -1,6 +1,7 @@
 import { copyBytes, isBytes } from '../../base/core/bytes.js';
 import { sharedWeakMap } from '../../base/core/copies.js';
 import { describeValue, QuorateError } from '../../base/core/errors.js';
+import { isError } from '../../base/core/reason.js';
 import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { isGenerator, isPromise } from '../../base/core/callback-results.js';
 import { invalidReturnError, type AnyStateMachine } from './state-machine.js';
@@ -190,7 +191,7 @@ export async function restoreFrom(
   try {
     await restoreWhole(machine, chunks, warnOnce);
   } catch (cause) {
-    if (!(cause instanceof Error && BUG_ERROR_NAME.test(cause.name))) throw cause;
+    if (!(isError(cause) && BUG_ERROR_NAME.test(cause.name))) throw cause;
     const detail = `the state machine threw in restore: ${cause.message}`;
     throw new QuorateError('state-machine', `${detail}; ${RESTORE_REMEDY}`, { cause });
   }

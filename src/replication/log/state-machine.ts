@@ -1,4 +1,5 @@
 import { describeValue, QuorateError } from '../../base/core/errors.js';
+import { isError } from '../../base/core/reason.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/callback-results.js';
 
@@ -45,7 +46,7 @@ export function requireResults(results: readonly unknown[], commands: readonly u
  */
 export function runCheckCommand(stateMachine: AnyStateMachine, command: Uint8Array, warnOnce: WarnOnce): void {
   const returned: unknown = stateMachine.checkCommand?.(command);
-  if (returned instanceof Error) warnOnce(RETURNED_ERROR, 'state-machine', () => RETURNED_ERROR);
+  if (isError(returned)) warnOnce(RETURNED_ERROR, 'state-machine', () => RETURNED_ERROR);
   if (returned !== false && !isPromise(returned)) return;
   if (isPromise(returned)) returned.then(null, () => {}); // the caller gets the error below
   throw invalidReturnError('checkCommand must throw to refuse a command, and not be async', describeValue(returned));

@@ -3,6 +3,7 @@ import { withCallerStack } from '../../base/core/caller-stack.js';
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkOptions } from '../../base/core/options.js';
+import { isError } from '../../base/core/reason.js';
 import type { ReportOptions } from '../../base/core/report.js';
 import {
   checkSignal,
@@ -309,7 +310,7 @@ export class Caller {
   /** Builds a timeout error that explains why there was no answer. */
   #timeoutError(name: string, error: QuorateError): QuorateError {
     const { callTimeoutMs, route } = this.#options;
-    const lastFailure = error.code === 'timeout' && error.cause instanceof Error ? error.cause : error;
+    const lastFailure = error.code === 'timeout' && isError(error.cause) ? error.cause : error;
     const { problems, leader } = route;
     const reason =
       problems.length > 0 ? problems.join('. ') : `the last attempt, at ${leader}, failed: ${lastFailure.message}`;

@@ -4,6 +4,7 @@
  */
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, MalformedError, QuorateError } from '../../base/core/errors.js';
+import { isError } from '../../base/core/reason.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { sleepInBackground, withTimeout } from '../../base/waiting/index.js';
 import { CloneCheck } from './clone-check.js';
@@ -59,7 +60,7 @@ export class RecordAccess {
     } catch (error) {
       if (isQuorateError(error, 'conflict')) return { type: 'recordFailed', id, outcome: 'conflict' };
       if (this.failure === null && !this.#closed.signal.aborted) this.#report(error);
-      this.failure = error instanceof Error ? error : new Error(String(error));
+      this.failure = isError(error) ? error : new Error(String(error));
       return { type: 'recordFailed', id, outcome: meaningOf(error).outcome };
     }
   }

@@ -5,7 +5,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkRecord } from '../../base/core/options.js';
-import { reasonOf } from '../../base/core/reason.js';
+import { isError, reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import type { CoordinationStore } from '../../services/coordination/store.js';
 import type { Jobs } from '../../services/jobs/jobs.js';
@@ -126,7 +126,7 @@ export class NamedPart {
       return;
     }
     partOrPromise.then(open).catch((error: unknown) => {
-      this.failure = error instanceof Error ? error : new Error(reasonOf(error));
+      this.failure = isError(error) ? error : new Error(reasonOf(error));
       events.add(name, { name: 'not-opened', message: `the part could not be opened: ${reasonOf(error)}` });
       if (!this.#isClosed) failed(error, name);
     });

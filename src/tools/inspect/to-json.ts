@@ -1,6 +1,9 @@
 import { toBase64 } from '../../base/core/binary-text.js';
 import { isBytes } from '../../base/core/bytes.js';
+import { isDate } from '../../base/core/date.js';
 import { isQuorateError } from '../../base/core/errors.js';
+import { isMap, isSet } from '../../base/core/realms.js';
+import { isError } from '../../base/core/reason.js';
 
 /** A value that `JSON.stringify` writes without loss. */
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
@@ -43,7 +46,7 @@ class Conversion {
 
   #object(value: object): Json | undefined {
     if (isBytes(value)) return toBase64(value.subarray(0, MAX_VALUES));
-    if (value instanceof Date) return Number.isNaN(value.getTime()) ? 'Invalid Date' : value.toISOString();
+    if (isDate(value)) return Number.isNaN(value.getTime()) ? 'Invalid Date' : value.toISOString();
     if (this.#ancestors.has(value)) return OMITTED;
     this.#ancestors.add(value);
     const json = this.#members(value);
@@ -52,9 +55,9 @@ class Conversion {
   }
 
   #members(value: object): Json {
-    if (value instanceof Error) return this.#entries(Object.entries(errorFieldsOf(value)));
-    if (value instanceof Map) return this.#entries(value);
-    if (Array.isArray(value) || value instanceof Set) return this.#list(value as Iterable<unknown>);
+    if (isError(value)) return this.#entries(Object.entries(errorFieldsOf(value)));
+    if (isMap(value)) return this.#entries(value);
+    if (Array.isArray(value) || isSet(value)) return this.#list(value as Iterable<unknown>);
     return this.#entries(Object.entries(value));
   }
 

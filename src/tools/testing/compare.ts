@@ -1,6 +1,8 @@
 /** Deep comparison and short formatting of values, for the assertion messages of the test kits. */
 import { isBytes } from '../../base/core/bytes.js';
 import { isDate } from '../../base/core/date.js';
+import { isMap, isSet } from '../../base/core/realms.js';
+import { isError } from '../../base/core/reason.js';
 
 /** The maximum length of a value in an error message. */
 const SHOWN_CHARACTERS = 200;
@@ -39,8 +41,8 @@ interface Parts {
 function partsOf(value: unknown): Parts | null {
   if (typeof value !== 'object' || value === null || isBytes(value)) return null;
   if (Array.isArray(value)) return { kind: 'array', parts: new Map(value.entries()) };
-  if (value instanceof Map) return { kind: 'map', parts: new Map([...value].entries()) };
-  if (value instanceof Set) return { kind: 'set', parts: new Map([...value].entries()) };
+  if (isMap(value)) return { kind: 'map', parts: new Map([...value].entries()) };
+  if (isSet(value)) return { kind: 'set', parts: new Map([...value].entries()) };
   if (isDate(value)) return { kind: 'date', parts: new Map([['time', value.getTime()]]) };
   return { kind: 'object', parts: new Map(Object.entries(value)) };
 }
@@ -64,9 +66,9 @@ function render(value: unknown): string {
   if (typeof value === 'function') return 'a function';
   if (typeof value !== 'object' || value === null) return String(value);
   if (isBytes(value)) return renderBytes(value);
-  if (value instanceof Error) return `${value.name}: ${value.message}`;
+  if (isError(value)) return `${value.name}: ${value.message}`;
   if (Array.isArray(value)) return `[${renderAll(value)}]`;
-  if (value instanceof Map || value instanceof Set) return `${value.constructor.name}(${renderAll([...value])})`;
+  if (isMap(value) || isSet(value)) return `${value.constructor.name}(${renderAll([...value])})`;
   return `{${renderAll(Object.entries(value), ([key, part]) => `${key}: ${render(part)}`)}}`;
 }
 

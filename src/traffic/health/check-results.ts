@@ -4,6 +4,7 @@
  */
 import { describeValue, QuorateError } from '../../base/core/errors.js';
 import { isErrorStatus, responseStatusOf } from '../../base/core/http-status.js';
+import { isError } from '../../base/core/reason.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import { IS_FAILURE_STATUS } from '../../base/core/response.js';
 import { numberSource } from '../../base/core/callback-results.js';
@@ -20,7 +21,7 @@ const UNHEALTHY_WORDS = /^(false|down|unhealthy|error|fail(ed)?)$/i;
  * @param name - the option that holds the check
  */
 export function failureFromResult(name: string, result: unknown, warnOnce: WarnOnce): Error | null {
-  if (result instanceof Error) return result;
+  if (isError(result)) return result;
   const { ok, healthy } = Object(result) as Readonly<Record<string, unknown>>;
   const status = responseStatusOf(result);
   const isResponse = isErrorStatus(status);

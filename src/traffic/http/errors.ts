@@ -1,4 +1,5 @@
 import { QuorateError, type Outcome } from '../../base/core/errors.js';
+import { isErrorOf } from '../../base/core/realms.js';
 import { causesOf, reasonOf } from '../../base/core/reason.js';
 
 /** An attempt that failed. */
@@ -55,5 +56,5 @@ export class NoServerError extends QuorateError {
 /** Unwraps the generic `TypeError` of `fetch` to the cause that explains the failure. */
 export function underlyingCause(error: unknown): unknown {
   const causes = causesOf(error);
-  return causes.find((cause) => !(cause instanceof TypeError)) ?? causes.at(-1) ?? error;
+  return causes.find((cause) => !isErrorOf(cause, TypeError)) ?? causes.at(-1) ?? error;
 }

@@ -4,6 +4,7 @@
  */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { Deadlines, linkAbort, holdRequest } from '../../base/waiting/index.js';
+import { isErrorOf } from '../../base/core/realms.js';
 import { ABORTED, ANSWERED, resultOf } from '../balancer/layers/attempts.js';
 import type { QueueTime } from '../balancer/layers/queue-time.js';
 import type { ServerLease } from './server.js';
@@ -190,7 +191,7 @@ function wrapPrototype(original: Response, watcher: ResponseWatcher): object {
       value.then(
         () => attempt.end(),
         // A SyntaxError means that the body arrived but is not JSON, so it is not a server failure.
-        (error: unknown) => attempt.end(error instanceof SyntaxError ? undefined : { error }),
+        (error: unknown) => attempt.end(isErrorOf(error, SyntaxError) ? undefined : { error }),
       );
       return value;
     };

@@ -3,6 +3,7 @@ import { callListeners } from '../../base/core/call-listener.js';
 import type { Cancel } from '../../base/core/clock.js';
 import { sharedSymbol } from '../../base/core/copies.js';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.js';
+import { isNativePromise } from '../../base/core/realms.js';
 import { warnOnce, type Report, type WarnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/callback-results.js';
 import { after, onAbort } from '../../base/waiting/index.js';
@@ -172,7 +173,7 @@ export class ServedCall implements CallContext, ObservableCall {
   /** Called when middleware returned no output. Warns if that discarded the handler's output or error. */
   warnIfOutputLost(): void {
     // Skip thenables that are not real promises: calling `then` on a query builder would run its query again.
-    if (isPromise(this.returned) && !(this.returned instanceof Promise)) return;
+    if (isPromise(this.returned) && !isNativePromise(this.returned)) return;
     const message = `a middleware dropped the output or error of ${this.service}/${this.method}; return the result of next, or null`;
     const warnOfLoss = (): void => this.warnOnce(message, 'invalid-middleware', () => message);
     Promise.resolve(this.returned).then((output) => output !== undefined && warnOfLoss(), warnOfLoss);

@@ -5,6 +5,7 @@
  */
 import { isBytes } from '../../base/core/bytes.js';
 import { isDate } from '../../base/core/date.js';
+import { isMap, isSet } from '../../base/core/realms.js';
 import { describeIssues, type SchemaResult } from '../../base/core/standard-schema.js';
 import { andThen, isUnchecked, NO_OUTPUT, validate, type AnySchema } from './contract.js';
 import { typeOf } from './json.js';
@@ -84,7 +85,7 @@ async function withoutUnneeded(schema: AnySchema, read: unknown, parsed: unknown
  * longer array needs no extra parses.
  */
 function filterCandidates(model: unknown, value: unknown, keep: (field: string) => boolean, path = ''): unknown {
-  const parsed = (model instanceof Map ? Object.fromEntries(model) : isContainer(model) ? model : {}) as Fields;
+  const parsed = (isMap(model) ? Object.fromEntries(model) : isContainer(model) ? model : {}) as Fields;
   if (Array.isArray(value)) return value.map((item, i) => filterCandidates(parsed[i], item, keep, path));
   if (!hasFields(value)) return value;
   const shape = Object.keys(parsed)
@@ -197,5 +198,5 @@ function isContainer(value: unknown): value is object {
 }
 
 function contentsOf(value: object): object {
-  return value instanceof Map || value instanceof Set ? [...value] : value;
+  return isMap(value) || isSet(value) ? [...value] : value;
 }

@@ -1,4 +1,5 @@
 import { isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.js';
+import { isErrorOf } from '../../base/core/realms.js';
 import { deferred, type Deferred } from '../../base/waiting/index.js';
 import { RequestError } from '../../io/requests/request.js';
 import { SMALL_BYTES } from './budget.js';
@@ -135,7 +136,7 @@ export abstract class MessageReader {
     try {
       return await this.gunzip(bytes, maxBytes);
     } catch (cause) {
-      if (cause instanceof RangeError || isQuorateError(cause)) return undefined;
+      if (isErrorOf(cause, RangeError) || isQuorateError(cause)) return undefined;
       throw new MalformedError('a message is not valid gzip', { cause });
     }
   }

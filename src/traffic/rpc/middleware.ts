@@ -1,5 +1,6 @@
 import { callListeners } from '../../base/core/call-listener.js';
 import { isQuorateError } from '../../base/core/errors.js';
+import { isNativePromise } from '../../base/core/realms.js';
 import { reporter } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/callback-results.js';
 import type { Metadata } from './metadata.js';
@@ -40,7 +41,7 @@ export function rejectionReporter(middleware: string): (returned: unknown) => vo
   const report = reporter({}, `the callback of ${middleware} failed`);
   return (returned) => {
     // Ignore other thenables: calling `then` on a query builder would execute its query.
-    if (returned instanceof Promise) returned.catch(report);
+    if (isNativePromise(returned)) returned.catch(report);
   };
 }
 

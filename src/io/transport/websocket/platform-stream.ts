@@ -1,4 +1,5 @@
 import type { Cancel } from '../../../base/core/clock.js';
+import { isError } from '../../../base/core/reason.js';
 import { systemClock } from '../../../base/core/system.js';
 import { inMicrotask } from '../../../base/core/microtask.js';
 import type { ByteStream, ByteStreamListener, StreamRefusal } from '../stream/byte-stream.js';
@@ -35,7 +36,7 @@ export function dialPlatform(WebSocket: WebSocketConstructor, url: string): Byte
   try {
     return new PlatformStream(new WebSocket(url), url);
   } catch (cause) {
-    return failedStream(url, cause instanceof Error ? cause : new Error(String(cause)));
+    return failedStream(url, isError(cause) ? cause : new Error(String(cause)));
   }
 }
 

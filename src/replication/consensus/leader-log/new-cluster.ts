@@ -6,6 +6,7 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/
 import type { Journal, JournalRecord } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
+import { isError } from '../../../base/core/reason.js';
 import { newIdentity } from '../../../io/driver/group.js';
 import { checkMembers } from '../../../io/driver/members.js';
 import { refuseEncrypted, refuseEncryptedChunks } from '../../../io/driver/replay-group.js';
@@ -223,7 +224,7 @@ function decode(record: JournalRecord): LeaderLogRecord {
 
 function notRaftError(group: string, cause: unknown): QuorateError {
   if (isQuorateError(cause, 'journal-key')) return cause;
-  const reason = cause instanceof Error ? cause.message : String(cause);
+  const reason = isError(cause) ? cause.message : String(cause);
   const message = `group ${group} was not written by Raft (${reason}); only journals of Raft, Zab and primary-backup can start a new cluster`;
   return new QuorateError('not-raft', message, { cause });
 }

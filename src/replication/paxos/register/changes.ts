@@ -1,6 +1,7 @@
 /** Computes a CASPaxos register's next value, by running the requested change functions on its current value. */
 import { describeValue } from '../../../base/core/errors.js';
 import { isPromise } from '../../../base/core/callback-results.js';
+import { isError } from '../../../base/core/reason.js';
 import type { Once, RegisterFailure } from './commands.js';
 import { smallestLimit, type Context } from './context.js';
 import { contentOf, type Accepted } from './messages.js';
@@ -84,6 +85,6 @@ function applyChange(options: ResolvedRegisterOptions, value: unknown, { kind, n
     if (size > options.maxValueBytes) return { value, failure: 'too-large', cause: null };
     return { value: next, failure: null, cause: null };
   } catch (error) {
-    return { value, failure: 'rejected', cause: error instanceof Error ? error.message : String(error) };
+    return { value, failure: 'rejected', cause: isError(error) ? error.message : String(error) };
   }
 }

@@ -1,5 +1,6 @@
 import { toBase64 } from '../../../base/core/binary-text.js';
 import type { Clock } from '../../../base/core/clock.js';
+import { isError } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 import { Batch, deferred } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../../../io/client/engine-calls.js';
@@ -222,7 +223,7 @@ export class SqlStoreEngine implements StoreEngine {
       void this.#writes.add({ key, base64, conditions, signal, result });
       return result.promise;
     });
-    if (written instanceof Error) throw written;
+    if (isError(written)) throw written;
     if (written !== null) this.#poller.hint(`${written} ${key}`);
     return written;
   }

@@ -3,6 +3,7 @@
  * aggregates and projections.
  */
 import { InvalidOptionError } from '../../../base/core/errors.js';
+import { isNativePromise } from '../../../base/core/realms.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { checkSync, isGenerator, tryOrUndefined } from '../../../base/core/callback-results.js';
 import type { Log } from '../log.js';
@@ -41,8 +42,8 @@ function trySerialize(state: unknown): string | undefined {
  * @throws InvalidOptionError
  */
 export function checkEvolved<State>(state: State): State {
-  if (state !== undefined && !(state instanceof Promise) && !isGenerator(state)) return state;
-  if (state instanceof Promise) state.catch(() => null); // the caller gets the error below
+  if (state !== undefined && !isNativePromise(state) && !isGenerator(state)) return state;
+  if (isNativePromise(state)) state.catch(() => null); // the caller gets the error below
   throw new InvalidOptionError('the result of evolve', state, 'the next state (not a promise) for every type of event');
 }
 

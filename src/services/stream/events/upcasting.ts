@@ -1,6 +1,7 @@
 import { describeValue, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkRecord } from '../../../base/core/options.js';
 import { isGenerator } from '../../../base/core/callback-results.js';
+import { isNativePromise } from '../../../base/core/realms.js';
 import { checkSchema, type SchemaResult, type StandardSchema } from '../../../base/core/standard-schema.js';
 
 /** An event that {@link upcasting} can read. */
@@ -60,11 +61,11 @@ function upcast<Event extends VersionedEvent>(event: Event, from: number, steps:
   }
   for (let version = from; version <= steps.length; version++) {
     const next = steps[version - 1]!(event);
-    if (next instanceof Promise) next.catch(() => null); // the caller gets the error below
+    if (isNativePromise(next)) next.catch(() => null); // the caller gets the error below
     if (
       typeof next !== 'object' ||
       next === null ||
-      next instanceof Promise ||
+      isNativePromise(next) ||
       Array.isArray(next) ||
       isGenerator(next)
     ) {

@@ -7,7 +7,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { sharedWeakMap, sharedWeakSet } from '../../../base/core/copies.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
-import { causesOf, reasonOf } from '../../../base/core/reason.js';
+import { causesOf, isError, reasonOf } from '../../../base/core/reason.js';
 import type { WarningOwner } from '../../../base/core/report.js';
 import { isFailedResponse } from '../../../base/core/response.js';
 import { parseRetryAfter } from '../../../base/core/system.js';
@@ -124,7 +124,7 @@ const stepByError = /* @__PURE__ */ sharedWeakMap<object, string>('stepByError')
 
 /** Records which step threw an error. The saga function may rethrow that error, or wrap it as a `cause`. */
 export function setErrorStep(error: unknown, step: string): void {
-  if (error instanceof Error) stepByError.set(error, step);
+  if (isError(error)) stepByError.set(error, step);
 }
 
 /** An error as it is stored. The inherited `bigints` lists where `details` holds bigints. */

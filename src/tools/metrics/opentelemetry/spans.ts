@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
-import { reasonOf } from '../../../base/core/reason.js';
+import { isError, reasonOf } from '../../../base/core/reason.js';
 import { checkClock } from '../../../base/core/system.js';
 import {
   recorder,
@@ -67,7 +67,7 @@ export function callSpans(api: OpenTelemetryApi, options: CallSpansOptions): Com
       const result: Attributes = { 'rpc.status_code': code, ...(error !== undefined && { 'error.type': code }) };
       if (error !== undefined) {
         span.setStatus({ code: ERROR, message: reasonOf(error) });
-        span.recordException?.(error instanceof Error ? error : reasonOf(error));
+        span.recordException?.(isError(error) ? error : reasonOf(error));
       }
       span.setAttributes(result);
       span.end();

@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import { readdir, readlink, realpath, writeFile } from 'node:fs/promises';
 import { isAbsolute, join, relative, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { isErrorOf } from '../../../base/core/realms.js';
 import type { VersionSource } from './source.js';
 
 const MAX_ARCHIVE_BYTES = 4 * 2 ** 30;
@@ -44,7 +45,7 @@ export async function download(
 /** Whether a download failed because of the network, which `fetch` reports as a TypeError, or a busy server. */
 export function isWorthRetrying(error: unknown): boolean {
   const { status = 0 } = error as { readonly status?: number };
-  return error instanceof TypeError || status === 429 || status >= 500;
+  return isErrorOf(error, TypeError) || status === 429 || status >= 500;
 }
 
 /** Unpacks an archive into an empty folder. Throws if a path or a link leads out of it. */

@@ -1,6 +1,7 @@
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';
+import { isError } from '../../../base/core/reason.js';
 import type { FaultPoints } from './fault-points.js';
 
 /** The maximum number of events in the log. */
@@ -69,7 +70,7 @@ export class History {
 
   /** Adds the seed and the last events to an error. It stays the same object, so test runners still show their diff. */
   explain(error: unknown): unknown {
-    if (!(error instanceof Error) || this.#explained.has(error)) return error;
+    if (!isError(error) || this.#explained.has(error)) return error;
     this.#explained.add(error);
     const message = `${error.message}\n${this.#frozenSummary ?? this.#summary()}`;
     const stack = error.stack?.replace(error.message, () => message);

@@ -1,4 +1,5 @@
 import { isBytes } from '../../../base/core/bytes.js';
+import { isMap, isSet } from '../../../base/core/realms.js';
 
 /**
  * A total order on plain data, by structure and not by identity or by when a value was first seen: numbers before
@@ -21,8 +22,8 @@ function rank(value: unknown): number {
   if (value === undefined) return 4;
   if (value === null) return 5;
   if (Array.isArray(value)) return 6;
-  if (value instanceof Set) return 7;
-  if (value instanceof Map) return 8;
+  if (isSet(value)) return 7;
+  if (isMap(value)) return 8;
   return isBytes(value) ? 9 : 10;
 }
 
@@ -34,7 +35,7 @@ function comparePrimitives(a: number, b: number): number {
 function partsOf(value: object): readonly unknown[] {
   if (Array.isArray(value)) return value;
   if (isBytes(value)) return Array.from(value);
-  if (value instanceof Set || value instanceof Map) return Array.from<unknown>(value).sort(compareValues);
+  if (isSet(value) || isMap(value)) return Array.from<unknown>(value).sort(compareValues);
   return Object.keys(value)
     .sort()
     .flatMap((name) => [name, (value as Record<string, unknown>)[name]]);

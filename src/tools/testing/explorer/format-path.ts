@@ -1,3 +1,4 @@
+import { isMap, isSet } from '../../../base/core/realms.js';
 import { describePlain } from './plain.js';
 import type { Step } from './space.js';
 
@@ -41,5 +42,5 @@ function shorten(line: string): string {
 
 function isPlainObject(value: unknown): value is Record<string, unknown> {
   if (typeof value !== 'object' || value === null) return false;
-  return !Array.isArray(value) && !(value instanceof Set) && !(value instanceof Map) && !ArrayBuffer.isView(value);
+  return !Array.isArray(value) && !isSet(value) && !isMap(value) && !ArrayBuffer.isView(value);
 }

@@ -4,6 +4,7 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
+import { isMap, isSet } from '../../../base/core/realms.js';
 import { TupleTable } from './tuple-table.js';
 
 /** Type tags, stored as the first word of a compound value's tuple. */
@@ -83,13 +84,13 @@ export class Interner {
   /** Writes a compound value's tuple into the scratch buffer for `depth`, and returns its length. */
   #encode(value: object, depth: number): number {
     if (Array.isArray(value)) return this.#list(ARRAY, value, depth);
-    if (value instanceof Set)
+    if (isSet(value))
       return this.#sortedPairs(
         SET,
         Array.from(value, (member: unknown) => [member]),
         depth,
       );
-    if (value instanceof Map) return this.#sortedPairs(MAP, Array.from(value as Map<unknown, unknown>), depth);
+    if (isMap(value)) return this.#sortedPairs(MAP, Array.from(value), depth);
     if (isBytes(value)) return this.#bytes(value, depth);
     return this.#fields(value as Record<string, unknown>, depth);
   }

@@ -1,5 +1,6 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import type { NodeId } from '../../../base/core/node-id.js';
+import { isMap, isSet } from '../../../base/core/realms.js';
 import type { Envelope } from './machine-model.js';
 
 /**
@@ -48,8 +49,8 @@ export function renameBy(names: ReadonlyMap<NodeId, NodeId>): Rename {
     if (typeof value === 'string') return name(value);
     if (typeof value !== 'object' || value === null || isBytes(value)) return value;
     if (Array.isArray(value)) return unlessSame(value, value.map(rename), value);
-    if (value instanceof Set) return new Set(Array.from(value, rename));
-    if (value instanceof Map) return new Map(Array.from(value, ([key, item]) => [rename(key), rename(item)]));
+    if (isSet(value)) return new Set(Array.from(value, rename));
+    if (isMap(value)) return new Map(Array.from(value, ([key, item]) => [rename(key), rename(item)]));
     const [fields, parts] = [Object.keys(value), Object.values(value)];
     const [newFields, newParts] = [fields.map(name), parts.map(rename)];
     if (unlessSame(fields, newFields, null) === null && unlessSame(parts, newParts, null) === null) return value;

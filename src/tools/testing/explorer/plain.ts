@@ -1,4 +1,5 @@
 import { isBytes } from '../../../base/core/bytes.js';
+import { isMap, isSet } from '../../../base/core/realms.js';
 
 /** A deep copy of plain data. Much faster than `structuredClone`, which looks for cycles and transferables. */
 export function clonePlain<T>(value: T): T {
@@ -9,8 +10,8 @@ export function clonePlain<T>(value: T): T {
 function cloneObject(value: object): unknown {
   if (Array.isArray(value)) return value.map(clonePlain);
   if (isBytes(value)) return Uint8Array.prototype.slice.call(value); // a Buffer's own slice does not copy
-  if (value instanceof Set) return new Set(Array.from(value, clonePlain));
-  if (value instanceof Map) return new Map(Array.from(value, ([key, item]) => [clonePlain(key), clonePlain(item)]));
+  if (isSet(value)) return new Set(Array.from(value, clonePlain));
+  if (isMap(value)) return new Map(Array.from(value, ([key, item]) => [clonePlain(key), clonePlain(item)]));
   const copy: Record<string, unknown> = {};
   for (const name of Object.keys(value)) copy[name] = clonePlain((value as Record<string, unknown>)[name]);
   return copy;
@@ -22,8 +23,8 @@ export function describePlain(value: unknown): string {
 }
 
 function replacer(_name: string, value: unknown): unknown {
-  if (value instanceof Set) return [...(value as Set<unknown>)];
-  if (value instanceof Map) return [...(value as Map<unknown, unknown>)];
+  if (isSet(value)) return [...value];
+  if (isMap(value)) return [...value];
   if (isBytes(value)) return `${value.length} bytes`;
   if (typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value))) return String(value);
   return value;

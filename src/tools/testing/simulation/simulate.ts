@@ -6,6 +6,7 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { nextRandom, seedRandom } from '../../../base/core/random.js';
+import { isError } from '../../../base/core/reason.js';
 import { warn } from '../../../base/core/report.js';
 import type { ClusterModel } from '../cluster-model.js';
 import { show } from '../compare.js';
@@ -261,11 +262,11 @@ function faultsBefore({ faults, at, step }: Failure): readonly TimedFault[] {
 }
 
 function kindOf(error: unknown): string {
-  return error instanceof Error ? error.name : typeof error;
+  return isError(error) ? error.name : typeof error;
 }
 
 function describe(first: Failure, { cause, seed, step, at, faults, recent }: Failure): string {
-  const reason = cause instanceof Error ? cause.message : show(cause);
+  const reason = isError(cause) ? cause.message : show(cause);
   const events = recent.split('\n').slice(-SHOWN_EVENTS);
   return [
     `seed ${seed}: ${reason}, after step ${step}, at ${at.toFixed(3)} ms`,

@@ -1,5 +1,6 @@
 /** Helpers with which the reverse proxy validates, filters and rewrites HTTP headers and trailers. */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { isNativePromise } from '../../../base/core/realms.js';
 import { checkToken } from '../../balancer/keys/http-request.js';
 
 /** Headers as a flat array of alternating names and values, as in `rawHeaders`. */
@@ -70,7 +71,7 @@ export function parseHeaderOption<Context extends readonly unknown[]>(
 }
 
 function checkChanges(source: string, input: unknown): ParsedHeaderChanges {
-  if (input instanceof Promise) input.catch(() => {}); // promises are refused below; avoid an unhandled rejection
+  if (isNativePromise(input)) input.catch(() => {}); // promises are refused below; avoid an unhandled rejection
   if (Object.prototype.toString.call(input) !== '[object Object]')
     throw new InvalidOptionError(source, input, "a plain object such as { 'x-user': 'ann', cookie: null }");
   const removed = new Set<string>();

@@ -3,6 +3,7 @@ import { constants, type ClientHttp2Session, type ClientHttp2Stream, type Incomi
 import { callListeners } from '../../../base/core/call-listener.js';
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { isNativePromise } from '../../../base/core/realms.js';
 import { systemClock } from '../../../base/core/system.js';
 import { deferred, holdProcess, onAbort } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
@@ -134,7 +135,7 @@ export class ClientStream {
   }
 
   async #send(stream: ClientHttp2Stream, body: OutgoingItems | Promise<Uint8Array>): Promise<void> {
-    if (body instanceof Promise) {
+    if (isNativePromise(body)) {
       const frame = await body;
       if (!this.#isEnded) stream.end(frame);
       return;

@@ -1,4 +1,5 @@
 import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
+import { isNativePromise } from '../../../base/core/realms.js';
 import { SMALL_BYTES } from '../budget.js';
 import { PROTOBUF_TYPE, unsupportedTypeError, type MethodCodecs } from '../codecs.js';
 import { streamsInput } from '../contract.js';
@@ -146,7 +147,7 @@ export class GrpcCall extends IncomingCall {
     lastFrame: Uint8Array | Promise<Uint8Array> | Promise<void> | undefined,
   ): void {
     const stream = this.#stream;
-    if (lastFrame instanceof Promise) {
+    if (isNativePromise(lastFrame)) {
       lastFrame
         .then((frame) => this.#finish(trailers, frame ?? undefined))
         .catch((error: Error) => stream.destroy(error));

@@ -5,13 +5,14 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { wellFormed } from '../../../base/core/key.js';
+import { isMap } from '../../../base/core/realms.js';
 import { typeOf } from '../json.js';
 import type { FieldInfo } from './layout.js';
 import type { MessageValues } from './read.js';
 import { wellKnownName, type MessageType } from './reflected.js';
 
 export function isEmptyCollection(value: unknown): boolean {
-  return Array.isArray(value) ? value.length === 0 : value instanceof Map && value.size === 0;
+  return Array.isArray(value) ? value.length === 0 : isMap(value) && value.size === 0;
 }
 
 /**

@@ -4,6 +4,8 @@ import { openApp } from 'quorate/app';
 import { Mutex } from 'quorate/coordination';
 import { TimeoutError } from 'quorate/core';
 import { TimeLimit } from 'quorate/resilience';
+import { defineService, implement, method, rpcServer, type } from 'quorate/rpc';
+import { grpcClient, openGrpcServer } from 'quorate/rpc/grpc';
 import { openCluster } from './cluster';
 
 it('a ring places keys as it does outside Jest', () => {
@@ -34,4 +36,14 @@ it.each(process.env.APP_URLS!.split(' '))('an app at %s runs a job and takes a l
   expect(await queue.result(id)).toBe(42);
   expect(await new Mutex(app.store, 'billing').run(async () => 'done')).toBe('done');
   await app.close();
+});
+
+it('gRPC compresses messages, although the promises of zlib come from another realm', async () => {
+  const texts = defineService('texts', { echo: method({ input: type<string>(), output: type<string>() }) });
+  const server = rpcServer({ services: [implement(texts, { echo: (text) => text })] });
+  const grpc = await openGrpcServer(server, { listen: { host: '127.0.0.1', port: 0 }, compression: 'gzip' });
+  const client = grpcClient({ servers: [grpc.address], compression: 'gzip' });
+  const text = 'tea'.repeat(10_000);
+  expect(await client.service(texts).echo(text)).toBe(text);
+  for (const part of [client, grpc, server]) await part.close();
 });

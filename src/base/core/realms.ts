@@ -1,0 +1,23 @@
+/**
+ * Checks for built-in classes that also accept values from another realm. In Jest, `instanceof` fails for all that
+ * Node.js itself creates, such as its errors and the results of `structuredClone`.
+ */
+import { isObject } from './is-object.js';
+
+function isForeign(value: unknown, className: string): boolean {
+  if (!isObject(value) || value instanceof Object) return false;
+  return Reflect.getPrototypeOf(value)?.constructor?.name === className;
+}
+
+export const isMap = (value: unknown): value is Map<unknown, unknown> =>
+  value instanceof Map || isForeign(value, 'Map');
+
+export const isSet = (value: unknown): value is Set<unknown> => value instanceof Set || isForeign(value, 'Set');
+
+/** Unlike `isPromise`, this excludes other thenables. */
+export const isNativePromise = (value: unknown): value is Promise<unknown> =>
+  value instanceof Promise || isForeign(value, 'Promise');
+
+/** Whether a value is an error of a built-in class, such as `TypeError`. */
+export const isErrorOf = (value: unknown, type: ErrorConstructor): boolean =>
+  value instanceof type || isForeign(value, type.name);
