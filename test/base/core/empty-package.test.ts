@@ -14,3 +14,7 @@ it.each([{}, { default: {} }, { default: undefined }, { default: {}, 'module.exp
 it('a package that exports only a function counts as installed', () => {
   expect(exportsOf({ default: parseInt })).toBe(parseInt);
 });
+
+it('a package that throws while it loads counts as installed', () => {
+  expect(isNotInstalled('pg', new SyntaxError('unexpected token'))).toBe(false);
+});

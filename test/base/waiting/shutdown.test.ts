@@ -150,3 +150,25 @@ it('a handler that removes itself and re-raises the signal does not cut the shut
   terminate();
   expect([await exitsWithin(STOP_MS - 1), await exitsWithin(1)]).toEqual([false, true]);
 });
+
+it('two copies of the module share one signal listener', async () => {
+  const { stopOnSignals, events } = await mockProcess();
+  const url = new URL(`../../../src/base/waiting/shutdown.ts?copy=${++copies}`, import.meta.url);
+  stopOnSignals(() => {});
+  ((await import(url.href)) as typeof Shutdown).stopOnSignals(() => {});
+  expect(events.listenerCount('SIGTERM')).toBe(1);
+});
+
+it.each([
+  ['linux', [[process.pid, 'SIGTERM']]],
+  ['win32', []],
+] as const)('the signal is raised again at exit, except on Windows: %s', async (platform, calls) => {
+  const { stopOnSignals, events, exitsWithin, terminate } = await mockProcess();
+  vi.spyOn(process, 'platform', 'get').mockReturnValue(platform);
+  const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
+  stopOnSignals(() => {});
+  terminate();
+  await exitsWithin(1);
+  events.emit('exit');
+  expect(kill.mock.calls).toEqual(calls);
+});

@@ -10,6 +10,7 @@ import {
 } from 'quorate/balancer';
 import type { Balancer, Lease } from 'quorate/balancer';
 import { ConnectionLimits, Layer, OutlierEjection, pickExcept, TwoLevels } from 'quorate/balancer/layers';
+import { Members } from '../../../src/traffic/balancer/members.js';
 
 const WEIGHTED = [
   'EarliestDeadlineFirst',
@@ -172,4 +173,22 @@ it('a subclass of a strategy sees an excluded server as unavailable', () => {
     }
   }
   expect(pickExcept(new First(['a', 'b']), ['a']).node).toBe('b');
+});
+
+it('a subclass that overrides `setAvailable` is told of an exclusion and its end', () => {
+  const calls: unknown[] = [];
+  class Tracking extends RoundRobin {
+    override setAvailable(node: string, available: boolean): void {
+      calls.push(node, available);
+      super.setAvailable(node, available);
+    }
+  }
+  pickExcept(new Tracking(['a', 'b']), ['a']);
+  expect(calls).toEqual(['a', false, 'a', true]);
+});
+
+it("an exclusion does not call a strategy's inherited `setAvailable`", () => {
+  using setAvailable = vi.spyOn(Members.prototype, 'setAvailable');
+  expect(pickExcept(new RoundRobin(['a', 'b']), ['a']).node).toBe('b');
+  expect(setAvailable).not.toHaveBeenCalled();
 });
