@@ -17,7 +17,14 @@ export function isOwnTimeout(error: unknown, signal: AbortSignal | undefined): e
 }
 
 /** Rejects with an error. Resolve a call's promise with this one, and the error gets the stack of its caller. */
-export async function rejectWithCallerStack(error: Error): Promise<never> {
-  await Promise.resolve().then(); // the call's promise takes a microtask to subscribe
-  throw withCallerStack(error);
+export function rejectWithCallerStack(error: Error): Promise<never> {
+  const rejected: Promise<never> = Promise.resolve()
+    .then() // the call's promise takes a microtask to subscribe
+    .then(() => {
+      withCallerStack(error);
+      // A call that has already settled never subscribes. This comes last, since V8 follows only a single subscriber.
+      rejected.catch(() => {});
+      throw error;
+    });
+  return rejected;
 }

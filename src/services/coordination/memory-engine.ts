@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../base/core/options.js';
 import { checkClock } from '../../base/core/system.js';
-import { sleepInBackground } from '../../base/waiting/index.js';
+import { WakeablePause } from '../../base/waiting/index.js';
 import type { StoreOptions } from './background.js';
 import { createStore, STORE_KEYS } from './create-store.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from './engine.js';
@@ -51,16 +51,21 @@ export class MemoryEngine implements StoreEngine {
     const id = `session-${++this.#sessionCount}`;
     const extend = (): void => void this.#sessionDeadlines.set(id, this.clock.now() + ttlMs);
     extend();
-    void this.#expireLater(id);
+    const pause = new WakeablePause(this.clock);
+    void this.#expireLater(id, pause);
     const renew = async (): Promise<boolean> => {
       const isAlive = this.#sessionDeadlines.has(id);
       if (isAlive) extend();
       return isAlive;
     };
-    return { id, ttlMs, renew, end: async () => this.#endSession(id) };
+    const end = async (): Promise<void> => {
+      this.#endSession(id);
+      pause.wake();
+    };
+    return { id, ttlMs, renew, end };
   }
 
-  async #expireLater(id: string): Promise<void> {
+  async #expireLater(id: string, pause: WakeablePause): Promise<void> {
     for (
       let expiresAt = this.#sessionDeadlines.get(id);
       expiresAt !== undefined;
@@ -68,7 +73,7 @@ export class MemoryEngine implements StoreEngine {
     ) {
       const remainingMs = expiresAt - this.clock.now();
       if (remainingMs <= 0) return this.#endSession(id);
-      await sleepInBackground(this.clock, remainingMs);
+      await pause.wait(remainingMs);
     }
   }
 

@@ -158,3 +158,10 @@ describe.each<[string, (task: Task) => () => Promise<unknown>]>([
     expect(rejected).toHaveBeenCalledOnce();
   });
 });
+
+it('a memory app that held a lock leaves no fake timer after it closes', async () => {
+  const app = await openApp('memory:');
+  await new Mutex(app.store, 'lock').run(() => {});
+  await app.close();
+  expect(vi.getTimerCount()).toBe(0);
+});

@@ -68,3 +68,12 @@ it('deleting a key during a load discards the loaded value, so the next caller l
   expect(await Promise.all([before, after])).toEqual(['old', 'new']);
   expect(cache.get('a')).toBe('new');
 });
+
+it('a shared load that times out after one caller aborted causes no unhandled rejection', async () => {
+  const { cache, clock } = setUp({ loadTimeoutMs: 100 });
+  const controller = new AbortController();
+  const results = Promise.allSettled([cache.fetch('a', { signal: controller.signal }), cache.fetch('a')]);
+  controller.abort('gone');
+  clock.advance(100);
+  expect(await results).toMatchObject([{ reason: 'gone' }, { reason: { code: 'timeout' } }]);
+});
