@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { inMicrotask } from '../../../src/base/core/microtask.js';
-import { systemClock } from '../../../src/base/core/system.js';
+import { mayLoseTimers, systemClock } from '../../../src/base/core/system.js';
 import { Deadlines } from '../../../src/base/waiting/deadlines.js';
 import { ServerQueue, waitsFor } from '../../../src/traffic/balancer/layers/server-queue.js';
 import { OverloadedError } from '../../../src/base/core/errors.js';
@@ -113,4 +113,27 @@ it('ServerQueue polls with one timer, at a steady interval, after its timer was 
   }
   expect([pick.mock.calls.length, vi.getTimerCount()]).toEqual([4, 11]); // ten timeouts and the poll
   queue.close();
+});
+
+it('systemClock does not jump ahead when fake timers are removed', () => {
+  vi.advanceTimersByTime(86_400_000);
+  const before = systemClock.now();
+  vi.useRealTimers();
+  expect(Math.floor(systemClock.now() - before)).toBe(0);
+});
+
+it('systemClock works with numeric timers and without setImmediate, as in a browser', async () => {
+  vi.stubGlobal('setTimeout', () => 1).stubGlobal('setImmediate', undefined);
+  const callback = vi.fn();
+  systemClock.after(1, () => {});
+  systemClock.soon!(callback);
+  await Promise.resolve();
+  expect(callback).toHaveBeenCalledOnce();
+});
+
+it('real timers are trusted, and systemClock.soon uses setImmediate with them', () => {
+  const setImmediate = vi.fn();
+  vi.stubGlobal('setTimeout', () => 1).stubGlobal('setImmediate', setImmediate);
+  systemClock.soon!(() => {});
+  expect([mayLoseTimers(), mayLoseTimers(), setImmediate.mock.calls.length]).toEqual([false, false, 1]);
 });

@@ -7,6 +7,7 @@ import { sharedWeakMap } from '../../../base/core/copies.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { inMicrotask } from '../../../base/core/microtask.js';
+import { mayLoseTimers } from '../../../base/core/system.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { WaitOptions } from '../../resilience/policy.js';
 import { WaitingQueue } from '../../resilience/waiting-queue.js';
@@ -91,7 +92,7 @@ export class ServerQueue {
     const free = isNext ? this.#pickIfFree(request) : undefined;
     if (free) return free as T;
     const waiting = this.#waiting.wait(request, options) as Promise<T>;
-    this.#poll();
+    if (this.length === 1 || mayLoseTimers()) this.#poll();
     return await waiting;
   }
 
