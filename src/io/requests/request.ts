@@ -434,6 +434,7 @@ export class ChannelRequests implements Requests {
     const pending = this.#pending.get(id);
     if (pending?.to !== to) return undefined;
     this.#pending.delete(id);
+    this.#deadlines.delete(pending);
     if (pending.holdsProcess && --this.#keepAliveCount === 0) this.#releaseProcess();
     return pending;
   }

@@ -2,6 +2,7 @@ import { openApp } from 'quorate/app';
 import { Cache } from 'quorate/cache';
 import { Mutex } from 'quorate/coordination';
 import { systemClock } from 'quorate/core';
+import { openRequests } from 'quorate/host';
 import { balancedFetch } from 'quorate/http';
 import { RaftNode } from 'quorate/raft';
 import { LeakyQueue, RequestScheduler, Retry, TimeLimit } from 'quorate/resilience';
@@ -163,5 +164,12 @@ it('a memory app that held a lock leaves no fake timer after it closes', async (
   const app = await openApp('memory:');
   await new Mutex(app.store, 'lock').run(() => {});
   await app.close();
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+it('an answered request leaves no fake timer', async () => {
+  const network = new MemoryNetwork();
+  openRequests(network.transport('server').channel('echo'), { handler: (body) => body });
+  await openRequests(network.transport('client').channel('echo')).request('server', 1);
   expect(vi.getTimerCount()).toBe(0);
 });
