@@ -10,28 +10,12 @@ export const isWorkerd: boolean = /* @__PURE__ */ (() =>
   (globalThis as { readonly navigator?: { readonly userAgent?: string } }).navigator?.userAgent ===
   'Cloudflare-Workers')();
 
-let timeSource: typeof performance | undefined;
-let offsetMs = 0;
-let lastTime = 0;
-
-/**
- * Returns `performance.now()`. Fake timers replace `performance` with an object that counts from zero, so after each
- * replacement an offset keeps the time monotonic.
- */
-function monotonicNow(): number {
-  const source = performance;
-  const time = source.now();
-  if (source !== timeSource) offsetMs = Math.max(Math.ceil(lastTime - (isFake(setTimeout) ? 0 : time)), 0);
-  timeSource = source;
-  return (lastTime = time + offsetMs);
-}
-
 /**
  * The real clock. Works in Node.js, browsers and workers. Delays above 2^31 - 1 ms, which platforms treat as zero, are
  * capped at that value. To wait longer, check the time when the timer fires and set a new timer.
  */
 export const systemClock: Clock = {
-  now: monotonicNow,
+  now: () => performance.now(),
   after(ms, callback) {
     // Round up, because `setTimeout` truncates fractional delays. The timer would otherwise fire just before the
     // caller's deadline, and have to be set again.
@@ -84,7 +68,8 @@ export function isFake(timer: { readonly name: string }): boolean {
  */
 export function mayLoseTimers(): boolean {
   if (setTimeout === realSetTimeout) return false;
-  if (isWorkerd || isFake(setTimeout)) return true;
+  // A test's spy on `setTimeout` hides the fake behind it.
+  if (isWorkerd || isFake(setTimeout) || isFake(clearInterval)) return true;
   realSetTimeout = setTimeout;
   return false;
 }

@@ -115,13 +115,6 @@ it('ServerQueue polls with one timer, at a steady interval, after its timer was 
   queue.close();
 });
 
-it('systemClock does not jump ahead when fake timers are removed', () => {
-  vi.advanceTimersByTime(86_400_000);
-  const before = systemClock.now();
-  vi.useRealTimers();
-  expect(Math.floor(systemClock.now() - before)).toBe(0);
-});
-
 it('systemClock works with numeric timers and without setImmediate, as in a browser', async () => {
   vi.stubGlobal('setTimeout', () => 1).stubGlobal('setImmediate', undefined);
   const callback = vi.fn();
@@ -133,6 +126,7 @@ it('systemClock works with numeric timers and without setImmediate, as in a brow
 
 it('real timers are trusted, and systemClock.soon uses setImmediate with them', () => {
   const setImmediate = vi.fn();
+  vi.useRealTimers();
   vi.stubGlobal('setTimeout', () => 1).stubGlobal('setImmediate', setImmediate);
   systemClock.soon!(() => {});
   expect([mayLoseTimers(), mayLoseTimers(), setImmediate.mock.calls.length]).toEqual([false, false, 1]);

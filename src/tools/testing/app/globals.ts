@@ -98,7 +98,6 @@ function replaceTimers(): void {
 function replaceClocks(): void {
   const nanoseconds = ({ clock }: SimulatedProcess): bigint => BigInt(Math.round(clock.now() * 1e6));
   replace(performance, 'now', ({ clock }) => clock.now());
-  replace(systemClock, 'now', ({ clock }) => clock.now()); // without the offset that earlier fake timers left
   replace(process, 'uptime', ({ clock }) => clock.now() / 1000);
   replace(process.hrtime, 'bigint', nanoseconds);
   replace(process, 'hrtime', (simProcess, [seconds, rest]: [number, number] = [0, 0]) => {

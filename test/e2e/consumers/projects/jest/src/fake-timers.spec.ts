@@ -45,7 +45,8 @@ it('runAllTimersAsync ends after the last backoff of a retry', async () => {
   expect(await result).toBe('up');
 });
 
-it('a cached value expires with the fake time', () => {
+it('a cached value expires with the fake time, even behind a spy on setTimeout', () => {
+  using _ = jest.spyOn(globalThis, 'setTimeout');
   const cache = new Cache({ ttlMs: 1000 });
   cache.set('tea', 4);
   expect(cache.get('tea')).toBe(4);

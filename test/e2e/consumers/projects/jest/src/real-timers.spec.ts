@@ -29,13 +29,14 @@ it('an error is an instance of the class from another import path', async () => 
 });
 
 it.each(process.env.APP_URLS!.split(' '))('an app at %s runs a job and takes a lock', async (url) => {
-  const app = await openApp(url, url.startsWith('quorate:') ? { id: 'a', directory: process.env.DATA } : {});
+  await using app = await openApp(url, url.startsWith('quorate:') ? { id: 'a', directory: process.env.DATA } : {});
   const queue = app.jobs.queue<{ price: number }, number>('double');
   queue.work(({ input }) => input.price * 2);
   const { id } = await queue.add({ price: 21 });
   expect(await queue.result(id)).toBe(42);
-  expect(await new Mutex(app.store, 'billing').run(async () => 'done')).toBe('done');
-  await app.close();
+  expect(await new Mutex(app.store, 'billing', { unsafe: url.startsWith('redis:') }).run(async () => 'done')).toBe(
+    'done',
+  );
 });
 
 it('gRPC compresses messages, although the promises of zlib come from another realm', async () => {
