@@ -1,8 +1,12 @@
-import { readdir, writeFile } from 'node:fs/promises';
+import fs, { readdir, writeFile, type FileHandle } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { FileInUseError, type FileLayer } from '../../../src/io/storage/file/file-layer.js';
+import { freeze } from '../../../src/io/storage/file/frozen-files.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
-import { adaptToWindows } from '../../../src/io/storage/file/windows.js';
+import { adaptToWindows, lockByHandle } from '../../../src/io/storage/file/windows.js';
+import { pretendPlatform } from '../../support/platforms.js';
 import { systemError, trackingLayer } from './faulty-layer.js';
 import { entry, replayed, source } from './records.js';
 import { openForTest, temporaryDirectory } from './temporary-journal.js';
@@ -73,4 +77,109 @@ it('a rename is retried while the file is in use, but not after a disk error', a
   const codes = ['EBUSY', 'EPERM', 'EIO'];
   const layer = adaptToWindows({ ...nodeFileLayer, rename: () => Promise.reject(systemError(codes.shift()!)) });
   await expect(layer.rename('a', 'b')).rejects.toMatchObject({ code: 'EIO' });
+});
+
+const failWith = (code: string) => () => Promise.reject(systemError(code));
+
+it.each([
+  { rename: 'EPERM', target: 'EBUSY', attempts: 7, isInUse: true },
+  { rename: 'EBUSY', target: 'ENOENT', attempts: 13, isInUse: true },
+  { rename: 'EPERM', target: 'EPERM', attempts: 13, isInUse: false },
+])('a rename gives up on $rename after $attempts attempts if opening its target gives $target', async (row) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const rename = vi.fn(failWith(row.rename));
+  const onError = vi.fn((error: unknown) => error instanceof FileInUseError);
+  adaptToWindows({ ...nodeFileLayer, rename, open: failWith(row.target) })
+    .rename('a', 'b')
+    .catch(onError);
+  await vi.advanceTimersByTimeAsync(30);
+  expect(onError).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(5000);
+  expect(onError).toHaveReturnedWith(row.isInUse);
+  expect(rename).toHaveBeenCalledTimes(row.attempts);
+});
+
+it('removing ignores a missing file, but not a disk error', async () => {
+  const path = join(await temporaryDirectory(), 'a');
+  const layer = adaptToWindows({ ...nodeFileLayer, remove: failWith('EIO') });
+  await layer.remove(path);
+  await writeFile(path, '');
+  await expect(layer.remove(path)).rejects.toMatchObject({ code: 'EIO' });
+});
+
+/** A journal with three segments, two of which `checkpoint` frees. */
+async function journalToCompact(fileLayer: FileLayer) {
+  const journal = await openForTest(await temporaryDirectory(), { fileLayer, segmentBytes: 4096 });
+  for (const index of [1, 2, 3]) await journal.append([entry('g', index, 'x'.repeat(4096))]);
+  return { journal, checkpoint: () => journal.checkpoint('g', source('3'), { keepFrom: 4, carry: [] }) };
+}
+
+it('a disk error in replacing a segment fails the checkpoint, and leaves no temporary or open file', async () => {
+  const openPaths: string[] = [];
+  const { journal, checkpoint } = await journalToCompact({
+    ...trackingLayer(openPaths),
+    rename: (from, to) => (to.includes('segment-') ? failWith('EIO')() : nodeFileLayer.rename(from, to)),
+  });
+  await expect(checkpoint()).rejects.toMatchObject({ code: 'journal-failed' });
+  await journal.close();
+  expect(openPaths).toEqual([]);
+  expect((await readdir(journal.directory)).filter((name) => name.endsWith('.temporary'))).toEqual([]);
+  expect(await replayed(await openForTest(journal.directory))).toEqual(['g=3']);
+});
+
+it('a postponed removal of a segment happens once, after its stub is durable', async () => {
+  const steps: string[] = [];
+  const { checkpoint } = await journalToCompact({
+    ...nodeFileLayer,
+    syncDirectory: async (_, purpose) => void (purpose === 'stub-directory' && steps.push('sync')),
+    async remove(path) {
+      if (steps.push(path.includes('segment-') ? 'segment' : 'checkpoint') === 2) throw new FileInUseError(path, null);
+      await nodeFileLayer.remove(path);
+    },
+  });
+  for (let count = 0; count < 3; count++) await checkpoint();
+  expect(steps).toEqual(['sync', 'segment', 'checkpoint', 'sync', 'segment', 'checkpoint']);
+});
+
+it('a backup closes the metadata at once, and keeps a large segment open', async () => {
+  const { directory, journal } = await windowsJournal();
+  await journal.append([entry('g', 1, 'x'.repeat(100_000))]);
+  const handles = new Map<string, FileHandle>();
+  using _ = pretendPlatform('win32');
+  const frozen = await freeze(directory, {
+    list: (path) => readdir(path),
+    open: async (path) => handles.set(path, await fs.open(path)).get(path)!,
+    inode: async (path) => (await fs.stat(path)).ino,
+  });
+  onTestFinished(() => frozen.close());
+  expect(REPLACED_FILES.map((name) => handles.get(join(directory, name))!.fd >= 0)).toEqual([false, true]);
+});
+
+/** Makes `open` exclusive, after it has failed once with each of the codes. */
+function openExclusively(...codes: string[]): void {
+  let isOpen = false;
+  const spy = vi.spyOn(fs, 'open').mockImplementation(async () => {
+    if (isOpen || codes.length > 0) throw systemError(codes.shift() ?? 'EBUSY');
+    isOpen = true;
+    return { close: async (): Promise<void> => void (isOpen = false) } as FileHandle;
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+}
+
+it('the lock waits for a virus scanner, and refuses a second opener until it is released', async () => {
+  openExclusively('EBUSY');
+  const unlock = await lockByHandle('journal');
+  await expect(lockByHandle('journal')).rejects.toMatchObject({ code: 'journal-locked' });
+  await unlock();
+  await lockByHandle('journal');
+});
+
+it('the lock passes on a permission error', async () => {
+  openExclusively('EPERM');
+  await expect(lockByHandle('journal')).rejects.toMatchObject({ code: 'EPERM' });
 });
