@@ -1,7 +1,11 @@
+import { existsSync } from 'node:fs';
+import fs from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { lockByHandle } from '../../../src/io/storage/file/windows.js';
 import { pretendPlatform } from '../../support/platforms.js';
+import { systemError } from './faulty-layer.js';
 import { openForTest, temporaryDirectory } from './temporary-journal.js';
 
 it('locks a directory with a long path on macOS, also against an opener that reaches it another way', async () => {
@@ -19,4 +23,30 @@ it('locks a directory with a long path on macOS, also against an opener that rea
 
 it('the Windows lock refuses a directory if the exclusive flag has no effect', async () => {
   await expect(lockByHandle(await temporaryDirectory())).rejects.toMatchObject({ code: 'journal-directory' });
+});
+
+function spyOnSymlink() {
+  const spy = vi.spyOn(fs, 'symlink');
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+  return spy;
+}
+
+it('locking a long path on macOS leaves no link in /tmp', async () => {
+  const symlink = spyOnSymlink();
+  using _ = pretendPlatform('darwin');
+  await openForTest(join(await temporaryDirectory(), 'x'.repeat(150)));
+  expect(symlink.mock.calls.map(([, link]) => existsSync(link))).toEqual([false]);
+});
+
+it('if /tmp is read-only, only Linux can lock a long path', async () => {
+  const cause = systemError('EROFS');
+  spyOnSymlink().mockRejectedValue(cause);
+  const directory = join(await temporaryDirectory(), 'x'.repeat(150));
+  if (process.platform === 'linux') await openForTest(directory);
+  using _ = pretendPlatform('darwin');
+  await expect(openForTest(directory)).rejects.toMatchObject({ code: 'journal-directory', cause });
 });

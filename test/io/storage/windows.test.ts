@@ -7,7 +7,7 @@ import { freeze } from '../../../src/io/storage/file/frozen-files.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { adaptToWindows, lockByHandle } from '../../../src/io/storage/file/windows.js';
 import { pretendPlatform } from '../../support/platforms.js';
-import { systemError, trackingLayer } from './faulty-layer.js';
+import { faultyLayer, systemError, trackingLayer } from './faulty-layer.js';
 import { entry, replayed, source } from './records.js';
 import { openForTest, temporaryDirectory } from './temporary-journal.js';
 
@@ -182,4 +182,27 @@ it('the lock waits for a virus scanner, and refuses a second opener until it is 
 it('the lock passes on a permission error', async () => {
   openExclusively('EPERM');
   await expect(lockByHandle('journal')).rejects.toMatchObject({ code: 'EPERM' });
+});
+
+it('a single freed segment is replaced once, and its neighbours are kept', async () => {
+  const rename = vi.fn((from: string, to: string) => nodeFileLayer.rename(from, to));
+  const { journal } = await journalToCompact({ ...nodeFileLayer, rename });
+  for (const state of ['a', 'b']) await journal.checkpoint('g', source(state), { keepFrom: 2, carry: [] });
+  expect(rename.mock.calls.filter(([, to]) => to.includes('segment-'))).toHaveLength(1);
+  await journal.close();
+  expect(await (await openForTest(journal.directory)).read('g', 1, 3)).toMatchObject([{ index: 2 }, { index: 3 }]);
+});
+
+it('a stub that cannot be written replaces no segment', async () => {
+  const openPaths: string[] = [];
+  const layer = trackingLayer(openPaths);
+  const full = faultyLayer(layer, { write: failWith('ENOSPC') });
+  const { journal, checkpoint } = await journalToCompact({
+    ...layer,
+    open: (path, mode) => (/segment-\d+\.temporary$/.test(path) ? full : layer).open(path, mode),
+  });
+  await expect(checkpoint()).rejects.toMatchObject({ code: 'journal-full' });
+  await journal.close();
+  expect(openPaths).toEqual([]);
+  expect(await replayed(await openForTest(journal.directory))).toEqual(['g=3']);
 });
