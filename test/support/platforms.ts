@@ -15,6 +15,7 @@ const REQUIREMENTS: readonly Requirement[] = [
     /\/(lock-commands|disasters|build-when-needed)\.system\.|\/store-commands\..*which process holds/,
   ],
   ['POSIX', 'it uses lock sockets', /\/storage\/lock\.test|\/file-journal-open\..*(socket|claim file|another user)/],
+  ['POSIX', 'it expects no lock file after a close', /\/file-journal-open\..*keeps unrelated files/],
   ['POSIX', 'it uses file modes', /\/private-files\.|\/file-journal-open\..*permission error/],
   ['POSIX', 'it expects POSIX errors for paths', /\/file-journal-open\..*(no working directory|cannot be used)/],
   [
@@ -28,6 +29,7 @@ const REQUIREMENTS: readonly Requirement[] = [
     /\/(storage\/(backup\.system|group-replay|journal-arguments)|conformance\/journal)\./,
   ],
   ['POSIX', 'it uses symbolic links', /\/(file-watch|file-journal-open)\..*symlink/],
+  ['POSIX', 'a watched folder may keep its name when deleted', /\/file-watch\..*immediately recreated/],
   ['POSIX', 'it uses /dev/null or deleted files', /\/node-file-layer\..*(OpenFile\.sync|isLinked)/],
 ];
 

@@ -3,7 +3,7 @@
  * setting or problem is its location for error messages, such as `config.yaml:3`.
  */
 import { watch as watchFolder, type FSWatcher } from 'node:fs';
-import { lstat, readlink, stat } from 'node:fs/promises';
+import { lstat, opendir, readlink, stat } from 'node:fs/promises';
 import { basename, dirname, extname, join, parse, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { InvalidOptionError, isQuorateError } from '../../core/errors.js';
@@ -168,6 +168,12 @@ async function parseText(text: string, format: ConfigFormat, options: VariablesO
 /** The most symbolic links that an operating system follows in one path. */
 const MAX_LINKS = 40;
 
+interface WatchedFolder {
+  readonly folder: string;
+  /** If set, only events for this lowercase name are reported. */
+  readonly onlyName?: string;
+}
+
 /**
  * Watches every folder in which the file can be replaced: editors rename a new file over it, and Kubernetes and deploy
  * tools swap symbolic links. All events in these folders are reported; the caller rereads the file to see whether it
@@ -200,7 +206,7 @@ export class FileWatcher {
   }
 
   /** Watches these folders and no others; returns whether there were new ones. */
-  #syncWatchers(folders: ReadonlyMap<string, string>): boolean {
+  #syncWatchers(folders: ReadonlyMap<string, WatchedFolder>): boolean {
     if (this.#isClosed) return false;
     const opened = Array.from(folders).filter(([key, folder]) => !this.#watchers.has(key) && this.#open(key, folder));
     for (const [key, watcher] of this.#watchers) {
@@ -215,9 +221,11 @@ export class FileWatcher {
    * Starts a watcher. Returns whether to resolve the folders again: true if the folder is now watched or was just
    * deleted.
    */
-  #open(key: string, folder: string): boolean {
+  #open(key: string, { folder, onlyName }: WatchedFolder): boolean {
     try {
-      const watcher = watchFolder(folder, { persistent: false }, () => this.#listener.changed());
+      const watcher = watchFolder(folder, { persistent: false }, (_, name) => {
+        if (onlyName === undefined || name === null || name.toLowerCase() === onlyName) this.#listener.changed();
+      });
       this.#watchers.set(key, watcher);
       watcher.on('error', (error) => {
         this.#watchers.delete(key);
@@ -247,18 +255,27 @@ export class FileWatcher {
  * The folder of a file, and the folder of each symbolic link on its path. For a missing path, the nearest existing
  * folder.
  */
-async function foldersOf(path: string): Promise<ReadonlyMap<string, string>> {
-  const folders = new Map<string, string>();
+async function foldersOf(path: string): Promise<ReadonlyMap<string, WatchedFolder>> {
+  const folders = new Map<string, WatchedFolder>();
   let target = path;
   for (let i = 0; i < MAX_LINKS; i++) {
     const end = await walkToLink(target);
     const folder = dirname(end.at);
     const stats = await stat(folder).catch(() => null);
-    if (stats !== null) folders.set(`${folder} ${stats.dev}:${stats.ino}`, folder);
+    if (stats !== null) folders.set(`${folder} ${stats.dev}:${stats.ino}`, { folder });
+    // Windows reports the rename of a folder only to the watchers of its parent.
+    if (process.platform === 'win32' && (await canList(dirname(folder))))
+      folders.set(`parent of ${folder}`, { folder: dirname(folder), onlyName: basename(folder).toLowerCase() });
     if (end.target === null) break;
     target = end.target;
   }
   return folders;
+}
+
+async function canList(folder: string): Promise<boolean> {
+  const handle = await opendir(folder).catch(() => null);
+  await handle?.close();
+  return handle !== null;
 }
 
 /**
