@@ -6,5 +6,10 @@
  * @param tenantBytes - the bytes of this tenant, including the new work
  */
 export function fitsReserve(maxBytes: number, totalBytes: number, tenantBytes: number): boolean {
-  return tenantBytes <= maxBytes / 16 && totalBytes <= maxBytes + maxBytes / 8;
+  return isSmallTenant(maxBytes, tenantBytes) && totalBytes <= maxBytes + maxBytes / 8;
+}
+
+/** Whether a tenant is small enough to use the reserve. */
+export function isSmallTenant(maxBytes: number, tenantBytes: number): boolean {
+  return tenantBytes <= maxBytes / 16;
 }

@@ -6,12 +6,13 @@
  * missing entries. A compacted saga stays in `rows` (all sagas) and `ended` (finished sagas by end time), and counts
  * towards `sagaBytes`, so that such a leader still deletes it on time.
  */
+import { sum } from '../../../base/core/arithmetic.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Usage } from '../../../replication/state/capacity.js';
 import { counter } from '../../../replication/state/collections/counter.js';
 import { orderedMap } from '../../../replication/state/collections/ordered-map.js';
 import { defineState, type AnyState, type CommandState, type QueryState } from '../../../replication/state/define.js';
-import { fitsReserve } from '../../engine-client/reserve.js';
+import { fitsReserve, isSmallTenant } from '../../engine-client/reserve.js';
 import { checksumOf } from '../../transaction/checksum.js';
 import { compactEvent } from '../../transaction/coordinator/events.js';
 import type { StoredStepOutcome, StoredEvent, StoredRun } from '../../transaction/coordinator/history.js';
@@ -152,7 +153,9 @@ function ensureCapacity(state: Sagas, { name, input }: NewTransaction, maxBytes:
     if (usedBytes(state) < target) return;
   }
   const bytesOfName = state.bytesByName.get(parseStoredName(name).name) ?? 0;
-  if (fitsReserve(maxBytes, usedBytes(state) + bytes, bytesOfName + bytes)) return;
+  // Steps are never refused, so they can take a large tenant beyond the quota. That excess does not use the reserve.
+  const smallBytes = sum([...state.bytesByName.values()].filter((size) => isSmallTenant(maxBytes, size)));
+  if (fitsReserve(maxBytes, Math.min(usedBytes(state), maxBytes + smallBytes) + bytes, bytesOfName + bytes)) return;
   throw new QuorateError('store-full', `open and finished sagas fill their ${maxBytes} bytes; ${REMEDY}`);
 }
 

@@ -4,7 +4,7 @@
  */
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Usage } from '../../../replication/state/capacity.js';
-import { fitsReserve } from '../../engine-client/reserve.js';
+import { fitsReserve, isSmallTenant } from '../../engine-client/reserve.js';
 import { MAX_CALL_BYTES, type Claim, type Settlement } from '../engine.js';
 import type { Outcome } from '../values.js';
 import { historyOf, isCancelled, oldestCancelled } from './history.js';
@@ -93,7 +93,7 @@ export function enforceQuota(writer: JobWriter, maxBytes: number): void {
   const fits = (): boolean => writer.growth <= 0 || usedBytes + writer.growth <= maxBytes;
   if (fits()) return;
   const queueBytes = (): number =>
-    Math.max(growth, ...Array.from(writer.addedTo, (queue) => estimateBytes(writer, queue)));
+    Math.max(growth, ...Array.from(writer.addedTo, (queue) => estimateSize(state, queue, writer.stats(queue)).bytes));
   // Small queues may exceed `maxBytes` by a reserve, so that one large queue cannot block them. Once that reserve is in
   // use, a large queue may evict only its own jobs. Otherwise it would take over the reserve by evicting the finished
   // jobs of small queues.
@@ -101,10 +101,10 @@ export function enforceQuota(writer: JobWriter, maxBytes: number): void {
   const evictsOwnJobsOnly =
     usedBytes > reserveThreshold &&
     usageOf(state, maxBytes).used > reserveThreshold &&
-    !fitsReserve(maxBytes, 0, queueBytes());
+    !isSmallTenant(maxBytes, queueBytes());
   const queues = [...state.queues].filter(([queue]) => !evictsOwnJobsOnly || writer.addedTo.has(queue));
   for (const list of evictionOrder(state)) if (!fits()) evict(writer, queues, list, fits);
-  if (fits() || fitsReserve(maxBytes, usedBytes + writer.growth, queueBytes())) return;
+  if (fits() || mayUseReserve(writer, maxBytes, usedBytes + writer.growth, queueBytes())) return;
   const problem = `all queues hold ${usedBytes} bytes, and ${growth} more exceed the limit of ${maxBytes}`;
   throw new QuorateError('queue-full', `${problem}; ${REMEDY}`);
 }
@@ -123,16 +123,42 @@ function evictionOrder(state: ReadableState): ('done' | 'dead')[] {
   return surplus > 0 ? ['dead', 'done'] : ['done', 'dead'];
 }
 
-/** Estimates the total size of a queue's jobs from a sample. */
-function estimateBytes(writer: JobWriter, queue: string): number {
+/**
+ * Whether a queue may grow into the reserve. Errors and checkpoints are never refused, so they can take a large queue far
+ * beyond the quota. Those bytes do not count against the reserve.
+ */
+function mayUseReserve(writer: JobWriter, maxBytes: number, totalBytes: number, queueBytes: number): boolean {
+  if (fitsReserve(maxBytes, totalBytes, queueBytes)) return true;
+  if (!isSmallTenant(maxBytes, queueBytes)) return false;
   const { state } = writer;
-  const { waiting, running, done, dead } = writer.stats(queue);
-  let [bytes, count] = [0, 0];
+  const sampleSize = Math.ceil(USAGE_SAMPLE_SIZE / state.queues.size);
+  let [counted, exempt] = [writer.growth, 0];
+  for (const [queue, stats] of state.queues) {
+    const { bytes, reportedBytes } = estimateSize(state, queue, stats, sampleSize);
+    const exemptBytes = isSmallTenant(maxBytes, bytes) ? 0 : reportedBytes;
+    counted += bytes - exemptBytes;
+    exempt += exemptBytes;
+  }
+  // The exact total bounds the effect of a misleading sample.
+  return fitsReserve(maxBytes, Math.max(counted, totalBytes - 2 * exempt), queueBytes);
+}
+
+/** Estimates from a sample the size of a queue's jobs, and the part of it that workers have stored. */
+function estimateSize(
+  state: ReadableState,
+  queue: string,
+  { waiting, running, done, dead }: Readonly<QueueStats>,
+  sampleSize = SAMPLE_SIZE,
+): { readonly bytes: number; readonly reportedBytes: number } {
+  let [bytes, reportedBytes, count] = [0, 0, 0];
   for (const number of state.numbers.values(prefixRange(queue))) {
     bytes += jobBytes(state, rowAt(state, number));
-    if (++count === SAMPLE_SIZE) break;
+    for (const texts of [state.outcome, state.checkpoint, state.progress])
+      reportedBytes += texts.get(number)?.length ?? 0;
+    if (++count === sampleSize) break;
   }
-  return (bytes / count) * (waiting + running + done + dead);
+  const scale = (waiting + running + done + dead) / Math.max(count, 1);
+  return { bytes: bytes * scale, reportedBytes: reportedBytes * scale };
 }
 
 /** Evicts finished jobs of these queues, oldest first, until `isEnough` returns true or no evictable job is left. */
@@ -181,11 +207,18 @@ export function changesRetention({ queues }: ReadableState, queue: string, claim
  * Replaces a large result with an error when the state is far over its quota. Workers continue beyond `maxBytes`, but
  * their results must not fill the heap, or the member could not even restart.
  */
-export function dropOversizedResult(writer: JobWriter, settlement: Settlement, maxBytes: number): Settlement {
+export function dropOversizedResult(
+  writer: JobWriter,
+  queue: string,
+  settlement: Settlement,
+  maxBytes: number,
+): Settlement {
   const { type, outcome = '' } = settlement;
   if (type !== 'done' || outcome.length <= SMALL_RESULT_LENGTH) return settlement;
   const usedBytes = writer.state.bytes.value + writer.growth;
   if (usedBytes + outcome.length <= 1.5 * maxBytes + MAX_CALL_BYTES) return settlement;
+  const queueBytes = estimateSize(writer.state, queue, writer.stats(queue)).bytes + outcome.length;
+  if (mayUseReserve(writer, maxBytes, usedBytes + outcome.length, queueBytes)) return settlement;
   const message = `the result was not kept, since all queues hold ${usedBytes} bytes; keep fewer finished jobs, or raise maxBytes (${maxBytes})`;
   const error = { name: 'QuorateError', message, code: 'too-large' };
   return { ...settlement, outcome: JSON.stringify({ error } satisfies Outcome) };

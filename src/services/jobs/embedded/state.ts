@@ -184,7 +184,7 @@ function settleJob(writer: JobWriter, queue: string, settlement: Settlement, max
   const row = rowOf(writer.state, queue, settlement.id);
   if (row?.claim !== settlement.claim) return false;
   if (row.state !== 'running') return settlement.type !== 'renew';
-  return writer.settle(row, dropOversizedResult(writer, settlement, maxBytes));
+  return writer.settle(row, dropOversizedResult(writer, queue, settlement, maxBytes));
 }
 
 const commands = {

@@ -70,6 +70,13 @@ describe('the saga quota', () => {
     expect(create('b', '', 'refund')).toBe(true);
   });
 
+  it('keeps the reserve for other sagas when one type is far beyond the quota', () => {
+    const { create } = openSagas();
+    create('a', 'x'.repeat(30_000));
+    expect(create('b', '', 'refund')).toBe(true);
+    expect(() => [...'cdefg'].map((name) => create(name, '', name))).toThrow(FULL);
+  });
+
   it('counts the input of a new saga against the reserve of its name', () => {
     const { create } = openSagas();
     create('a', 'x'.repeat(9500));

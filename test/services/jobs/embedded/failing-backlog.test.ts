@@ -1,0 +1,33 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { memoryJobs } from '../../../../src/entries/jobs/embedded.js';
+import { range, World } from '../world.js';
+
+const FULL = { code: 'queue-full' };
+
+/** The jobs of one queue fill about two thirds of the quota. Their errors take several times as much. */
+async function setUp(count: number) {
+  const world = new World();
+  const jobs = memoryJobs({ clock: world.clock, maxBytes: count * 500, onError() {}, log() {} });
+  onTestFinished(() => world.end(jobs.close()));
+  await jobs.queue('imports').addMany(range(count).map((input) => ({ input })));
+  const claim = { id: 'c', isRepeat: false, maxJobs: count, ttlMs: 1000, limits: {} };
+  const failure = { claim: 'c', type: 'retry', delayMs: 60_000, outcome: `"${'x'.repeat(8000)}"` } as const;
+  for (const { id } of (await jobs.engine.claim('imports', claim)).jobs)
+    await jobs.engine.settle('imports', [{ ...failure, id }]);
+  return { world, jobs };
+}
+
+it('other queues still get their reserve beside a failing backlog, and no more', async () => {
+  const { jobs } = await setUp(200);
+  await expect(jobs.queue('imports').add(1)).rejects.toMatchObject(FULL);
+  const add = (name: number) => jobs.queue(`q${name}`).add('x'.repeat(4700));
+  for (const name of range(8)) await add(name);
+  await expect(add(8).then(() => add(9))).rejects.toMatchObject(FULL);
+});
+
+it('another queue keeps its results beside a failing backlog', async () => {
+  const { world, jobs } = await setUp(700);
+  const reports = jobs.queue('reports');
+  reports.work(() => 'x'.repeat(2000));
+  expect(await world.end(reports.result((await reports.add(1)).id))).toHaveLength(2000);
+});
