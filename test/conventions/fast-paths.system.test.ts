@@ -51,6 +51,7 @@ const jobCalls: Workload = async function* (database, pick, name) {
           delayMs: isTimed ? 45 : 0,
           checkpoint: `${step}`,
           isUncounted: pick(false, true),
+          keepsRunAt: !isTimed && step % 2 === 0,
         } as Settlement;
       });
     const limits = step % 11 === 0 ? { keyConcurrency: 2 } : {};

@@ -12,6 +12,10 @@ export interface AttemptResult {
 
 /** Returns the job to its queue, without using up an attempt. */
 export const REQUEUED: AttemptResult = { nextState: { type: 'retry', delayMs: 0, isUncounted: true } };
+/** Returns a prefetched job to its former place in the queue. */
+export const RETURNED: AttemptResult = {
+  nextState: { type: 'retry', delayMs: 0, isUncounted: true, keepsRunAt: true },
+};
 export const CANCELLED: AttemptResult = { nextState: { type: 'dead', outcome: CANCELLED_OUTCOME } };
 /** The job was cancelled before its handler started, so the attempt does not count. */
 export const CANCELLED_UNSTARTED: AttemptResult = { nextState: { ...CANCELLED.nextState, isUncounted: true } };

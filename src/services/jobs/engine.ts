@@ -150,7 +150,7 @@ export interface Claimed {
   readonly nextInMs: number | null;
 }
 
-/** A worker's report on a job. Omitted strings keep their stored values. */
+/** A worker's report on a job. Omitted strings stay. With `keepsRunAt`, the job should keep its place in the queue. */
 export type Settlement = {
   readonly id: string;
   /** The id of the claim that gave it the job. */
@@ -162,7 +162,7 @@ export type Settlement = {
   readonly isUncounted?: boolean;
 } & (
   | { readonly type: 'renew'; readonly ttlMs: number }
-  | { readonly type: 'retry'; readonly delayMs: number }
+  | { readonly type: 'retry'; readonly delayMs: number; readonly keepsRunAt?: boolean }
   | { readonly type: 'done' | 'dead' }
 );
 

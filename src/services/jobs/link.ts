@@ -1,11 +1,25 @@
+import { waitAtMost } from '../../base/waiting/index.js';
 import { Link as EngineLink, type LinkOptions } from '../engine-client/link.js';
 import type { JobEngine } from './engine.js';
+import type { PrefetchBuffer } from './prefetch.js';
+import type { JobRun } from './run.js';
+
+/** How long a call waits for prefetched jobs to return to their queue. */
+export const RETURN_TIMEOUT_MS = 1000;
 
 /**
  * Options of `Jobs`. Workers and schedules report failures to this `onError` and `log`, unless their own options say
  * otherwise.
  */
 export type JobsOptions = LinkOptions;
+
+/** A worker of this process, as seen by the calls of its queue. */
+interface LocalWorker {
+  readonly queue: string;
+  /** Each promise resolves once the run's result is stored. */
+  readonly runs: ReadonlyMap<JobRun, Promise<void>>;
+  readonly prefetched: PrefetchBuffer | undefined;
+}
 
 /** A job engine, with the state that all its queues share. */
 export class JobsLink extends EngineLink<JobEngine> {
@@ -14,4 +28,31 @@ export class JobsLink extends EngineLink<JobEngine> {
    * one such job runs at a time.
    */
   runsSuspect = false;
+  readonly #workers = new Set<LocalWorker>();
+
+  /** Registers a worker until the returned function is called. */
+  addWorker(worker: LocalWorker): () => void {
+    this.#workers.add(worker);
+    return () => void this.#workers.delete(worker);
+  }
+
+  /** Makes the local workers return their prefetched jobs with these ids, or all of them. */
+  async returnPrefetched(queue: string, ids?: ReadonlySet<string>): Promise<void> {
+    const stored = this.#workersOf(queue).flatMap(
+      ({ prefetched, runs }) => prefetched?.dismiss(ids).flatMap((run) => runs.get(run) ?? []) ?? [],
+    );
+    if (stored.length > 0) await waitAtMost({ clock: this.clock, timeoutMs: RETURN_TIMEOUT_MS }, Promise.all(stored));
+  }
+
+  /** Leaves out the ids of the jobs whose handlers have started in a local worker. */
+  withoutStarted(queue: string, ids: readonly string[]): string[] {
+    const others = new Set(ids);
+    for (const { runs } of this.#workersOf(queue))
+      for (const run of runs.keys()) if (run.hasStarted) others.delete(run.stored.id);
+    return [...others];
+  }
+
+  #workersOf(queue: string): LocalWorker[] {
+    return [...this.#workers].filter((worker) => worker.queue === queue);
+  }
 }

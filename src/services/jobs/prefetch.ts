@@ -9,10 +9,13 @@ import type { Claimed, JobLimits } from './engine.js';
 import type { JobRun } from './run.js';
 
 /**
- * How long after a claim response prefetched jobs may still be started. After that, the queue may have been paused
- * without this worker knowing, so the jobs wait for the next response.
+ * How long a prefetched job may wait for a slot before it returns to the queue. Meanwhile no other worker can take the
+ * job, and this worker may not know that it was paused or cancelled.
  */
-const FRESH_MS = 100;
+export const MAX_PREFETCH_MS = 200;
+
+/** The weight of the newest run in the average duration. */
+const SMOOTHING = 1 / 16;
 
 /**
  * The number of event-loop iterations that it takes to send the next claim: the worker, the batcher and the driver each
@@ -29,14 +32,25 @@ export function effectivePrefetch({ concurrency, rate, keyRate }: JobLimits, pre
   return (concurrency ?? rate ?? keyRate) === undefined ? prefetch : 0;
 }
 
+interface Waiter {
+  readonly resolve: (hasSlot: boolean) => void;
+  /** Set once the run has found no free slot. So even a blocked event loop starts some jobs of each claim. */
+  deadline: number;
+}
+
 /** Holds a worker's prefetched jobs, and assigns them free slots in order. */
 export class PrefetchBuffer {
   readonly #clock: Clock;
   readonly #slots: number;
-  readonly #waiting = new Map<JobRun, (hasSlot: boolean) => void>();
-  readonly #running = new Set<JobRun>();
-  #freshUntil = -Infinity;
+  readonly #waiting = new Map<JobRun, Waiter>();
+  /** The waiters that have no deadline yet. */
+  readonly #arrivals: Waiter[] = [];
+  /** The start time of each run that has a slot. */
+  readonly #running = new Map<JobRun, number>();
+  #averageMs: number | undefined;
+  #limit = Infinity;
   #isSending = false;
+  #hasTimer = false;
 
   constructor(clock: Clock, slots: number) {
     this.#clock = clock;
@@ -48,11 +62,21 @@ export class PrefetchBuffer {
     return this.#waiting.size;
   }
 
-  /** Waits for a slot. Resolves with `false` if the run is aborted or dismissed first. */
+  /**
+   * How many jobs are worth prefetching: as many as start in half of {@link MAX_PREFETCH_MS}. After a job was returned,
+   * it is 0 until a handler ends.
+   */
+  get limit(): number {
+    return this.#limit;
+  }
+
+  /** Waits for a slot. Resolves with `false` if the run is aborted or dismissed first, or waits too long. */
   enter(run: JobRun): Promise<boolean> {
     return new Promise((resolve) => {
       if (run.reason !== undefined) return resolve(false);
-      this.#waiting.set(run, resolve);
+      const waiter = { resolve, deadline: Infinity };
+      this.#waiting.set(run, waiter);
+      this.#arrivals.push(waiter);
       run.onAbort = () => this.#resolve(run, false);
       if (!this.#isSending) this.#fillSlots();
     });
@@ -60,7 +84,13 @@ export class PrefetchBuffer {
 
   /** Frees the slot of a run, if it has one. */
   leave(run: JobRun): void {
-    if (this.#running.delete(run) && this.#clock.now() < this.#freshUntil) this.#fillSlots();
+    const startedAt = this.#running.get(run);
+    if (startedAt === undefined) return;
+    this.#running.delete(run);
+    const ms = this.#clock.now() - startedAt;
+    this.#averageMs = ms * SMOOTHING + (this.#averageMs ?? ms) * (1 - SMOOTHING);
+    this.#limit = Math.floor((this.#slots * MAX_PREFETCH_MS) / 2 / Math.max(this.#averageMs, 0));
+    this.#fillSlots();
   }
 
   /**
@@ -70,33 +100,48 @@ export class PrefetchBuffer {
   onClaimed({ jobs, nextInMs }: Claimed): void {
     // No jobs and no next due time means that the queue is paused: otherwise `nextInMs` would be the lease expiry of
     // the prefetched jobs.
-    if (jobs.length === 0 && nextInMs === null) this.dismissAll();
+    if (jobs.length === 0 && nextInMs === null) this.dismiss();
     else if (!this.#isSending) void this.#startAfterSending();
   }
 
-  dismissAll(): void {
-    for (const run of this.#waiting.keys()) this.#resolve(run, false);
+  /** Ends the wait of the jobs with these ids, or of all jobs, and returns their runs. */
+  dismiss(ids?: ReadonlySet<string>): JobRun[] {
+    const runs = [...this.#waiting.keys()].filter((run) => ids?.has(run.stored.id) ?? true);
+    for (const run of runs) this.#resolve(run, false);
+    return runs;
   }
 
   async #startAfterSending(): Promise<void> {
     this.#isSending = true;
     for (let turn = 0; turn < SENDING_TURNS; turn++) await new Promise<void>((resolve) => soon(this.#clock, resolve));
     this.#isSending = false;
-    this.#freshUntil = this.#clock.now() + FRESH_MS;
     this.#fillSlots();
   }
 
   #fillSlots(): void {
-    for (const run of this.#waiting.keys()) {
-      if (this.#running.size >= this.#slots) return;
-      this.#running.add(run);
+    const now = this.#clock.now();
+    for (const waiter of this.#arrivals.splice(0)) waiter.deadline = now + MAX_PREFETCH_MS;
+    for (const [run, { deadline }] of this.#waiting) {
+      if (now >= deadline) return void this.dismiss(); // the later jobs too, so that they do not overtake this job
+      if (this.#running.size >= this.#slots) return this.#checkAfter(deadline - now);
+      this.#running.set(run, now);
       this.#resolve(run, true);
     }
   }
 
+  #checkAfter(ms: number): void {
+    if (this.#hasTimer) return;
+    this.#hasTimer = true;
+    this.#clock.after(ms, () => {
+      this.#hasTimer = false;
+      this.#fillSlots();
+    });
+  }
+
   #resolve(run: JobRun, hasSlot: boolean): void {
+    if (!hasSlot) this.#limit = 0;
     run.onAbort = undefined;
-    this.#waiting.get(run)!(hasSlot);
+    this.#waiting.get(run)!.resolve(hasSlot);
     this.#waiting.delete(run);
   }
 }

@@ -6,6 +6,8 @@ import { checkSignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
 import type { Adder } from './adder.js';
+import { batchesOf, countChanged } from './batches.js';
+import { clearJobs } from './clear.js';
 import type { AddResults } from './delivery.js';
 import {
   checkAll,
@@ -19,7 +21,7 @@ import {
 import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.js';
 import { asDebounce, healthOf, waitReasonsOf, type QueueHealth, type WaitReason } from './health.js';
 import type { JobsLink } from './link.js';
-import { allIds, pageOf, pageOfKey } from './listing.js';
+import { pageOf, pageOfKey } from './listing.js';
 import { OptionConflicts } from './option-conflicts.js';
 import { removeJobs, retryJobs } from './removal.js';
 import { resultPollerOf } from './results.js';
@@ -32,7 +34,8 @@ import { freeIds } from './sweeper.js';
 import { traceAdd } from './traced.js';
 import { checkLabel } from '../engine-client/strings.js';
 import { infoOf, type JobInfo } from './values.js';
-import { Worker, type WorkerOptions } from './worker.js';
+import { Worker } from './worker.js';
+import type { WorkerOptions } from './worker-options.js';
 
 /** Options for storing jobs, in `add` and `addMany`. */
 export interface SendOptions extends CallOptions {
@@ -268,8 +271,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   /**
    * Stops all workers from starting jobs, until {@link Queue.resume}. Running jobs finish, and jobs can still be added.
    */
-  pause(options?: CallOptions): Promise<void> {
-    return this.#call('pause', options, (engine, signal) => engine.setPaused(this.name, true, { signal }));
+  async pause(options?: CallOptions): Promise<void> {
+    await this.#call('pause', options, (engine, signal) => engine.setPaused(this.name, true, { signal }));
+    await this.#link.returnPrefetched(this.name);
   }
 
   /** Resumes a paused queue, so that workers start jobs again. */
@@ -318,9 +322,13 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   async cancel(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     this.#requireFeature('cancel');
     // Cancel the batches in order, since dead jobs are retried in the order in which they died.
-    return countChanged(batchesOf(ids), (batch) =>
-      this.#call('cancel', options, (engine, signal) => engine.cancel!(this.name, batch, 'dead', { signal })),
-    );
+    return countChanged(batchesOf(ids), async (batch) => {
+      const answers = await this.#call('cancel', options, (engine, signal) =>
+        engine.cancel!(this.name, batch, 'dead', { signal }),
+      );
+      await this.#link.returnPrefetched(this.name, new Set(batch));
+      return answers;
+    });
   }
 
   /**
@@ -338,19 +346,12 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 
   /**
    * Removes all jobs in a state, as {@link Queue.remove} does, and returns their number. It works in batches, so
-   * pause the queue first if no job may start meanwhile.
+   * pause the queue first if no job may start meanwhile. Prefetched jobs count as waiting: while jobs run in other
+   * processes, the call waits up to a second for any that return.
    */
   async clear(state: JobState = 'waiting', options?: CallOptions): Promise<number> {
     checkCallOptions('clear', options, 'signal', this.#link.reporting);
-    const ids = await allIds({ link: this.#link, queue: this.name, state: checkState(state), signal: options?.signal });
-    // Remove the batches in reverse, so that a removal does not unblock a job that is about to be removed.
-    return countChanged(batchesOf(ids).reverse(), async (batch) => {
-      const states = await this.#call('clear', options, (engine, signal) =>
-        engine.states(this.name, batch, { signal }),
-      );
-      const unchanged = batch.filter((_, index) => states[index] === state);
-      return unchanged.length === 0 ? [] : removeJobs(this.#link, this.name, unchanged, options?.signal);
-    });
+    return clearJobs({ link: this.#link, queue: this.name, signal: options?.signal }, checkState(state));
   }
 
   /**
@@ -461,25 +462,6 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 function checkState(state: JobState): JobState {
   if (!STATES.includes(state)) throw new InvalidOptionError('state', state, 'waiting, running, done or dead');
   return state;
-}
-
-/** Validates and deduplicates ids, and splits them into batches of at most `MAX_BATCH`. */
-function batchesOf(value: string | Iterable<string>): string[][] {
-  const list = typeof value === 'string' ? [value] : checkList('ids', value, 'ids of jobs');
-  const ids = [...new Set(list.map((id) => checkLabel('id', id)))];
-  const batches: string[][] = [];
-  for (let index = 0; index < ids.length; index += MAX_BATCH) batches.push(ids.slice(index, index + MAX_BATCH));
-  return batches;
-}
-
-/** Changes jobs in batches, and counts those that the engine has changed. */
-async function countChanged(
-  batches: readonly string[][],
-  change: (ids: readonly string[]) => Promise<readonly unknown[]>,
-): Promise<number> {
-  let count = 0;
-  for (const ids of batches) count += (await change(ids)).filter(Boolean).length;
-  return count;
 }
 
 function toAddedJob({ job, hasOwnId }: JobDraft, answer: AddResults[number]): AddedJob {

@@ -48,6 +48,7 @@ export async function removeJobs(
     async (signal) =>
       (await ifSupported(engine.cancel?.(queue, ids, 'removed', { signal }))) ?? engine.remove(queue, ids, { signal }),
   );
+  await link.returnPrefetched(queue, new Set(ids));
   await Promise.all(
     ids.filter((_, index) => answers[index] === 'marked').map((id) => awaitRemoval(link, queue, id, callerSignal)),
   );

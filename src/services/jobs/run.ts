@@ -69,7 +69,7 @@ export interface Job<Input = unknown> {
  * `maxAttempts`.
  */
 export type Ending = { readonly outcome?: string; readonly isUncounted?: boolean } & (
-  | { readonly type: 'retry'; readonly delayMs: number }
+  | { readonly type: 'retry'; readonly delayMs: number; readonly keepsRunAt?: boolean }
   | { readonly type: 'done' | 'dead' }
 );
 
@@ -84,6 +84,8 @@ export class JobRun extends Attempt {
   readonly stored: StoredJob;
   /** When the lease expires, by this process's clock. Until then no other worker can claim the job. */
   validUntil: number;
+  /** Whether the job has a slot, and is past prefetching. */
+  hasStarted = false;
   /** The error for an expired lease; cleared if the engine renews it after all. */
   leaseError: QuorateError | undefined;
   /** Whether the lease expiry must abort the handler as soon as it reads its signal. */

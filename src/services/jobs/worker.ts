@@ -1,7 +1,7 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { Histogram, type HistogramStatus } from '../../base/core/histogram.js';
+import { Histogram } from '../../base/core/histogram.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { reporter, createWarnOnce, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.js';
+import { reporter, createWarnOnce, type Report, type ReportOptions } from '../../base/core/report.js';
 import {
   expectWork,
   holdProcess,
@@ -25,73 +25,8 @@ import { ScheduleDispatcher } from './schedules/dispatcher.js';
 import { Sweeper } from './sweeper.js';
 import { traceAttempt } from './traced.js';
 import { decode, failureOf, outcomeOf, parseInput } from './values.js';
-import { CANCELLED, CANCELLED_UNSTARTED, REQUEUED, succeeded, type AttemptResult } from './attempt-result.js';
-
-/** The job that a failure belongs to. */
-export interface FailedJob {
-  readonly queue: string;
-  readonly id: string;
-  readonly attempt: number;
-  /** Whether the job is now dead, and gets no more attempts. */
-  readonly isDead: boolean;
-}
-
-/** Options of {@link Queue.work}. */
-export interface WorkerOptions extends LogOptions {
-  /** How many jobs this worker runs at once. @defaultValue 1 */
-  readonly concurrency?: number;
-  /**
-   * How many more jobs to claim ahead, for handlers that are faster than a request to the engine. These jobs hold their
-   * leases and keys, and the queue lists them as running. Closing or pausing returns them, but a crash costs each an
-   * attempt. Nothing is claimed ahead under a `concurrency`, `rate` or `keyRate` in the queue's `limits`.
-   *
-   * @defaultValue 0
-   */
-  readonly prefetch?: number;
-  /**
-   * The lease, in milliseconds: how long a job stays with a worker that died. The lease is renewed for as long as the
-   * handler runs.
-   *
-   * @defaultValue 15000
-   */
-  readonly ttlMs?: number;
-  /**
-   * How long `close` lets running jobs finish, in milliseconds. After that time they are aborted and returned to the
-   * queue.
-   *
-   * @defaultValue 8000
-   */
-  readonly drainMs?: number;
-  /**
-   * Called with the error and the job for each failed attempt. It is called without a job for an error of the engine,
-   * and for a handler that ignores its signal and holds up other jobs.
-   *
-   * @defaultValue the `onError` option of `Jobs`, unless this worker has its own `log`
-   */
-  readonly onError?: ((error: unknown, job?: FailedJob) => void) | undefined;
-}
-
-/** A worker's current activity, and its counters since it started. */
-export interface WorkerStatus {
-  readonly state: 'working' | 'draining' | 'closed';
-  /** The number of handlers that are running. */
-  readonly running: number;
-  readonly done: number;
-  /** The number of attempts that failed and led to a retry. */
-  readonly retried: number;
-  readonly dead: number;
-  /** The number of attempts whose outcome was refused, because another worker had the job or the job was removed. */
-  readonly lost: number;
-}
-
-/** Histograms of how long a worker's attempts waited and ran, since the worker started. */
-export interface WorkerDurations {
-  /**
-   * How long attempts waited: from when the job was due, by the engine's clock, to its start, by this process's clock.
-   */
-  readonly waitSeconds: HistogramStatus;
-  readonly runSeconds: HistogramStatus;
-}
+import { CANCELLED, CANCELLED_UNSTARTED, REQUEUED, RETURNED, succeeded, type AttemptResult } from './attempt-result.js';
+import type { FailedJob, WorkerDurations, WorkerOptions, WorkerStatus } from './worker-options.js';
 
 const BUCKET_BOUNDS_SECONDS = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 60, 300, 900, 3600];
 
@@ -164,6 +99,7 @@ export class Worker implements AsyncDisposable {
     this.#pause = new WakeablePause(clock);
     this.#release = [
       link.adopt(this),
+      link.addWorker({ queue, runs: this.#runs, prefetched: this.#prefetched }),
       addWork({
         kind: 'handlers',
         owner: engine,
@@ -225,7 +161,7 @@ export class Worker implements AsyncDisposable {
   /** Takes no more jobs until the next `#start`, and drains those that run. */
   #suspend(): Promise<void> {
     this.#draining.abort(new ClosedError('the worker', { outcome: 'unknown' }));
-    this.#prefetched?.dismissAll();
+    this.#prefetched?.dismiss();
     return this.#working;
   }
 
@@ -264,10 +200,11 @@ export class Worker implements AsyncDisposable {
    * `#capacity` of them.
    */
   #freeSlots(): number {
-    const free = Math.min(this.#capacity - this.#counts.running, 2 * this.#capacity - this.#runs.size);
+    const capacity = Math.min(this.#capacity, this.#concurrency + (this.#prefetched?.limit ?? 0));
+    const free = Math.min(capacity - this.#counts.running, 2 * this.#capacity - this.#runs.size);
     // With prefetch, claim about half the capacity at a time, so that fetching one batch overlaps with running the
     // other.
-    return Math.min(free + this.#stuck.size, Math.max(this.#concurrency, Math.ceil(this.#capacity / 2)), MAX_BATCH);
+    return Math.min(free + this.#stuck.size, Math.max(this.#concurrency, Math.ceil(capacity / 2)), MAX_BATCH);
   }
 
   /**
@@ -365,6 +302,8 @@ export class Worker implements AsyncDisposable {
   /** Counts and reports how a run has ended. */
   #record(run: JobRun, { nextState: ending, error }: AttemptResult): void {
     const { queue, id, attempts } = run.stored;
+    // A prefetched job that was removed or taken over has not failed.
+    if (ending === RETURNED.nextState && run.cancelled !== 'dead') return;
     const isOwner = run.isStored && run.cancelled !== 'removed';
     const type = run.cancelled === 'dead' && ending.type === 'retry' ? 'dead' : ending.type;
     if (!isOwner) this.#counts.lost++;
@@ -429,7 +368,7 @@ export class Worker implements AsyncDisposable {
     if (this.#prefetched === undefined || this.#draining.signal.aborted) return this.#runHandler(run);
     return this.#prefetched.enter(run).then((hasSlot) => {
       if (hasSlot) return this.#runner.schedule(() => this.#runHandler(run));
-      return run.cancelled === 'dead' ? CANCELLED_UNSTARTED : REQUEUED;
+      return run.cancelled === 'dead' ? CANCELLED_UNSTARTED : RETURNED;
     });
   }
 
@@ -440,6 +379,7 @@ export class Worker implements AsyncDisposable {
     const startedAt = clock.now();
     if (startedAt >= run.validUntil)
       return { ...REQUEUED, error: { thrown: leaseLost(id, 'it ran out before the job could start; raise ttlMs') } };
+    run.hasStarted = true;
     this.#waitSeconds.add(Math.max(0, clock.wall() - run.stored.runAt!) / 1000);
     try {
       return succeeded(await traceAttempt(run, () => this.#handle(run)));

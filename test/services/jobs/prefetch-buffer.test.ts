@@ -19,17 +19,22 @@ async function setup() {
   return { clock, buffer, runs, log, respond };
 }
 
-it('a freed slot is refilled at once only within 100 ms of a claim response', async () => {
-  const { clock, buffer, runs, log, respond } = await setup();
-  await clock.run(98);
+it('a job gets a freed slot within 200 ms of its claim, and is dismissed after that', async () => {
+  const { clock, buffer, runs, log } = await setup();
+  await clock.run(198);
   buffer.leave(runs[0]!);
   await clock.run(1);
+  expect([log, buffer.limit]).toEqual([{ started: [0, 1, 2], dismissed: [3, 4] }, 0]);
+});
+
+it('the limit is the number of jobs that start in 100 ms, by their average duration', async () => {
+  const { clock, buffer, runs } = await setup();
+  await clock.run(9);
+  buffer.leave(runs[0]!);
+  expect(buffer.limit).toBe(20);
+  await clock.run(160);
   buffer.leave(runs[1]!);
-  await clock.run(1);
-  expect(log.started).toEqual([0, 1, 2]);
-  respond(0, 500);
-  await clock.run(1);
-  expect(log).toEqual({ started: [0, 1, 2, 3], dismissed: [] });
+  expect(buffer.limit).toBe(10);
 });
 
 it.each([

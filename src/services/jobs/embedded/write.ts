@@ -279,7 +279,8 @@ export class JobWriter {
       if (now + settlement.ttlMs < row.at!) this.wake(row.queue, 'ready');
       this.move(row, 'running', now + settlement.ttlMs);
     } else if (settlement.type === 'retry') {
-      this.move(row, 'waiting', (row.runAt = now + settlement.delayMs));
+      if (settlement.keepsRunAt !== true) row.runAt = now + settlement.delayMs;
+      this.move(row, 'waiting', row.runAt);
       this.wake(row.queue, 'ready');
     } else {
       this.move(row, settlement.type, now);

@@ -314,7 +314,8 @@ function appendJobs(args: ScriptArgument[], jobs: readonly Engine.NewJob[]): Scr
 function argumentsOfSettlement(settlement: Engine.Settlement): ScriptArgument[] {
   const { id, claim, type, isUncounted = false, progress, checkpoint, outcome } = settlement;
   const ms = type === 'renew' ? settlement.ttlMs : type === 'retry' ? settlement.delayMs : 0;
-  return [id, claim, type, ms, Number(isUncounted), progress, checkpoint, outcome];
+  const kind = type === 'retry' && settlement.keepsRunAt === true ? 'return' : type;
+  return [id, claim, kind, ms, Number(isUncounted), progress, checkpoint, outcome];
 }
 
 function argumentsOfClaim({ id, maxJobs, ttlMs, limits, keepDone, keepsDead }: Engine.Claim): ScriptArgument[] {

@@ -209,9 +209,10 @@ local function take_settlement(queue)
     save_job(job)
   elseif is_cancelled then
     finish_cancelled(job, mode)
-  elseif kind == 'retry' then
+  elseif kind == 'retry' or kind == 'return' then
     release(job)
-    job.state, job.run_at = 'waiting', now + ms
+    job.state = 'waiting'
+    if kind == 'retry' then job.run_at = now + ms end
     save_job(job)
     announce('ready', queue)
   else

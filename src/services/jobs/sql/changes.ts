@@ -86,7 +86,7 @@ export async function settle(
     if (entry.stage !== RUNNING) return type !== 'renew';
     const { seq, mark: cancelMode } = entry;
     const { stage, ms } = transitionOf(settlement);
-    const moment = sql`${session.now} + ${ms}`;
+    const moment = type === 'retry' && settlement.keepsRunAt === true ? raw('run_at') : sql`${session.now} + ${ms}`;
     const columns = { progress, checkpoint, outcome, attempts: isUncounted === true ? ONE_ATTEMPT_LESS : undefined };
     if (type === 'renew')
       changes.push({ ...columns, seq, moment, outcome: cancelMode === undefined ? outcome : undefined });

@@ -120,7 +120,7 @@ export function settleCtes(session: JobSession, queue: string, settlements: read
       place: index,
       uncounted: Number(isUncounted === true),
       stage,
-      ms,
+      ms: settlement.type === 'retry' && settlement.keepsRunAt === true ? null : ms,
     };
     return `${JSON.stringify(qualify(queue, id))}:${JSON.stringify(change)}`;
   });
@@ -128,8 +128,8 @@ export function settleCtes(session: JobSession, queue: string, settlements: read
     settled AS (
       UPDATE ${session.table('jobs')} job SET (stage, tier, moment, run_at, finished_at, line, attempts, progress, checkpoint, outcome) = (
         SELECT stage, CASE stage WHEN ${READY} THEN -job.priority ELSE 0 END,
-          CASE WHEN stage > ${RUNNING} THEN ${raw(NOW_MICROS_SQL.postgres)} + place ELSE ${now} + ms END,
-          CASE WHEN stage < ${RUNNING} THEN ${now} + ms ELSE job.run_at END,
+          CASE WHEN stage > ${RUNNING} THEN ${raw(NOW_MICROS_SQL.postgres)} + place ELSE coalesce(${now} + ms, job.run_at) END,
+          CASE WHEN stage < ${RUNNING} THEN coalesce(${now} + ms, job.run_at) ELSE job.run_at END,
           CASE WHEN stage > ${RUNNING} THEN ${now} END, CASE WHEN stage <= ${RUNNING} THEN job.line END, job.attempts - uncounted,
           coalesce(progress, job.progress), coalesce(checkpoint, job.checkpoint), coalesce(outcome, job.outcome)
         FROM jsonb_to_record((SELECT changes FROM given) -> job.path)

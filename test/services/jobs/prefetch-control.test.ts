@@ -1,0 +1,51 @@
+import { describe, expect, it } from 'vitest';
+import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
+import { range, World } from './world.js';
+
+/** A worker runs the first of ten slow jobs, and has prefetched the others. `remote` is another process's queue. */
+async function setUp() {
+  const world = new World();
+  Object.assign(world, { engine: memoryJobs({ clock: world.clock }).engine });
+  const [local, remote] = [world.open().queue<number>('q'), world.open().queue<number>('q')];
+  await world.end(local.addMany(range(10).map((input) => ({ input, id: `${input}`, key: `${input}` }))));
+  const started: number[] = [];
+  local.work(({ input }) => (started.push(input), world.sleep(3000)), { prefetch: 50 });
+  await world.run(10);
+  expect(await world.end(local.counts(), 1)).toMatchObject({ running: 10 });
+  return { world, started, local, remote };
+}
+
+describe.each(['local', 'remote'] as const)('on a %s queue,', (where) => {
+  it.each([true, false])('`clear` removes prefetched jobs, but not the running job (paused: %s)', async (isPaused) => {
+    const { world, started, [where]: queue } = await setUp();
+    if (isPaused) await world.end(queue.pause(), 1);
+    expect(await world.end(queue.clear(), 10)).toBe(9);
+    await world.end(queue.resume());
+    await world.run(10_000);
+    expect([started, await world.end(queue.counts()), world.reports]).toMatchObject([[0], { done: 1 }, []]);
+  });
+
+  it('removing a prefetched job reports no failure', async () => {
+    const { world, [where]: queue } = await setUp();
+    expect(await world.end(queue.remove('5'))).toBe(1);
+    await world.run(1000);
+    expect(world.reports).toEqual([]);
+  });
+});
+
+it('`cancel`, `pause` and `clear` reach the prefetched jobs of a local worker at once', async () => {
+  const { local } = await setUp();
+  await local.cancel('5');
+  expect(await local.counts()).toMatchObject({ dead: 1, running: 9 });
+  await local.pause();
+  expect(await local.counts()).toMatchObject({ waiting: 8, running: 1 });
+  expect(await local.clear()).toBe(8);
+});
+
+it('an idle worker gets the jobs that wait behind a slow job, in order and at their first attempt', async () => {
+  const { world, remote } = await setUp();
+  const taken: number[][] = [];
+  remote.work(({ input, attempt }) => void taken.push([input, attempt]));
+  await world.run(500);
+  expect(taken).toEqual(range(9).map((index) => [index + 1, 1]));
+});
