@@ -1,6 +1,6 @@
 /** Versions the library's SQL tables, so that an older release refuses tables whose layout it does not know. */
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import type { LogOptions } from '../../base/core/report.js';
+import { warn, type LogOptions } from '../../base/core/report.js';
 import { autocommitWrite } from './autocommit.js';
 import { createMissing, hasTable, tablesOf } from './create.js';
 import type { Database, SqlDialect } from './database.js';
@@ -27,17 +27,36 @@ const keyOf = (table: string): string => `'${table.slice(table.indexOf('.') + 1)
  * Checks the format of the tables, creates what is missing, and records the format of the new tables.
  *
  * @param schema - as for {@link createMissing}; all its tables are in one database schema
+ * @returns the created tables that had existed before
  * @throws QuorateError with code `unknown-format`, before anything is changed
  */
 export async function prepareTables(
   database: Database,
   schema: readonly string[],
   logOptions?: LogOptions,
-): Promise<void> {
-  await checkFormat(database, schema);
+): Promise<string[]> {
+  const recorded = await checkFormat(database, schema);
   const created = await createMissing(database, schema, logOptions);
   // A user who may create tables may lack the INSERT permission. That is harmless: a missing row means format 1.
   if (created.length > 0) await recordFormat(database, created).catch(() => {});
+  return created.filter((table) => recorded.includes(keyOf(table)));
+}
+
+/** As {@link prepareTables}, and warns if a table had been dropped. */
+export async function prepareOrWarn(
+  database: Database,
+  schema: readonly string[],
+  logOptions: LogOptions,
+): Promise<void> {
+  const dropped = await prepareTables(database, schema, logOptions);
+  if (dropped.length > 0)
+    warnOfLostData(logOptions, `these tables existed before, but were missing: ${dropped.join(', ')}`);
+}
+
+/** Warns that tables were missing, and have been replaced with empty ones. */
+export function warnOfLostData(logOptions: LogOptions, problem: string): void {
+  const remedy = 'if a migration tool or an incomplete dump has lost data, stop all processes and restore it';
+  warn(logOptions, 'missing-table', `${problem}; empty tables are used instead; ${remedy}`);
 }
 
 /** As {@link prepareTables}, in the schema that {@link locate} finds for the first table. */
@@ -57,19 +76,21 @@ export async function locateAndPrepare(
 /**
  * Throws if a newer release has stored the tables in a format that this release cannot read.
  *
+ * @returns the keys of the tables whose format is recorded
  * @throws QuorateError with code `unknown-format`
  */
-export function checkFormat(database: Database, schema: readonly string[]): Promise<void> {
+export function checkFormat(database: Database, schema: readonly string[]): Promise<string[]> {
   return database.retryConflicts(() => database.connection((query) => checkFormatIn(database.dialect, query, schema)));
 }
 
 /** As {@link checkFormat}, on a given connection. It does not abort a transaction of PostgreSQL. */
-export async function checkFormatIn(dialect: SqlDialect, query: Query, schema: readonly string[]): Promise<void> {
+export async function checkFormatIn(dialect: SqlDialect, query: Query, schema: readonly string[]): Promise<string[]> {
   const tables = tablesOf(schema);
   const formats = formatsTableFor(tables[0]!);
-  const select = `SELECT name, format FROM ${formats} WHERE name IN (${tables.map(keyOf).join(', ')}) AND format > ${FORMAT}`;
-  const [newer] = await readIfAllowed(dialect, query, formats, select);
-  if (newer === undefined) return;
+  const select = `SELECT name, format FROM ${formats} WHERE name IN (${tables.map(keyOf).join(', ')})`;
+  const rows = await readIfAllowed(dialect, query, formats, select);
+  const newer = rows.find((row) => Number(row['format']) > FORMAT);
+  if (newer === undefined) return rows.map((row) => keyOf(textOf(row['name'])));
   const problem = `the table ${textOf(newer['name'])} has format ${Number(newer['format'])}, but this version reads format ${FORMAT}`;
   const remedy = `install a newer version of quorate; if you have dropped the table, delete its row in ${formats}`;
   throw new QuorateError('unknown-format', `${problem}; ${remedy}`);

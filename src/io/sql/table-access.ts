@@ -11,7 +11,7 @@ import { unlessAborted, waitAtMost } from '../../base/waiting/index.js';
 import { hasTable } from './create.js';
 import type { Database, SqlDialect, TransactionBounds } from './database.js';
 import { classifySqlError, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from './errors.js';
-import { checkFormatIn, prepareTables } from './format.js';
+import { checkFormatIn, prepareOrWarn } from './format.js';
 import { listenerOf, type Listen } from './listen.js';
 import { UNQUALIFIED, currentQualifier, locate, qualifyTables, qualifierIn, type TableLocation } from './locate.js';
 import { poolOf, setsUpConnections } from './pools.js';
@@ -276,7 +276,7 @@ export class TableAccess<Session> {
       locations.set(this.#connections, this.#location);
     });
     await aroundCreation(() =>
-      prepareTables(database, qualifyTables(this.schema, this.#location), this.#connections),
+      prepareOrWarn(database, qualifyTables(this.schema, this.#location), this.#connections),
     ).catch((cause: unknown) => {
       if (!isForbidden(cause)) throw cause;
       const message = `the tables of the ${contentName} cannot be created: ${fullReasonOf(cause)}`;

@@ -107,7 +107,7 @@ export class SqlTable {
   /** The statements that create the table, for your own migrations. */
   readonly schema: readonly string[];
   #isChecked = false;
-  #check: { readonly done: Promise<void>; readonly sharedUntil: number } | null = null;
+  #check: { readonly done: Promise<unknown>; readonly sharedUntil: number } | null = null;
 
   /**
    * @param columns - returns the column and key definitions

@@ -152,6 +152,18 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     await expect.poll(() => send).toHaveBeenCalledOnce();
   });
 
+  it.each([
+    ['its store', 'DROP SCHEMA quorate CASCADE'],
+    ['all but its store', `DROP SCHEMA public CASCADE; ${schema('public')}`],
+    ['one table of its sagas', 'DROP TABLE quorate_transactions_steps'],
+  ])('warns once when it has lost %s', async (_, drop) => {
+    for (const _ of [1, 2]) await (await open(urlFor('shop'))).close();
+    await run(drop);
+    expect(log).not.toHaveBeenCalled();
+    for (const _ of [1, 2]) await (await open(urlFor('shop'))).close();
+    expect(log.mock.calls).toMatchObject([['warn', expect.anything(), { code: 'missing-table' }]]);
+  });
+
   it('reports the name of a schema that does not exist', async () => {
     await expect(open(urlFor('shop', 'schema=typo'))).rejects.toThrow('the schema typo does not exist');
   });

@@ -4,6 +4,7 @@ import { warn, type LogOptions } from '../../../base/core/report.js';
 import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.js';
 import { localBounds, type Database } from '../../../io/sql/database.js';
 import { classifySqlError } from '../../../io/sql/errors.js';
+import { warnOfLostData } from '../../../io/sql/format.js';
 import { findInPostgres, qualifierIn } from '../../../io/sql/locate.js';
 import { setsUpConnections } from '../../../io/sql/pools.js';
 import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
@@ -35,6 +36,8 @@ export interface Layout {
    * plain tables beside the app's other tables.
    */
   readonly hasStoreSchema: boolean;
+  /** Call it once all tables exist, so that a later start can notice if they are gone. */
+  readonly markComplete?: () => Promise<void>;
 }
 
 /** One schema, as described by the PostgreSQL catalog. */
@@ -47,6 +50,9 @@ interface Schema {
   readonly personal: boolean;
   /** Whether the schema holds a `connectPostgres` store. */
   readonly store: boolean;
+  readonly comment: string | null;
+  /** Whether this role has the permissions of the schema's owner. */
+  readonly owned: boolean;
   /** The parts of this app that have tables in the schema, separated by spaces. */
   readonly parts: string | null;
 }
@@ -54,6 +60,7 @@ interface Schema {
 const LIST_SCHEMAS_SQL = `SELECT nspname::text AS name, array_position(current_schemas(false), nspname) AS position,
     has_schema_privilege(n.oid, 'CREATE') AS writable, to_regrole(quote_ident(nspname)) IS NOT NULL AS personal,
     EXISTS (SELECT FROM pg_proc WHERE pronamespace = n.oid AND proname = 'next_revision') AS store,
+    obj_description(n.oid, 'pg_namespace') AS comment, pg_has_role(nspowner, 'USAGE') AS owned,
     (SELECT string_agg(key, ' ') FROM json_each_text($1::text::json)
       JOIN pg_class ON relname = value::name AND relnamespace = n.oid) AS parts
   FROM pg_namespace n ORDER BY position, name`;
@@ -64,6 +71,9 @@ const CAN_CREATE_STORE_SQL = `SELECT 1 WHERE to_regrole(quote_ident($1)) IS NULL
     FROM pg_namespace n WHERE nspname = $1), has_database_privilege(current_database(), 'CREATE'))`;
 
 const LOCK_TIMEOUT_MS = 5000;
+
+/** The comment on a store's schema that says that an app has its other tables in another schema. */
+const APP_COMMENT = 'The store of a quorate app. Back it up together with the other tables of the app.';
 
 const hasPart = (schema: Schema | undefined, part: AppPartName): boolean => schema?.parts?.includes(part) === true;
 const hasApp = (schema: Schema): boolean =>
@@ -80,6 +90,7 @@ export async function prepareLayout(database: Database, naming: TableNaming, log
   }
   const scan = (): Promise<SchemaScan> => database.connection((query) => scanSchemas(database, query, naming));
   let result = await scan();
+  const loss = lossOf(result, naming);
   if (result.store === undefined) {
     // Decide under an advisory lock: processes with different database roles could otherwise create different kinds of
     // store concurrently.
@@ -93,9 +104,33 @@ export async function prepareLayout(database: Database, naming: TableNaming, log
     });
     result = await scan();
   }
+  if (loss !== undefined) warnOfLostData(logging, loss);
   const problem = layoutWarningOf(result, naming);
   if (problem !== undefined) warn(logging, 'unsafe-setting', problem);
-  return { schemaOf: (part) => result.schemaOf(part).name, hasStoreSchema: result.store === 'schema' };
+  return {
+    schemaOf: (part) => result.schemaOf(part).name,
+    hasStoreSchema: result.store === 'schema',
+    markComplete: () => markStoreSchema(database, result),
+  };
+}
+
+/** Describes an app that has only its store, or all but its store. A tool or a dump may have seen only one schema. */
+function lossOf(
+  { mainSchema, store, storeSchema, others }: SchemaScan,
+  { prefix = 'quorate' }: TableNaming,
+): string | undefined {
+  if (store === undefined && hasApp(mainSchema))
+    return `the schema ${mainSchema.name} has the app's jobs, streams and sagas, but its store of keys, locks and id counters is missing there and in the schema ${prefix}`;
+  if (storeSchema?.comment === APP_COMMENT && !hasPart(mainSchema, 'jobs') && others.length === 0)
+    return `the schema ${prefix} has an app's store, but the app's other tables are missing in the schema ${mainSchema.name}`;
+  return undefined;
+}
+
+async function markStoreSchema(database: Database, { store, storeSchema }: SchemaScan): Promise<void> {
+  if (store !== 'schema' || storeSchema?.comment !== null || !storeSchema.owned) return;
+  const text = `COMMENT ON SCHEMA "${storeSchema.name}" IS '${APP_COMMENT}'`;
+  // The app works without the comment, for example on a read-only server. The next start tries again.
+  await database.connection((query) => query(text)).catch(() => {});
 }
 
 /** The schema of an app, or the one that it would be created in. It changes nothing. */
@@ -111,6 +146,8 @@ interface SchemaScan {
   readonly schemaOf: (part: AppPartName) => Schema;
   /** Whether the app's store is in plain tables or in its own schema; `undefined` if it does not exist yet. */
   readonly store: 'tables' | 'schema' | undefined;
+  /** The schema named after the prefix, if it holds a `connectPostgres` store. */
+  readonly storeSchema: Schema | undefined;
   /** The other schemas that hold an app with this prefix. */
   readonly others: readonly Schema[];
   /** The schema in `others` that this process would use if `mainSchema` had no tables. */
@@ -153,7 +190,7 @@ async function scanSchemas(
   const usesSchema =
     storeSchema !== undefined && (hasApp(mainSchema) || others.every((each) => hasPart(each, 'store')));
   const store = hasPart(schemaOf('store'), 'store') ? 'tables' : usesSchema ? 'schema' : undefined;
-  return { mainSchema, schemaOf, store, others, shadowed: others.find((each) => each === shadowed) };
+  return { mainSchema, schemaOf, store, storeSchema, others, shadowed: others.find((each) => each === shadowed) };
 }
 
 /**

@@ -2,7 +2,7 @@ import { checkNumber, pickOptions } from '../../../base/core/options.js';
 import { withTimeout } from '../../../base/waiting/index.js';
 import { borrowConnections, engineError, type Connections } from '../../../io/sql/table-access.js';
 import type { Database } from '../../../io/sql/database.js';
-import { prepareTables } from '../../../io/sql/format.js';
+import { prepareOrWarn, prepareTables } from '../../../io/sql/format.js';
 import { qualifierIn } from '../../../io/sql/locate.js';
 import { knownPoolOf, shareOf } from '../../../io/sql/pools.js';
 import { withSeparateShare, scopeToCall } from '../../../io/sql/pool-share.js';
@@ -75,7 +75,7 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
   const storeOptions = pickOptions(options, `${COMMON_KEYS} callTimeoutMs pollMs`);
   const timeout = { clock: database.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'the database' };
   return withTimeout(timeout, async () => {
-    const { schemaOf, hasStoreSchema } = await prepareLayout(database, naming, options);
+    const { schemaOf, hasStoreSchema, markComplete } = await prepareLayout(database, naming, options);
     const poolFor = (part: AppPartName): Connections => ({ ...pool, schema: schemaOf(part), log: options.log });
     const tableOf = (part: AppPartName): string => qualifierIn(database.dialect, schemaOf(part)) + tables[part];
     const jobs = new SqlJobs(poolFor('jobs'), { ...engineOptions, prefix: tables.jobs });
@@ -90,8 +90,11 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
     const tableStore = hasStoreSchema
       ? undefined
       : sqlStoreOn(poolFor('store'), { ...storeOptions, prefix: tables.store });
-    for (const part of [jobs, streams, transactions, tableStore]) await part?.createTables();
+    for (const part of [jobs, streams, tableStore]) await part?.createTables();
+    await prepareOrWarn(database, transactions.schema, options);
+    await transactions.createTables();
     await createIfAllowed(database, limitTable(database, tableOf('limits')).schema);
+    await markComplete?.();
     const store = tableStore ?? (await postgresStoreOn(pool, { ...storeOptions, schema: naming.prefix ?? 'quorate' }));
     const rateLimiter: AppEngine['rateLimiter'] = (name, rule) =>
       new SqlRateLimiter({ ...rule, name, database, table: tableOf('limits') });
@@ -102,6 +105,6 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
 }
 
 /** Creates an optional table, and ignores errors. The table's first user retries, and reports any failure. */
-function createIfAllowed(database: Database, schema: readonly string[]): Promise<void> {
-  return prepareTables(scopeToCall(database), schema).catch(() => {});
+async function createIfAllowed(database: Database, schema: readonly string[]): Promise<void> {
+  await prepareTables(scopeToCall(database), schema).catch(() => {});
 }
