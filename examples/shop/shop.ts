@@ -74,7 +74,7 @@ export async function startShop(app: ShopApp, services: ExternalServices) {
   app.sagas.work([checkout]);
 
   const mails = app.jobs.queue<Sale>('mails');
-  // After an outage of over two minutes, a sale can be published again. The job's id keeps that from causing a second mail.
+  // After a crash, a sale can be handled again. The job's id keeps that from causing a second mail.
   sales.consume('mail', ({ data }) => mails.add(data, { id: data.order, key: data.user }));
   mails.work(({ input }) => services.mail(input.order), { concurrency: 4 });
 

@@ -262,6 +262,12 @@ export interface StreamEngine {
    */
   trimmedTime?(stream: StreamInfo, partition: number, options?: CallOptions): Promise<number | null>;
   /**
+   * Returns for how long the engine currently remembers records whose ids the user gave, in milliseconds.
+   *
+   * @defaultValue two minutes with the capability `deduplicates`, otherwise 0
+   */
+  idWindowMs?(stream: StreamInfo, options?: CallOptions): Promise<number>;
+  /**
    * Reads the records of a key in a versioned stream after a version, and the key's current version. The cost must not
    * depend on the records of other keys. With `query`, the result includes the records that this transaction has
    * appended, and a record that has no offset yet has -1.

@@ -11,7 +11,7 @@ import type { Append, Appended, InTransaction, NewRecord, StreamEngine, StreamIn
  */
 const NO_VERSION = Number.MAX_SAFE_INTEGER;
 
-/** Marks a record whose id the user chose, in an append with `expected`. No engine stores a symbol. */
+/** Holds the id that the user chose for a record, even after it got a derived id. No engine stores a symbol. */
 export const USER_ID_MARKER = /* @__PURE__ */ Symbol.for('quorate.user-id');
 
 /**

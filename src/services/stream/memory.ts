@@ -6,8 +6,10 @@ import { checkClock } from '../../base/core/system.js';
 import { memoryStore } from '../coordination/memory-engine.js';
 import type { CoordinationStore } from '../coordination/store.js';
 import { LINK_KEYS } from '../engine-client/link.js';
+import { RecentRecordIds } from './embedded/tables.js';
 import * as Engine from './engine.js';
 import { keyErased, streamDeleted, streamFull, trimmed, versionConflict } from './errors.js';
+import { GIVEN_ID_WINDOW_MS, givenDigest, givenIdWindowMs } from './given-ids.js';
 import { storeGroups } from './groups/store-groups.js';
 import { canCreateStream, tooManyStreams } from './stream-count.js';
 import { Streams, type StreamsOptions } from './streams.js';
@@ -35,13 +37,25 @@ class Partition {
   /** The records of each key of a versioned stream; `null` once it is erased. */
   readonly keys = new Map<string, Engine.StoredRecord[] | null>();
 
-  append(info: Engine.StreamInfo, { records, expected }: Engine.Append, time: number): Engine.Appended {
+  append(
+    info: Engine.StreamInfo,
+    { records, expected }: Engine.Append,
+    time: number,
+    givenIds: RecentRecordIds,
+  ): Engine.Appended {
     for (const [id, recent] of this.recentIds) {
       if (time - recent.time <= Engine.DEDUPE_WINDOW_MS) break;
       this.recentIds.delete(id);
     }
     const ids = new Set<string>();
-    const newRecords = records.filter(({ id }) => !this.recentIds.has(id) && !ids.has(id) && ids.add(id));
+    const digests = new Map(records.map((record) => [record, givenDigest(info, record)]));
+    const repeats = records.map((record) => {
+      const digest = this.keys.get(record.key!) === null ? undefined : digests.get(record);
+      return digest && givenIds.versionOf(digest);
+    });
+    const newRecords = records.filter(
+      ({ id }, at) => repeats[at] === undefined && !this.recentIds.has(id) && !ids.has(id) && ids.add(id),
+    );
     const refused = info.versioned && newRecords.length > 0 ? this.#findRefusal(info, newRecords, expected) : undefined;
     if (refused !== undefined) return { refused };
     for (const record of newRecords) {
@@ -53,9 +67,12 @@ class Partition {
       if (keyRecords !== undefined) this.keys.set(record.key!, (keyRecords.push(stored), keyRecords));
       this.records.push(stored);
       this.recentIds.set(record.id, { time, version });
+      const digest = digests.get(record);
+      if (digest !== undefined) givenIds.add(digest, version ?? 0, time);
       this.bytes += Engine.recordBytes(record);
     }
-    return { added: newRecords.length, next: this.end, version: this.recentIds.get(records.at(-1)!.id)!.version };
+    const version = info.versioned ? (repeats.at(-1) ?? this.recentIds.get(records.at(-1)!.id)!.version) : null;
+    return { added: newRecords.length, next: this.end, version };
   }
 
   #findRefusal(
@@ -119,6 +136,7 @@ export class MemoryStreamEngine implements Engine.StreamEngine {
   readonly #store: CoordinationStore;
   readonly #streams = new Map<string, { info: Engine.StreamInfo; readonly partitions: readonly Partition[] }>();
   readonly #watchers = new Set<(id: string, partition: number | null) => void>();
+  readonly #givenIds = new RecentRecordIds([], GIVEN_ID_WINDOW_MS);
   #isClosed = false;
 
   /** @param store - stores the consumer groups, and is closed with the engine */
@@ -151,7 +169,8 @@ export class MemoryStreamEngine implements Engine.StreamEngine {
   async append(stream: Engine.StreamInfo, appends: readonly Engine.Append[]): EngineResult<'append'> {
     const { info, partitions } = this.#find(stream);
     const time = Math.floor(this.#clock.wall());
-    const answers = appends.map((append) => partitions[append.partition]!.append(info, append, time));
+    this.#givenIds.expire(time);
+    const answers = appends.map((append) => partitions[append.partition]!.append(info, append, time, this.#givenIds));
     for (const { partition } of appends) for (const wake of this.#watchers) wake(info.id, partition);
     return answers;
   }
@@ -175,6 +194,11 @@ export class MemoryStreamEngine implements Engine.StreamEngine {
 
   async trimmedTime(stream: Engine.StreamInfo, partition: number): Promise<number | null> {
     return this.#find(stream).partitions[partition]!.trimmedTime;
+  }
+
+  async idWindowMs(stream: Engine.StreamInfo): Promise<number> {
+    this.#find(stream);
+    return givenIdWindowMs(this.#givenIds.evictedAt, this.#clock.wall());
   }
 
   async readKey(

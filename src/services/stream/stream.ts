@@ -10,7 +10,7 @@ import { stoppable } from '../coordination/recipes/stoppable.js';
 import { signalOf } from '../coordination/waits.js';
 import type { Appender, AppendResult } from './appender.js';
 import { eachOf } from './each-of.js';
-import type { Bounds, StreamInfo } from './engine.js';
+import { DEDUPE_WINDOW_MS, type Bounds, type StreamInfo } from './engine.js';
 import { Consumer } from './groups/consumer.js';
 import { checkGroupName, Group } from './groups/group.js';
 import { createPositionTable } from './groups/rules.js';
@@ -55,6 +55,14 @@ export interface StreamStatus extends StreamInfo {
   readonly bounds: readonly (Bounds & { readonly bytes: number | null })[];
   /** The position after all records. */
   readonly end: Position;
+  /**
+   * The deduplication window that holds now, in milliseconds: a record that was appended with your own id within this
+   * time is dropped if its id, key and data are appended again. It shrinks when the engine evicts ids to bound its
+   * memory, and is 0 if the engine does not deduplicate.
+   *
+   * @defaultValue always set by `status`
+   */
+  readonly idWindowMs?: number;
 }
 
 /** The internals that a stream's handle shares with its groups. */
@@ -139,9 +147,10 @@ export class Stream<Input = unknown, Data = Input> {
     const other = expected === null ? undefined : records.find(({ key }) => key !== records[0]!.key);
     if (other !== undefined)
       throw new InvalidOptionError('key', other.key, 'the same in all records when expected is given');
-    if (expected !== null)
+    // Only aggregates set `mayBePassed`, and their ids are generated.
+    if (!mayBePassed)
       for (const [index, { id }] of drafts.entries())
-        if (id !== undefined) Object.assign(records[index]!, { [USER_ID_MARKER]: true });
+        if (id !== undefined) Object.assign(records[index]!, { [USER_ID_MARKER]: id });
     const query = options !== undefined && 'query' in options ? checkFunction('query', options.query) : undefined;
     const validation =
       schema && Promise.all(records.map((record) => parseData(schema, format.decode(record).data, 'a record')));
@@ -242,13 +251,16 @@ export class Stream<Input = unknown, Data = Input> {
   /** Returns the stream's layout, limits and offsets. Creates the stream if it is missing, since `end` needs its id. */
   async status(options?: CallOptions): Promise<StreamStatus> {
     return this.#log.call(signalOf('status', options, this.#log.link.reporting), async (info, signal) => {
-      const bounds = await this.#log.link.engine.bounds(info, { signal });
+      const { engine } = this.#log.link;
+      const bounds = await engine.bounds(info, { signal });
+      const idWindowMs = await engine.idWindowMs?.(info, { signal });
       const { maxBytes, maxAgeMs } = (await this.#log.stored(signal)) ?? info;
       return {
         ...info,
         maxBytes,
         maxAgeMs,
         bounds,
+        idWindowMs: idWindowMs ?? (engine.caps.deduplicates ? DEDUPE_WINDOW_MS : 0),
         end: toPosition(info, new Map(bounds.map(({ end }, partition) => [partition, end]))),
       };
     });

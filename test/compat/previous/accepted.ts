@@ -32,6 +32,21 @@ export type Accepted = { readonly change: string; readonly tests: readonly Accep
 export const ACCEPTED: readonly Accepted[] = [
   {
     reason: 'corrected wrong result',
+    change: 'A record with the same given id, key and data is dropped even after two minutes.',
+    provenBy: {
+      file: 'services/stream/given-ids.test.ts',
+      name: 'given ids in memory drops a late repeat only if its id, key and data match',
+    },
+    tests: [
+      {
+        file: 'services/stream/redis/production.system.test.ts',
+        name: 'streams on Redis deduplicates ids from the previous period, and expires older ids',
+        failsWith: 'expected +0 to be 1',
+      },
+    ],
+  },
+  {
+    reason: 'corrected wrong result',
     change: 'The first heartbeat goes out at once.',
     provenBy: {
       file: 'stress/heartbeats/intervals.system.test.ts',

@@ -1,4 +1,3 @@
-import { DEDUPE_WINDOW_MS } from '../../../src/services/stream/engine.js';
 import type { Contents } from './history.js';
 
 /** The number of items per restock: low enough that the shop sometimes sells out. */
@@ -19,20 +18,6 @@ export interface Books {
   readonly charges: readonly { readonly key: string; readonly order: string }[];
   /** The order ids that were mailed. Duplicates are allowed. */
   readonly mails: readonly string[];
-}
-
-/**
- * Reads the sales, dropping duplicates published after the stream's deduplication window. A duplicate inside the window
- * is kept, so that it shows up as an anomaly.
- */
-export async function readSales(records: AsyncIterable<{ data: Sale; time: number }>): Promise<Sale[]> {
-  const sales: Sale[] = [];
-  const publishedAt = new Map<string, number>();
-  for await (const { data, time } of records) {
-    if (time - (publishedAt.get(data.order) ?? time) < DEDUPE_WINDOW_MS) sales.push(data);
-    publishedAt.set(data.order, time);
-  }
-  return sales;
 }
 
 /**

@@ -1,6 +1,5 @@
-import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { contentsOfBooks, readSales } from './books.js';
+import { contentsOfBooks } from './books.js';
 import { anomaliesOf } from './check.js';
 import type { Contents, Input, Operation, SoakHistory } from './history.js';
 
@@ -67,14 +66,6 @@ it.each([
 ])('`contentsOfBooks` reports the inconsistencies %j', (keys, change) => {
   const books = { stock: 4, sold: 1, sales: [SALE], charges: [CHARGE, CHARGE], mails: ['o1', 'o1'], ...change };
   expect(Object.keys(contentsOfBooks(books))).toEqual(['ann', ...keys, 'deliveries']);
-});
-
-it.each([
-  [119_999, 2],
-  [120_000, 1],
-])('when a sale is republished after %i ms, `readSales` returns %i sale(s)', async (ms, count) => {
-  const records = [1000, 1000 + ms].map((time) => ({ data: SALE, time }));
-  expect(await readSales(Readable.from(records))).toHaveLength(count);
 });
 
 it('a run that ended early is reported as unchecked', () => {

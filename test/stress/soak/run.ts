@@ -31,10 +31,12 @@ async function partition({ links }: Processes, ends: readonly string[], heal: 'r
   };
 }
 
+const KILL_ALL = 'kill all members and clients';
+
 const KILLS: Readonly<Record<string, Fault>> = {
   'kill VICTIM': (processes, victim) => kill(processes, [victim]),
   'kill all members': (processes) => kill(processes, processes.members),
-  'kill all members and clients': (processes) => kill(processes, processes.ids),
+  [KILL_ALL]: (processes) => kill(processes, processes.ids),
 };
 
 const FAULTS: Readonly<Record<string, Fault>> = {
@@ -52,6 +54,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 export interface Plan {
   readonly seconds: number;
   readonly kills?: number;
+  /** For how many seconds all processes are down once, halfway through. It does not count towards `seconds`. */
+  readonly outage?: number;
   readonly seed: number;
 }
 
@@ -66,7 +70,7 @@ export interface SoakResult {
 /** Injects one fault after another under load, then stops the load and waits for the data to converge. */
 export async function soak(
   processes: Processes,
-  { seconds, kills, seed }: Plan,
+  { seconds, kills, outage = 0, seed }: Plan,
   log: (line: string) => void,
 ): Promise<SoakResult> {
   const { ids, members } = processes;
@@ -74,12 +78,18 @@ export async function soak(
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random() * items.length)]!;
   const stuck = await waitForProgress(processes);
   const start = now();
-  const isOver = (): boolean => (kills === undefined ? now() >= start + seconds * 1000 : processes.restarts >= kills);
+  let isOutageDue = outage > 0;
+  const progress = (): number =>
+    kills === undefined ? ((now() - start) / 1000 - (isOutageDue ? 0 : outage)) / seconds : processes.restarts / kills;
   let faults = 0;
-  for (; stuck.length + processes.crashes.length === 0 && !isOver(); faults++) {
-    const [name, fault] = pick(Object.entries(kills === undefined ? FAULTS : KILLS));
+  for (; stuck.length + processes.crashes.length === 0 && (isOutageDue || progress() < 1); faults++) {
+    const isOutage: boolean = isOutageDue && progress() >= 0.5;
+    if (isOutage) isOutageDue = false;
+    const [name, fault] = isOutage
+      ? [KILL_ALL, KILLS[KILL_ALL]!]
+      : pick(Object.entries(kills === undefined ? FAULTS : KILLS));
     const anyone = pick(ids);
-    const ms = 200 + random() * 3000;
+    const ms = isOutage ? outage * 1000 : 200 + random() * 3000;
     const victim = (random() < 0.5 ? members.find((id) => processes.status(id).leads) : undefined) ?? anyone;
     const other = pick(members.filter((id) => id !== victim));
     const who = processes.status(victim).leads === true ? `the leader ${victim}` : victim;

@@ -7,7 +7,7 @@ import { createApp } from '../../../src/services/app/create-app.js';
 import { openAppReplica } from '../../../src/services/app/embedded/member.js';
 import { connectAppMembers } from '../../../src/services/app/node/member.js';
 import { DirectoryFiles } from '../../../src/services/stream/node/files.js';
-import { contentsOfBooks, DELIVERY, readSales, type Books, type Sale } from './books.js';
+import { contentsOfBooks, DELIVERY, type Books, type Sale } from './books.js';
 import { QUIET, TTL_MS, TUNING, withoutAddresses } from './settings.js';
 import type { WorkloadContext, Workload } from './workloads.js';
 
@@ -63,7 +63,8 @@ export async function openShop(context: WorkloadContext): Promise<Workload> {
     steps: [order, order, () => restock().then(() => sleep(systemClock, random() * 2000))],
     add: (user) => restock().then(() => handlers.order({ user })),
     async contents() {
-      const sales = await readSales(app.streams.stream<Sale>('sales').read());
+      const sales: Sale[] = [];
+      for await (const { data } of app.streams.stream<Sale>('sales').read()) sales.push(data);
       const summary = await (member?.local ?? app.state).summary();
       return contentsOfBooks({ ...summary, sales, charges: charges.read(), mails: mails.read() });
     },

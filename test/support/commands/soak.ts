@@ -37,6 +37,7 @@ const command = new Command('npm run soak --')
       .argParser(number(1, 10_000))
       .conflicts('seconds'),
   )
+  .option('--outage <seconds>', 'halfway through, kill all processes for so long', number(1, 3600))
   .option(
     '--seed <number>',
     'chooses faults and calls; their timing differs from run to run',

@@ -10,10 +10,11 @@ import type { AskOptions } from '../../../replication/sessions/leader-route.js';
 import type { ClientSettings, WithPayloadLimit } from '../../../replication/state/client.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import { ATTEMPT_MS } from '../../engine-client/link.js';
-import type * as Engine from '../engine.js';
+import * as Engine from '../engine.js';
 import { refusalOf } from '../errors.js';
+import { givenDigest } from '../given-ids.js';
 import { storeGroups } from '../groups/store-groups.js';
-import { decodeFrames, encodeRecords } from './frames.js';
+import { decodeFrames, encodeDigests, encodeRecords } from './frames.js';
 import {
   WATCH_MS,
   type KeyPage,
@@ -104,7 +105,9 @@ export class EmbeddedEngine implements Engine.StreamEngine {
       appends.push(append.partition, append.expected ?? -1, append.records.length);
       records.push(...append.records);
     }
-    const request = { $stream: 'append', name, id, appends, records: encodeRecords(records) } as const;
+    const digests = records.map((record) => givenDigest(stream, record));
+    const given = digests.some(Boolean) && { given: encodeDigests(digests) };
+    const request = { $stream: 'append', name, id, appends, records: encodeRecords(records), ...given } as const;
     return (await this.#request<AppendOutcome[]>(request, options)).map((outcome) => {
       if ('code' in outcome) return { refused: refusalOf(outcome) };
       return { added: outcome[0], next: outcome[1], version: versioned ? outcome[2] : null };
@@ -129,6 +132,12 @@ export class EmbeddedEngine implements Engine.StreamEngine {
   async trimmedTime({ name, id }: Engine.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
     const bounds = await this.#request<{ time?: number }[]>({ $stream: 'bounds', name, id, withTimes: true }, options);
     return bounds[partition]!.time ?? null; // a member of 0.2.0 sends none
+  }
+
+  async idWindowMs({ name, id }: Engine.StreamInfo, options?: CallOptions): Promise<number> {
+    const request = { $stream: 'bounds', name, id, withIdWindow: true } as const;
+    const [first] = await this.#request<{ idWindowMs?: number }[]>(request, options);
+    return first!.idWindowMs ?? Engine.DEDUPE_WINDOW_MS; // a member of 0.4.0 sends none
   }
 
   async readKey(

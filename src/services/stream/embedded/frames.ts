@@ -1,5 +1,5 @@
 import { decodeText, encodeText } from '../../../base/codec/utf8.js';
-import { allocateBytes, joinBytes } from '../../../base/core/bytes.js';
+import { allocateBytes, isBytes, joinBytes } from '../../../base/core/bytes.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import { wordAt } from '../../../base/hashing/mix.js';
 import { BODY_SEED, checksum, hasValidChecksum } from '../../../io/driver/record-files.js';
@@ -81,6 +81,30 @@ export function locateRecords(bytes: Uint8Array): RecordOffsets[] {
     at = end;
   }
   return records;
+}
+
+/** One record of an encoded append, with its sizes. */
+export function encodedRecord(bytes: Uint8Array, { body, end }: RecordOffsets): Uint8Array {
+  return bytes.subarray(body - SIZES_BYTES, end);
+}
+
+const DIGEST_BYTES = 12;
+
+/** Encodes one digest per record. Zeros stand for a record without one. */
+export function encodeDigests(digests: readonly (readonly number[] | undefined)[]): Uint8Array {
+  const bytes = new Uint8Array(digests.length * DIGEST_BYTES);
+  const view = viewOf(bytes);
+  for (const [index, digest] of digests.entries())
+    digest?.forEach((word, at) => view.setUint32(index * DIGEST_BYTES + 4 * at, word, true));
+  return bytes;
+}
+
+/** Reads a digest from the output of {@link encodeDigests}. It never throws, since older leaders do not validate it. */
+export function digestAt(bytes: Uint8Array | undefined, index: number): readonly [number, number, number] | undefined {
+  if (!isBytes(bytes)) return undefined;
+  const at = index * DIGEST_BYTES;
+  const digest = [wordAt(bytes, at) >>> 0, wordAt(bytes, at + 4) >>> 0, wordAt(bytes, at + 8) >>> 0] as const;
+  return digest.some((word) => word !== 0) ? digest : undefined;
 }
 
 export function isIntact(bytes: Uint8Array, { body, end }: RecordOffsets): boolean {

@@ -22,11 +22,17 @@ export interface PartitionRef extends StreamRef {
   readonly partition: number;
 }
 
-/** A request that the leader appends to the log unchanged. */
+/** A request that the leader appends to the log unchanged, except for the late repeats in an append. */
 export type Change =
   | ({ readonly $stream: 'open' } & StreamDefinition)
   /** `appends` has three numbers per append: the partition, the expected version or -1, and the record count. */
-  | ({ readonly $stream: 'append'; readonly appends: readonly number[]; readonly records: Uint8Array } & StreamRef)
+  | ({
+      readonly $stream: 'append';
+      readonly appends: readonly number[];
+      readonly records: Uint8Array;
+      /** The `givenDigest` of each record. Release 0.4.0 replicates this field, and ignores it. */
+      readonly given?: Uint8Array;
+    } & StreamRef)
   | ({ readonly $stream: 'erase'; readonly key: string } & PartitionRef)
   | ({ readonly $stream: 'delete' } & StreamRef);
 
@@ -39,7 +45,7 @@ export type StreamsRequest =
   /** A member asks for a new data key. `madeFor` is the key's label; see `DataKey`. */
   | { readonly $stream: 'rekey'; readonly madeFor: string }
   | { readonly $stream: 'list'; readonly only?: string }
-  | ({ readonly $stream: 'bounds'; readonly withTimes?: boolean } & StreamRef)
+  | ({ readonly $stream: 'bounds'; readonly withTimes?: boolean; readonly withIdWindow?: boolean } & StreamRef)
   | ({ readonly $stream: 'sweep' } & StreamRef)
   | ({ readonly $stream: 'read'; readonly from: number } & PartitionRef & WithPayloadLimit)
   | ({ readonly $stream: 'offsetAt'; readonly time: number } & PartitionRef)

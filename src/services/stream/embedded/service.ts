@@ -10,11 +10,13 @@ import { streamFull } from '../errors.js';
 import { canCreateStream } from '../stream-count.js';
 import type { FetchRound } from './catch-up.js';
 import type { DiskGuard } from './disk-guard.js';
+import { canFindRepeats, withOriginalVersions, withoutRepeats } from './late-repeats.js';
 import type { StreamsMachine } from './machine.js';
 import { DamageError, type Mark, type Partition } from './partition.js';
 import { recordCountOf, encodeStored, WATCH_MS } from './protocol.js';
 import type {
   AppendChange,
+  AppendOutcome,
   Change,
   TrimChange,
   Format,
@@ -78,6 +80,8 @@ export class StreamsService {
   #cancelReclaim: Cancel | undefined;
   /** The creation of this member's data key. All appends await this one promise, which preserves their order. */
   #keyCreation: Promise<unknown> | undefined;
+  /** An empty command that brings the state up to date. All appends await it too. */
+  #barrier: Promise<unknown> | undefined;
 
   constructor(deps: StreamsServiceDeps) {
     this.#deps = deps;
@@ -120,6 +124,19 @@ export class StreamsService {
     const label = this.#deps.missingKeyLabel();
     if (label !== undefined) this.#keyCreation ??= this.#addKey(label).finally(() => (this.#keyCreation = undefined));
     if (this.#keyCreation !== undefined) await this.#keyCreation;
+    const { machine, stamp } = this.#deps;
+    while (this.#barrier !== undefined || (request.given !== undefined && !canFindRepeats(machine.state, stamp().time)))
+      await (this.#barrier ??= this.#proposeBarrier(request).finally(() => (this.#barrier = undefined)));
+    const filtered = withoutRepeats(machine.state, request);
+    return withOriginalVersions((await this.#proposeAppend(filtered.change)) as AppendOutcome[], filtered);
+  }
+
+  /** Proposes an empty trim. It advances the state's time even if the stream is gone, so its result does not matter. */
+  #proposeBarrier({ name, id }: StreamRef): Promise<unknown> {
+    return this.#deps.node.propose(encodeStored({ $stream: 'cut', name, id, starts: [], ...this.#deps.stamp() }));
+  }
+
+  #proposeAppend(request: AppendChange): Promise<unknown> {
     const { cipher } = this.#deps.machine.state.dataKeys;
     const stamp = this.#stampFor(request);
     if (cipher === undefined) return this.#propose(request, 1, stamp);
@@ -237,6 +254,7 @@ export class StreamsService {
           end: end.offset,
           bytes,
           ...(request.withTimes === true && { time: start.time }),
+          ...(request.withIdWindow === true && { idWindowMs: state.idWindowMs(this.#deps.stamp().time) }),
         }));
       case 'read':
         return readPage(info, partition(request), request.partition, request.from, request.roomBytes, decrypt(request));

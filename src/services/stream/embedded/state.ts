@@ -9,12 +9,13 @@ import { bytesOf, hashKey32 } from '../../../base/hashing/key.js';
 import type { RecordFile } from '../../../io/driver/record-files.js';
 import * as Engine from '../engine.js';
 import { keyErased, streamDeleted, streamFull, versionConflict } from '../errors.js';
+import { GIVEN_ID_WINDOW_MS, givenIdWindowMs } from '../given-ids.js';
 import { canCreateStream, tooManyStreams } from '../stream-count.js';
 import { DataKeys, type Cryptography, type DataKey, type Nonces } from './data-keys.js';
 import type { Disk } from './disk.js';
-import { encryptedBody, locateRecords, type KeyLinks, type RecordOffsets } from './frames.js';
+import { digestAt, encryptedBody, locateRecords, type KeyLinks, type RecordOffsets } from './frames.js';
 import { Partition, type SavedPartition } from './partition.js';
-import type { Command, StreamRef, AppendOutcome, CommandStamp } from './protocol.js';
+import type { AppendChange, Command, StreamRef, AppendOutcome, CommandStamp } from './protocol.js';
 import { digestOf, RecentRecordIds, NEW_KEY, type Digest, type GenerationSpan } from './tables.js';
 
 /** A stream in a member's state. */
@@ -29,13 +30,15 @@ export interface StoredStream {
 
 /**
  * The contents of a snapshot. `tables` holds the hash tables of recent record ids, used for deduplication, followed by
- * the key index of each versioned partition.
+ * the key index of each versioned partition, and the hash tables of given ids. Release 0.4.0 ignores those last tables.
  */
 export interface SavedState {
   readonly head: {
     readonly index: number;
     readonly time: number;
     readonly spans: readonly GenerationSpan[];
+    /** Absent in a snapshot of release 0.4.0. */
+    readonly given?: { readonly spans: readonly GenerationSpan[]; readonly evictedAt: number | null };
     readonly streams: readonly (readonly [Engine.StreamInfo, index: number, readonly SavedPartition[]])[];
     /**
      * Present only if records are encrypted, which needs version 2 of the snapshot encoding. `plainEnds[i]` belongs to
@@ -54,12 +57,14 @@ export interface Erasure {
 }
 
 /** One append of a command. */
-interface PartitionAppend {
+export interface PartitionAppend {
   readonly number: number;
   readonly partition: Partition;
   readonly expected: number;
   readonly bytes: Uint8Array;
   readonly records: readonly RecordOffsets[];
+  /** For each record, its digest if the user gave its id. */
+  readonly given: readonly (Digest | undefined)[];
   /** The nonces for the records, if they must be encrypted. */
   readonly nonces: Nonces | undefined;
 }
@@ -89,6 +94,8 @@ export class StreamsState {
   needsSnapshot = false;
   readonly #disk: Disk;
   readonly #recentIds: RecentRecordIds;
+  /** The records with given ids. Members may differ in this table, so it must not affect a command's result. */
+  readonly #givenIds = new RecentRecordIds([], GIVEN_ID_WINDOW_MS);
   #keyCount = 0;
 
   constructor(disk: Disk, saved?: SavedState, cryptography?: Cryptography) {
@@ -102,6 +109,12 @@ export class StreamsState {
       const nextKeys = (): Uint32Array | undefined => (info.versioned ? tables.pop() : undefined);
       this.#create(info, index, partitions, nextKeys, saved.head.encrypted?.plainEnds[at]);
     }
+    const { spans, evictedAt } = saved.head.given ?? { spans: [], evictedAt: this.time };
+    this.#givenIds = new RecentRecordIds(
+      spans.map((span) => [span, tables.pop()!]),
+      GIVEN_ID_WINDOW_MS,
+    );
+    this.#givenIds.evictedAt = evictedAt;
   }
 
   /** How many keys all versioned streams have. */
@@ -109,7 +122,21 @@ export class StreamsState {
     return this.#keyCount;
   }
 
+  /** The deduplication window that holds for given ids, in milliseconds. */
+  idWindowMs(now: number): number {
+    const recentMs = Math.min(Engine.DEDUPE_WINDOW_MS, givenIdWindowMs(this.#recentIds.evictedAt, now, 0));
+    return givenIdWindowMs(this.#givenIds.evictedAt, now, recentMs);
+  }
+
+  /** The version of the earlier record with the same given id, key and data, unless there is none or it was erased. */
+  versionOfRepeat(part: PartitionAppend, at: number): number | undefined {
+    const [record, digest] = [part.records[at]!, part.given[at]];
+    const version = digest && this.#givenIds.versionOf(digest);
+    return version === undefined || part.partition.keys.get(keyDigest(part, record)).erasedAt > 0 ? undefined : version;
+  }
+
   save(): SavedState {
+    const given = this.#givenIds.save();
     const [generations, all] = [this.#recentIds.save(), [...this.streams.values()]];
     const streams = all.map(
       ({ info, index, partitions }) => [info, index, partitions.map((item) => item.save())] as const,
@@ -126,10 +153,11 @@ export class StreamsState {
         index: this.index,
         time: this.time,
         spans: generations.map(([span]) => span),
+        given: { spans: given.map(([span]) => span), evictedAt: this.#givenIds.evictedAt },
         streams,
         ...(encrypted && { encrypted }),
       },
-      tables: [...generations.map(([, rows]) => rows), ...keys],
+      tables: [...generations.map(([, rows]) => rows), ...keys, ...given.map(([, rows]) => rows)],
     };
   }
 
@@ -165,6 +193,7 @@ export class StreamsState {
     this.index = index;
     this.time = Math.max(this.time, command.time);
     this.#recentIds.expire(this.time);
+    this.#givenIds.expire(this.time);
     if (command.$stream === 'addKey') {
       this.dataKeys.add(command.madeFor, command.key); // an error here is local, and must stop this member
       return null;
@@ -253,6 +282,7 @@ export class StreamsState {
       this.#write(stream, part, at, links, segmentBytes);
       partition.changedAt = this.index;
       this.#recentIds.add(id, (version = links?.version ?? 0), this.time);
+      if (part.given[at] !== undefined) this.#givenIds.add(part.given[at]!, version, this.time);
     }
     this.#keyCount += keys.size - keysBefore;
     return [end.offset - before, end.offset, version!];
@@ -357,9 +387,9 @@ function keyDigest({ bytes, partition }: PartitionAppend, { key, keyEnd }: Recor
   return digestOf(bytes, key, keyEnd, partition.seed);
 }
 
-function splitAppends(
+export function splitAppends(
   stream: StoredStream,
-  command: Command & { $stream: 'append' | 'appendEncrypted' },
+  command: AppendChange | (Command & { $stream: 'appendEncrypted' }),
 ): PartitionAppend[] {
   const { appends, records: bytes } = command;
   const reserved = command.$stream === 'append' ? undefined : command.nonces;
@@ -368,8 +398,11 @@ function splitAppends(
   for (let at = 0, first = 0; at < appends.length; at += 3) {
     const number = appends[at]!;
     const nonces = reserved && { head: reserved.head, first: reserved.first + first };
-    const records = all.slice(first, (first += appends[at + 2]!));
-    parts.push({ number, partition: partitionOf(stream, number), expected: appends[at + 1]!, bytes, records, nonces });
+    const records = all.slice(first, first + appends[at + 2]!);
+    const given = records.map((_, index) => digestAt(command.given, first + index));
+    first += records.length;
+    const partition = partitionOf(stream, number);
+    parts.push({ number, partition, expected: appends[at + 1]!, bytes, records, given, nonces });
   }
   return parts;
 }

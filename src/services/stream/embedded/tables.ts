@@ -90,7 +90,7 @@ class Table {
 const IDS_PER_GENERATION = 2 ** 18;
 const FULL_GENERATIONS = 4;
 
-/** An id is remembered for `DEDUPE_WINDOW_MS`, unless this many newer ids arrive first. */
+/** An id is remembered for its table's window, unless this many newer ids arrive first. */
 export const MAX_RECENT_IDS = FULL_GENERATIONS * IDS_PER_GENERATION;
 
 /** The arrival times of the first and the last record id in a generation: a set of ids that expire together. */
@@ -101,10 +101,14 @@ export type GenerationSpan = readonly [first: number, last: number];
  * a time.
  */
 export class RecentRecordIds {
+  /** The time of the newest id that was evicted before it expired; `null` if there is none. */
+  evictedAt: number | null = null;
+  readonly #windowMs: number;
   /** Ordered from oldest to newest. */
   readonly #generations: { readonly first: number; last: number; readonly table: Table }[];
 
-  constructor(saved: readonly (readonly [GenerationSpan, Uint32Array])[] = []) {
+  constructor(saved: readonly (readonly [GenerationSpan, Uint32Array])[] = [], windowMs = DEDUPE_WINDOW_MS) {
+    this.#windowMs = windowMs;
     this.#generations = saved.map(([[first, last], rows]) => ({ first, last, table: new Table(1, rows) }));
   }
 
@@ -119,8 +123,8 @@ export class RecentRecordIds {
 
   add(id: Digest, version: number, time: number): void {
     let newest = this.#generations.at(-1);
-    if (newest === undefined || newest.table.size === IDS_PER_GENERATION || time - newest.first > DEDUPE_WINDOW_MS) {
-      if (this.#generations.length > FULL_GENERATIONS) this.#generations.shift();
+    if (newest === undefined || newest.table.size === IDS_PER_GENERATION || time - newest.first > this.#windowMs) {
+      if (this.#generations.length > FULL_GENERATIONS) this.evictedAt = this.#generations.shift()!.last;
       this.#generations.push((newest = { first: time, last: time, table: new Table(1) }));
     }
     const at = newest.table.add(id);
@@ -129,7 +133,7 @@ export class RecentRecordIds {
   }
 
   expire(time: number): void {
-    while (time - (this.#generations[0]?.last ?? time) > DEDUPE_WINDOW_MS) this.#generations.shift();
+    while (time - (this.#generations[0]?.last ?? time) > this.#windowMs) this.#generations.shift();
   }
 
   /** Returns the generations for a snapshot. Rows never change, so they are not copied. */

@@ -7,8 +7,10 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import * as Engine from '../engine.js';
 import { keyErased, streamDeleted, streamFull, trimmed, versionConflict } from '../errors.js';
+import { givenIdWindowMs } from '../given-ids.js';
 import { storeGroups } from '../groups/store-groups.js';
 import { MAX_LISTED, tooManyStreams } from '../stream-count.js';
+import { givenField } from './given-ids.js';
 import { keysOf, NAMES, partitionKey } from './layout.js';
 import { SCRIPT } from './script.js';
 
@@ -107,7 +109,7 @@ export class RedisStreamEngine implements Engine.StreamEngine {
     const sent = appends.map(({ partition, expected, records }) => ({
       partition: partitions.indexOf(partition) + 1,
       expected: expected ?? undefined,
-      records: records.map(toScriptRecord),
+      records: records.map((record) => toScriptRecord(stream, record)),
     }));
     const args = ['append', stream.id, JSON.stringify(sent)];
     const decisions = await this.#run<Decision[]>(stream, partitions, args, options);
@@ -144,6 +146,11 @@ export class RedisStreamEngine implements Engine.StreamEngine {
 
   trimmedTime(stream: Engine.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
     return this.#run(stream, [partition], ['trimmed_time', stream.id], options);
+  }
+
+  async idWindowMs(stream: Engine.StreamInfo, options?: CallOptions): Promise<number> {
+    const [evictedAt, now] = await this.#run<[number, number]>(stream, [], ['evicted_at', stream.id], options);
+    return givenIdWindowMs(evictedAt, now);
   }
 
   async readKey(
@@ -273,10 +280,11 @@ function appendedOf(stream: Engine.StreamInfo, { expected }: Engine.Append, deci
 }
 
 /** Encodes a record for the script. Empty fields are omitted, since JSON `null` is truthy in Lua. */
-function toScriptRecord(record: Engine.NewRecord): Record<string, string | undefined> {
+function toScriptRecord(stream: Engine.StreamInfo, record: Engine.NewRecord): Record<string, string | undefined> {
   const { id, key, data } = record;
   const headers = Object.keys(record.headers).length > 0 ? JSON.stringify(record.headers) : undefined;
-  return { id, key: key ?? undefined, headers, data, bytes: String(Engine.recordBytes(record)) };
+  const given = givenField(stream, record);
+  return { id, key: key ?? undefined, headers, data, given, bytes: String(Engine.recordBytes(record)) };
 }
 
 /** An entry as `XRANGE` returns it. `fields` alternates names and values. */

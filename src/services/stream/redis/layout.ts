@@ -29,6 +29,9 @@ export function partitionKey(prefix: string, name: string, partition: number): s
  * | `PARTITION trimmed`       | the start after the last trim, and the time of the record before it        |
  * | `PARTITION key KEY`       | the version of the key; once it is erased, -1 less the records that remain |
  * | `PARTITION VERSION KEY`   | the id of that entry, and its bytes                                        |
+ * | `given`                   | the numbers of `load_given`                                                |
+ * | `given NUMBER`            | the time of a batch of given ids, and their digests                        |
+ * | `#DIGEST`                 | the version of the record with that given id, key and data                 |
  */
 export const LAYOUT = String.raw`
 local FORMAT = '1'

@@ -4,6 +4,7 @@
  */
 import { DEDUPE_WINDOW_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS } from '../engine.js';
 import { DEAD_SUFFIX, MAX_DEAD_STREAMS } from '../stream-count.js';
+import { GIVEN_IDS } from './given-ids.js';
 import { LAYOUT } from './layout.js';
 
 /** Lua: the limits of one call. `KNOWN_MS` is how long record ids are remembered for deduplication. */
@@ -130,6 +131,21 @@ local function version_of(partition, key)
   return versions[key]
 end
 
+-- Sets original to the version of the earlier record with the same given id, key and data, unless that was erased.
+local function mark_repeats(stream, appends)
+  local fields, records, partitions = {}, {}, {}
+  for _, append in ipairs(appends) do
+    for _, record in ipairs(append.records) do
+      local place = #fields + 1
+      if record.given then fields[place], records[place], partitions[place] = record.given, record, append.partition end
+    end
+  end
+  for place, version in ipairs(#fields > 0 and call('HMGET', META, unpack(fields)) or {}) do
+    local record = records[place]
+    if version and not (stream.versioned and version_of(partitions[place], record.key) < 0) then record.original = version end
+  end
+end
+
 local function refusal_of(stream, append, fresh)
   local partition, bytes = append.partition, 0
   for _, record in ipairs(fresh) do
@@ -156,6 +172,7 @@ local function add(stream, partition, record)
   if record.headers then push(entry, 'headers', record.headers) end
   push(entry, 'data', record.data)
   push(partition.ids, record.field, version)
+  if record.given then push(partition.given, record.given, version) end
   partition.entries[#partition.entries + 1], partition.next = entry, partition.next + 1
   return version
 end
@@ -163,12 +180,13 @@ end
 local function decide(stream, append, known, has_room)
   local fresh, is_seen = {}, {}
   for _, record in ipairs(append.records) do
-    if not known[record.field] and not is_seen[record.id] then fresh[#fresh + 1], is_seen[record.id] = record, true end
+    if not record.original and not known[record.field] and not is_seen[record.id] then fresh[#fresh + 1], is_seen[record.id] = record, true end
   end
   local refusal = #fresh > 0 and (stream.versioned and refusal_of(stream, append, fresh) or not has_room and { 'maxmemory' })
   if refusal then return refusal end
   for _, record in ipairs(fresh) do known[record.field] = add(stream, append.partition, record) end
-  return { #fresh, append.partition.next, tonumber(known[append.records[#append.records].field]) }
+  local last = append.records[#append.records]
+  return { #fresh, append.partition.next, tonumber(last.original or known[last.field]) }
 end
 
 function operations.append()
@@ -177,11 +195,13 @@ function operations.append()
     local partition = load(at)
     partition.time = math.max(partition.time, now) -- so that a time can be searched for, also after the clock was set back
     partition.stamp, partition.entries, partition.versions, partition.index = digits(partition.time), {}, {}, {}
-    partition.ids, partitions[at] = { '', period }, partition
+    partition.ids, partition.given, partitions[at] = { '', period }, {}, partition
   end
   local has_room = begin_adding()
   forget_old_ids()
   local appends, known = take_appends(partitions)
+  local given = evict_given(stream, not has_room)
+  mark_repeats(stream, appends)
   for at, append in ipairs(appends) do answers[at] = decide(stream, append, known, has_room) end
   for _, partition in ipairs(partitions) do
     if #partition.entries > 0 then
@@ -190,6 +210,7 @@ function operations.append()
       save(partition)
       set_all(META, partition.index)
       set_all(IDS[period % 2], partition.ids)
+      remember_given(given, partition.given)
       news[#news + 1] = partition.name
     end
   end
@@ -262,6 +283,11 @@ function operations.trimmed_time()
   return tonumber(start) == partition.start and tonumber(time)
 end
 
+function operations.evicted_at()
+  require_stream()
+  return { load_given().evicted, now }
+end
+
 function operations.offset_at()
   require_stream()
   local partition, time = load_checked(1), number()
@@ -297,6 +323,7 @@ end
 function operations.sweep()
   local stream, more = require_stream(), 0
   forget_old_ids()
+  evict_given(stream, false)
   for at = 1, stream.versioned and 0 or #KEYS - FIRST_PARTITION + 1 do
     local partition = load_checked(at)
     local function is_kept(place) return partition.total - place.after < stream.share and place.time >= now - stream.max_age end
@@ -327,4 +354,4 @@ end
 `;
 
 /** The complete Lua script for streams. Each call runs one operation atomically, using the server's clock. */
-export const SCRIPT = `${LIMITS}${LAYOUT}${STREAMS}${APPEND}${READ}${REMOVE}return operations[text()]()`;
+export const SCRIPT = `${LIMITS}${LAYOUT}${GIVEN_IDS}${STREAMS}${APPEND}${READ}${REMOVE}return operations[text()]()`;

@@ -24,7 +24,7 @@ export const RELEASES = {
   '15d18cda': {
     hasExamples: true,
     allowsRollback: true,
-    mixed: ['restarts', 'logs', 'app', 'servers', 'services', 'state'],
+    mixed: ['restarts', 'logs', 'app', 'servers', 'services', 'state', 'ids'],
     mixedIfThorough: ['store', 'jobs', 'streams'], // `app` runs the same clients
   },
 };

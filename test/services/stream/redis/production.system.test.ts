@@ -148,7 +148,8 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
       for (const key of (await server.call('KEYS', `${META}:ids:*`)) as string[])
         await server.call('HINCRBY', key, '', -periods);
     };
-    const append = async (): Promise<number> => (await stream.append({ id: 'a', data: 1 })).added;
+    let data = 0;
+    const append = async (): Promise<number> => (await stream.append({ id: 'a', data: data++ })).added;
     await append();
     const [key] = (await server.call('KEYS', `${META}:ids:*`)) as [string];
     await server.call('RENAME', key, `${META}:ids:${key.endsWith('0') ? 1 : 0}`);
@@ -158,6 +159,33 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     await age(2);
     await engine.sweep(info);
     expect(await server.call('KEYS', `${META}:ids:*`)).toEqual([]);
+  });
+
+  it('drops a late repeat only if its id, key and data match', async () => {
+    const { server, stream } = await start({ versioned: true });
+    const sale = (id: string) => ({ id, key: 'k', data: 1 });
+    await stream.append([sale('a'), sale('b'), sale('c')]);
+    await server.call('DEL', `${META}:ids:0`, `${META}:ids:1`);
+    expect(await stream.append(sale('b'))).toMatchObject({ added: 0, version: 2 });
+    const batch = [{ ...sale('a'), data: 2 }, { ...sale('b'), key: 'l' }, sale('c')];
+    expect(await stream.append(batch)).toMatchObject({ added: 2, version: 3 });
+    await stream.erase('k');
+    await expect(stream.append(sale('c'))).rejects.toMatchObject({ code: 'erased' });
+  });
+
+  it('evicts given ids by count and at maxmemory, and reports the shorter window', async () => {
+    const { server, stream } = await start({ maxBytes: 4_000_000 });
+    const thousands = async () => Math.floor(Number(await server.call('HLEN', META)) / 1000);
+    const add = (batch: number) => stream.append(drafts(1000).map(({ data }) => ({ id: `${batch} ${data}`, data })));
+    for (let batch = 0; batch < 20; batch++) await add(batch);
+    await fill(stream, 2);
+    expect([await thousands(), (await stream.status()).idWindowMs]).toEqual([20, 604_800_000]);
+    await add(20);
+    await fill(stream, 1);
+    expect([await thousands(), (await stream.status()).idWindowMs]).toEqual([20, 120_000]);
+    await server.call('CONFIG', 'SET', 'maxmemory', '1');
+    await expect(add(21)).rejects.toMatchObject({ code: 'stream-full' });
+    expect(await thousands()).toBe(17);
   });
 
   it('rejects appends at maxmemory, but still allows reads, trims and deletes', async () => {

@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { USER_ID_MARKER } from '../../../../src/services/stream/id-collision-resolver.js';
+import { bareMember } from './bare-member.js';
+import { append, readAll, record } from './world.js';
+
+const given = (id: string) => ({ ...record(id), [USER_ID_MARKER]: id });
+
+it('a leader drops a late repeat whose original it has not applied yet, and keeps the order of appends', async () => {
+  const { engine, info, node, apply, stamp, clock } = await bareMember();
+  const committed = deferred<void>();
+  node.propose.mockImplementation((command) => committed.promise.then(async () => (await apply(command))[0]));
+  const appends = [append(engine, info, [given('a')])];
+  await clock.run(1);
+  stamp.time = 300_000;
+  appends.push(append(engine, info, [given('a'), given('b')]), append(engine, info, [record('c')]));
+  await clock.run(1);
+  committed.resolve();
+  await Promise.all(appends);
+  expect((await readAll(engine, info)).map(({ id }) => id)).toEqual(['a', 'b', 'c']);
+});
+
+it('generated ids take no space in the table of given ids', async () => {
+  const { engine, info, machine } = await bareMember();
+  await append(engine, info, [record('a'), given('b'), record('c')]);
+  expect(machine.state.save().tables.map(({ byteLength }) => byteLength)).toEqual([3 * 16, 16]);
+});

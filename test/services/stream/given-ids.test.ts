@@ -1,0 +1,72 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { memoryStreams, type Streams } from '../../../src/entries/stream.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { World } from './embedded/world.js';
+
+const [HOUR, WEEK] = [3_600_000, 604_800_000];
+const sale = (id: string, key = 'ann', data = 30) => ({ id, key, data });
+
+/** Kills the only member, and starts it again after some time. */
+async function restart(world: World, afterMs: number): Promise<Streams> {
+  await world.crash('a');
+  world.clock.advance(afterMs);
+  return world.start('a');
+}
+
+describe.each(['in memory', 'in the log of a member', 'in the snapshot of a member'])('given ids %s', (where) => {
+  async function setUp() {
+    const world = new World(['a']);
+    const clock = new VirtualClock();
+    let streams = where === 'in memory' ? memoryStreams({ clock }) : await world.start('a');
+    onTestFinished(() => world.run(streams.close()));
+    const stream = () => streams.stream('s', { versioned: true });
+    const append = (...args: Parameters<ReturnType<typeof stream>['append']>) => world.run(stream().append(...args));
+    const wait = async (ms: number): Promise<void> => {
+      if (where === 'in memory') return void clock.advance(ms);
+      if (where.includes('snapshot')) await world.snapshot('a');
+      streams = await restart(world, ms);
+    };
+    return { world, stream, append, wait };
+  }
+
+  it('drops a late repeat only if its id, key and data match', async () => {
+    const { append, wait } = await setUp();
+    await append([sale('a'), sale('b'), sale('c')]);
+    await wait(5 * HOUR);
+    expect(await append({ ...sale('b'), headers: { attempt: '2' } })).toMatchObject({ added: 0, version: 2 });
+    expect(await append(sale('a'), { expected: 0 })).toMatchObject({ added: 0, version: 1 });
+    const batch = [sale('a'), sale('a', 'ann', 31), sale('b', 'bob'), sale('c')];
+    expect(await append(batch)).toMatchObject({ added: 2, version: 3 });
+    await wait(HOUR);
+    expect(await append(batch)).toMatchObject({ added: 0 });
+  });
+
+  it('drops a late repeat of a record whose id another key had used', async () => {
+    const { append, wait } = await setUp();
+    const batch = [sale('a', 'bob'), sale('b', 'bob')];
+    await append(sale('a'), { expected: 0 });
+    await append(batch, { expected: 0 });
+    await wait(HOUR);
+    for (const expected of [0, 2]) expect(await append(batch, { expected })).toMatchObject({ added: 0, version: 2 });
+  });
+
+  it('refuses a late repeat for an erased key, and stores it in a recreated stream', async () => {
+    const { world, stream, append, wait } = await setUp();
+    await append(sale('a'));
+    await world.run(stream().erase('ann'));
+    await wait(HOUR);
+    await expect(append(sale('a'))).rejects.toMatchObject({ code: 'erased' });
+    await world.run(stream().delete());
+    expect(await append(sale('a'))).toMatchObject({ added: 1 });
+  });
+
+  it('remembers a record for the window in the status', async () => {
+    const { world, stream, append, wait } = await setUp();
+    await append(sale('a'));
+    await wait(WEEK - HOUR);
+    expect(await world.run(stream().status())).toMatchObject({ idWindowMs: WEEK });
+    expect(await append(sale('a'))).toMatchObject({ added: 0 });
+    await wait(2 * HOUR);
+    expect(await append(sale('a'))).toMatchObject({ added: 1 });
+  });
+});
