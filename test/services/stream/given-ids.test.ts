@@ -1,6 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { memoryStreams, type Streams } from '../../../src/entries/stream.js';
+import { sqlStreams } from '../../../src/entries/stream/sql.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import { sqliteAt } from '../jobs/sql/fixtures.js';
 import { World } from './embedded/world.js';
 
 const [HOUR, WEEK] = [3_600_000, 604_800_000];
@@ -69,4 +71,15 @@ describe.each(['in memory', 'in the log of a member', 'in the snapshot of a memb
     await wait(2 * HOUR);
     expect(await append(sale('a'))).toMatchObject({ added: 1 });
   });
+});
+
+it('on SQL, the window in the status ends at the newest trimmed record', async () => {
+  const { clock } = new World([]);
+  await using streams = sqlStreams({ database: sqliteAt(clock) });
+  const stream = streams.stream('s', { partitions: 3 });
+  await stream.append(sale('a'));
+  expect((await stream.status()).idWindowMs).toBe(WEEK);
+  clock.advance(HOUR);
+  await stream.trim('end');
+  expect((await stream.status()).idWindowMs).toBe(HOUR);
 });

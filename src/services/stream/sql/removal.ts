@@ -5,6 +5,7 @@
 import type { Row } from '../../../io/sql/query.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
 import { DEDUPE_WINDOW_MS, type StreamInfo } from '../engine.js';
+import { givenIdWindowMs } from '../given-ids.js';
 import { LockedPartitions } from './partitions.js';
 import { hasPending } from './reads.js';
 import { ERASED, keyPathOf, partsOf, type StreamSession } from './tables.js';
@@ -54,6 +55,14 @@ export async function trimmedTime(session: StreamSession, part: string): Promise
   const [row] = await session.run`SELECT ${recorded('time')} AS newest FROM ${session.table('partitions')}
     WHERE part = ${part} AND start_at = ${recorded('start')}`;
   return row === undefined ? null : Number(row['newest']);
+}
+
+/** An id is remembered as long as its record, so the window ends at the newest trimmed record. */
+export async function idWindowMs(session: StreamSession, stream: StreamInfo): Promise<number> {
+  const [row] = await session.run`SELECT coalesce(max(version), -1) AS newest, ${session.now} AS now
+    FROM ${session.table('versions')} WHERE path IN (${partsOf(stream).map((part) => trimPath(part, 'time'))})`;
+  const newest = Number(row!['newest']);
+  return givenIdWindowMs(newest < 0 ? null : newest, Number(row!['now']));
 }
 
 /**

@@ -18,7 +18,7 @@ import { trackSession, readInOpenTransaction, withOffsets } from './borrowed-rea
 import { LockedKeys } from './locked-keys.js';
 import { Backlog, LockedPartitions } from './partitions.js';
 import * as reads from './reads.js';
-import { beyondRetention, drop, findPartsToSweep, erase, trimmedTime, type DropRule } from './removal.js';
+import { beyondRetention, drop, findPartsToSweep, erase, idWindowMs, trimmedTime, type DropRule } from './removal.js';
 import { partOf, partsOf, schemaOf, type StreamSession } from './tables.js';
 import { unlessRowLocked } from './versions.js';
 
@@ -192,6 +192,10 @@ export class SqlStreamEngine implements Engine.StreamEngine {
 
   trimmedTime(stream: Engine.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
     return this.access.read(options?.signal, (session) => trimmedTime(session, partOf(stream, partition)));
+  }
+
+  idWindowMs(stream: Engine.StreamInfo, options?: CallOptions): Promise<number> {
+    return this.access.read(options?.signal, (session) => idWindowMs(session, stream));
   }
 
   async readKey(
