@@ -34,7 +34,7 @@ const LOOKUPS: Readonly<Record<SqlDialect, { readonly table: string; readonly in
     // A table later in the search path counts only if the user cannot create tables in the current schema.
     table: `SELECT 1 FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
       WHERE relname = lower($2)::name AND (nspname = COALESCE((parse_ident($1))[1], current_schema())
-        OR $1 IS NULL AND pg_table_is_visible(pg_class.oid) AND NOT has_schema_privilege(current_schema(), 'CREATE'))`,
+        OR $1::text IS NULL AND pg_table_is_visible(pg_class.oid) AND NOT has_schema_privilege(current_schema(), 'CREATE'))`,
     index: `SELECT 1 FROM pg_index JOIN pg_class ON oid = indexrelid
       WHERE indrelid = to_regclass(concat_ws('.', $1::text, $2::text)) AND relname = lower($3)::name`,
   },

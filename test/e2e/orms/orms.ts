@@ -6,7 +6,7 @@ import { drizzle as drizzleOfMysql } from 'drizzle-orm/mysql2';
 import { drizzle as drizzleOfPg } from 'drizzle-orm/node-postgres';
 import * as pgCore from 'drizzle-orm/pg-core';
 import knex, { type Knex } from 'knex';
-import { Kysely, MysqlDialect, PostgresDialect, type MysqlPool } from 'kysely';
+import { CamelCasePlugin, Kysely, MysqlDialect, ParseJSONResultsPlugin, PostgresDialect, type MysqlPool } from 'kysely';
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import type { DriverQuery, Query } from 'quorate/sql';
@@ -48,7 +48,12 @@ function kyselyOrm(db: Kysely<Tables>, join: (query: Query) => Kysely<Tables>): 
       join(query)
         .transaction()
         .execute((tx) => work(payByKysely(tx))),
-    transaction: (work) => db.transaction().execute((tx) => work(kysely.queryOf(tx), payByKysely(tx))),
+    transaction: (work) =>
+      db
+        .withPlugin(new ParseJSONResultsPlugin())
+        .withPlugin(new CamelCasePlugin())
+        .transaction()
+        .execute((tx) => work(kysely.queryOf(tx), payByKysely(tx))),
     close: () => db.destroy(),
   };
 }

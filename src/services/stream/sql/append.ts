@@ -216,6 +216,6 @@ export async function appendPending(
     planner.additions.map((addition) => ({ ...addition, appended_at: session.now })),
   );
   if (session.dialect === 'postgres')
-    await session.run`SELECT pg_notify(${channelOf(session.prefix)}::text, ${stream.id}::text)`;
+    await session.run`SELECT pg_notify(${channelOf(session.prefix)}::text, ${stream.id}::text)::text`; // Prisma cannot read `void`
   return answers;
 }

@@ -9,4 +9,4 @@ export function kyselyIn<Tables>(query: Query) {
 }
 
 export const queryOf = <Tables>(tx: Transaction<Tables>) =>
-  templateQuery((parts, ...values) => sql(parts, ...values).execute(tx));
+  templateQuery((parts, ...values) => sql(parts, ...values).execute(tx.withoutPlugins()));
