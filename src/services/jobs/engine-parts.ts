@@ -1,7 +1,15 @@
 /** Types and helpers shared by the built-in engines. */
+import type { CallOptions } from '../../io/requests/call-options.js';
+import type { DriverQuery } from '../../io/sql/query.js';
 import type { CancelMode, JobEngine, UpsertedJob } from './engine.js';
 
 type Methods = Required<Omit<JobEngine, 'name' | 'caps'>>;
+
+/** An engine with the methods that only built-in engines have. */
+export interface InternalEngine extends JobEngine {
+  /** Adds jobs in the user's transaction, as `add` does, and applies their `ifWaiting` after the commit. */
+  upsertIn?(query: DriverQuery, jobs: readonly UpsertedJob[], options?: CallOptions): Promise<readonly boolean[]>;
+}
 
 /** The return type of an engine method. */
 export type EngineResult<Name extends keyof Methods> = ReturnType<Methods[Name]>;

@@ -369,8 +369,8 @@ export interface JobEngine {
    * index `from`.
    */
   childOutcomes(queue: string, id: string, from: number, options?: CallOptions): Promise<readonly ChildOutcome[]>;
-  /** Counts the jobs of a queue. All counts are 0 for a queue that was never used. */
-  counts(queue: string, options?: CallOptions): Promise<JobCounts>;
+  /** Counts the jobs of a queue, given its `keyConcurrency`. All counts are 0 for a queue that was never used. */
+  counts(queue: string, options?: CallOptions & { readonly keyConcurrency?: number | undefined }): Promise<JobCounts>;
   /** For `Queue.health`. Reports what holds up a queue. It may cost as much as `counts`. */
   stalls?(queue: string, options?: CallOptions): Promise<JobStalls>;
   /**

@@ -1,6 +1,6 @@
 import { waitAtMost } from '../../base/waiting/index.js';
 import { Link as EngineLink, type LinkOptions } from '../engine-client/link.js';
-import type { JobEngine } from './engine.js';
+import type { InternalEngine } from './engine-parts.js';
 import type { PrefetchBuffer } from './prefetch.js';
 import type { JobRun } from './run.js';
 
@@ -22,7 +22,7 @@ interface LocalWorker {
 }
 
 /** A job engine, with the state that all its queues share. */
-export class JobsLink extends EngineLink<JobEngine> {
+export class JobsLink extends EngineLink<InternalEngine> {
   /**
    * Whether a worker is running a suspect job: the last attempt of a job that may have crashed earlier workers. Only
    * one such job runs at a time.

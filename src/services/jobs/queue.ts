@@ -46,10 +46,12 @@ export interface SendOptions extends CallOptions {
   /**
    * What to do if the last job of the same `key` has not started yet. `replace` gives that job the new input, priority
    * and time: with `delayMs`, this is a debounce. `keep` drops the new job. If all jobs of the key have started, the
-   * new job is added behind them. It needs `key`, and cannot be combined with `id`, `children` or `query`.
+   * new job is added behind them. It needs `key`, and cannot be combined with `id` or `children`.
    *
    * The new job also goes behind a job that has its own `id`, has ever run, or has a parent or children. Any other job
    * counts as the same work, so give different kinds of work different keys or their own ids.
+   *
+   * With `query`, the job is added as a new one, and merged after the commit. Its id then no longer exists.
    *
    * @defaultValue none: every job is added
    */
@@ -245,7 +247,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 
   /** Returns how many jobs are in each state, and how long the oldest has waited. */
   counts(options?: CallOptions): Promise<JobCounts> {
-    return this.#call('counts', options, (engine, signal) => engine.counts(this.name, { signal }));
+    const { keyConcurrency } = this.#rules.limits;
+    return this.#call('counts', options, (engine, signal) => engine.counts(this.name, { signal, keyConcurrency }));
   }
 
   /**
@@ -407,11 +410,10 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     if (ifWaiting === undefined) return;
     if (!['replace', 'keep'].includes(ifWaiting))
       throw new InvalidOptionError('ifWaiting', ifWaiting, 'replace or keep');
-    if (
-      query !== undefined ||
-      drafts.some(({ job, hasOwnId }) => job.key === null || job.children !== null || hasOwnId)
-    )
-      throw new InvalidOptionError('ifWaiting', ifWaiting, 'given with a key, and without id, children and query');
+    if (drafts.some(({ job, hasOwnId }) => job.key === null || job.children !== null || hasOwnId))
+      throw new InvalidOptionError('ifWaiting', ifWaiting, 'given with a key, and without id and children');
+    if (query !== undefined && this.#link.engine.upsertIn === undefined)
+      throw new InvalidOptionError('ifWaiting', ifWaiting, `given without query on ${this.#link.engine.name}`);
     this.#requireFeature('upsert');
   }
 
@@ -453,7 +455,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
           `left out, since ${engine.name} cannot add jobs in your transaction`,
         );
       await checkAll(drafts);
-      added = await engine.add(jobs, { signal: checkSignal(signal), query });
+      const call = { signal: checkSignal(signal) };
+      const upserts = ifWaiting && jobs.map((job) => ({ ...job, ifWaiting }));
+      added = await (upserts ? engine.upsertIn!(query, upserts, call) : engine.add(jobs, { ...call, query }));
     }
     return drafts.map((draft, index) => toAddedJob(draft, added[index]!));
   }

@@ -1,12 +1,16 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { openApp } from 'quorate/app';
-import { affectedRows, connectionOf, mysqlDatabase, postgresDatabase, type Query } from 'quorate/sql';
+import { sqlJobs } from 'quorate/jobs/sql';
+import { affectedRows, connectionOf, mysqlDatabase, postgresDatabase, type DriverQuery, type Query } from 'quorate/sql';
+import { Aggregate } from 'quorate/stream';
+import { sqlStreams } from 'quorate/stream/sql';
 import {
   BranchFence,
   inDatabase,
   Inbox,
   MemoryTransactionStore,
+  Notifications,
   openCoordinator,
   Outbox,
   saga,
@@ -142,6 +146,113 @@ onEachDatabase(
         await expect(order(refuse)).rejects.toThrow('refused');
         await order(ignore);
         expect([await money(), (await mails.counts()).waiting]).toEqual([[105, 100], 1]);
+      });
+
+      /** Runs `work` in three transactions of the ORM, and rolls the second one back. */
+      async function inThreeRounds(work: (query: DriverQuery, round: number) => Promise<unknown>): Promise<void> {
+        await orm.transaction((query) => work(query, 1));
+        await expect(orm.transaction((query) => work(query, 2).then(refuse))).rejects.toThrow(/^refused$/);
+        await orm.transaction((query) => work(query, 3));
+      }
+      const dataOf = (round: number) => ({ round, snake_case: `${SPECIAL_CHARS} é😀` });
+      const KEY = `${SPECIAL_CHARS} é`;
+      // These engines are first used inside the transaction, so they also look for their tables through the ORM.
+      const openJobs = () => sqlJobs({ database: fixture.database, prefix: `jobs_${name.toLowerCase()}` });
+      const openStreams = () => sqlStreams({ database: fixture.database, prefix: `streams_${name.toLowerCase()}` });
+
+      it('commits and rolls back `addMany` with ids, keys and children', async () => {
+        await using jobs = openJobs();
+        const queue = jobs.queue('many');
+        const areNew: boolean[] = [];
+        await inThreeRounds(async (query, round) => {
+          const parent = { input: 0, id: KEY, children: [queue.child(0)] };
+          const added = await queue.addMany([parent, { input: dataOf(round), key: KEY, delayMs: 9 }], { query });
+          areNew.push(added[0]!.isNew);
+        });
+        expect(areNew).toEqual([true, false, false]);
+        expect((await queue.list('waiting')).jobs.map(({ input }) => input)).toEqual([0, 0, dataOf(1), dataOf(3)]);
+      });
+
+      it('drops a job whose id was added after the transaction began', async () => {
+        await using jobs = openJobs();
+        const queue = jobs.queue('raced');
+        await orm.transaction(async (query) => {
+          await queue.add(1, { query });
+          await queue.add(2, { id: 'a' });
+          expect(await queue.add(3, { id: 'a', query })).toEqual({ id: 'a', isNew: false });
+        });
+        expect((await queue.counts()).waiting).toBe(2);
+      });
+
+      it.each([
+        ['replace', 3],
+        ['keep', 1],
+      ] as const)('commits and rolls back `add` with `ifWaiting: %s`', async (ifWaiting, survivor) => {
+        await using jobs = openJobs();
+        const queue = jobs.queue(ifWaiting);
+        const add = (query: DriverQuery, round: number) => queue.add(dataOf(round), { key: KEY, ifWaiting, query });
+        await inThreeRounds(add);
+        await expect(orm.transaction((query) => add(query, 4).then(refuse))).rejects.toThrow('refused');
+        expect((await queue.counts()).waiting).toBe(1);
+        expect((await queue.list('waiting')).jobs).toMatchObject([{ input: dataOf(survivor) }]);
+      });
+
+      it.each([false, true])('commits and rolls back `append` (versioned: %s)', async (versioned) => {
+        await using streams = openStreams();
+        const stream = streams.stream(`appended-${versioned}`, { versioned });
+        await inThreeRounds((query, round) =>
+          stream.append(
+            [
+              { key: KEY, id: KEY, data: 0 },
+              { key: KEY, data: dataOf(round), headers: { a: KEY } },
+            ],
+            { query },
+          ),
+        );
+        const found: unknown[] = [];
+        for await (const { data } of stream.read()) if (found.push(data) === 3) break;
+        expect(found).toEqual([0, dataOf(1), dataOf(3)]);
+      });
+
+      it('commits and rolls back `execute`, whose events `load` and `readKey` see in the transaction', async () => {
+        await using streams = openStreams();
+        const stream = streams.stream<{ round: number }>('events', { versioned: true, maxBytes: 2 ** 30 });
+        const open = () =>
+          new Aggregate(stream, {
+            initial: () => '',
+            decide: (round: number) => dataOf(round),
+            evolve: (state, { round }) => `${state}${round}`,
+          });
+        const seen: unknown[] = [];
+        await inThreeRounds(async (query, round) => {
+          await open().execute(KEY, round, { id: `c${round}`, query });
+          expect((await open().execute(KEY, round, { id: `c${round}`, query })).isRepeat).toBe(true);
+          const stale = stream.append({ key: KEY, data: { round } }, { expected: 0, query });
+          await expect(stale).rejects.toMatchObject({ code: 'conflict' });
+          seen.push((await open().load(KEY, { query })).state);
+          for await (const { data } of stream.readKey(KEY, { afterVersion: 1, query })) seen.push(data);
+        });
+        expect([seen, (await open().load(KEY)).state]).toEqual([['1', '12', dataOf(2), '13', dataOf(3)], '13']);
+        await orm.transaction(async (query) => expect((await open().load(KEY, { query })).state).toBe('13'));
+      });
+
+      it('blocks an operation whose compensation has entered the fence', async () => {
+        const branch = { transaction: KEY, branch: 'a' };
+        await orm.transaction(async (query) => {
+          expect(await fence.enter(query, { ...branch, operation: 'undo', undoes: 'run' })).toBe('empty');
+          expect(await fence.enter(query, { ...branch, operation: 'run' })).toBe('late');
+        });
+      });
+
+      it('commits and rolls back `Notifications.add`', async () => {
+        const table = `notices_${name.toLowerCase()}`;
+        const notifications = new Notifications(fixture.database, { table });
+        await notifications.createTable();
+        await inThreeRounds(async (query, round) => {
+          for (const id of ['repeated', `n${round}`])
+            await notifications.add(query, { id, to: 'shop', about: KEY, body: dataOf(round) });
+        });
+        expect(await run(`SELECT message_key FROM ${table}`)).toHaveLength(3);
       });
     });
 

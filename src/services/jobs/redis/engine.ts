@@ -155,11 +155,12 @@ export class RedisJobEngine implements Engine.JobEngine {
     return found.map(([state, outcome]) => ({ state, outcome }));
   }
 
-  async counts(queue: string, options?: CallOptions): Promise<Engine.JobCounts> {
+  async counts(queue: string, options?: Parameters<Engine.JobEngine['counts']>[1]): Promise<Engine.JobCounts> {
     type Counts = [number, number, number, number, number, number, number];
     const [waiting, running, done, dead, delayed, oldestMs, paused] = await this.#run<Counts>(options, [
       'counts',
       queue,
+      options?.keyConcurrency ?? 1,
     ]);
     return { waiting, running, done, dead, delayed, oldestMs, isPaused: paused > 0 };
   }

@@ -392,11 +392,15 @@ function operations.child_outcomes()
 end
 
 function operations.counts()
-  local queue, delayed, oldest = text(), 0, now
+  local queue, key_concurrency, delayed, oldest = text(), number(), 0, now
   for rank, since in ranks(queue) do
     local prefix = within(queue, ready(rank))
     delayed = delayed + query('ZLEXCOUNT', TURNS, '[' .. prefix .. digits(now + 1), '(' .. prefix .. END)
     oldest = math.min(oldest, since)
+  end
+  -- Only a claim releases the crowded jobs whose key has a free slot. One batch of them is counted.
+  for _, id in ipairs(ids_of(queue, range(TURNS, within(queue, 'crowded'), MAX_BATCH, nil, digits(key_concurrency)))) do
+    if (read_job(queue, id).run_at or 0) > now then delayed = delayed + 1 end
   end
   local function size(name) return count(STATES, within(queue, name)) end
   return { size('waiting'), size('running'), size('done'), size('dead'), delayed, now - oldest, size('paused') }

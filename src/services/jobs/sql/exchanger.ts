@@ -12,7 +12,7 @@ import { BoundedCache } from './bounded-cache.js';
 import { JOB_COLUMNS } from './rows.js';
 import type { JobSession } from './session.js';
 import { qualify } from './tables.js';
-import { claimedJobOf, advanceSerialsToClock } from './tokens.js';
+import { claimedJobOf, advanceSerialsToClock, readServerId } from './tokens.js';
 
 /** Runs a transaction that may end jobs, and then unblocks their parents. */
 export type RunChange = <Answer>(
@@ -20,6 +20,11 @@ export type RunChange = <Answer>(
   work: (session: JobSession) => Promise<ChangeResult<Answer>>,
   outcomeIfLost?: Outcome,
 ) => Promise<readonly Answer[]>;
+
+interface ExchangeResult {
+  readonly answers: Exchanged['answers'];
+  readonly served: ClaimOutcome | null;
+}
 
 interface QueueCall {
   readonly queue: string;
@@ -37,18 +42,24 @@ export class Exchanger {
   readonly #hints = new BoundedCache<ClaimHints>();
   /** The `seq` of the jobs that were claimed here, by their paths. Only for MySQL. */
   readonly #seqs = new BoundedCache<number>();
-  #hasAdvancedTokens = false;
+  /** The server whose token sequence was advanced to its clock. */
+  #serverId: string | undefined;
 
   constructor(access: TableAccess<JobSession>, change: RunChange) {
     this.#access = access;
     this.#change = change;
   }
 
-  async exchange(
-    call: QueueCall,
-    settlements: readonly Settlement[],
-    claim: Claim | null,
-  ): Promise<{ readonly answers: Exchanged['answers']; readonly served: ClaimOutcome | null }> {
+  async exchange(call: QueueCall, settlements: readonly Settlement[], claim: Claim | null): Promise<ExchangeResult> {
+    try {
+      return await this.#exchange(call, settlements, claim);
+    } catch (error) {
+      this.#serverId = undefined; // the same server may come back with restored data
+      throw error;
+    }
+  }
+
+  async #exchange(call: QueueCall, settlements: readonly Settlement[], claim: Claim | null): Promise<ExchangeResult> {
     const canCombine =
       claim !== null &&
       this.#fitsOneStatement(claim) &&
@@ -132,11 +143,11 @@ export class Exchanger {
   ): ReturnType<typeof claimInPostgres> {
     const hints = this.#hintsOf(queue);
     const withKeys = hints.hasKeys;
-    if (withKeys) await this.#advanceTokensOnce(signal);
+    const serverId = withKeys ? await this.#advanceTokensOnce(signal) : undefined;
     // The role may lack permission to see other sessions. The claim itself reports any other failure.
     const probe = () => this.#access.read(signal, (session) => probeSnapshot(session, queue)).catch(() => undefined);
     const floor = await hints.nextFloor(probe);
-    const request = { queue, claim, settlements, withKeys, floor };
+    const request = { queue, claim, settlements, withKeys, floor, serverId };
     const { settled, served } = await this.#access.autocommit(signal, (session) =>
       claimInPostgres(session, request, this.#plans),
     );
@@ -146,17 +157,26 @@ export class Exchanger {
     return { settled, served: { ...served, claimed: { jobs, nextInMs: Math.min(nextInMs ?? Infinity, FLOOR_MS) } } };
   }
 
-  /** Advances the token sequence once per process, because the database may have been restored from a backup. */
-  async #advanceTokensOnce(signal: AbortSignal | undefined): Promise<void> {
-    if (this.#hasAdvancedTokens) return;
-    await this.#access.transaction(signal, advanceSerialsToClock);
-    this.#hasAdvancedTokens = true;
+  /** Advances the token sequence in a short transaction of its own, unless that was done. Returns the server's id. */
+  async #advanceTokensOnce(signal: AbortSignal | undefined): Promise<string> {
+    return (this.#serverId ??= await this.#access.transaction(signal, (session) => this.#advanceTokens(session)));
+  }
+
+  /** Advances the token sequence of a new server, which may be a replica or a restored backup. Returns its id. */
+  async #advanceTokens(session: JobSession): Promise<string> {
+    const serverId = await readServerId(session);
+    if (serverId !== this.#serverId) await advanceSerialsToClock(session);
+    return serverId;
   }
 
   async #claimInTransaction({ queue, signal }: QueueCall, claim: Claim): Promise<ClaimOutcome> {
     const access = this.#access;
     await this.#advanceTokensOnce(signal);
-    const started = await access.transaction(signal, (session) => startOnce(session, queue, claim));
+    const { serverId, started } = await access.transaction(signal, async (session) => ({
+      serverId: await this.#advanceTokens(session),
+      started: await startOnce(session, queue, claim),
+    }));
+    if (this.#serverId !== undefined) this.#serverId = serverId;
     const { entries, lost, drawn: serials, nextInMs } = started;
     if (entries.length === 0) return { claimed: { jobs: [], nextInMs }, leavesWork: false };
     if (access.database.dialect === 'mysql') for (const { path, seq } of entries) this.#seqs.set(path, seq);

@@ -16,7 +16,7 @@ import { settleCtes } from './postgres.js';
 import { bytesOf, JOB_COLUMNS } from './rows.js';
 import type { JobSession } from './session.js';
 import { DELAYED, HELD, LATER, NEXT, PARENT, READY, RUNNING, STARTED, THROTTLED } from './tables.js';
-import { claimedJobOf, nextToken } from './tokens.js';
+import { claimedJobOf, nextToken, SERVER_ID } from './tokens.js';
 
 /**
  * How long a worker waits while another claim is processing the wake-up rows. That claim wakes it sooner, unless it
@@ -42,6 +42,8 @@ interface ClaimRequest {
   readonly settlements: readonly Settlement[];
   /** Whether to handle keys too. Such a statement takes much longer to plan and to start. */
   readonly withKeys: boolean;
+  /** The server whose token sequence was advanced. On any other, a claim with keys needs a transaction. */
+  readonly serverId?: string | undefined;
   /** If given, the claim ignores delays, leases, and jobs that were ready before this time. */
   readonly floor: number | undefined;
 }
@@ -137,12 +139,13 @@ function readyJobs(session: JobSession, { queue, floor, claim }: ClaimRequest, c
  * The CTEs that decide whether this statement can serve the claim: `noted` reads the wake-up rows, and `seen` holds the
  * decision.
  */
-function precheckCtes(session: JobSession, { queue, settlements, withKeys, floor }: ClaimRequest): Sql {
+function precheckCtes(session: JobSession, { queue, settlements, withKeys, floor, serverId }: ClaimRequest): Sql {
   const firstIn = (stage: number, condition?: Sql): Sql =>
     floor === undefined ? session.firstTime(queue, stage, condition) : raw('NULL::bigint');
   const settlementCheck = sql`WHEN (SELECT count(*) FROM settled WHERE job_key IS NULL) < ${opaqueParam(settlements.length)} THEN 'settling'`;
+  const hasFailedOver = serverId === undefined ? NOTHING : sql`OR ${SERVER_ID.postgres} <> ${serverId}::text`;
   const wakeupCheck = withKeys
-    ? sql`WHEN paused IS NULL OR (SELECT count(*) = ${MAX_BATCH} OR count(path) > 0 FROM noted) THEN 'transaction'`
+    ? sql`WHEN paused IS NULL OR (SELECT count(*) = ${MAX_BATCH} OR count(path) > 0 FROM noted) ${hasFailedOver} THEN 'transaction'`
     : raw("WHEN EXISTS (SELECT FROM noted) THEN 'keys'");
   return sql`noted AS MATERIALIZED (${selectWakeups(session, queue, withKeys ? MAX_BATCH : 1, raw(', ctid AS address, NOT xmax = 0 AS is_locked'))}),
     seen AS MATERIALIZED (

@@ -105,7 +105,7 @@ export async function childOutcomes(
   }));
 }
 
-export async function counts(session: JobSession, queue: string): Promise<JobCounts> {
+export async function counts(session: JobSession, queue: string, keyConcurrency = 1): Promise<JobCounts> {
   const { now } = session;
   const jobs = session.table('jobs', 'by_order');
   const rows = await session.run`SELECT stage, count(*) AS number, ${now} - min(moment) AS age,
@@ -120,7 +120,11 @@ export async function counts(session: JobSession, queue: string): Promise<JobCou
     if (stage === DELAYED) counts.delayed = Number(row['ahead']);
     if (stage === DELAYED || stage === READY) counts.oldestMs = Math.max(counts.oldestMs, Number(row['age']));
   }
-  return counts;
+  if (keyConcurrency === 1) return counts;
+  // Only a claim releases the held jobs whose key has a free slot.
+  const [held] = await session.run`SELECT count(*) AS number FROM ${jobs}
+    WHERE queue = ${queue} AND stage = ${HELD} AND tier < ${keyConcurrency} AND run_at > ${now}`;
+  return { ...counts, delayed: counts.delayed + Number(held!['number']) };
 }
 
 export async function stalls(session: JobSession, queue: string): EngineResult<'stalls'> {

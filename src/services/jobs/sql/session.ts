@@ -70,7 +70,7 @@ export class JobSession extends SqlSession<Table> {
   }
 
   /** Reads columns of the given jobs, in the given order. Skips jobs that no longer exist. */
-  async reread(entries: readonly JobEntry[], columns = JOB_COLUMNS, locking?: Locking): Promise<Row[]> {
+  async reread(entries: readonly Pick<JobEntry, 'seq'>[], columns = JOB_COLUMNS, locking?: Locking): Promise<Row[]> {
     const seqs = entries.map(({ seq }) => seq);
     const rows = await this.runBatched(
       seqs,

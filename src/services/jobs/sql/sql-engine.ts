@@ -8,11 +8,12 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { waitAtMost } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isLockTimeout } from '../../../io/sql/errors.js';
+import type { DriverQuery } from '../../../io/sql/query.js';
 import type { Locking } from '../../../io/sql/session.js';
 import { afterCommit } from '../../../io/sql/statements.js';
 import type * as Engine from '../engine.js';
 import { TableAccess, type Connections } from '../../../io/sql/table-access.js';
-import type { EngineResult, Page } from '../engine-parts.js';
+import type { EngineResult, InternalEngine, Page } from '../engine-parts.js';
 import { add } from './add.js';
 import { cancel, remove, retry, runNow } from './changes.js';
 import { hasLimits, readSummary } from './claim.js';
@@ -24,6 +25,7 @@ import { JobSession } from './session.js';
 import { schemaOf, stateOf, qualify } from './tables.js';
 import { advanceSerials } from './tokens.js';
 import { planSweep, sweep, compactQueue, type SweepRule } from './maintenance.js';
+import { requestMerges, withMergeRule } from './merge.js';
 import { upsert } from './upsert.js';
 import { WakeNotifier } from '../../../io/sql/wake-notifier.js';
 
@@ -42,7 +44,7 @@ const ignore = (): void => {};
 type Work<Result> = (session: JobSession) => Promise<Result>;
 
 /** Queues in the tables of a {@link Database}. */
-export class SqlEngine implements Engine.JobEngine {
+export class SqlEngine implements InternalEngine {
   readonly name: string;
   readonly caps: Engine.JobCapabilities;
   readonly access: TableAccess<JobSession>;
@@ -130,6 +132,20 @@ export class SqlEngine implements Engine.JobEngine {
     });
     this.#notifier.announce(`ready ${queue}`);
     return answers;
+  }
+
+  async upsertIn(
+    query: DriverQuery,
+    jobs: readonly Engine.UpsertedJob[],
+    { signal }: CallOptions = {},
+  ): EngineResult<'add'> {
+    const added = await this.access.inUserTransaction(query, signal, async (session) => {
+      const answers = await this.#addOperation(jobs.map(withMergeRule), true)(session);
+      await requestMerges(session, jobs);
+      return answers;
+    });
+    afterCommit(query, () => this.#wakeFor(jobs));
+    return added;
   }
 
   async claim(queue: string, claim: Engine.Claim, options?: CallOptions): EngineResult<'claim'> {
@@ -254,10 +270,13 @@ export class SqlEngine implements Engine.JobEngine {
     return this.access.read(signal, (session) => reads.childOutcomes(session, queue, id, from));
   }
 
-  async counts(queue: string, { signal }: CallOptions = {}): EngineResult<'counts'> {
+  async counts(
+    queue: string,
+    { signal, keyConcurrency }: Parameters<Engine.JobEngine['counts']>[1] = {},
+  ): EngineResult<'counts'> {
     if ((await this.access.read(signal, (session) => readSummary(session, queue, {}))).hasWakeups)
       await this.#compact(queue, 'skip', signal).catch(ignore);
-    return this.access.read(signal, (session) => reads.counts(session, queue));
+    return this.access.read(signal, (session) => reads.counts(session, queue, keyConcurrency));
   }
 
   stalls(queue: string, { signal }: CallOptions = {}): EngineResult<'stalls'> {

@@ -81,7 +81,8 @@ function columnsOf(dialect: SqlDialect): Readonly<Record<Table, string>> {
     rates: `line ${name} NOT NULL PRIMARY KEY, ${queue}, full_at double precision NOT NULL`,
     // Size deltas, whose sum is the number of unfinished jobs. Writers only insert, so they never block each other.
     sizes: `${seq}, ${queue}, amount bigint NOT NULL`,
-    // Wake-up rows: keys (`line`) and parents (`path`) that may be unblocked. Writers only insert.
+    // Wake-up rows: keys (`line`) and parents (`path`) that may be unblocked. Writers only insert. A row with
+    // both is a merge request; see `merge.ts`.
     notes: `${seq}, ${queue}, line ${name}, path ${name}, moment bigint NOT NULL`,
     children: `family ${name} NOT NULL, place integer NOT NULL, state varchar(7), outcome ${text}, PRIMARY KEY (family, place)`,
     // Only in MySQL, where a unique index that is not the primary key would also lock the neighbours of an id.

@@ -105,6 +105,19 @@ export async function advanceSerialsToClock(session: JobSession): Promise<void> 
   if (row !== undefined) await advanceSerials(session, 1000 * Number(row['clock']));
 }
 
+/** Expressions whose value changes when a replica takes over. */
+export const SERVER_ID = {
+  postgres: raw('extract(epoch FROM pg_postmaster_start_time())::text'),
+  mysql: raw("CONCAT(@@server_id, '')"),
+};
+
+/** Identifies the server. A promoted replica may lack the last serial numbers that its primary issued. */
+export async function readServerId(session: JobSession): Promise<string> {
+  if (session.dialect === 'sqlite') return '';
+  const [row] = await session.run`SELECT ${SERVER_ID[session.dialect]} AS id`;
+  return textOf(row?.['id'] ?? '');
+}
+
 /**
  * The new value of the column `token` for a job that starts.
  *

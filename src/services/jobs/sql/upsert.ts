@@ -2,16 +2,15 @@
  * Implements the `ifWaiting` option on SQL: a new job is dropped in favor of, or overwrites, the last unstarted job
  * with the same key.
  */
-import { sql, textOf } from '../../../io/sql/template.js';
+import { sql } from '../../../io/sql/template.js';
 import type { NewJob, UpsertedJob } from '../engine.js';
-import { dueAtOf, isExemptFromDedup } from '../engine-parts.js';
+import { dueAtOf } from '../engine-parts.js';
 import { reschedule } from './changes.js';
+import { lockIfReplaceable, processMergeRequests, type Replaceable } from './merge.js';
 import { readKeyHeads, queryPerKey } from './wakeups.js';
-import { ENTRY_COLUMNS, entryOf, type JobEntry } from './rows.js';
+import { ENTRY_COLUMNS } from './rows.js';
 import type { JobSession } from './session.js';
-import { LATER, STARTED, qualify } from './tables.js';
-
-type Replaceable = JobEntry & { readonly addedAt: number };
+import { LATER, qualify } from './tables.js';
 
 /**
  * Merges `jobs` into the waiting jobs of their keys where possible. Returns the resulting id of each, and the jobs that
@@ -23,6 +22,7 @@ export async function upsert(
   jobs: readonly UpsertedJob[],
 ): Promise<{ readonly ids: readonly string[]; readonly additions: readonly NewJob[] }> {
   await session.lockQueue(queue, 'wait');
+  await processMergeRequests(session, queue);
   const existing = new Set((await session.find(jobs.map(({ id }) => qualify(queue, id)))).keys());
   const waiting = await lockReplaceable(session, [...new Set(jobs.map(({ key }) => qualify(queue, key!)))]);
   const replacements = new Map<Replaceable, NewJob>();
@@ -51,7 +51,7 @@ export async function upsert(
 
 /**
  * Locks the last unstarted job of each key, and returns the ones that an upsert may keep or replace. A job's `line` is
- * its `queue/key`, `standing` is its position within that key, and `family` is set if it has children.
+ * its `queue/key`, and `standing` is its position within that key.
  */
 async function lockReplaceable(session: JobSession, keys: readonly string[]): Promise<Map<string, Replaceable>> {
   const queued = await queryPerKey(session, keys, 1, (queueKey) =>
@@ -63,13 +63,6 @@ async function lockReplaceable(session: JobSession, keys: readonly string[]): Pr
     keys.filter((queueKey) => !keysWithBacklog.has(queueKey)),
   );
   const lastJobs = [...queued, ...[...heads.values()].flatMap(({ next }) => next ?? [])];
-  // Reread them: a claim without limits does not take the queue lock, so it may have started one meanwhile.
-  const rows = await session.reread(lastJobs, sql`${ENTRY_COLUMNS}, added_at, token, meta`, 'wait');
-  const locked = rows
-    .filter((row) => !isExemptFromDedup(Number(row['token']), textOf(row['meta'])))
-    .map((row) => ({ ...entryOf(row), addedAt: Number(row['added_at']) }));
-  const replaceable = locked.filter(
-    ({ standing, parent, family }) => standing !== STARTED && (parent ?? family) === null,
-  );
+  const replaceable = await lockIfReplaceable(session, lastJobs);
   return new Map(replaceable.map((entry) => [entry.line!, entry]));
 }

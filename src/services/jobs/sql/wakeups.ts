@@ -8,6 +8,7 @@
  */
 import { NOTHING } from '../../../io/sql/session.js';
 import { MAX_BATCH } from '../engine.js';
+import { mergeRequested } from './merge.js';
 import { ENTRY_COLUMNS, entryOf, type JobEntry } from './rows.js';
 import type { JobSession } from './session.js';
 import { joinSql, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.js';
@@ -44,6 +45,7 @@ export async function processWakeups(
   now: number,
 ): Promise<boolean> {
   const wakeups = await session.run`${selectWakeups(session, queue, MAX_BATCH)}`;
+  const hasReplaced = await mergeRequested(session, queue, wakeups);
   const [keys, parents] = [new Map<string, number>(), new Map<string, number>()];
   if (keyConcurrency > 1)
     for (const { line: key } of await session.entries(selectHeld(session, queue, keyConcurrency, MAX_BATCH)))
@@ -61,7 +63,7 @@ export async function processWakeups(
     'seq',
     wakeups.map((wakeup) => Number(wakeup['seq'])),
   );
-  return changes.some(({ stage }) => stage === READY || stage === DELAYED);
+  return hasReplaced || changes.some(({ stage }) => stage === READY || stage === DELAYED);
 }
 
 /**

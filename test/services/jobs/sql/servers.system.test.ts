@@ -1,13 +1,81 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
+import { templateQuery } from '../../../../src/entries/sql.js';
 import { isThorough } from '../../../support/budget.js';
 import { until } from '../../../support/until.js';
 import { onEachServer } from '../../transaction/databases.js';
 import { begin, jobFixtureOn, intercepted } from './fixtures.js';
+import { openQueue, REPLACE, testMerges } from './merge-cases.js';
 
 onEachServer('the SQL job engine', (here) => {
   const keyed = (...ids: string[]) => ids.map((id) => ({ id, key: 'k' }));
+
+  describe('`ifWaiting` with `query`', () => {
+    testMerges(here);
+
+    it.each(['replace', 'keep'] as const)(
+      'with `%s`, blocks nothing, and runs if the waiting job starts before the commit',
+      async (ifWaiting) => {
+        const { queue, commit, drain } = await openQueue(here.database);
+        await commit(1);
+        const open = await begin(here.database);
+        await queue.add(4, { key: 'k', ifWaiting, query: open.query });
+        await queue.add(2, REPLACE);
+        await commit(3);
+        expect(await drain()).toEqual([3]);
+        await open.commit();
+        expect(await drain()).toEqual([4]);
+      },
+    );
+
+    it('merges the jobs of 20 keys in one claim', async () => {
+      const { queue, drain } = await openQueue(here.database);
+      const jobs = Array.from({ length: 60 }, (_, input) => ({ input, key: `é${input % 20}` }));
+      await here.database.transaction((query) => queue.addMany(jobs, { ifWaiting: 'replace', query }));
+      expect((await drain()).sort((a, b) => a - b)).toEqual(jobs.slice(40).map(({ input }) => input));
+    });
+  });
+
+  it.each(['another server answers', 'a claim has failed'])(
+    'keeps the tokens of a key increasing after lost writes, if %s',
+    async (sign) => {
+      let [isDown, isReplica] = [false, false];
+      const database = intercepted(
+        here.database,
+        (_, send) => (isDown ? Promise.reject(new Error('down')) : send()),
+        (text) =>
+          isReplica ? text.replace('pg_postmaster_start_time()', 'to_timestamp(0)').replace('@@server_id', '99') : text,
+      );
+      const bench = await jobFixtureOn(database, database, 'failover');
+      await bench.add(...keyed('a'));
+      const first = await bench.claimNext('a');
+      await bench.finish([first]);
+      const reset = `TRUNCATE failover_notes ${here.dialect === 'postgres' ? 'RESTART IDENTITY' : ''}`;
+      await here.database.connection((query) => query(reset));
+      isReplica = sign === 'another server answers';
+      isDown = !isReplica;
+      if (isDown) await expect(bench.claimOnly([])).rejects.toThrow('down');
+      isDown = false;
+      await bench.add(...keyed('b'));
+      expect((await bench.claimNext('b')).token).toBeGreaterThan(first.token);
+    },
+  );
+
+  it('finds its tables through `templateQuery`, which sends each use of a parameter separately', async () => {
+    await using jobs = sqlJobs({ database: here.database });
+    const marker = (index: number) => (here.dialect === 'postgres' ? `$${index}` : '?');
+    await here.database.transaction((own) => {
+      const query = templateQuery((parts, ...values) =>
+        own(
+          parts.reduce((text, part, index) => text + marker(index) + part),
+          values,
+        ),
+      );
+      return jobs.queue('templated').add(1, { query });
+    });
+    expect(await jobs.queue('templated').counts()).toMatchObject({ waiting: 1 });
+  });
 
   it("creates its tables outside the user's first transaction, so that they survive a rollback", async () => {
     const jobs = sqlJobs({ database: here.database, prefix: 'beside' });
