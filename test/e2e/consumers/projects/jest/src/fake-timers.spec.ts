@@ -4,7 +4,7 @@ import { Retry } from 'quorate/resilience';
 import { openCluster } from './cluster';
 
 beforeEach(() => jest.useFakeTimers());
-afterEach(() => jest.useRealTimers());
+afterEach(() => jest.restoreAllMocks().useRealTimers());
 
 it('Raft elects a leader as the fake time passes, and then replicates without it', async () => {
   const [a, b, c] = await openCluster();
@@ -46,7 +46,7 @@ it('runAllTimersAsync ends after the last backoff of a retry', async () => {
 });
 
 it('a cached value expires with the fake time, even behind a spy on setTimeout', () => {
-  using _ = jest.spyOn(globalThis, 'setTimeout');
+  jest.spyOn(globalThis, 'setTimeout');
   const cache = new Cache({ ttlMs: 1000 });
   cache.set('tea', 4);
   expect(cache.get('tea')).toBe(4);
