@@ -171,6 +171,8 @@ interface AttemptOptions {
    * same key must wait for it, and otherwise 0.
    */
   readonly stuckWaitMs: number;
+  /** Whether to start the handler even if this turn of the event loop has used its time budget. */
+  readonly startsAtOnce?: boolean;
   /** Aborts the attempt. */
   readonly signal?: AbortSignal;
   /** Ends the wait for a stuck handler, but does not abort the attempt. */
@@ -220,6 +222,7 @@ export class Runner {
    * @throws the handler's error; the abort reason
    */
   run(attemptOptions: AttemptOptions, call: (attempt: Attempt) => unknown, attempt = new Attempt()): Promise<unknown> {
+    if (attemptOptions.startsAtOnce) return this.#run(attemptOptions, call, attempt);
     return this.schedule(() => this.#run(attemptOptions, call, attempt)) as Promise<unknown>;
   }
 

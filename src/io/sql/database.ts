@@ -7,10 +7,12 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/cor
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
-import { retryTemporary, waitAtMost } from '../../base/waiting/index.js';
+import { retryTemporary, soon, waitAtMost } from '../../base/waiting/index.js';
 import { classifySqlError, preparedFaultOf } from './errors.js';
 import { LeasedConnection, databaseUnavailable } from './leased-connection.js';
+import { knownPoolOf } from './pools.js';
 import { hasCommitted, type DriverQuery, type Query } from './query.js';
+import { StatementWatch } from './statement-watch.js';
 import { Statements } from './statements.js';
 import { tlsRemedyFor } from './url-tls.js';
 
@@ -22,6 +24,8 @@ export interface SqlConnection {
   readonly query: DriverQuery;
   /** The driver's own connection object, which `connectionOf` gives to ORMs. @defaultValue none */
   readonly driver?: unknown;
+  /** Returns the id that the server or a pooler gave to the session. @internal */
+  readonly sessionId?: () => unknown;
   /**
    * Returns the connection to the pool.
    *
@@ -52,6 +56,8 @@ const DIALECTS: readonly unknown[] = ['postgres', 'mysql', 'sqlite'] satisfies S
 
 /** The backoff between attempts of a transaction. */
 const BACK_OFF = { backoffMs: 8, maxBackoffMs: 750 };
+
+const BEGIN_TIMEOUT_MS = 30_000;
 
 /** The options that all databases share. */
 export const SHARED_OPTION_KEYS = 'maxRetries clock random';
@@ -113,7 +119,7 @@ export class Database {
    * @internal
    */
   qualifier = '';
-  /** The timeout for BEGIN. It is set only if the library opened the pool itself. @internal */
+  /** The timeout for BEGIN. A pool of a known driver has a default. @internal */
   beginTimeoutMs: number | undefined;
   /** Records the driver's pool that this database was created from. Set by `registerPool`. @internal */
   declare readonly poolOrigin?: { readonly pool: object; readonly database: Database };
@@ -121,6 +127,11 @@ export class Database {
   readonly #maxRetries: number;
   readonly #random: () => number;
   #openTransaction: Query | undefined;
+  /**
+   * Whether a caller gets its connection in a new turn of the event loop. Code that is already running then cannot send
+   * statements into the caller's transaction through SQLite's shared handle.
+   */
+  #needsOwnTurn: boolean;
   #warnOnce: WarnOnce | undefined;
 
   /** @throws InvalidOptionError */
@@ -129,6 +140,7 @@ export class Database {
     checkOptionKeys('Database', options, `dialect connect ${SHARED_OPTION_KEYS}`);
     if (!DIALECTS.includes(dialect)) throw new InvalidOptionError('dialect', dialect, 'postgres, mysql or sqlite');
     this.dialect = dialect;
+    this.#needsOwnTurn = dialect === 'sqlite';
     this.#connect = checkFunction('connect', connect);
     this.#maxRetries = checkNumber('maxRetries', maxRetries, { min: 0, integer: true });
     this.clock = checkClock(clock);
@@ -224,6 +236,7 @@ export class Database {
     const { dialect, clock } = this;
     const copy = new Database({ dialect, connect, clock, maxRetries: this.#maxRetries, random: this.#random });
     copy.ownerLogging = this.ownerLogging;
+    copy.#needsOwnTurn = false; // `connect` reserves its connections from this database
     return copy;
   }
 
@@ -232,7 +245,7 @@ export class Database {
    * never slow.
    */
   #begin(connection: LeasedConnection, bounds: TransactionBounds): Promise<unknown> {
-    const { clock, beginTimeoutMs: timeoutMs } = this;
+    const { clock, beginTimeoutMs: timeoutMs = knownPoolOf(this) && BEGIN_TIMEOUT_MS } = this;
     const beginning = bounds.begin(connection.query);
     if (timeoutMs === undefined || bounds !== LOCAL_BOUNDS[this.dialect]) return beginning;
     return waitAtMost({ clock, timeoutMs }, beginning).then((rows) => {
@@ -255,9 +268,11 @@ export class Database {
   async #withConnection<Result>(work: (connection: LeasedConnection) => Promise<Result>): Promise<Result> {
     const connection = await this.reserve();
     const leased = new LeasedConnection(connection);
+    const watch = knownPoolOf(this) && new StatementWatch(this, leased);
     try {
       return await work(leased);
     } finally {
+      watch?.stop();
       await connection.release(leased.isBroken);
     }
   }
@@ -265,7 +280,9 @@ export class Database {
   /** Takes a connection, which the caller must release. @internal */
   async reserve(): Promise<SqlConnection> {
     try {
-      return await this.#connect();
+      const connection = await this.#connect();
+      if (this.#needsOwnTurn) await new Promise<void>((resolve) => soon(this.clock, resolve));
+      return connection;
     } catch (error) {
       throw databaseUnavailable(error, this.dialect === 'postgres' ? tlsRemedyFor(error) : undefined);
     }

@@ -5,7 +5,15 @@ import type { WarnOnce } from '../../base/core/report.js';
 import { after, deferred } from '../../base/waiting/index.js';
 import { Database, SHARED_OPTION_KEYS, type DatabaseOptions, type SqlConnection, type SqlDialect } from './database.js';
 import { detectEscaper, warnIfOldPostgres } from './old-drivers.js';
-import { closeConnectionOf, connectOnce, copyMysqlPool, copyPgPool, registerPool, sharedPool } from './pools.js';
+import {
+  closeConnectionOf,
+  connectOnce,
+  copyMysqlPool,
+  copyPgPool,
+  registerPool,
+  sessionIdOf,
+  sharedPool,
+} from './pools.js';
 import type { Connect, DriverPool } from './pools.js';
 import { Preparer, queryPg, type Unsafe } from './prepared.js';
 import { sqliteQuery, type SqliteHandle } from './sqlite-query.js';
@@ -89,6 +97,7 @@ function postgresConnector(pool: PostgresPool): Connect {
     const unsafe: Unsafe<unknown> = (...args) => (lastQuery = connection.unsafe(...args));
     return {
       driver: connection,
+      sessionId: () => sessionIdOf(lastQuery),
       query: (text, values) => preparer.query(unsafe, text, values as never[]),
       release(isBroken) {
         if (isBroken) closeConnectionOf(lastQuery);
@@ -107,6 +116,7 @@ function pgConnector(pool: PgPool): Connect {
     client.on?.('error', ignore);
     return {
       driver: client,
+      sessionId: () => (client as { readonly processID?: unknown }).processID,
       query: (text, values) => queryPg(pool, client, text, values),
       release(isBroken) {
         client.off?.('error', ignore);
@@ -163,6 +173,7 @@ function mysqlConnector(pool: MysqlPool, warnOnce: WarnOnce): Connect {
     });
     return {
       driver: connection,
+      sessionId: () => (connection as { readonly threadId?: unknown }).threadId,
       query: (text, values) => connection.query(withNoChain(text), escape(values)),
       release(isBroken) {
         if (!isBroken) return connection.release();
@@ -180,8 +191,9 @@ export type { SqliteHandle };
  * Creates a `Database` for SQLite from a `better-sqlite3`, `libsql` or `node:sqlite` handle. Transactions run one at
  * a time.
  *
- * Use the handle for nothing else: other statements on it would become part of the running transaction. Inside a
- * transaction, use only its `query`: a nested transaction on the same database would wait forever.
+ * Each transaction begins in its own turn of the event loop. If it awaits a timer or I/O, other statements on the handle
+ * become part of it. Inside a transaction, use only its `query`: a nested transaction on the same database would wait
+ * forever.
  *
  * @throws InvalidOptionError
  */

@@ -1,5 +1,11 @@
 import type { SqlConnection, SqlDialect } from './database.js';
-import { rowsOf } from './query.js';
+import { rowsOf, type Query } from './query.js';
+
+/** Resets the role: a session belongs to the login user, and is hidden from a role chosen with SET ROLE. */
+const RESET_ROLE = "(SELECT set_config('role', 'none', true)) IS NOT NULL";
+
+/** The start of a statement that the server shows unchanged: it truncates long texts, and MySQL drivers inline values. */
+const SHOWN_PREFIX = /^[^?:;]{0,100}/u;
 
 /**
  * Kills the server session whose current statement contains `tag`, a marker that we add to statements as a SQL comment.
@@ -14,14 +20,48 @@ export async function killStatement(dialect: SqlDialect, connection: SqlConnecti
   // Match the tag only after the first word: the application may quote our statement in its own, to log or EXPLAIN it.
   const pattern = `'^[[:space:]]*[[:alpha:]]+ /[*] ${tag} [*]/'`;
   if (dialect === 'postgres') {
-    // Reset the role: a session belongs to the login user, and is hidden from a role chosen with SET ROLE.
-    const resetRole = "(SELECT set_config('role', 'none', true)) IS NOT NULL";
     const terminate = `SELECT CASE WHEN wait_event ~* '^(SyncRep|WAL)' THEN false ELSE pg_terminate_backend(pid) END
-      FROM pg_stat_activity WHERE ${resetRole} AND state <> 'idle' AND query ~ ${pattern}`;
+      FROM pg_stat_activity WHERE ${RESET_ROLE} AND state <> 'idle' AND query ~ ${pattern}`;
     return rowsOf(await connection.query(terminate, [])).length > 0;
   }
   const find = `SELECT id AS id FROM information_schema.processlist WHERE info REGEXP ${pattern}`;
   const rows = rowsOf(await connection.query(find, []));
   for (const { id } of rows) await connection.query(`KILL ${Number(id)}`, []);
   return rows.length > 0;
+}
+
+/**
+ * Kills the session that runs a user's statement, which has no tag. The text must match too, because a pooler invents
+ * the session ids that its clients see.
+ *
+ * @returns whether the session was found
+ */
+export async function killSession(dialect: SqlDialect, query: Query, id: number, text: string): Promise<boolean> {
+  const prefix = SHOWN_PREFIX.exec(text)![0].trim();
+  if (dialect === 'postgres') {
+    const terminate = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE ${RESET_ROLE} AND pid = ${id}
+      AND state <> 'idle' AND wait_event IS DISTINCT FROM 'SyncRep' AND strpos(query, $1) > 0`;
+    return (await query(terminate, [prefix])).length > 0;
+  }
+  const [row] = await query(`SELECT info AS info FROM information_schema.processlist WHERE id = ${id}`);
+  if (row === undefined || !String(row['info']).includes(prefix)) return false;
+  await query(`KILL ${id}`);
+  return true;
+}
+
+/**
+ * Whether the server may be running a statement that was sent at least `seconds` ago. Any statement of that age counts,
+ * because a pooler hides the session's id. A standby, or a server that does not list its sessions, cannot rule it out.
+ */
+export async function mayBeRunning(dialect: SqlDialect, query: Query, id: number, seconds: number): Promise<boolean> {
+  const select =
+    dialect === 'postgres'
+      ? `SELECT 1 FROM pg_stat_activity WHERE ${RESET_ROLE} AND datname = current_database()
+        HAVING NOT pg_is_in_recovery() AND bool_or(pid = pg_backend_pid() AND state = 'active')
+          AND bool_or(pid = ${id} AND coalesce(state, '') NOT LIKE 'idle%' AND pid <> pg_backend_pid()
+            OR state = 'active' AND backend_type = 'client backend'
+              AND least(xact_start, query_start) < now() - interval '${seconds} seconds') IS NOT TRUE`
+      : `SELECT 1 FROM DUAL WHERE @@read_only IN ('0', 'OFF') AND NOT EXISTS (SELECT 1 FROM information_schema.processlist
+        WHERE id <> CONNECTION_ID() AND command IN ('Query', 'Execute') AND (id = ${id} OR time >= ${seconds}))`;
+  return (await query(select)).length === 0;
 }

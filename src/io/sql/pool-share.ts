@@ -32,6 +32,8 @@ const MAX_HOLD_MS = 30_000;
 
 /** How long a renewal waits for the pool before it also opens a connection outside the pool. */
 const STARVED_MS = 100;
+/** The same for other calls, which the transactions that hold the whole pool may be waiting for. */
+const CALL_STARVED_MS = 250;
 
 /** How long to wait for a connection on which to kill a statement. */
 const CONNECT_TIMEOUT_MS = 5000;
@@ -92,6 +94,8 @@ class PoolShare {
   readonly #database: Database;
   readonly #slots: Slots;
   readonly #pool: KnownPool;
+  /** Allows one connection outside the pool. Renewals have another, so that a slow call cannot delay them. */
+  readonly #overflow = new Slots(1);
 
   constructor(database: Database, pool: KnownPool) {
     this.#database = database;
@@ -106,8 +110,12 @@ class PoolShare {
    */
   async acquire(signal: AbortSignal | undefined, waitSignal = signal): Promise<RevocableConnection> {
     const tag = await this.#slots.acquire(waitSignal, isMaintenance(signal));
+    const connect = (until: AbortSignal): Promise<SqlConnection> =>
+      isMaintenance(signal) ? this.#connectUnlessAborted(until) : this.#connectOrOverflow(until);
     const connecting =
-      waitSignal === undefined ? this.#connectWithin(MAX_HOLD_MS) : this.#connectUnlessAborted(waitSignal);
+      waitSignal === undefined
+        ? withTimeout({ ...this.#waitLimit(MAX_HOLD_MS), what: 'the pool' }, connect)
+        : connect(waitSignal);
     const connection = await connecting.catch((error: unknown) => {
       this.#slots.free(tag);
       throw error;
@@ -121,7 +129,7 @@ class PoolShare {
   }
 
   /** Like `acquire`, but also tries `fallback` after a short delay, and uses whichever connection arrives first. */
-  acquireWithFallback(fallback: PoolShare, signal: AbortSignal | undefined): Promise<RevocableConnection> {
+  acquireWithFallback(fallback: PoolShare, signal: AbortSignal | undefined): Promise<SqlConnection> {
     const served = new AbortController();
     return withAnySignal([signal, served.signal], async (waitSignal) => {
       const primary = this.acquire(signal, waitSignal);
@@ -130,10 +138,35 @@ class PoolShare {
       const attempts = [primary, fallback.acquire(signal, waitSignal)];
       const first = await Promise.any(attempts).catch(() => primary);
       served.abort();
-      // Release the slower attempt's connection if it still arrives, and ignore its abort error.
-      for (const attempt of attempts) attempt.then((lease) => lease === first || lease.release(false)).catch(() => {});
-      return first;
+      return releaseOthers(attempts, first);
     });
+  }
+
+  /** Connects outside the pool if the pool has no free connection, even though this share has a free slot. */
+  async #connectOrOverflow(signal: AbortSignal): Promise<SqlConnection> {
+    const { connectExtra } = this.#pool;
+    const pooled = this.#connectUnlessAborted(signal);
+    if (connectExtra === undefined) return pooled;
+    const early = await waitAtMost(this.#waitLimit(CALL_STARVED_MS), pooled);
+    if (early !== undefined) return early;
+    const settled = new AbortController();
+    const abort = (): void => settled.abort();
+    pooled.then(abort, abort);
+    const attempts = [pooled, this.#connectOutside(connectExtra, settled.signal)];
+    return releaseOthers(attempts, await Promise.any(attempts).catch(() => pooled));
+  }
+
+  async #connectOutside(connect: Connect, signal: AbortSignal): Promise<SqlConnection> {
+    const tag = await this.#overflow.acquire(signal, false);
+    // The slot stays taken until the attempt ends, so that attempts do not pile up on a slow server.
+    const connectInSlot = async (): Promise<SqlConnection> => {
+      const connection = await this.#connectWithin(CONNECT_TIMEOUT_MS, connect).catch((error: unknown) => {
+        this.#overflow.free(tag);
+        throw error;
+      });
+      return { ...connection, release: (isBroken) => (this.#overflow.free(tag), connection.release(isBroken)) };
+    };
+    return this.#connectUnlessAborted(signal, connectInSlot);
   }
 
   /** Frees the slot once the connection is released or revoked. Never rejects. */
@@ -206,4 +239,10 @@ class PoolShare {
   #waitLimit(timeoutMs: number): WaitLimit {
     return { clock: this.#database.clock, timeoutMs, letsProcessExit: true };
   }
+}
+
+/** Returns `first`. Releases the connections of slower attempts if they still arrive, and ignores their abort errors. */
+function releaseOthers(attempts: readonly Promise<SqlConnection>[], first: SqlConnection): SqlConnection {
+  for (const attempt of attempts) attempt.then((late) => late === first || late.release(false)).catch(() => {});
+  return first;
 }

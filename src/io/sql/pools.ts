@@ -132,3 +132,8 @@ export function closeConnectionOf(query: unknown): boolean {
   connection?.destroy?.();
   return connection?.destroy !== undefined;
 }
+
+/** The process id of the server session that ran a `postgres` query. */
+export function sessionIdOf(query: unknown): unknown {
+  return (Object(query) as { readonly state?: { readonly pid?: unknown } | null }).state?.pid;
+}

@@ -6,12 +6,14 @@ import type postgres from 'postgres';
 import { isBytes } from '../../base/core/bytes.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { installed, missingPackageError } from '../../base/core/optional-package.js';
-import { backOffMs, onAbort } from '../../base/waiting/index.js';
+import { systemClock } from '../../base/core/system.js';
+import { backOffMs, onAbort, sleep } from '../../base/waiting/index.js';
 import type { ServerSettings } from '../client/settings.js';
 import type { SqlConnection } from './database.js';
+import { isRefusedLogin } from './errors.js';
 import { listenerOf, type Listen } from './listen.js';
 import { isPostgres3 } from './old-drivers.js';
-import { closeConnectionOf } from './pools.js';
+import { closeConnectionOf, sessionIdOf } from './pools.js';
 import { isReadOnly, isUnconfirmedNotice, unconfirmedError } from './postgres-errors.js';
 import { isForeignParameter, splitHosts } from './postgres-url.js';
 import { Postgres3Pool } from './postgres3-pool.js';
@@ -75,6 +77,8 @@ export class PostgresClient {
   #sql: postgres.Sql;
   #arrayTypes: Promise<postgres.Sql['options']> | undefined;
   #replacements = 0;
+  /** The backoff after the latest failed connection attempt. Each failure creates a new object. */
+  #backoff: { readonly ms: number } | undefined;
   /** How many commits the server has acknowledged without confirmation from a standby. */
   #unconfirmedCommits = 0;
   #isOpen = true;
@@ -105,7 +109,7 @@ export class PostgresClient {
       signal.throwIfAborted();
       return (query = sql.unsafe(...args));
     };
-    const answer = this.#preparer.query(unsafe, text, withTypes(sql, values));
+    const answer = this.#withFreshLogin(() => this.#preparer.query(unsafe, text, withTypes(sql, values)));
     const unwatch = onAbort(signal, () => {
       const isQueued = (query as { readonly state?: unknown }).state === null; // the query has no connection yet
       if (isQueued) void query.cancel();
@@ -126,11 +130,12 @@ export class PostgresClient {
   async reserve(infersTypes = false): Promise<SqlConnection> {
     if (this.#version3Pool !== undefined) return this.#reserveFrom(this.#version3Pool, infersTypes);
     const sql = this.#sql;
-    const connection = await sql.reserve();
+    const connection = await this.#withFreshLogin(() => sql.reserve());
     let lastQuery: PromiseLike<readonly Row[]> | undefined;
     const unsafe: Unsafe<readonly Row[]> = (...args) => (lastQuery = connection.unsafe(...args));
     return {
       driver: withoutPreparing(connection),
+      sessionId: () => sessionIdOf(lastQuery),
       query: (text, values) =>
         this.#awaitRows(sql, this.#preparer.query(unsafe, text, withTypes(sql, values, infersTypes))),
       release: (isBroken) => {
@@ -148,6 +153,21 @@ export class PostgresClient {
     await Promise.all([this.#sql.end({ timeout: 0 }), this.#version3Pool?.close()]).catch(this.#options.report);
   }
 
+  /**
+   * During its backoff, the driver rejects calls with its previous error, without connecting. Callers do not retry a
+   * refused login, so such a call is repeated after the backoff.
+   */
+  async #withFreshLogin<Result>(call: () => PromiseLike<Result>): Promise<Result> {
+    const backoff = this.#backoff;
+    try {
+      return await call();
+    } catch (error) {
+      if (backoff === undefined || backoff !== this.#backoff || !isRefusedLogin(error)) throw error;
+      await sleep(systemClock, backoff.ms + 1); // the driver uses real timers
+      return call();
+    }
+  }
+
   async #reserveFrom(pool: Postgres3Pool, infersTypes: boolean): Promise<SqlConnection> {
     const types = infersTypes && (await this.#fetchArrayTypes());
     const client = await pool.acquire();
@@ -156,9 +176,11 @@ export class PostgresClient {
       Object.assign(sql.options.parsers, types.parsers);
       Object.assign(sql.options.serializers, types.serializers);
     }
-    const unsafe: Unsafe<readonly Row[]> = (...args) => sql.unsafe(...args);
+    let lastQuery: unknown;
+    const unsafe: Unsafe<readonly Row[]> = (...args) => (lastQuery = sql.unsafe(...args));
     return {
       driver: withoutPreparing(sql),
+      sessionId: () => sessionIdOf(lastQuery),
       query: async (text, values) => {
         if (client.isLost) throw new Error('Connection closed');
         return this.#awaitRows(sql, this.#preparer.query(unsafe, text, withTypes(sql, values, infersTypes)));
@@ -213,7 +235,7 @@ export class PostgresClient {
       onclose: () => void (this.isConnected = false),
       onnotice: (notice) => void (isUnconfirmedNotice(notice) && this.#unconfirmedCommits++),
       connect_timeout: callTimeoutMs / hosts.length / 1000,
-      backoff: (retries) => backOffMs(RECONNECT_BACKOFF, retries + 1, random) / 1000,
+      backoff: (retries) => (this.#backoff = { ms: backOffMs(RECONNECT_BACKOFF, retries + 1, random) }).ms / 1000,
       prepare: this.#options.prepares === true, // `unsafe` still prepares only when it is asked to
       fetch_types: false,
       ...(hosts.length > 1 && { target_session_attrs: 'primary' }),

@@ -1,7 +1,7 @@
 /** Wraps a pooled connection so that it can be taken away from a call that has timed out or been aborted. */
 import { deferred } from '../../base/waiting/index.js';
 import type { SqlConnection, SqlDialect } from './database.js';
-import { databaseUnavailable } from './leased-connection.js';
+import { abandonedError } from './leased-connection.js';
 import { isUnconfirmedNotice, unconfirmedError } from './postgres-errors.js';
 
 /** A `pg` client, which emits the server's notices. */
@@ -76,5 +76,3 @@ export class RevocableConnection implements SqlConnection {
     this.#isUnconfirmed ||= isUnconfirmedNotice(notice);
   };
 }
-
-const abandonedError = (): Error => databaseUnavailable(new Error('a statement had no answer in time'));

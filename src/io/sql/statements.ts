@@ -52,7 +52,7 @@ export class Statements {
   /** Whether a user statement has ended the transaction early, so that part of the work may already be committed. */
   isSplit = false;
   readonly dialect: SqlDialect;
-  readonly #connection: LeasedConnection;
+  readonly connection: LeasedConnection;
   readonly #bounds: TransactionBounds;
   readonly #warnOnce: WarnOnce;
   /** The running and queued statements, in execution order. */
@@ -70,7 +70,7 @@ export class Statements {
   #isDriverExposed = false;
 
   constructor(connection: LeasedConnection, dialect: SqlDialect, bounds: TransactionBounds, warnOnce: WarnOnce) {
-    this.#connection = connection;
+    this.connection = connection;
     this.dialect = dialect;
     this.#bounds = bounds;
     this.#warnOnce = warnOnce;
@@ -79,7 +79,7 @@ export class Statements {
 
   readonly run: Query = async (text, values = []) => {
     const parameters = [...values];
-    return this.#send(text, () => this.#connection.query(withoutPrepareMark(text), parameters));
+    return this.#send(text, () => this.connection.query(withoutPrepareMark(text), parameters));
   };
 
   /** Whether a statement has failed, even if the user's code caught the error. */
@@ -90,17 +90,17 @@ export class Statements {
   /** The driver's own connection, if it is known. */
   exposeDriver(): unknown {
     this.#isDriverExposed = true;
-    return this.#connection.driver;
+    return this.connection.driver;
   }
 
   /** Marks the connection to be closed on release instead of reused. */
   discardConnection(): void {
-    this.#connection.isBroken = true;
+    this.connection.isBroken = true;
   }
 
   /** Queues a statement that `call` sends directly through the driver. */
   sendByDriver(text: string, call: () => unknown): Promise<unknown> {
-    return this.#send(text, () => this.#connection.call(call));
+    return this.#send(text, () => this.connection.call(call, text));
   }
 
   async #send<Result>(text: string, call: () => Promise<Result>): Promise<Result> {
@@ -139,7 +139,7 @@ export class Statements {
     let result: Result;
     try {
       if (this.#state === 'closed' && isDataStatement(text)) {
-        await this.#bounds.begin(this.#connection.query);
+        await this.#bounds.begin(this.connection.query);
         this.#state = 'open';
       }
       result = await call();
@@ -157,7 +157,7 @@ export class Statements {
 
   async #afterSuccess(text: string): Promise<void> {
     const control = transactionControlOf(text);
-    const isStillOpen = await isInTransaction(this.dialect, this.#connection.query);
+    const isStillOpen = await isInTransaction(this.dialect, this.connection.query);
     const isNewTransaction = control !== undefined && (control !== 'begin' || this.dialect === 'mysql');
     if (!isStillOpen || isNewTransaction) this.#markSplit(text);
     if (isStillOpen) this.#state = 'open';
@@ -170,7 +170,7 @@ export class Statements {
     const dialect = this.dialect;
     this.#failure = { error, isFinal: false };
     const isEnded = transactionControlOf(text) === 'commit' ? undefined : endsTransaction(dialect, error);
-    if (!(isEnded ?? !(await isInTransaction(dialect, this.#connection.query)))) return;
+    if (!(isEnded ?? !(await isInTransaction(dialect, this.connection.query)))) return;
     if (dialect === 'mysql' && commitsImplicitly(text)) this.#markSplit(text);
     else this.fail(error);
   }
@@ -195,7 +195,7 @@ export class Statements {
     const failure = this.#failure;
     if (failure?.isFinal === true) throw failure.error;
     if (this.dialect !== 'postgres' || (failure === null && !this.#isDriverExposed)) return;
-    await this.#connection.query('SELECT 1').catch((error: unknown) => {
+    await this.connection.query('SELECT 1').catch((error: unknown) => {
       throw failure?.error ?? error;
     });
   }
@@ -208,6 +208,7 @@ export class Statements {
    */
   async abandon(error: unknown): Promise<unknown> {
     this.#isFinished = true;
+    this.connection.isAbandoned = true;
     await Promise.allSettled(this.#running);
     const failure = this.#failure;
     if (failure === null) return error;

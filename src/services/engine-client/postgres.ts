@@ -64,18 +64,23 @@ export function openConnections(
   const client = open(max);
   const connect: Connect = () => client.reserve();
   const forUser: Connect = () => client.reserve(true);
-  const connectExtra: Connect = () => {
+  const connectExtra = (infersTypes = false): ReturnType<Connect> => {
     const extra = open(1);
-    return connectOnce({ end: () => extra.close() }, () => () => extra.reserve());
+    return connectOnce({ end: () => extra.close() }, () => () => extra.reserve(infersTypes));
   };
   // An overflow connection outside the pool is needed only if application code shares the pool, and so can exhaust it.
   const knownPool = { size: max, share, connect, connectExtra: share < max ? connectExtra : undefined };
+  const userPool = {
+    ...knownPool,
+    connect: forUser,
+    connectExtra: knownPool.connectExtra && (() => connectExtra(true)),
+  };
   const database = registerPool(client, new Database({ dialect: 'postgres', connect, clock }), knownPool);
   const listeners = new Map<string, PostgresClient>();
   return {
     database,
     securityWarning: client.securityWarning,
-    forUser: registerPool({ listen: client.listen }, database.through(forUser), { size: max, share, connect: forUser }),
+    forUser: registerPool({ listen: client.listen }, database.through(forUser), userPool),
     async listen(channel, ...callbacks) {
       void listeners.get(channel)?.close(); // the old connection may be unresponsive
       const listener = open(1);

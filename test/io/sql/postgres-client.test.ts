@@ -43,3 +43,16 @@ it('closing a client also ends its reserved connections', async () => {
   await client.close();
   expect(end).toHaveBeenCalledTimes(2);
 });
+
+it('a refused login is retried only if the driver repeated it without connecting', async () => {
+  const refusal = Object.assign(new Error('refused'), { code: '28P01' });
+  const unsafe = vi.fn(async () => []);
+  const postgres = vi.fn((_url: string, _options: { backoff(retries: number): number }) => ({ unsafe, options: {} }));
+  const options = { ...checkServerOptions({}), url: 'postgres://db.test/db' };
+  const client = new PostgresClient(postgres as unknown as Postgres, options, 1);
+  const select = () => client.query('SELECT 1', [], new AbortController().signal);
+  unsafe.mockImplementationOnce(() => (postgres.mock.lastCall![1].backoff(0), Promise.reject(refusal)));
+  await expect(select()).rejects.toBe(refusal);
+  unsafe.mockRejectedValueOnce(refusal);
+  expect(await select()).toEqual([]);
+});

@@ -9,7 +9,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { installed, missingPackageError } from '../../../base/core/optional-package.js';
 import { pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { sleep, soon } from '../../../base/waiting/index.js';
+import { sleep } from '../../../base/waiting/index.js';
 import { borrowConnections } from '../../../io/sql/table-access.js';
 import { type Database, type SqlConnection } from '../../../io/sql/database.js';
 import { sqliteDatabase, type SqliteHandle } from '../../../io/sql/drivers.js';
@@ -130,7 +130,6 @@ export function betweenUserStatements(database: Database): Database {
   return database.through(async () => {
     for (let waitedMs = 0; waitedMs < MAX_WAIT_MS; waitedMs += POLL_MS) {
       const connection = await database.reserve();
-      await new Promise<void>((resolve) => soon(database.clock, resolve));
       const handle = Object(connection.driver) as Readonly<Record<string, unknown>>;
       const isClosed = (handle['isOpen'] ?? handle['open']) === false;
       if (isClosed || (handle['inTransaction'] ?? handle['isTransaction']) !== true) return connection;

@@ -6,6 +6,7 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import { sleepInBackground } from '../../../base/waiting/index.js';
 import { classifySqlError } from '../../../io/sql/errors.js';
+import { handlerTransaction } from '../../../io/sql/handler-share.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statementsOf } from '../../../io/sql/statements.js';
 import type { RecordPage, StoredRecord } from '../engine.js';
@@ -130,7 +131,7 @@ class TransactionRunner {
     run.releasing.throwIfAborted();
     assignment.requireValid();
     try {
-      await this.#table.database.transaction(work);
+      await handlerTransaction(this.#table.database, work, { signal, waitSignal: run.releasing });
     } catch (error) {
       signal.throwIfAborted();
       if (isDatabaseError(error, current !== undefined)) throw error;
@@ -174,7 +175,9 @@ class TransactionRunner {
   }
 
   async #commitPosition(offset: number, deadLetterJson: string | null): Promise<void> {
-    await this.#table.database.transaction((query) => this.#writePosition(query, offset, deadLetterJson));
+    const { signal } = this.#run;
+    const write = (query: Query): Promise<void> => this.#writePosition(query, offset, deadLetterJson);
+    await handlerTransaction(this.#table.database, write, { signal, waitSignal: signal });
     this.#run.advance(offset);
   }
 }

@@ -7,6 +7,7 @@ import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.js';
 import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import { locateAndPrepare } from '../../../io/sql/format.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
+import { scopeToCall } from '../../../io/sql/pool-share.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { createTableSql } from '../../../io/sql/schema.js';
 import { statement } from '../../../io/sql/statement.js';
@@ -102,7 +103,7 @@ export class PositionTable {
     first: () => Promise<number>,
     metadata: CommitMetadata = {},
   ): Promise<StoredOffset & ResumePoint> {
-    const { database } = this;
+    const database = scopeToCall(this.database);
     if (!this.#exists) await this.prepare(claim.name);
     const table = this.#table;
     this.#exists = false; // until the statements below succeed
@@ -157,7 +158,7 @@ export class PositionTable {
 
   /** The positions of a group. A missing table has none. */
   async read(stream: StreamInfo, group: string): Promise<Offsets> {
-    const { database } = this;
+    const database = scopeToCall(this.database);
     const names = Array.from({ length: stream.partitions }, (_, partition) => rowName(stream, group, partition));
     const placeholders = names.map((_, at) => `$${at + 1}`).join(', ');
     const select = statement(
@@ -229,7 +230,7 @@ export class PositionTable {
    * with its positions.
    */
   async #tableFor(row: string): Promise<string> {
-    const [{ database }, name] = [this, this.#table];
+    const [database, name] = [scopeToCall(this.database), this.#table];
     if (this.#qualifier === undefined || name.includes('.')) return name;
     const group = row.replace(/\d+$/, '');
     const candidates = [this.#qualifier + name, name, ...(database.dialect === 'postgres' ? [`public.${name}`] : [])];

@@ -3,6 +3,7 @@
  * dead letter.
  */
 import { autocommitWrite } from '../../../io/sql/autocommit.js';
+import { scopeToCall } from '../../../io/sql/pool-share.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
 import { textOf } from '../../../io/sql/template.js';
@@ -55,7 +56,7 @@ export class DeadLetterReplayGuard {
         if (offset < (positions.get(letter.partition) ?? Infinity)) continue;
         partitions.add(letter.partition);
         const row = { name: this.#nameOf(letter), owner: '' };
-        await autocommitWrite(this.#table.database, (query) => this.#table.insert(query, row, offset));
+        await autocommitWrite(scopeToCall(this.#table.database), (query) => this.#table.insert(query, row, offset));
       }
       from = page.next > from ? page.next : range.until;
     }
@@ -64,7 +65,7 @@ export class DeadLetterReplayGuard {
 
   /** Reads the rows of one partition, or of all. */
   async load(partition?: number): Promise<void> {
-    const { database, name } = this.#table;
+    const [database, { name }] = [scopeToCall(this.#table.database), this.#table];
     const prefix = `${this.#stream.id}/${this.#group}/${partition === undefined ? '' : `${partition}/`}`;
     const select = `SELECT name, place FROM ${name} WHERE substr(name, 1, ${prefix.length}) = $1`;
     const rows = await database.retryConflicts(() => database.connection((query) => this.#run(query, select, prefix)));
@@ -74,7 +75,8 @@ export class DeadLetterReplayGuard {
   /** Allows the loaded records at or after `from` to be applied again, as a seek requires. */
   async reset(from: number): Promise<void> {
     for (const [name, offset] of this.#offsetsByRow)
-      if (offset >= from) await autocommitWrite(this.#table.database, (query) => this.#mark(query, name, ''));
+      if (offset >= from)
+        await autocommitWrite(scopeToCall(this.#table.database), (query) => this.#mark(query, name, ''));
   }
 
   /** Returns whether this transaction should apply a record. If the record is guarded, also marks it as applied. */

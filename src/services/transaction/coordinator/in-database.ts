@@ -2,6 +2,7 @@ import { isInstance } from '../../../base/core/copies.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { FinalError } from '../../../base/waiting/retry-decision.js';
+import { handlerTransaction, inHandlerShare } from '../../../io/sql/handler-share.js';
 import type { Query } from '../../../io/sql/query.js';
 import {
   branchKinds,
@@ -50,15 +51,22 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
     checkResult(context.branch, result, 'failed');
     return result;
   };
+  const runFenced = <Value>(context: BranchContext, name: 'run' | 'confirm', step: DatabaseWork<Value>['run']) =>
+    inHandlerShare(
+      fence.database,
+      step,
+      (tracked) => fence.run(operation(context, name), tracked),
+      name === 'run' ? context : {},
+    );
   const run = async (context: BranchContext): Promise<Result> =>
-    resultOf(await fence.run(operation(context, 'run'), runAndCheck(context)), context);
+    resultOf(await runFenced(context, 'run', runAndCheck(context)), context);
   const branch: RecallingBranch<Result> = {
     run,
     recall: async (context) => ((await fence.settle(operation(context, 'run'))) ? [await run(context)] : null),
-    ...(confirm && { confirm: (context) => fence.run(operation(context, 'confirm'), (query) => confirm(query)) }),
+    ...(confirm && { confirm: (context) => runFenced(context, 'confirm', (query) => confirm(query)) }),
     ...(cancel && {
       cancel: (context) =>
-        fence.database.transaction(async (query) => {
+        handlerTransaction(fence.database, async (query) => {
           const verdict = await fence.enter(query, { ...operation(context, 'cancel'), undoes: 'run' });
           if (verdict === 'first' || (alwaysCancel && verdict === 'empty')) await cancel(query);
           else if (verdict === 'empty' && callsAfterRun.has(context)) throw missingFenceRowError(fence);
@@ -69,10 +77,14 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
   jointWorks.set(branch, {
     fence,
     run: (context, beforeCommit) =>
-      fence.database.transaction(async (query) => {
-        const answer = await fence.runIn(query, operation(context, 'run'), runAndCheck(context));
-        await beforeCommit(query, resultOf(answer, context));
-      }),
+      handlerTransaction(
+        fence.database,
+        async (query) => {
+          const answer = await fence.runIn(query, operation(context, 'run'), runAndCheck(context));
+          await beforeCommit(query, resultOf(answer, context));
+        },
+        context,
+      ),
   });
   return branch;
 }

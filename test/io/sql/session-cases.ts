@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest';
+import { killSession, mayBeRunning } from '../../../src/io/sql/kill-statement.js';
+import { statementsOf } from '../../../src/io/sql/statements.js';
+import type { DatabaseFixture } from '../../services/transaction/databases.js';
+
+export function sessionCases(here: DatabaseFixture): void {
+  it("finds a user's running statement, and kills it only if its session id and text match", async () => {
+    const { database, dialect } = here;
+    const text = dialect === 'postgres' ? 'SELECT pg_sleep($1)' : 'SELECT SLEEP(?)';
+    let id = 0;
+    const ended = database
+      .transaction((query) => ((id = statementsOf(query)!.connection.sessionId), query(text, [60])))
+      .catch((error: unknown) => error);
+    await database.connection(async (query) => {
+      await expect.poll(() => mayBeRunning(dialect, query, id, 1000)).toBe(true);
+      expect(await mayBeRunning(dialect, query, 0, 0)).toBe(true);
+      expect(await killSession(dialect, query, id, 'DELETE')).toBe(false);
+      expect(await killSession(dialect, query, 0, text)).toBe(false);
+      await expect.poll(() => killSession(dialect, query, id, text)).toBe(true);
+      expect(await ended).toBeInstanceOf(Error);
+      await expect.poll(() => mayBeRunning(dialect, query, id, 1000)).toBe(false);
+    });
+  });
+}

@@ -1,0 +1,119 @@
+import { EventEmitter } from 'node:events';
+import Sqlite from 'libsql';
+import { expect, it } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { postgresDatabase, sqliteDatabase } from '../../../src/entries/sql.js';
+import { memoryStreams } from '../../../src/entries/stream.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { handlerTransaction } from '../../../src/io/sql/handler-share.js';
+import { scopeToCall } from '../../../src/io/sql/pool-share.js';
+import { Slots } from '../../../src/io/sql/slots.js';
+import { Traffic } from '../../stress/traffic/harness.js';
+
+/** A database on a mock `pg` pool that never answers the statement `unanswered`. */
+function setUp(max: number, unanswered = 'UPDATE') {
+  const { clock } = new Traffic();
+  const server = { isRunning: true, canKill: true, held: 0, closed: 0 };
+  async function query(text: string): Promise<object[]> {
+    if (text.includes('pg_terminate_backend')) return server.canKill ? [{}] : [];
+    if (text.includes('pg_stat_activity')) return server.isRunning ? [] : [{}];
+    return text === unanswered ? deferred<object[]>().promise : [];
+  }
+  class Pool extends EventEmitter {
+    readonly options = { max };
+    readonly #slots = new Slots(max);
+    async connect() {
+      await this.#slots.acquire(undefined, true);
+      server.held++;
+      const release = (isBroken?: boolean) => (server.held--, (server.closed += Number(isBroken)), this.#slots.free());
+      return { query, release };
+    }
+    async end() {}
+  }
+  async function outcomeAfter(ms: number, call: Promise<unknown>): Promise<string> {
+    let outcome = 'waiting';
+    call.then(
+      () => (outcome = 'done'),
+      (error: NodeJS.ErrnoException) => (outcome = error.code ?? error.message),
+    );
+    await clock.run(ms);
+    return outcome;
+  }
+  return { database: postgresDatabase(new Pool(), { clock }), server, outcomeAfter };
+}
+
+const times = (length: number, call: () => Promise<unknown>) => Promise.all(Array.from({ length }, call));
+
+it.each([1, 10])('transactions that hold a whole pool of %i can await engine calls', async (max) => {
+  const { database, server, outcomeAfter } = setUp(max);
+  const order = () => database.transaction(() => scopeToCall(database).connection((query) => query('SELECT 1')));
+  expect([await outcomeAfter(6000, times(20, order)), server.held]).toEqual(['done', 0]);
+});
+
+it('handlers that wait for a lock hold four fifths of the pool, and are not cut short', async () => {
+  const { database, server, outcomeAfter } = setUp(10);
+  const handlers = times(12, () => handlerTransaction(database, (query) => query('UPDATE')));
+  expect([await outcomeAfter(100_500, handlers), server.held, server.closed]).toEqual(['waiting', 8, 0]);
+});
+
+it.each([1, 2, 10])('%i handlers that wait for each other may hold the whole pool', async (max) => {
+  const { database, outcomeAfter } = setUp(max);
+  const all = deferred();
+  let started = 0;
+  const meet = () => handlerTransaction(database, () => (++started === max ? all.resolve() : all.promise));
+  expect(await outcomeAfter(1500, times(max, meet))).toBe('done');
+});
+
+it.each([
+  ['BEGIN', 'database-unavailable'],
+  ['UPDATE', 'database-unavailable'],
+  ['COMMIT', 'commit-unknown'],
+])('an unanswered %s that the server does not run fails with %s', async (text, code) => {
+  const { database, server, outcomeAfter } = setUp(1, text);
+  server.isRunning = false;
+  const transaction = database.transaction((query) => query('UPDATE'));
+  expect([await outcomeAfter(15_000, transaction), server.closed]).toEqual([code, 1]);
+});
+
+it("an unanswered ROLLBACK ends with the work's error", async () => {
+  const { database, outcomeAfter } = setUp(1, 'ROLLBACK');
+  const transaction = database.transaction(() => Promise.reject(new Error('refused')));
+  expect(await outcomeAfter(3000, transaction)).toBe('refused');
+});
+
+it.each([
+  ['UPDATE', true, 'database-unavailable'],
+  ['UPDATE', false, 'waiting'],
+  ['COMMIT', true, 'waiting'],
+])('an attempt that is aborted during %s (can be killed: %s) is %s', async (text, canKill, outcome) => {
+  const { database, server, outcomeAfter } = setUp(4, text);
+  server.canKill = canKill;
+  const attempt = handlerTransaction(database, (query) => query('UPDATE'), { signal: AbortSignal.abort() });
+  expect(await outcomeAfter(3000, attempt)).toBe(outcome);
+});
+
+it('a SQLite rollback does not undo the writes of code that was already running', async () => {
+  const handle = new Sqlite(':memory:');
+  handle.exec('CREATE TABLE sent (id integer)');
+  const refused = sqliteDatabase(handle)
+    .transaction((query) => query('SELECT * FROM missing'))
+    .catch(() => {});
+  for (let id = 0; id < 100; id++) await Promise.resolve(handle.exec(`INSERT INTO sent VALUES (${id})`));
+  await refused;
+  expect(handle.prepare('SELECT * FROM sent').all()).toHaveLength(100);
+});
+
+it("a consumer with slow handlers does not yield to the event loop inside SQLite's transaction", async () => {
+  const [handle, clock] = [new Sqlite(':memory:'), new VirtualClock()];
+  const [yields, done] = [new Set<boolean>(), deferred()];
+  let now = 0;
+  clock.now = () => now;
+  clock.soon = (callback) => void setImmediate(() => (yields.add(handle.inTransaction), callback()));
+  await using streams = memoryStreams({ clock });
+  const stream = streams.stream<number>('sales', { partitions: 1 });
+  await stream.append([{ data: 1 }, { data: 2 }]);
+  const database = sqliteDatabase(handle, { clock });
+  stream.consume('sum', ({ data }) => (data === 1 ? (now += 20) : done.resolve()), { database });
+  await done.promise;
+  expect([...yields]).toEqual([false]);
+});
