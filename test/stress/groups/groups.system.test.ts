@@ -1,0 +1,10 @@
+import { budget } from '../../support/budget.js';
+import { CALL_DURATIONS, FAULTS } from '../traffic/harness.js';
+import { groupSuite } from './scenarios.js';
+
+groupSuite(
+  budget([2], [2, 10]).flatMap((consumers) =>
+    budget([1, 30_000], CALL_DURATIONS).map((handlerMs) => ({ handlerMs, consumers })),
+  ),
+  budget(FAULTS.slice(0, 1), FAULTS),
+);
