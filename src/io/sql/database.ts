@@ -121,17 +121,14 @@ export class Database {
   qualifier = '';
   /** The timeout for BEGIN. A pool of a known driver has a default. @internal */
   beginTimeoutMs: number | undefined;
+  /** Whether callers get their connections in a new turn of the event loop. Set by `withOwnTurns`. @internal */
+  needsOwnTurn: boolean | undefined;
   /** Records the driver's pool that this database was created from. Set by `registerPool`. @internal */
   declare readonly poolOrigin?: { readonly pool: object; readonly database: Database };
   readonly #connect: DatabaseOptions['connect'];
   readonly #maxRetries: number;
   readonly #random: () => number;
   #openTransaction: Query | undefined;
-  /**
-   * Whether a caller gets its connection in a new turn of the event loop. Code that is already running then cannot send
-   * statements into the caller's transaction through SQLite's shared handle.
-   */
-  #needsOwnTurn: boolean;
   #warnOnce: WarnOnce | undefined;
 
   /** @throws InvalidOptionError */
@@ -140,7 +137,6 @@ export class Database {
     checkOptionKeys('Database', options, `dialect connect ${SHARED_OPTION_KEYS}`);
     if (!DIALECTS.includes(dialect)) throw new InvalidOptionError('dialect', dialect, 'postgres, mysql or sqlite');
     this.dialect = dialect;
-    this.#needsOwnTurn = dialect === 'sqlite';
     this.#connect = checkFunction('connect', connect);
     this.#maxRetries = checkNumber('maxRetries', maxRetries, { min: 0, integer: true });
     this.clock = checkClock(clock);
@@ -236,7 +232,7 @@ export class Database {
     const { dialect, clock } = this;
     const copy = new Database({ dialect, connect, clock, maxRetries: this.#maxRetries, random: this.#random });
     copy.ownerLogging = this.ownerLogging;
-    copy.#needsOwnTurn = false; // `connect` reserves its connections from this database
+    copy.needsOwnTurn = false; // `connect` reserves its connections from this database
     return copy;
   }
 
@@ -281,7 +277,7 @@ export class Database {
   async reserve(): Promise<SqlConnection> {
     try {
       const connection = await this.#connect();
-      if (this.#needsOwnTurn) await new Promise<void>((resolve) => soon(this.clock, resolve));
+      if (this.needsOwnTurn) await new Promise<void>((resolve) => soon(this.clock, resolve));
       return connection;
     } catch (error) {
       throw databaseUnavailable(error, this.dialect === 'postgres' ? tlsRemedyFor(error) : undefined);

@@ -191,9 +191,9 @@ export type { SqliteHandle };
  * Creates a `Database` for SQLite from a `better-sqlite3`, `libsql` or `node:sqlite` handle. Transactions run one at
  * a time.
  *
- * Each transaction begins in its own turn of the event loop. If it awaits a timer or I/O, other statements on the handle
- * become part of it. Inside a transaction, use only its `query`: a nested transaction on the same database would wait
- * forever.
+ * Other statements on the handle become part of the running transaction. Once an app, jobs, streams or a store use the
+ * database, that happens only while the transaction awaits a timer or I/O. Inside a transaction, use only its `query`:
+ * a nested transaction on the same database would wait forever.
  *
  * @throws InvalidOptionError
  */

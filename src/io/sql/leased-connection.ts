@@ -15,6 +15,8 @@ export class LeasedConnection {
   readonly #connection: SqlConnection;
   /** Whether to close the connection on release instead of reusing it. */
   isBroken = false;
+  /** Whether pending statements are tracked, for a `StatementWatch`. */
+  isWatched = false;
   /** Whether the library opened the transaction for a user's handler. */
   isForHandler = false;
   /** Whether the transaction's work has failed, so that only the rollback remains. */
@@ -69,10 +71,11 @@ export class LeasedConnection {
    */
   async call<Result>(send: () => Result | PromiseLike<Result>, text: string): Promise<Result> {
     if (this.#isRevoked) throw abandonedError();
-    const { promise, resolve, reject } = deferred<Result>();
-    const statement = { text, reject };
-    this.#pending.add(statement);
+    let statement: PendingStatement | undefined;
     try {
+      if (!this.isWatched) return await send();
+      const { promise, resolve, reject } = deferred<Result>();
+      this.#pending.add((statement = { text, reject }));
       Promise.resolve(send()).then(resolve, reject);
       return await promise;
     } catch (error) {
@@ -80,7 +83,7 @@ export class LeasedConnection {
       this.isBroken = true;
       throw databaseUnavailable(error);
     } finally {
-      this.#pending.delete(statement);
+      if (statement) this.#pending.delete(statement);
     }
   }
 }

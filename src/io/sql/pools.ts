@@ -137,3 +137,12 @@ export function closeConnectionOf(query: unknown): boolean {
 export function sessionIdOf(query: unknown): unknown {
   return (Object(query) as { readonly state?: { readonly pid?: unknown } | null }).state?.pid;
 }
+
+/**
+ * Makes each later transaction of a SQLite database begin in a new turn of the event loop. Handlers that are already
+ * running then cannot send statements into it through the shared handle.
+ */
+export function withOwnTurns(database: Database): Database {
+  if (database.dialect === 'sqlite') database.needsOwnTurn ??= true;
+  return database;
+}

@@ -30,6 +30,7 @@ export class StatementWatch {
   constructor(database: Database, connection: LeasedConnection) {
     this.#database = database;
     this.#connection = connection;
+    connection.isWatched = true;
     this.#schedule();
   }
 

@@ -14,7 +14,7 @@ import { classifySqlError, fullReasonOf, isForbidden, isPermanent, isRefusedLogi
 import { checkFormatIn, prepareOrWarn } from './format.js';
 import { listenerOf, type Listen } from './listen.js';
 import { UNQUALIFIED, currentQualifier, locate, qualifyTables, qualifierIn, type TableLocation } from './locate.js';
-import { poolOf, setsUpConnections } from './pools.js';
+import { poolOf, setsUpConnections, withOwnTurns } from './pools.js';
 import { postgresError } from './postgres-errors.js';
 import { rowsOf, type DriverQuery, type Query } from './query.js';
 import { scopeToCall } from './pool-share.js';
@@ -133,7 +133,7 @@ export class TableAccess<Session> {
   constructor(connections: Connections, tables: Tables<Session>) {
     const { database } = connections;
     this.#connections = connections;
-    this.database = database;
+    this.database = withOwnTurns(database);
     this.schema = tables.schema;
     this.#tables = tables;
     this.#bounds = database.dialect === 'postgres' ? postgresBounds(tables) : BOUNDS[database.dialect];

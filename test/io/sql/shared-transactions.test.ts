@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events';
 import Sqlite from 'libsql';
 import { expect, it } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
+import { openApp } from '../../../src/entries/app.js';
 import { postgresDatabase, sqliteDatabase } from '../../../src/entries/sql.js';
 import { memoryStreams } from '../../../src/entries/stream.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
@@ -95,9 +96,8 @@ it.each([
 it('a SQLite rollback does not undo the writes of code that was already running', async () => {
   const handle = new Sqlite(':memory:');
   handle.exec('CREATE TABLE sent (id integer)');
-  const refused = sqliteDatabase(handle)
-    .transaction((query) => query('SELECT * FROM missing'))
-    .catch(() => {});
+  await using app = await openApp(sqliteDatabase(handle));
+  const refused = app.database.transaction((query) => query('SELECT * FROM missing')).catch(() => {});
   for (let id = 0; id < 100; id++) await Promise.resolve(handle.exec(`INSERT INTO sent VALUES (${id})`));
   await refused;
   expect(handle.prepare('SELECT * FROM sent').all()).toHaveLength(100);

@@ -13,6 +13,7 @@ import { sleep } from '../../../base/waiting/index.js';
 import { borrowConnections } from '../../../io/sql/table-access.js';
 import { type Database, type SqlConnection } from '../../../io/sql/database.js';
 import { sqliteDatabase, type SqliteHandle } from '../../../io/sql/drivers.js';
+import { withOwnTurns } from '../../../io/sql/pools.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
 import { sqliteQuery } from '../../../io/sql/sqlite-query.js';
 import type { Drivers, OpenDatabase, OpenedDatabase } from './databases.js';
@@ -127,7 +128,7 @@ function withReopening(database: Database, first: Handle, open: (file: string) =
  * nothing but SQLite, so no code of the user runs before they end.
  */
 export function betweenUserStatements(database: Database): Database {
-  return database.through(async () => {
+  return withOwnTurns(database).through(async () => {
     for (let waitedMs = 0; waitedMs < MAX_WAIT_MS; waitedMs += POLL_MS) {
       const connection = await database.reserve();
       const handle = Object(connection.driver) as Readonly<Record<string, unknown>>;

@@ -8,6 +8,7 @@ import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import { locateAndPrepare } from '../../../io/sql/format.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { scopeToCall } from '../../../io/sql/pool-share.js';
+import { withOwnTurns } from '../../../io/sql/pools.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { createTableSql } from '../../../io/sql/schema.js';
 import { statement } from '../../../io/sql/statement.js';
@@ -83,7 +84,7 @@ export class PositionTable {
   constructor(database: Database, name: string, { log }: LogOptions = {}, qualifier?: string) {
     this.#qualifier = qualifier;
     this.#logging = { log };
-    this.database = checkDatabase(database);
+    this.database = withOwnTurns(checkDatabase(database));
     this.#table = checkTable('table', name);
   }
 
