@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { memoryStreams, type Streams } from '../../../src/entries/stream.js';
+import { memoryStreams, type StreamOptions, type Streams } from '../../../src/entries/stream.js';
 import { sqlStreams } from '../../../src/entries/stream/sql.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { sqliteAt } from '../jobs/sql/fixtures.js';
@@ -73,13 +73,49 @@ describe.each(['in memory', 'in the log of a member', 'in the snapshot of a memb
   });
 });
 
-it('on SQL, the window in the status ends at the newest trimmed record', async () => {
-  const { clock } = new World([]);
-  await using streams = sqlStreams({ database: sqliteAt(clock) });
-  const stream = streams.stream('s', { partitions: 3 });
-  await stream.append(sale('a'));
-  expect((await stream.status()).idWindowMs).toBe(WEEK);
-  clock.advance(HOUR);
-  await stream.trim('end');
-  expect((await stream.status()).idWindowMs).toBe(HOUR);
+describe('given ids of trimmed records on SQL', () => {
+  function setUp(options: StreamOptions = {}) {
+    const { clock } = new World([]);
+    const database = sqliteAt(clock);
+    const streams = sqlStreams({ database });
+    onTestFinished(() => streams.close());
+    const stream = streams.stream('s', options);
+    const trimAfter = (ms: number) => (clock.advance(ms), stream.trim('end'));
+    const run = (text: string) => database.transaction(async (query) => query(text, []));
+    return { clock, stream, trimAfter, run };
+  }
+
+  it('remembers a record for the window in the status, and again after its next append', async () => {
+    const { clock, stream, trimAfter } = setUp({ partitions: 3 });
+    for (let round = 0; round < 2; round++) {
+      expect(await stream.append(sale('a'))).toMatchObject({ added: 1 });
+      await trimAfter(WEEK - HOUR);
+      expect(await stream.status()).toMatchObject({ idWindowMs: WEEK });
+      expect(await stream.append(sale('a'))).toMatchObject({ added: 0 });
+      clock.advance(2 * HOUR);
+    }
+  });
+
+  it('evicts the oldest id beyond the limit, and shortens the window', async () => {
+    const { stream, trimAfter, run } = setUp();
+    await stream.append([sale('a'), sale('b')]);
+    await trimAfter(HOUR);
+    await run(`UPDATE quorate_stream_versions SET version = ${2 ** 20} WHERE path LIKE '%/tcount'`);
+    await stream.append([sale('c'), { data: 'a generated id takes no room' }]);
+    await trimAfter(HOUR);
+    expect(await stream.status()).toMatchObject({ idWindowMs: 2 * HOUR });
+    expect(await stream.append([sale('b'), sale('c')])).toMatchObject({ added: 0 });
+    expect(await stream.append(sale('a'))).toMatchObject({ added: 1 });
+  });
+
+  it('ends the window at the last record that an older release trimmed', async () => {
+    const { stream, trimAfter, run } = setUp();
+    await stream.append(sale('a'));
+    await trimAfter(HOUR);
+    await run("DELETE FROM quorate_stream_versions WHERE path NOT LIKE '%/tstart' AND path NOT LIKE '%/ttime'");
+    expect(await stream.status()).toMatchObject({ idWindowMs: HOUR });
+    await stream.append(sale('b'));
+    await trimAfter(HOUR);
+    expect(await stream.status()).toMatchObject({ idWindowMs: 2 * HOUR });
+  });
 });

@@ -4,6 +4,7 @@ import { sql, textOf, type Sql } from '../../../io/sql/template.js';
 import type { Append, Appended, StreamInfo } from '../engine.js';
 import { AppendPlanner, pathsOf } from './append.js';
 import { CONTENT_COLUMNS, partOf, type NewRecordRow, type StreamSession } from './tables.js';
+import { isRemembered } from './trimmed-ids.js';
 import { RowLockedError, LOCK_TIMEOUT_MS, readVersions } from './versions.js';
 
 const NOT_NULL_VIOLATION = '23502';
@@ -89,13 +90,16 @@ function swapVersions(
  */
 function addRecords(session: StreamSession, additions: readonly NewRecordRow[]): Sql {
   const records = session.table('records');
+  const unlessTrimmed = additions.some(({ version, line }) => version === null && line !== null)
+    ? sql`AND (SELECT 1 FROM ${session.table('versions')} WHERE path = given.line AND ${isRemembered(session)}) IS NULL`
+    : NOTHING;
   return sql`added AS (
       INSERT INTO ${records} (place, appended_at, ${CONTENT_COLUMNS})
       SELECT end_at + row_number() OVER (PARTITION BY part ORDER BY turn) - 1, time, ${CONTENT_COLUMNS}
       FROM ROWS FROM (json_to_recordset(${JSON.stringify(additions)}::text::json)
         AS (version bigint, bytes integer, part text, id text, record_key text, line text, headers text, data text))
         WITH ORDINALITY given (${CONTENT_COLUMNS}, turn) JOIN heads USING (part)
-      WHERE (SELECT 1 FROM ${records} r WHERE r.id = given.id AND r.part = given.part) IS NULL
+      WHERE (SELECT 1 FROM ${records} r WHERE r.id = given.id AND r.part = given.part) IS NULL ${unlessTrimmed}
       ON CONFLICT (id, part) DO NOTHING RETURNING part, id, place, bytes, appended_at),
     sums AS (SELECT part, max(place) + 1 AS end_at, sum(bytes) AS bytes, max(appended_at) AS time, json_agg(id)::text AS ids FROM added GROUP BY part),
     moved AS (UPDATE ${session.table('partitions')} p SET end_at = sums.end_at, bytes = p.bytes + sums.bytes, last_at = time FROM sums WHERE p.part = sums.part)

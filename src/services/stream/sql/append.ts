@@ -10,7 +10,17 @@ import * as Engine from '../engine.js';
 import { keyErased, streamFull, versionConflict } from '../errors.js';
 import { find, requireStream } from './catalog.js';
 import { findIds, LockedPartitions } from './partitions.js';
-import { toRecordRow, ERASED, keyPathOf, partOf, idPathOf, type NewRecordRow, type StreamSession } from './tables.js';
+import {
+  toRecordRow,
+  ERASED,
+  givenPathOf,
+  keyPathOf,
+  partOf,
+  idPathOf,
+  type NewRecordRow,
+  type StreamSession,
+} from './tables.js';
+import { findTrimmedIds } from './trimmed-ids.js';
 import { lockVersions, readVersions, saveVersions } from './versions.js';
 
 type AppendResults = readonly Engine.Appended[];
@@ -52,7 +62,11 @@ export class AppendPlanner {
     const { versioned } = this.#stream;
     const part = partOf(this.#stream, partition);
     const ids = new Set<string>();
-    const newRecords = records.filter(
+    const givenPaths = new Map(
+      versioned ? [] : records.map((record) => [record, givenPathOf(this.#stream, part, record)]),
+    );
+    const untrimmed = records.filter((record) => !this.#versions.has(givenPaths.get(record) ?? ''));
+    const newRecords = untrimmed.filter(
       ({ id }) => this.#versionOf(idPathOf(part, id)) === 0 && !ids.has(id) && ids.add(id),
     );
     const refused =
@@ -60,7 +74,7 @@ export class AppendPlanner {
     if (refused !== undefined) return { refused };
     for (const record of newRecords) {
       const version = versioned ? this.#versionOf(keyPathOf(part, record.key!)) + 1 : null;
-      const addition = toRecordRow(part, record, version);
+      const addition = toRecordRow(part, record, version, givenPaths.get(record));
       this.additions.push(addition);
       this.#bytes.set(part, (this.#bytes.get(part) ?? 0) + addition.bytes);
       this.#set(idPathOf(part, record.id), version ?? 1);
@@ -118,11 +132,12 @@ function keyLockedError({ name }: Engine.StreamInfo, key: string): QuorateError 
 }
 
 /**
- * Finds the record ids that an unversioned stream already has, in the form that `AppendPlanner` uses to drop
+ * Finds the record ids that an unversioned stream has or has trimmed, in the form that `AppendPlanner` uses to drop
  * duplicates.
  */
 async function findStoredIds(
   session: StreamSession,
+  stream: Engine.StreamInfo,
   tables: readonly ('pending' | 'records')[],
   appends: readonly Engine.Append[],
 ): Promise<Map<string, number>> {
@@ -130,6 +145,10 @@ async function findStoredIds(
   const known = new Map<string, number>();
   for (const table of tables)
     for (const [part, id] of await findIds(session, table, ids)) known.set(idPathOf(part, id), 1);
+  const givenPaths = appends.flatMap(({ partition, records }) =>
+    records.flatMap((record) => givenPathOf(stream, partOf(stream, partition), record) ?? []),
+  );
+  for (const path of await findTrimmedIds(session, givenPaths)) known.set(path, 1);
   return known;
 }
 
@@ -167,7 +186,7 @@ export async function appendDirectly(
   // them.
   await locked.assignAllOffsets();
   const stream = (info.versioned && (await find(session, info.name))) || info;
-  const versions = lockedVersions ?? (await findStoredIds(session, ['records'], appends));
+  const versions = lockedVersions ?? (await findStoredIds(session, info, ['records'], appends));
   if (blocked.size > 0)
     for (const [path, version] of await readVersions(session, paths(true)))
       if (version !== 0) versions.set(path, version);
@@ -199,7 +218,7 @@ export async function appendPending(
         appends.flatMap((append) => pathsOf(stream, append)),
         'as-set',
       )
-    : await findStoredIds(session, ['pending', 'records'], appends); // in this order, since records move from `pending` to `records`
+    : await findStoredIds(session, info, ['pending', 'records'], appends); // in this order, since records move from `pending` to `records`
   const bytes = new Map<string, number>();
   if (stream.versioned && stream.maxBytes !== null) {
     const parts = [...new Set(appends.map(({ partition }) => partOf(stream, partition)))];

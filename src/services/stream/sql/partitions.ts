@@ -2,10 +2,11 @@
  * Assigns offsets to records in SQL. Records appended in a user's transaction wait without offsets in the table
  * `pending`, and move to `records` after they are committed.
  */
-import { toBatches, joinSql, sql, textOf } from '../../../io/sql/template.js';
+import { toBatches, joinSql, sql, textOf, textOrNull } from '../../../io/sql/template.js';
 import { MAX_RECORDS, type StreamInfo } from '../engine.js';
 import { streamDeleted } from '../errors.js';
 import { CONTENT_COLUMNS, type NewRecordRow, type StreamSession } from './tables.js';
+import { findTrimmedIds } from './trimmed-ids.js';
 
 /** The row of a partition. */
 interface PartitionRow {
@@ -80,14 +81,20 @@ export class LockedPartitions {
    */
   async assignOffsets(): Promise<boolean> {
     const session = this.#session;
-    const pending = sql`SELECT seq, part, id, bytes, appended_at FROM ${session.table('pending', 'by_order')}
+    const pending = sql`SELECT seq, part, id, bytes, appended_at, version, line FROM ${session.table('pending', 'by_order')}
       WHERE part IN (${[...this.heads.keys()]}) ORDER BY part, seq`;
     const rows = await session.run`${session.first(MAX_RECORDS, pending)}`;
     // Deduplicate here, because concurrent transactions do not see each other's ids.
     const ids = rows.map((row) => textOf(row['id']));
     const seen = new Set((await findIds(session, 'records', ids)).map((pair) => pair.join()));
+    const givenPaths = rows.map((row) => (row['version'] === null ? textOrNull(row['line']) : null));
+    const trimmed = await findTrimmedIds(
+      session,
+      givenPaths.filter((path) => path !== null),
+    );
     const moves = rows.flatMap((row, index) => {
       const part = textOf(row['part']);
+      if (trimmed.has(givenPaths[index] ?? '')) return [];
       if (seen.size === seen.add(`${part},${ids[index]}`).size) return [];
       const { place: offset, time } = this.#allocate(part, Number(row['bytes']), Number(row['appended_at']));
       return sql`SELECT ${Number(row['seq'])} AS wanted, ${offset} AS new_place, ${time} AS new_time`;

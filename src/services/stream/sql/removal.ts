@@ -5,10 +5,10 @@
 import type { Row } from '../../../io/sql/query.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
 import { DEDUPE_WINDOW_MS, type StreamInfo } from '../engine.js';
-import { givenIdWindowMs } from '../given-ids.js';
 import { LockedPartitions } from './partitions.js';
 import { hasPending } from './reads.js';
-import { ERASED, keyPathOf, partsOf, type StreamSession } from './tables.js';
+import { ERASED, keyPathOf, partsOf, trimPath, type StreamSession } from './tables.js';
+import { recordTrim } from './trimmed-ids.js';
 import { lockVersions, saveVersions } from './versions.js';
 
 /** How many records one transaction drops. */
@@ -42,12 +42,6 @@ export async function removeBelow(session: StreamSession, part: string, offset: 
   await session.run`DELETE FROM ${session.table('records')} WHERE part = ${part} AND place < ${offset}`;
 }
 
-/**
- * The key of a row that describes the last trim: the first offset kept, or the time of the last record removed. These
- * rows reuse the `versions` table as a key-value store.
- */
-const trimPath = (part: string, field: 'start' | 'time'): string => `${part}/t${field}`;
-
 /** The time of the newest trimmed record; `null` if the last trim was made by a release that does not record it. */
 export async function trimmedTime(session: StreamSession, part: string): Promise<number | null> {
   const recorded = (field: 'start' | 'time'): Sql =>
@@ -55,14 +49,6 @@ export async function trimmedTime(session: StreamSession, part: string): Promise
   const [row] = await session.run`SELECT ${recorded('time')} AS newest FROM ${session.table('partitions')}
     WHERE part = ${part} AND start_at = ${recorded('start')}`;
   return row === undefined ? null : Number(row['newest']);
-}
-
-/** An id is remembered as long as its record, so the window ends at the newest trimmed record. */
-export async function idWindowMs(session: StreamSession, stream: StreamInfo): Promise<number> {
-  const [row] = await session.run`SELECT coalesce(max(version), -1) AS newest, ${session.now} AS now
-    FROM ${session.table('versions')} WHERE path IN (${partsOf(stream).map((part) => trimPath(part, 'time'))})`;
-  const newest = Number(row!['newest']);
-  return givenIdWindowMs(newest < 0 ? null : newest, Number(row!['now']));
 }
 
 /**
@@ -75,7 +61,7 @@ export async function drop(session: StreamSession, stream: StreamInfo, part: str
   const head = locked.heads.get(part)!;
   /** Returns a batch of the oldest rows, or none if the first row fails `test`, which is the common case. */
   const oldest = async (condition: Sql, test: (row: Row) => boolean): Promise<readonly Row[]> => {
-    const all = sql`SELECT place, bytes, appended_at FROM ${session.table('records', 'PRIMARY')} WHERE part = ${part} AND ${condition} ORDER BY place`;
+    const all = sql`SELECT place, bytes, appended_at, line FROM ${session.table('records', 'PRIMARY')} WHERE part = ${part} AND ${condition} ORDER BY place`;
     const [first] = await session.run`${all} LIMIT 1`;
     if (first === undefined || !test(first)) return [];
     return session.run`${session.first(DROP_BATCH, all)}`;
@@ -93,11 +79,7 @@ export async function drop(session: StreamSession, stream: StreamInfo, part: str
     [head.start, head.bytes, dropped] = [Number(row['place']) + 1, head.bytes - Number(row['bytes']), dropped + 1];
   }
   await locked.save();
-  if (dropped > 0)
-    await saveVersions(session, [
-      [trimPath(part, 'start'), head.start],
-      [trimPath(part, 'time'), Number(rows[dropped - 1]!['appended_at'])],
-    ]);
+  if (dropped > 0) await recordTrim(session, stream, part, rows.slice(0, dropped), locked.now);
   const isExpired = (row: Row): boolean => Number(row['appended_at']) < locked.now - DEDUPE_WINDOW_MS;
   const expired = (await oldest(sql`place < ${head.start}`, isExpired)).filter(isExpired);
   if (expired.length > 0) await removeBelow(session, part, Number(expired.at(-1)!['place']) + 1);

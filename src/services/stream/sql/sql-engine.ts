@@ -18,8 +18,9 @@ import { trackSession, readInOpenTransaction, withOffsets } from './borrowed-rea
 import { LockedKeys } from './locked-keys.js';
 import { Backlog, LockedPartitions } from './partitions.js';
 import * as reads from './reads.js';
-import { beyondRetention, drop, findPartsToSweep, erase, idWindowMs, trimmedTime, type DropRule } from './removal.js';
+import { beyondRetention, drop, findPartsToSweep, erase, trimmedTime, type DropRule } from './removal.js';
 import { partOf, partsOf, schemaOf, type StreamSession } from './tables.js';
+import { idWindowMs } from './trimmed-ids.js';
 import { unlessRowLocked } from './versions.js';
 
 /** How long `close` waits for the last wake-up notifications to be sent. */

@@ -5,6 +5,7 @@ import type { Columns, SqlSession } from '../../../io/sql/session.js';
 import { columnTypes } from '../../../io/sql/table.js';
 import { numberOrNull, raw, textOf, textOrNull } from '../../../io/sql/template.js';
 import { recordBytes, type NewRecord, type StoredRecord, type StreamInfo } from '../engine.js';
+import { givenDigest } from '../given-ids.js';
 
 type Table = 'streams' | 'partitions' | 'versions' | 'pending' | 'records';
 
@@ -13,8 +14,8 @@ export type StreamSession = SqlSession<Table>;
 
 /**
  * The table definitions. `part` identifies a partition, `place` is a record's offset, and `line` is the path of its
- * key. No two indexes of a table begin with the same column, so a planner cannot take the wrong one, whatever its
- * statistics say.
+ * key, or in an unversioned stream of its given id. No two indexes of a table begin with the same column, so a planner
+ * cannot take the wrong one, whatever its statistics say.
  */
 function shapesOf(dialect: SqlDialect): Readonly<Record<Table, TableShape>> {
   const { name, text } = exactTextTypes(dialect);
@@ -68,6 +69,18 @@ export const keyPathOf = (part: string, key: string): string => `${part}/k${key}
 /** The value of the `path` column for a record id. */
 export const idPathOf = (part: string, id: string): string => `${part}/r${id}`;
 
+/** The `line` and `path` of a record with a given id in an unversioned stream; `null` for a generated id. */
+export function givenPathOf(stream: StreamInfo, part: string, record: NewRecord): string | null {
+  const words = givenDigest(stream, record)?.map((word) => word.toString(36));
+  return words === undefined ? null : `${part}/g${words.join('.')}`;
+}
+
+/** `start` is the first offset kept, and `time` that of the last record removed. See `trimmed-ids.ts` for the rest. */
+export const TRIM_FIELDS = ['start', 'time', 'count', 'evicted', 'remembered'] as const;
+
+/** The key of a row that describes the last trim. These rows reuse the `versions` table as a key-value store. */
+export const trimPath = (part: string, field: (typeof TRIM_FIELDS)[number]): string => `${part}/t${field}`;
+
 /** The version of a key that was erased. */
 export const ERASED = -1;
 
@@ -81,9 +94,14 @@ export interface NewRecordRow extends Columns {
   readonly bytes: number;
 }
 
-export function toRecordRow(part: string, record: NewRecord, version: number | null): NewRecordRow {
+export function toRecordRow(
+  part: string,
+  record: NewRecord,
+  version: number | null,
+  givenPath: string | null = null,
+): NewRecordRow {
   const { id, key, headers, data } = record;
-  const line = version === null ? null : keyPathOf(part, key!);
+  const line = version === null ? givenPath : keyPathOf(part, key!);
   return {
     version,
     bytes: recordBytes(record),

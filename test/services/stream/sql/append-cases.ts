@@ -109,4 +109,28 @@ export function appendCases(fixture: DatabaseFixture): void {
     }
     expect(await dataOf(stream)).toEqual([]);
   });
+
+  it('drops a late repeat of a trimmed record for a week, if its id, key and data match', async () => {
+    const { database } = fixture;
+    const stream = await streamOn(database);
+    const { id } = await stream.status();
+    const run = (text: string) => database.transaction(async (query) => query(text));
+    const [a, b] = [
+      { id: 'a', data: 'a' },
+      { id: 'b', data: 'b' },
+    ];
+    await database.transaction((query) => stream.append(a, { query }));
+    await stream.append(b);
+    await run(`UPDATE quorate_stream_records SET appended_at = appended_at - 3600000 WHERE part = '${id}/0'`);
+    await stream.trim('end');
+    expect(await database.transaction((query) => stream.append([a, b], { query }))).toMatchObject({ added: 0 });
+    expect(await stream.append([a, { ...b, data: 'other' }])).toMatchObject({ added: 1 });
+    expect(await dataOf(stream)).toEqual(['other']);
+    await run(`UPDATE quorate_stream_versions SET version = 1 WHERE path > '${id}/0/g' AND path < '${id}/0/r'`);
+    expect(await stream.append(a)).toMatchObject({ added: 1 });
+    await stream.trim('end');
+    expect(
+      await run(`SELECT 1 FROM quorate_stream_versions WHERE path LIKE '${id}/%/g%' AND version = 1`),
+    ).toHaveLength(0);
+  });
 }

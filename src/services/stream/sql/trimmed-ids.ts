@@ -1,0 +1,109 @@
+/**
+ * Remembers the given ids of trimmed records. A record of an unversioned stream carries its `givenPathOf` in the column
+ * `line`, and a trim copies that to the `versions` table. Every release deletes these rows with the stream.
+ *
+ * | `path`                | `version`                                             |
+ * | --------------------- | ----------------------------------------------------- |
+ * | `PART/gDIGEST`        | the record's time                                     |
+ * | `PART/qNUMBER/gDIGEST`| the same; these rows form the eviction queue          |
+ * | `PART/tcount`         | the next number in that queue                         |
+ * | `PART/tevicted`       | the time of the newest record whose id was forgotten  |
+ * | `PART/tremembered`    | the start after the last trim that remembered its ids |
+ */
+import type { Row } from '../../../io/sql/query.js';
+import { sql, textOf, type Sql } from '../../../io/sql/template.js';
+import type { StreamInfo } from '../engine.js';
+import { GIVEN_ID_WINDOW_MS, givenIdWindowMs } from '../given-ids.js';
+import { partsOf, TRIM_FIELDS, trimPath, type StreamSession } from './tables.js';
+import { readVersions, saveVersions } from './versions.js';
+
+const [MIN_PER_PARTITION, MAX_PER_STREAM, BYTES_PER_ID] = [2 ** 14, 2 ** 20, 400];
+const NUMBER_DIGITS = 16;
+/** How many more ids a trim may evict than it adds. */
+const EXTRA_EVICTIONS = 100;
+
+const queuePath = (part: string, number: number): string => `${part}/q${String(number).padStart(NUMBER_DIGITS, '0')}`;
+
+/** The SQL condition that the row of an id in `versions` has not expired. */
+export const isRemembered = (session: StreamSession): Sql => sql`version >= ${session.now} - ${GIVEN_ID_WINDOW_MS}`;
+
+/** Returns those of `paths` that belong to trimmed records. Look in `records` first, since ids move from there. */
+export async function findTrimmedIds(session: StreamSession, paths: readonly string[]): Promise<Set<string>> {
+  const rows = await session.runBatched(
+    paths,
+    (batch) => sql`SELECT path ${session.from('versions', 'path', batch)} AND ${isRemembered(session)}`,
+  );
+  return new Set(rows.map((row) => textOf(row['path'])));
+}
+
+/** Reads the state of each partition's queue. `evictedAt` is -1 if no id was forgotten. */
+async function readQueues(
+  session: StreamSession,
+  parts: readonly string[],
+): Promise<{ readonly count: number; readonly evictedAt: number }[]> {
+  const paths = parts.flatMap((part) => TRIM_FIELDS.map((field) => trimPath(part, field)));
+  const values = await readVersions(session, paths);
+  return parts.map((part) => {
+    const get = (field: (typeof TRIM_FIELDS)[number]): number | undefined => values.get(trimPath(part, field));
+    // Release 0.4.0 forgets the ids of the records that it trims.
+    return { count: get('count') ?? 0, evictedAt: get(get('start') === get('remembered') ? 'evicted' : 'time') ?? -1 };
+  });
+}
+
+export async function idWindowMs(session: StreamSession, stream: StreamInfo): Promise<number> {
+  const newest = Math.max(...(await readQueues(session, partsOf(stream))).map(({ evictedAt }) => evictedAt));
+  const [row] = await session.run`SELECT ${session.now} AS now`;
+  return givenIdWindowMs(newest < 0 ? null : newest, Number(row!['now']));
+}
+
+/**
+ * Records a trim, remembers its given ids, and evicts expired or surplus ids. The partition must be locked.
+ * @param trimmed - at least one row of `records`, oldest first
+ */
+export async function recordTrim(
+  session: StreamSession,
+  { maxBytes, partitions }: StreamInfo,
+  part: string,
+  trimmed: readonly Row[],
+  now: number,
+): Promise<void> {
+  const { count, evictedAt } = (await readQueues(session, [part]))[0]!;
+  const since = now - GIVEN_ID_WINDOW_MS;
+  const given = trimmed.filter((row) => row['line'] !== null && Number(row['appended_at']) >= since);
+  const share = Math.floor(Math.min(MAX_PER_STREAM, (maxBytes ?? Infinity) / BYTES_PER_ID) / partitions);
+  const firstKept = Math.max(0, count + given.length - Math.max(MIN_PER_PARTITION, share));
+  const newest = count === 0 ? -1 : await evict(session, part, { firstKept, since }, given.length + EXTRA_EVICTIONS);
+  const last = trimmed.at(-1)!;
+  const rows = new Map([
+    [trimPath(part, 'start'), Number(last['place']) + 1],
+    [trimPath(part, 'remembered'), Number(last['place']) + 1],
+    [trimPath(part, 'time'), Number(last['appended_at'])],
+    [trimPath(part, 'count'), count + given.length],
+    [trimPath(part, 'evicted'), Math.max(evictedAt, newest)],
+  ]);
+  for (const [index, row] of given.entries()) {
+    const [path, time] = [textOf(row['line']), Number(row['appended_at'])];
+    rows.set(path, time).set(queuePath(part, count + index) + path.slice(part.length), time);
+  }
+  await saveVersions(session, rows);
+}
+
+/** Removes up to `limit` ids from the front of the queue. Returns the time of the newest, or -1 if there is none. */
+async function evict(
+  session: StreamSession,
+  part: string,
+  { firstKept, since }: { readonly firstKept: number; readonly since: number },
+  limit: number,
+): Promise<number> {
+  const boundary = queuePath(part, firstKept);
+  const queue = sql`SELECT path, version FROM ${session.table('versions', 'PRIMARY')}
+    WHERE path > ${`${part}/q`} AND path < ${`${part}/r`} ORDER BY path`;
+  const evicted = (await session.run`${session.first(limit, queue)}`)
+    .map((row) => ({ path: textOf(row['path']), time: Number(row['version']) }))
+    .filter(({ path, time }) => path < boundary || time < since);
+  const newest = evicted.at(-1)?.time ?? -1;
+  const paths = evicted.flatMap(({ path }) => [path, part + path.slice(boundary.length)]);
+  // An id with a later time was appended again after it expired.
+  await session.delete('versions', 'path', paths, sql`AND version <= ${newest}`);
+  return newest;
+}
