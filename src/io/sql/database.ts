@@ -57,7 +57,8 @@ const DIALECTS: readonly unknown[] = ['postgres', 'mysql', 'sqlite'] satisfies S
 /** The backoff between attempts of a transaction. */
 const BACK_OFF = { backoffMs: 8, maxBackoffMs: 750 };
 
-const BEGIN_TIMEOUT_MS = 30_000;
+/** Longer than the two minutes for which PgBouncer lets a BEGIN wait in its queue by default. */
+const BEGIN_TIMEOUT_MS = 150_000;
 
 /** The options that all databases share. */
 export const SHARED_OPTION_KEYS = 'maxRetries clock random';
@@ -238,7 +239,7 @@ export class Database {
 
   /**
    * Times out BEGIN, because an idle connection may hang after a failover. Unlike user statements, a plain BEGIN is
-   * never slow.
+   * slow only in a pooler's queue.
    */
   #begin(connection: LeasedConnection, bounds: TransactionBounds): Promise<unknown> {
     const { clock, beginTimeoutMs: timeoutMs = knownPoolOf(this) && BEGIN_TIMEOUT_MS } = this;

@@ -89,7 +89,8 @@ export function postgresDatabase(pool: PgPool | PostgresPool, settings: Database
   return registerPool(pool, databaseOf('postgres', connect, settings), sharedPool(size, connect, connectExtra));
 }
 
-function postgresConnector(pool: PostgresPool): Connect {
+/** Returns the function that reserves connections of a `postgres` pool. */
+export function postgresConnector(pool: PostgresPool): Connect {
   const preparer = new Preparer();
   return async () => {
     const connection: { unsafe: Unsafe<unknown>; release(): void } = await pool.reserve();
@@ -191,7 +192,7 @@ export type { SqliteHandle };
  * Creates a `Database` for SQLite from a `better-sqlite3`, `libsql` or `node:sqlite` handle. Transactions run one at
  * a time.
  *
- * Other statements on the handle become part of the running transaction. Once an app, jobs, streams or a store use the
+ * Other statements on the handle become part of the running transaction. Once this package keeps tables in the
  * database, that happens only while the transaction awaits a timer or I/O. Inside a transaction, use only its `query`:
  * a nested transaction on the same database would wait forever.
  *

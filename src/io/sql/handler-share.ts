@@ -13,8 +13,16 @@ import { statementsOf } from './statements.js';
 
 /** How often to check whether a handler waits for something other than its own statement. */
 const IDLE_CHECK_MS = 1000;
+/** After this many checks, a blocked handler frees its slot if it can: the lock's holder may await a queued handler. */
+const MAX_BLOCKED_CHECKS = 120;
 
-const shares = /* @__PURE__ */ sharedWeakMap<KnownPool, Slots>('handler-share.shares');
+interface HandlerShare {
+  readonly slots: Slots;
+  /** How many more blocked handlers may free their slots, and still leave one connection to the application. */
+  spare: number;
+}
+
+const shares = /* @__PURE__ */ sharedWeakMap<KnownPool, HandlerShare>('handler-share.shares');
 
 interface HandlerOptions {
   /** Aborts the attempt: a statement that is still unanswered a second later is killed. */
@@ -43,10 +51,12 @@ export async function inHandlerShare<Result, Answer>(
 ): Promise<Answer> {
   const pool = knownPoolOf(database);
   if (pool === undefined) return open(work);
-  if (!shares.has(pool)) shares.set(pool, new Slots(pool.share));
-  const slots = shares.get(pool)!;
+  if (!shares.has(pool)) shares.set(pool, { slots: new Slots(pool.share), spare: (pool.size ?? 0) - pool.share - 1 });
+  const share = shares.get(pool)!;
+  const { slots } = share;
   let tag: string | undefined = await slots.acquire(waitSignal, true); // no slot is reserved for renewals here
   let connection: LeasedConnection | undefined;
+  let [checks, usesSpare] = [0, false];
   const free = (): void => {
     cancel();
     if (tag !== undefined) slots.free(tag);
@@ -54,7 +64,9 @@ export async function inHandlerShare<Result, Answer>(
   };
   // A handler with no running statement may be waiting for another handler, so keeping its slot could deadlock.
   const freeIfIdle = (): void => {
-    if (connection !== undefined && connection.pending === undefined) free();
+    usesSpare = ++checks >= MAX_BLOCKED_CHECKS && share.spare > 0;
+    if (usesSpare) share.spare--;
+    if (usesSpare || (connection !== undefined && connection.pending === undefined)) free();
     else cancel = after(database.clock, IDLE_CHECK_MS, freeIfIdle);
   };
   let cancel = after(database.clock, IDLE_CHECK_MS, freeIfIdle);
@@ -65,6 +77,7 @@ export async function inHandlerShare<Result, Answer>(
       return work(query);
     });
   } finally {
+    if (usesSpare) share.spare++;
     free();
   }
 }

@@ -65,3 +65,18 @@ export async function mayBeRunning(dialect: SqlDialect, query: Query, id: number
         WHERE id <> CONNECTION_ID() AND command IN ('Query', 'Execute') AND (id = ${id} OR time >= ${seconds}))`;
   return (await query(select)).length === 0;
 }
+
+/**
+ * Whether the session that was sent a statement at least `seconds` ago may still exist. The server shows it as idle
+ * while a large statement or result is in transit. Behind a pooler, any transaction of that age counts.
+ */
+export async function mayBeConnected(dialect: SqlDialect, query: Query, id: number, seconds: number): Promise<boolean> {
+  const select =
+    dialect === 'postgres'
+      ? `SELECT 1 WHERE NOT EXISTS (SELECT FROM pg_stat_activity WHERE ${RESET_ROLE} AND datname = current_database()
+        AND pid <> pg_backend_pid() AND backend_type = 'client backend'
+        AND CASE WHEN pid = ${id} THEN backend_start ELSE xact_start END < now() - interval '${seconds} seconds')`
+      : `SELECT 1 FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM information_schema.processlist
+        WHERE id <> CONNECTION_ID() AND id = ${id})`;
+  return (await query(select)).length === 0;
+}

@@ -16,7 +16,7 @@ export interface KnownPool {
   readonly share: number;
   readonly connect: Connect;
   /** Opens a connection outside the pool. Releasing the connection closes it. */
-  readonly connectExtra?: Connect | undefined;
+  connectExtra?: Connect | undefined;
 }
 
 /** Keyed by the driver's pool, which several databases may share. */

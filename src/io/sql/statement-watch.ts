@@ -5,7 +5,7 @@
 import type { Cancel } from '../../base/core/clock.js';
 import { after, withTimeout } from '../../base/waiting/index.js';
 import type { Database } from './database.js';
-import { killSession, mayBeRunning } from './kill-statement.js';
+import { killSession, mayBeConnected, mayBeRunning } from './kill-statement.js';
 import type { LeasedConnection, PendingStatement } from './leased-connection.js';
 import { scopeToCall } from './pool-share.js';
 import type { Query } from './query.js';
@@ -16,6 +16,8 @@ const TICK_MS = 1000;
 const TICKS_PER_CHECK = 5;
 /** How many checks in a row must miss a statement. After the first, its response may still be in transit. */
 const MAX_MISSES = 2;
+/** The same for a handler whose session still exists. Other transactions are not retried, so they keep waiting. */
+const MAX_HANDLER_MISSES = 12;
 const CHECK_TIMEOUT_MS = 3000;
 
 /** Watches the statements of one connection until `stop` is called. */
@@ -74,7 +76,9 @@ export class StatementWatch {
     if (!canCheck || this.#ticks % TICKS_PER_CHECK !== 0) return false;
     // A failed check proves nothing, and is repeated.
     this.#misses = (await this.#ask(isMissing).catch(() => false)) ? this.#misses + 1 : 0;
-    return this.#misses >= MAX_MISSES;
+    if (this.#misses < MAX_MISSES) return false;
+    if (control !== undefined || (connection.isForHandler && this.#misses >= MAX_HANDLER_MISSES)) return true;
+    return !(await this.#ask((query) => mayBeConnected(dialect, query, sessionId, 2 * minSeconds)).catch(() => true));
   }
 
   #ask(check: (query: Query) => Promise<boolean>): Promise<boolean> {

@@ -4,6 +4,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/opti
 import { autocommitWrite } from './autocommit.js';
 import type { Database, SqlDialect } from './database.js';
 import { checkFormat, locateAndPrepare } from './format.js';
+import { withOwnTurns } from './pools.js';
 import { changedRows } from './query.js';
 import { statement } from './statement.js';
 
@@ -120,7 +121,7 @@ export class SqlTable {
     columns: (types: ColumnTypes) => readonly string[],
     indexed: string | null = 'created',
   ) {
-    this.database = checkDatabase(database);
+    this.database = withOwnTurns(checkDatabase(database));
     checkTable('table', typeof name === 'string' ? name.replace(QUALIFIER, '') : name);
     this.name = name;
     const { dialect } = database;

@@ -61,8 +61,8 @@ export interface App<State extends AnyState = AnyState> extends AsyncDisposable 
    * it for your transactions, for exactly-once consumers and for a `BranchFence`. Other engines have none.
    *
    * On the app's own pool, a transaction fails with `database-unavailable` if the server does not answer its BEGIN
-   * within `timeoutMs`. Your statements and COMMIT have no timeout, so they keep waiting if the server goes silent
-   * later.
+   * within `timeoutMs`. Your statements and COMMIT have no timeout, but may fail once the server has lost their
+   * session.
    */
   readonly database?: Database;
   /**

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { killSession, mayBeRunning } from '../../../src/io/sql/kill-statement.js';
+import { killSession, mayBeConnected, mayBeRunning } from '../../../src/io/sql/kill-statement.js';
 import { statementsOf } from '../../../src/io/sql/statements.js';
 import type { DatabaseFixture } from '../../services/transaction/databases.js';
 
@@ -19,6 +19,17 @@ export function sessionCases(here: DatabaseFixture): void {
       await expect.poll(() => killSession(dialect, query, id, text)).toBe(true);
       expect(await ended).toBeInstanceOf(Error);
       await expect.poll(() => mayBeRunning(dialect, query, id, 1000)).toBe(false);
+    });
+  });
+
+  it('finds an idle session, whose statement or result may be in transit', async () => {
+    const { database, dialect } = here;
+    await database.transaction(async (inTransaction) => {
+      const id = statementsOf(inTransaction)!.connection.sessionId;
+      await database.connection(async (query) => {
+        expect(await mayBeConnected(dialect, query, id, 0)).toBe(true);
+        expect(await mayBeConnected(dialect, query, 0, 1000)).toBe(false);
+      });
     });
   });
 }

@@ -6,6 +6,7 @@ import { openApp } from '../../../src/entries/app.js';
 import { postgresDatabase, sqliteDatabase } from '../../../src/entries/sql.js';
 import { memoryStreams } from '../../../src/entries/stream.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import { Inbox } from '../../../src/entries/transaction.js';
 import { handlerTransaction } from '../../../src/io/sql/handler-share.js';
 import { scopeToCall } from '../../../src/io/sql/pool-share.js';
 import { Slots } from '../../../src/io/sql/slots.js';
@@ -14,9 +15,10 @@ import { Traffic } from '../../stress/traffic/harness.js';
 /** A database on a mock `pg` pool that never answers the statement `unanswered`. */
 function setUp(max: number, unanswered = 'UPDATE') {
   const { clock } = new Traffic();
-  const server = { isRunning: true, canKill: true, held: 0, closed: 0 };
+  const server = { isRunning: true, isConnected: false, canKill: true, held: 0, closed: 0 };
   async function query(text: string): Promise<object[]> {
     if (text.includes('pg_terminate_backend')) return server.canKill ? [{}] : [];
+    if (text.includes('backend_start')) return server.isConnected ? [] : [{}];
     if (text.includes('pg_stat_activity')) return server.isRunning ? [] : [{}];
     return text === unanswered ? deferred<object[]>().promise : [];
   }
@@ -116,4 +118,41 @@ it("a consumer with slow handlers does not yield to the event loop inside SQLite
   stream.consume('sum', ({ data }) => (data === 1 ? (now += 20) : done.resolve()), { database });
   await done.promise;
   expect([...yields]).toEqual([false]);
+});
+
+it("a BEGIN may wait for two minutes in a pooler's queue", async () => {
+  const { database, outcomeAfter } = setUp(4, 'BEGIN');
+  const transaction = database.transaction(() => {});
+  expect(await outcomeAfter(120_000, transaction)).toBe('waiting');
+  expect(await outcomeAfter(60_000, transaction)).toBe('database-unavailable');
+});
+
+it('a handler runs even if the whole quota stays blocked, and one connection stays free', async () => {
+  const { database, server, outcomeAfter } = setUp(10);
+  const block = () => times(8, () => handlerTransaction(database, (query) => query('UPDATE')));
+  void block();
+  const awaited = handlerTransaction(database, () => {});
+  void block();
+  expect([await outcomeAfter(300_500, awaited), server.held]).toEqual(['done', 9]);
+});
+
+it("an inbox's rollback on SQLite does not undo the writes of code that was already running", async () => {
+  const handle = new Sqlite(':memory:');
+  handle.exec('CREATE TABLE sent (id integer)');
+  const inbox = new Inbox(sqliteDatabase(handle));
+  await inbox.createTable();
+  const refused = inbox.run({ id: 'a', consumer: 'b' }, (query) => query('SELECT * FROM missing')).catch(() => {});
+  for (let id = 0; id < 100; id++) await Promise.resolve(handle.exec(`INSERT INTO sent VALUES (${id})`));
+  await refused;
+  expect(handle.prepare('SELECT * FROM sent').all()).toHaveLength(100);
+});
+
+it('a statement in transit is awaited while its session exists, by a handler for a minute', async () => {
+  const { database, server, outcomeAfter } = setUp(4);
+  [server.isRunning, server.isConnected] = [false, true];
+  const own = database.transaction((query) => query('UPDATE'));
+  const handler = handlerTransaction(database, (query) => query('UPDATE'));
+  expect(await outcomeAfter(55_000, handler)).toBe('waiting');
+  expect(await outcomeAfter(10_000, handler)).toBe('database-unavailable');
+  expect(await outcomeAfter(100_000, own)).toBe('waiting');
 });

@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
+import postgres from 'postgres';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.js';
 import { Mutex } from '../../../src/entries/coordination.js';
@@ -58,6 +59,14 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
   const run = (text: string, role = 'postgres') => poolOf(role).query(text.replace('$db', `d${count}`));
   const GRANT = 'GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO web';
   const schema = (name: string): string => `CREATE SCHEMA "${name}" AUTHORIZATION shop;`;
+
+  it('answers a call from a transaction that holds the whole pool of the package postgres', async () => {
+    const sql = postgres(urlFor('shop'), { max: 1, onnotice() {} });
+    onTestFinished(() => sql.end());
+    await using app = await openApp(postgresDatabase(sql));
+    await app.database.transaction(() => app.store.put('key', 'value'));
+    expect(await app.store.get('key')).toBeTruthy();
+  });
 
   it.each([
     ['its role has the same name as its prefix', 'prefix=shop', '', ''],

@@ -9,8 +9,9 @@ import { waitAtMost } from '../../../base/waiting/index.js';
 import { checkServerOptions, type ServerOptions } from '../../../io/client/settings.js';
 import { checkEngineTls } from '../../../io/client/tls.js';
 import { borrowConnections, type Connections } from '../../../io/sql/table-access.js';
-import { mysqlDatabase, postgresDatabase } from '../../../io/sql/drivers.js';
-import { shareOf } from '../../../io/sql/pools.js';
+import type { Database } from '../../../io/sql/database.js';
+import { mysqlDatabase, postgresConnector, postgresDatabase } from '../../../io/sql/drivers.js';
+import { connectOnce, knownPoolOf, poolOf, shareOf } from '../../../io/sql/pools.js';
 import { loadPostgres, PostgresClient } from '../../../io/sql/postgres-client.js';
 import { readPostgresUrl } from '../../../io/sql/postgres-url.js';
 import { securityWarningOf, withoutVerificationFlags } from '../../../io/sql/url-security.js';
@@ -100,6 +101,22 @@ const postgresDrivers: Drivers = {
     };
   }),
 };
+
+/**
+ * Lets calls connect outside a user's exhausted `postgres` pool. Only the package can copy such a pool, and
+ * `postgresDatabase` must not import it. If the copy fails, a call keeps waiting for the pool.
+ */
+export function allowExtraConnections(database: Database): void {
+  const [known, pool] = [knownPoolOf(database), poolOf(database)];
+  if (known === undefined || !('reserve' in pool && 'options' in pool)) return;
+  known.connectExtra ??= async () => {
+    const postgres = await loadPostgres('this database');
+    // Use the package only if it created the pool: another version could misread the options.
+    if (!('PostgresError' in pool) || pool.PostgresError !== postgres.PostgresError) return known.connect();
+    const options: object = { ...(pool.options as object), min: 0, onclose: undefined };
+    return connectOnce(postgres(options), postgresConnector);
+  };
+}
 
 const mysqlDrivers: Drivers = {
   async mysql2(address, settings) {

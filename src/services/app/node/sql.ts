@@ -18,7 +18,7 @@ import { SqlStreams } from '../../stream/sql/sql-streams.js';
 import { TransactionTable } from '../../transaction/store/table.js';
 import { COMMON_KEYS, type AppEngine } from '../app.js';
 import { closerOf } from '../closer.js';
-import { openPool } from './databases.js';
+import { allowExtraConnections, openPool } from './databases.js';
 import { namingOf, prepareLayout, type TableNaming, type AppPartName } from './layout.js';
 import type { AppOptions } from './options.js';
 import { tablesOf, type DatabaseLocation, type ServerLocation } from './location.js';
@@ -58,6 +58,7 @@ export async function openOnDatabase(
   { database, schema, prefix }: DatabaseLocation,
   options: AppOptions,
 ): Promise<AppEngine> {
+  allowExtraConnections(database);
   const pool = borrowConnections(database.dialect === 'sqlite' ? betweenUserStatements(database) : database);
   const parts = await openParts(pool, { schema, prefix, isUrl: false }, options);
   return { ...parts, database, close: closerOf(parts) };
