@@ -1,11 +1,12 @@
 /** Implements `Queue.clear`. Engines list a prefetched job as running, but `clear` must treat it as waiting. */
 import { sleep } from '../../base/waiting/index.js';
 import { batchesOf, countChanged } from './batches.js';
-import type { JobState } from './engine.js';
+import type { JobState, StoredJob } from './engine.js';
 import { RETURN_TIMEOUT_MS, type JobsLink } from './link.js';
-import { allIds } from './listing.js';
+import { allIds, mapById } from './listing.js';
 import { MAX_PREFETCH_MS } from './prefetch.js';
 import { removeJobs } from './removal.js';
+import { outcomeOf } from './values.js';
 
 interface Target {
   readonly link: JobsLink;
@@ -21,17 +22,30 @@ export async function clearJobs(target: Target, state: JobState): Promise<number
   if (state !== 'waiting') return clearListed();
 
   // A job that runs in another process may only be prefetched. If so, it soon returns to the queue.
-  const running = await allIds({ ...target, state: 'running' });
+  const running = await mapById({ ...target, state: 'running' }, ({ attempts, runAt }) => ({ attempts, runAt }));
   const deadline = link.clock.now() + RETURN_TIMEOUT_MS;
   let count = await clearListed();
-  for (let uncertain = link.withoutStarted(queue, running); uncertain.length > 0;) {
+  for (let uncertain = link.withoutStarted(queue, [...running.keys()]); uncertain.length > 0;) {
     const isLastCheck = link.clock.now() >= deadline;
     const stillRunning = await filterByState('running', target, uncertain);
-    count += await removeIfIn('waiting', target, uncertain);
+    if (stillRunning.length < uncertain.length) {
+      const returned = await mapById({ ...target, state: 'waiting' }, (job) => wasReturned(job, running.get(job.id)));
+      count += await removeIfIn(
+        'waiting',
+        target,
+        uncertain.filter((id) => returned.get(id)),
+      );
+    }
     uncertain = isLastCheck ? [] : link.withoutStarted(queue, stillRunning);
     if (uncertain.length > 0) await sleep(link.clock, MAX_PREFETCH_MS / 2, signal);
   }
   return count;
+}
+
+/** Whether a job waits again without having failed or been postponed. Not every engine keeps a returned job's `runAt`. */
+function wasReturned(job: StoredJob, before: Pick<StoredJob, 'attempts' | 'runAt'> | undefined): boolean {
+  if (before === undefined || job.attempts >= before.attempts) return false;
+  return job.runAt === before.runAt || outcomeOf(job).putOffUntil === undefined;
 }
 
 /** Removes the batches in reverse, so that a removal does not unblock a job that is about to be removed. */

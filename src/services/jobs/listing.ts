@@ -22,14 +22,22 @@ export function pageOf(listing: Listing, after: string | null, limit: number): P
 
 /** The ids of all jobs in a state. */
 export async function allIds(listing: Listing): Promise<string[]> {
-  const ids = new Set<string>();
+  return [...(await mapById(listing, () => null)).keys()];
+}
+
+/** Computes a value for each job in a state, without keeping the jobs in memory. */
+export async function mapById<Value>(
+  listing: Listing,
+  valueOf: (job: StoredJob) => Value,
+): Promise<Map<string, Value>> {
+  const values = new Map<string, Value>();
   let after: string | null = null;
   do {
     const page = await pageOf(listing, after, MAX_BATCH);
-    for (const { id } of page.jobs) ids.add(id);
+    for (const job of page.jobs) values.set(job.id, valueOf(job));
     after = page.next;
   } while (after !== null);
-  return [...ids];
+  return values;
 }
 
 /** A page of one key's jobs. Engines index only the unstarted jobs by key, so any others need a scan. */

@@ -25,11 +25,14 @@ const SENDING_TURNS = 3;
 
 /**
  * The effective `prefetch`: 0 if the queue has limits. Engines apply limits at claim time, so jobs that start later
- * could exceed a rate, or keep slots from other workers.
+ * could exceed a rate, keep slots from other workers, or be overtaken within their key.
  */
-export function effectivePrefetch({ concurrency, rate, keyRate }: JobLimits, prefetch: number): number {
+export function effectivePrefetch(
+  { concurrency, rate, keyRate, keyConcurrency = 1 }: JobLimits,
+  prefetch: number,
+): number {
   checkNumber('prefetch', prefetch, { min: 0, max: 10_000 });
-  return (concurrency ?? rate ?? keyRate) === undefined ? prefetch : 0;
+  return (concurrency ?? rate ?? keyRate) === undefined && keyConcurrency === 1 ? prefetch : 0;
 }
 
 interface Waiter {
@@ -49,6 +52,8 @@ export class PrefetchBuffer {
   readonly #running = new Map<JobRun, number>();
   #averageMs: number | undefined;
   #limit = Infinity;
+  /** How long the last claim took, up to {@link MAX_PREFETCH_MS}. */
+  #claimMs = 0;
   #isSending = false;
   #hasTimer = false;
 
@@ -63,8 +68,8 @@ export class PrefetchBuffer {
   }
 
   /**
-   * How many jobs are worth prefetching: as many as start in half of {@link MAX_PREFETCH_MS}. After a job was returned,
-   * it is 0 until a handler ends.
+   * How many jobs are worth prefetching: as many as start during a claim and half of {@link MAX_PREFETCH_MS}. After a
+   * job was returned, it is 0 until a handler ends.
    */
   get limit(): number {
     return this.#limit;
@@ -89,7 +94,7 @@ export class PrefetchBuffer {
     this.#running.delete(run);
     const ms = this.#clock.now() - startedAt;
     this.#averageMs = ms * SMOOTHING + (this.#averageMs ?? ms) * (1 - SMOOTHING);
-    this.#limit = Math.floor((this.#slots * MAX_PREFETCH_MS) / 2 / Math.max(this.#averageMs, 0));
+    this.#limit = Math.floor((this.#slots * (this.#claimMs + MAX_PREFETCH_MS / 2)) / Math.max(this.#averageMs, 0));
     this.#fillSlots();
   }
 
@@ -97,7 +102,8 @@ export class PrefetchBuffer {
    * Handles a claim response. Call it before `enter` for the claimed jobs. Their handlers start only after the next
    * claim has been sent, so that the engine and the handlers work in parallel.
    */
-  onClaimed({ jobs, nextInMs }: Claimed): void {
+  onClaimed({ jobs, nextInMs }: Claimed, elapsedMs = 0): void {
+    this.#claimMs = Math.min(elapsedMs, MAX_PREFETCH_MS);
     // No jobs and no next due time means that the queue is paused: otherwise `nextInMs` would be the lease expiry of
     // the prefetched jobs.
     if (jobs.length === 0 && nextInMs === null) this.dismiss();

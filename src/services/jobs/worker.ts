@@ -258,7 +258,7 @@ export class Worker implements AsyncDisposable {
     const retryOptions = { ...BACK_OFF, clock, random, signal: this.#draining.signal };
     const exchanged = this.#leases.canExchange ? await this.#leases.exchange(createClaim) : null;
     const { jobs, nextInMs } = exchanged ?? (await retryForever(retryOptions, sendClaim, this.#reportEngine));
-    this.#prefetched?.onClaimed({ jobs, nextInMs });
+    this.#prefetched?.onClaimed({ jobs, nextInMs }, clock.now() - sentAt!);
     for (const job of jobs) {
       const run = new JobRun(job, id, sentAt! + ttlMs);
       // The response to a retried claim does not say whether the previous attempt lost its lease.

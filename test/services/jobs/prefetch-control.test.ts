@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { RetryLaterError } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { range, World } from './world.js';
 
@@ -48,4 +49,40 @@ it('an idle worker gets the jobs that wait behind a slow job, in order and at th
   remote.work(({ input, attempt }) => void taken.push([input, attempt]));
   await world.run(500);
   expect(taken).toEqual(range(9).map((index) => [index + 1, 1]));
+});
+
+it.each([new Error('down'), new RetryLaterError({ delayMs: 2000 })])(
+  '`clear` keeps a job that runs in another process and then throws %s',
+  async (error) => {
+    const world = new World();
+    const [local, remote] = [world.open().queue('q'), world.open().queue('q')];
+    await world.end(local.add(1));
+    local.work(() => world.sleep(500).then(() => Promise.reject(error)));
+    await world.run(10);
+    expect(await world.end(remote.clear(), 10)).toBe(0);
+  },
+);
+
+it('the jobs of a key start in order behind a slow job, under a `keyConcurrency` above 1', async () => {
+  const world = new World();
+  Object.assign(world, { engine: memoryJobs({ clock: world.clock }).engine });
+  const queue = world.open().queue<number>('q', { limits: { keyConcurrency: 3 } });
+  await world.end(queue.addMany(range(3).map((input) => ({ input, key: 'k', priority: input }))));
+  const started: number[] = [];
+  queue.work(({ input }) => (started.push(input), world.sleep(500)), { prefetch: 50 });
+  await world.run(2000);
+  expect(started).toEqual([0, 1, 2]);
+});
+
+it('prefetching keeps the slots busy when a request takes 80 ms', async () => {
+  const world = new World();
+  const { engine } = memoryJobs({ clock: world.clock });
+  const exchange = engine.exchange!.bind(engine);
+  engine.exchange = (...args) => world.sleep(80).then(() => exchange(...args));
+  Object.assign(world, { engine });
+  const queue = world.open().queue<number>('q');
+  await world.end(queue.addMany(range(700).map((input) => ({ input }))));
+  const worker = queue.work(() => world.sleep(10), { concurrency: 2, prefetch: 50 });
+  await world.run(3000);
+  expect(worker.status().done).toBeGreaterThan(540);
 });

@@ -133,14 +133,30 @@ function mayUseReserve(writer: JobWriter, maxBytes: number, totalBytes: number, 
   const { state } = writer;
   const sampleSize = Math.ceil(USAGE_SAMPLE_SIZE / state.queues.size);
   let [counted, exempt] = [writer.growth, 0];
+  const largeQueues = new Set<string>();
   for (const [queue, stats] of state.queues) {
     const { bytes, reportedBytes } = estimateSize(state, queue, stats, sampleSize);
-    const exemptBytes = isSmallTenant(maxBytes, bytes) ? 0 : reportedBytes;
+    if (!isSmallTenant(maxBytes, bytes)) largeQueues.add(queue);
+    const exemptBytes = largeQueues.has(queue) ? reportedBytes : 0;
     counted += bytes - exemptBytes;
     exempt += exemptBytes;
   }
   // The exact total bounds the effect of a misleading sample.
-  return fitsReserve(maxBytes, Math.max(counted, totalBytes - 2 * exempt), queueBytes);
+  const fitsWithout = (bytes: number): boolean =>
+    fitsReserve(maxBytes, Math.max(counted, totalBytes - 2 * bytes), queueBytes);
+  return fitsWithout(exempt) || fitsWithout(estimateOutcomes(state, largeQueues));
+}
+
+/** Estimates the size of these queues' outcomes from an evenly spread sample, since their first jobs may not have failed. */
+function estimateOutcomes(state: ReadableState, queues: ReadonlySet<string>): number {
+  const [last = -1] = state.outcome.keys({ reverse: true });
+  let [bytes, sampled] = [0, 0];
+  for (let from = 0; from <= last; sampled++) {
+    const [number = last] = state.outcome.keys({ from });
+    if (queues.has(rowAt(state, number).queue)) bytes += state.outcome.get(number)!.length;
+    from = number + 1 + Math.floor((last - number) / (USAGE_SAMPLE_SIZE - sampled));
+  }
+  return (bytes * state.outcome.size) / Math.max(sampled, 1);
 }
 
 /** Estimates from a sample the size of a queue's jobs, and the part of it that workers have stored. */

@@ -31,3 +31,15 @@ it('another queue keeps its results beside a failing backlog', async () => {
   reports.work(() => 'x'.repeat(2000));
   expect(await world.end(reports.result((await reports.add(1)).id))).toHaveLength(2000);
 });
+
+it('another queue gets its reserve if only the middle of a backlog has failed', async () => {
+  const world = new World();
+  const jobs = memoryJobs({ clock: world.clock, maxBytes: 250_000, onError() {}, log() {} });
+  onTestFinished(() => world.end(jobs.close()));
+  const imports = jobs.queue('imports');
+  await imports.addMany(range(600).map((input) => ({ input, delayMs: input >= 300 && input < 400 ? 0 : 60_000 })));
+  imports.work(() => Promise.reject(new Error('x'.repeat(2000))), { concurrency: 100 });
+  await world.run(100);
+  await expect(imports.add(1)).rejects.toMatchObject(FULL);
+  expect(await jobs.queue('mails').add(1)).toMatchObject({ isNew: true });
+});
