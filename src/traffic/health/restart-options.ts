@@ -72,8 +72,8 @@ export interface RollingRestartOptions extends ReportOptions {
   /** The timeout for each call of `drain`, `stop`, `start` and `admit`, in milliseconds. @defaultValue 60000 */
   readonly stepDeadlineMs?: number;
   /**
-   * How long a server must stay healthy before the next one is restarted. With `admit`, it must do so both before that
-   * call and after it, since a release may fail only under traffic.
+   * How long a server must stay healthy before the next one is restarted. With `admit`, this wait happens twice:
+   * before the server gets traffic again, and afterwards, since a release may fail only under traffic.
    *
    * @defaultValue 0
    */
