@@ -519,3 +519,26 @@ it('a consumer updates its stored unfinished records when the oldest of them suc
   const stored = await world.end(world.store.get(`stream/${id}/positions/g/0`));
   expect(JSON.parse(stored!.text)).toMatchObject({ offset: 1, passed: { offset: 2, open: [1] } });
 });
+
+it.each([
+  ['before', false],
+  ['after', true],
+])('a replay applies a record once if an outage began %s its dead letter was stored', async (_, isStored) => {
+  const { world, options, start, caughtUp, rows } = await setUpLedger();
+  let calls = 0;
+  const streams = world.open({
+    async append(stream, appends) {
+      if (++calls === 1) return world.engine.append(stream, appends);
+      if (isStored) await world.engine.append(stream, appends);
+      throw new Error('the connection is lost');
+    },
+  });
+  streams.stream('s').consume('g', () => Promise.reject(new Error('bug')), { ...options, maxAttempts: 1 });
+  await world.run(10);
+  await world.end(streams.close());
+  await world.run(3_600_000);
+  const consumer = start();
+  await caughtUp();
+  await world.end(consumer.replayDead());
+  expect(rows()).toEqual([2, 0, 1]);
+});

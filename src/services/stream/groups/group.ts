@@ -346,3 +346,19 @@ export async function readDeadRange(
   const from = Math.max(start, offset ?? 0);
   return { from, until: end, count: countBetween(engine, info, 0, from, end) };
 }
+
+/** Whether one of a group's outstanding dead letters has this id. */
+export async function hasDeadLetter(
+  dead: Log,
+  group: string,
+  letterId: string,
+  callerSignal: AbortSignal,
+): Promise<boolean> {
+  const range = (await findDeadRange(dead, group, callerSignal)) ?? { from: 0, until: 0 };
+  for (let { from } = range; from < range.until;) {
+    const page = await dead.call(callerSignal, (info, signal) => dead.read(info, 0, from, signal));
+    if (page.records.some(({ id }) => id === letterId)) return true;
+    from = page.next > from ? page.next : range.until;
+  }
+  return false;
+}

@@ -10,6 +10,7 @@ import type { Log, OpenedStream } from '../log.js';
 import { fingerprintOf, type Fingerprint, type TruncationCheck } from '../truncation-check.js';
 import { CrashDetector } from './crash-detector.js';
 import type { DeadLetterCause, OriginalRecord } from './dead-letters.js';
+import { hasDeadLetter } from './group.js';
 import type { RecordProcessor } from './record-processor.js';
 import { OffsetCommitter } from './offset-committer.js';
 
@@ -52,6 +53,8 @@ export class PartitionRun {
   end = 0;
   /** When `offset` last advanced, or records arrived while the run was idle. */
   progressAt: number;
+  /** The offset of the record that an earlier owner had begun to dead-letter. Only known with a database. */
+  interruptedOffset: number | undefined;
   readonly #report: Report;
   readonly #reportEngine: Report;
   readonly #releasing = new AbortController();
@@ -256,14 +259,18 @@ export class PartitionRun {
   }
 
   /** Dead-letters a record. The letter's id is deterministic, so a duplicate from another owner is dropped. */
-  deadLetter(record: StoredRecord, cause: DeadLetterCause): Promise<void> {
+  async deadLetter(record: StoredRecord, cause: DeadLetterCause): Promise<void> {
     const { partition, seek } = this.assignment;
     const { reusesOffsets, transactions } = this.source.log.link.engine.caps;
     // If the engine can lose a record and reuse its offset, the old dead letter may survive, so the id includes the
     // record's checksum (`print`). An SQL database loses both together.
     const fingerprintSuffix = reusesOffsets === true && !transactions ? `:${fingerprintOf(record).print}` : '';
     const letterId = `${this.source.opened.info.id}:${partition}.${record.offset}:${seek?.id ?? ''}${fingerprintSuffix}`;
-    return this.processor.deadLetter(letterId, this.originalOf(record), cause, this.signal);
+    const { dead, group } = this.processor.parts;
+    // After a long outage the engine has forgotten the id, and a replay would apply both letters.
+    if (record.offset === this.interruptedOffset && (await hasDeadLetter(dead.log, group, letterId, this.signal)))
+      return;
+    await this.processor.deadLetter(letterId, this.originalOf(record), cause, this.signal);
   }
 
   /**

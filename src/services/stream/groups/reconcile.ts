@@ -42,6 +42,7 @@ export async function reconcile(table: PositionTable, run: PartitionRun): Promis
   assignment.requireValid();
   const position = await table.claim(claim, assignment, () => source.first(partition, releasing), committer.metadata);
   const { offset } = position;
+  if (position.death !== null) run.interruptedOffset = offset;
   const isBehind = assignment.isCopy && offset < (assignment.offset ?? 0);
   if (isBehind) warn(parts.logging, 'foreign-position', rollbackMessage(parts));
   await parts.onClaim?.(isBehind, releasing);
