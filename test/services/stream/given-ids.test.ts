@@ -108,6 +108,18 @@ describe('given ids of trimmed records on SQL', () => {
     expect(await stream.append(sale('a'))).toMatchObject({ added: 1 });
   });
 
+  it("keeps a partition's share of the ids that `maxBytes` allows, over several trims", async () => {
+    const { stream, trimAfter, run } = setUp({ partitions: 2, maxBytes: 2 * 20_000 * 400 });
+    const sales = (batch: string) => Array.from({ length: 150 }, (_, index) => sale(`${batch}${index}`));
+    const appendAndTrim = (batch: string) => stream.append(sales(batch)).then(() => trimAfter(HOUR));
+    await appendAndTrim('a');
+    await appendAndTrim('b');
+    await run(`UPDATE quorate_stream_versions SET version = version + ${20_000 - 300} WHERE path LIKE '%/tcount'`);
+    await appendAndTrim('c');
+    expect(await stream.append([...sales('b'), ...sales('c')])).toMatchObject({ added: 0 });
+    expect(await stream.append(sales('a'))).toMatchObject({ added: 150 });
+  });
+
   it('ends the window at the last record that an older release trimmed', async () => {
     const { stream, trimAfter, run } = setUp();
     await stream.append(sale('a'));

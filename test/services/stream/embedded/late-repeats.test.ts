@@ -25,3 +25,27 @@ it('generated ids take no space in the table of given ids', async () => {
   await append(engine, info, [record('a'), given('b'), record('c')]);
   expect(machine.state.save().tables.map(({ byteLength }) => byteLength)).toEqual([3 * 16, 16]);
 });
+
+it('a leader drops a repeat that arrives just over two minutes after its unapplied original', async () => {
+  const { engine, info, node, apply, stamp, clock } = await bareMember();
+  const committed = deferred<void>();
+  node.propose.mockImplementation((command) => committed.promise.then(async () => (await apply(command))[0]));
+  const original = append(engine, info, [given('a')]);
+  await clock.run(1);
+  stamp.time = 120_001;
+  const repeat = append(engine, info, [given('a')]);
+  await clock.run(1);
+  committed.resolve();
+  expect(await Promise.all([original, repeat])).toMatchObject([{ added: 1 }, { added: 0 }]);
+});
+
+it('an append with a given id to a deleted stream fails with `stream-deleted`', async () => {
+  const { engine, info } = await bareMember();
+  await engine.delete(info);
+  await expect(append(engine, info, [given('a')])).rejects.toMatchObject({ code: 'stream-deleted' });
+});
+
+it('an append with a generated id returns its own version', async () => {
+  const { engine, info } = await bareMember({ versioned: true });
+  expect(await append(engine, info, [record('a', 'ann')])).toMatchObject({ version: 1 });
+});
