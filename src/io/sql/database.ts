@@ -224,8 +224,10 @@ export class Database {
   }
 
   /** As {@link connection}, for statements that touch no table, and so need no COMMIT after them. @internal */
-  borrow<Result>(work: (query: Query, discard: () => void) => Promise<Result>): Promise<Result> {
-    return this.#withConnection((connection) => work(connection.query, () => void (connection.isBroken = true)));
+  borrow<Result>(
+    work: (query: Query, discard: () => void, leased: LeasedConnection) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#withConnection((leased) => work(leased.query, () => void (leased.isBroken = true), leased));
   }
 
   /** Returns a copy of this database that gets its connections from `connect`. @internal */

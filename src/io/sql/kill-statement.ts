@@ -68,15 +68,20 @@ export async function mayBeRunning(dialect: SqlDialect, query: Query, id: number
 
 /**
  * Whether the session that was sent a statement at least `seconds` ago may still exist. The server shows it as idle
- * while a large statement or result is in transit. Behind a pooler, any transaction of that age counts.
+ * while a large statement or result is in transit. The answer is valid only without a pooler.
  */
 export async function mayBeConnected(dialect: SqlDialect, query: Query, id: number, seconds: number): Promise<boolean> {
   const select =
     dialect === 'postgres'
       ? `SELECT 1 WHERE NOT EXISTS (SELECT FROM pg_stat_activity WHERE ${RESET_ROLE} AND datname = current_database()
-        AND pid <> pg_backend_pid() AND backend_type = 'client backend'
-        AND CASE WHEN pid = ${id} THEN backend_start ELSE xact_start END < now() - interval '${seconds} seconds')`
+        AND pid = ${id} AND backend_start < now() - interval '${seconds} seconds')`
       : `SELECT 1 FROM DUAL WHERE NOT EXISTS (SELECT 1 FROM information_schema.processlist
         WHERE id <> CONNECTION_ID() AND id = ${id})`;
   return (await query(select)).length === 0;
+}
+
+/** Whether `id`, which the connection of `query` got at its login, is not that of its session on the server. */
+export async function isBehindPooler(dialect: SqlDialect, query: Query, id: number): Promise<boolean> {
+  const clause = dialect === 'postgres' ? 'WHERE pg_backend_pid()' : 'FROM DUAL WHERE CONNECTION_ID()';
+  return (await query(`SELECT 1 ${clause} <> ${id}`)).length > 0;
 }

@@ -43,6 +43,10 @@ export class RevocableConnection implements SqlConnection {
     return this.#released.promise;
   }
 
+  sessionId(): unknown {
+    return this.#connection.sessionId?.();
+  }
+
   async query(text: string, values: unknown[]): Promise<unknown> {
     if (this.#isReleased) throw abandonedError();
     this.hasRunDdl ||= /^(CREATE|ALTER) /.test(text);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { killSession, mayBeConnected, mayBeRunning } from '../../../src/io/sql/kill-statement.js';
+import { isBehindPooler, killSession, mayBeConnected, mayBeRunning } from '../../../src/io/sql/kill-statement.js';
 import { statementsOf } from '../../../src/io/sql/statements.js';
 import type { DatabaseFixture } from '../../services/transaction/databases.js';
 
@@ -19,6 +19,15 @@ export function sessionCases(here: DatabaseFixture): void {
       await expect.poll(() => killSession(dialect, query, id, text)).toBe(true);
       expect(await ended).toBeInstanceOf(Error);
       await expect.poll(() => mayBeRunning(dialect, query, id, 1000)).toBe(false);
+    });
+  });
+
+  it("detects a pooler by a session id that differs from the server's", async () => {
+    const { database, dialect } = here;
+    await database.transaction(async (query) => {
+      const id = statementsOf(query)!.connection.sessionId;
+      expect(await isBehindPooler(dialect, query, id)).toBe(false);
+      expect(await isBehindPooler(dialect, query, -id)).toBe(true);
     });
   });
 

@@ -29,7 +29,7 @@ function setUp(max: number, unanswered = 'UPDATE') {
       await this.#slots.acquire(undefined, true);
       server.held++;
       const release = (isBroken?: boolean) => (server.held--, (server.closed += Number(isBroken)), this.#slots.free());
-      return { query, release };
+      return { query, release, processID: 7 };
     }
     async end() {}
   }

@@ -7,8 +7,10 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, 
 import { openApp } from '../../../src/entries/app.js';
 import { Mutex } from '../../../src/entries/coordination.js';
 import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
+import { sqlJobs } from '../../../src/entries/jobs/sql.js';
 import { mysqlDatabase, postgresDatabase, type Database } from '../../../src/entries/sql.js';
-import { Outbox } from '../../../src/entries/transaction.js';
+import { sqlStreams } from '../../../src/entries/stream/sql.js';
+import { Outbox, TransactionTable } from '../../../src/entries/transaction.js';
 import { isInstalled } from '../../support/servers/installed.js';
 import { startMariadb } from '../../support/servers/mariadb.js';
 import { administer, startPostgres, type PostgresServer } from '../../support/servers/postgres.js';
@@ -171,6 +173,15 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     expect(log).not.toHaveBeenCalled();
     for (const _ of [1, 2]) await (await open(urlFor('shop'))).close();
     expect(log.mock.calls).toMatchObject([['warn', expect.anything(), { code: 'missing-table' }]]);
+  });
+
+  it('adopts standalone tables of jobs, streams and sagas without a warning', async () => {
+    const database = postgresDatabase(poolOf('shop'));
+    await using jobs = sqlJobs({ database });
+    await using streams = sqlStreams({ database });
+    for (const part of [jobs, streams, new TransactionTable(database)]) await part.createTables();
+    await (await open(database)).close();
+    expect(log).not.toHaveBeenCalled();
   });
 
   it('reports the name of a schema that does not exist', async () => {

@@ -119,7 +119,8 @@ function lossOf(
   { mainSchema, store, storeSchema, others }: SchemaScan,
   { prefix = 'quorate' }: TableNaming,
 ): string | undefined {
-  if (store === undefined && hasApp(mainSchema))
+  // An app always creates the table of rate limits. Without it, standalone engines created the other tables.
+  if (store === undefined && hasApp(mainSchema) && hasPart(mainSchema, 'limits'))
     return `the schema ${mainSchema.name} has the app's jobs, streams and sagas, but its store of keys, locks and id counters is missing there and in the schema ${prefix}`;
   if (storeSchema?.comment === APP_COMMENT && !hasPart(mainSchema, 'jobs') && others.length === 0)
     return `the schema ${prefix} has an app's store, but the app's other tables are missing in the schema ${mainSchema.name}`;
