@@ -120,7 +120,7 @@ export interface StoredJob extends JobFields {
   readonly cancelled?: CancelMode;
 }
 
-/** A worker's request for jobs to run. */
+/** A worker's request for jobs to run. With a `maxJobs` of 0, it asks only for `nextInMs`. */
 export interface Claim {
   /** The id of the claim, new for each claim. Settlements refer to the claim by this id. */
   readonly id: string;

@@ -25,14 +25,11 @@ const SENDING_TURNS = 3;
 
 /**
  * The effective `prefetch`: 0 if the queue has limits. Engines apply limits at claim time, so jobs that start later
- * could exceed a rate, keep slots from other workers, or be overtaken within their key.
+ * could exceed a rate, or keep slots from other workers.
  */
-export function effectivePrefetch(
-  { concurrency, rate, keyRate, keyConcurrency = 1 }: JobLimits,
-  prefetch: number,
-): number {
+export function effectivePrefetch({ concurrency, rate, keyRate }: JobLimits, prefetch: number): number {
   checkNumber('prefetch', prefetch, { min: 0, max: 10_000 });
-  return (concurrency ?? rate ?? keyRate) === undefined && keyConcurrency === 1 ? prefetch : 0;
+  return (concurrency ?? rate ?? keyRate) === undefined ? prefetch : 0;
 }
 
 interface Waiter {
@@ -41,25 +38,36 @@ interface Waiter {
   deadline: number;
 }
 
+/**
+ * Under a `keyConcurrency` above 1, a later job could overtake a returned job of its key. So jobs with a key do not time
+ * out. Instead, they need a new claim response, which shows whether the queue is paused.
+ */
+interface KeyOrder {
+  readonly requestClaim: () => void;
+}
+
 /** Holds a worker's prefetched jobs, and assigns them free slots in order. */
 export class PrefetchBuffer {
   readonly #clock: Clock;
   readonly #slots: number;
+  readonly #keyOrder: KeyOrder | undefined;
   readonly #waiting = new Map<JobRun, Waiter>();
-  /** The waiters that have no deadline yet. */
+  /** The waiters that need a new deadline. */
   readonly #arrivals: Waiter[] = [];
   /** The start time of each run that has a slot. */
   readonly #running = new Map<JobRun, number>();
   #averageMs: number | undefined;
   #limit = Infinity;
-  /** How long the last claim took, up to {@link MAX_PREFETCH_MS}. */
+  /** How long the last claim took. */
   #claimMs = 0;
   #isSending = false;
   #hasTimer = false;
+  #needsClaim = false;
 
-  constructor(clock: Clock, slots: number) {
+  constructor(clock: Clock, slots: number, keyOrder?: KeyOrder) {
     this.#clock = clock;
     this.#slots = slots;
+    this.#keyOrder = keyOrder;
   }
 
   /** The number of runs that wait for a slot. */
@@ -73,6 +81,11 @@ export class PrefetchBuffer {
    */
   get limit(): number {
     return this.#limit;
+  }
+
+  /** Whether the worker must send a claim, even one for no jobs. See {@link KeyOrder}. */
+  get needsClaim(): boolean {
+    return this.#needsClaim;
   }
 
   /** Waits for a slot. Resolves with `false` if the run is aborted or dismissed first, or waits too long. */
@@ -94,7 +107,9 @@ export class PrefetchBuffer {
     this.#running.delete(run);
     const ms = this.#clock.now() - startedAt;
     this.#averageMs = ms * SMOOTHING + (this.#averageMs ?? ms) * (1 - SMOOTHING);
-    this.#limit = Math.floor((this.#slots * (this.#claimMs + MAX_PREFETCH_MS / 2)) / Math.max(this.#averageMs, 0));
+    // However slow a claim is, only the running and the prefetched jobs can end meanwhile.
+    const claimMs = Math.min(this.#claimMs, Math.max(this.#averageMs, MAX_PREFETCH_MS));
+    this.#limit = Math.floor((this.#slots * (claimMs + MAX_PREFETCH_MS / 2)) / Math.max(this.#averageMs, 0));
     this.#fillSlots();
   }
 
@@ -103,7 +118,9 @@ export class PrefetchBuffer {
    * claim has been sent, so that the engine and the handlers work in parallel.
    */
   onClaimed({ jobs, nextInMs }: Claimed, elapsedMs = 0): void {
-    this.#claimMs = Math.min(elapsedMs, MAX_PREFETCH_MS);
+    this.#claimMs = elapsedMs;
+    if (this.#needsClaim) this.#arrivals.push(...this.#waiting.values());
+    this.#needsClaim = false;
     // No jobs and no next due time means that the queue is paused: otherwise `nextInMs` would be the lease expiry of
     // the prefetched jobs.
     if (jobs.length === 0 && nextInMs === null) this.dismiss();
@@ -128,11 +145,19 @@ export class PrefetchBuffer {
     const now = this.#clock.now();
     for (const waiter of this.#arrivals.splice(0)) waiter.deadline = now + MAX_PREFETCH_MS;
     for (const [run, { deadline }] of this.#waiting) {
-      if (now >= deadline) return void this.dismiss(); // the later jobs too, so that they do not overtake this job
+      if (now >= deadline) return this.#timeOut();
       if (this.#running.size >= this.#slots) return this.#checkAfter(deadline - now);
       this.#running.set(run, now);
       this.#resolve(run, true);
     }
+  }
+
+  /** Returns an overdue job, and the later jobs too, so that they do not overtake it. */
+  #timeOut(): void {
+    for (const run of this.#waiting.keys())
+      if (this.#keyOrder === undefined || run.stored.key === null) this.#resolve(run, false);
+    this.#needsClaim = this.#waiting.size > 0;
+    if (this.#needsClaim) this.#keyOrder!.requestClaim();
   }
 
   #checkAfter(ms: number): void {

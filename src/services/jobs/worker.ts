@@ -82,7 +82,8 @@ export class Worker implements AsyncDisposable {
     this.#handler = handler;
     this.#concurrency = checkNumber('concurrency', concurrency, { min: 1, max: 10_000 });
     this.#capacity = concurrency + effectivePrefetch(rules.limits, prefetch);
-    if (this.#capacity > concurrency) this.#prefetched = new PrefetchBuffer(clock, concurrency);
+    const keyOrder = (rules.limits.keyConcurrency ?? 1) > 1 ? { requestClaim: () => this.#pause.wake() } : undefined;
+    if (this.#capacity > concurrency) this.#prefetched = new PrefetchBuffer(clock, concurrency, keyOrder);
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 100, max: 86_400_000 });
     this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
     this.#reportEngine = link.reporter(reporting, `a worker of the queue ${queue} has trouble with ${engine.name}`);
@@ -190,7 +191,7 @@ export class Worker implements AsyncDisposable {
       // with results (an exchange) already waits for that.
       if (!this.#leases.canExchange) await new Promise<void>((resolve) => soon(clock, resolve));
       if (signal.aborted) return;
-      const waitMs = this.#freeSlots() > 0 ? await this.#claim() : Infinity;
+      const waitMs = this.#freeSlots() > 0 || this.#prefetched?.needsClaim ? await this.#claim() : Infinity;
       if (waitMs > 0) await this.#pause.wait(expectWork(clock, waitMs, pollMs), signal);
     }
   }
@@ -246,7 +247,7 @@ export class Worker implements AsyncDisposable {
       isRepeat = sentAt !== undefined;
       sentAt = clock.now();
       if (!isRepeat) {
-        maxJobs = Math.max(1, this.#freeSlots());
+        maxJobs = Math.max(this.#prefetched?.needsClaim ? 0 : 1, this.#freeSlots());
         this.#pause = new WakeablePause(clock); // this claim covers all earlier wake-ups
       }
       return { id, isRepeat, maxJobs, ttlMs, limits: this.#limits(), ...retention };

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { Claimed } from '../../../src/services/jobs/engine.js';
 import { PrefetchBuffer } from '../../../src/services/jobs/prefetch.js';
 import type { JobRun } from '../../../src/services/jobs/run.js';
@@ -60,4 +60,30 @@ it('a job that is already aborted leaves the free slot to the next job', async (
   const entries = [{ reason: new Error('cancelled') }, {}].map((run) => buffer.enter(run as JobRun));
   expect(buffer.size).toBe(0);
   expect(await Promise.all(entries)).toEqual([false, true]);
+});
+
+it.each([
+  [10, 60],
+  [1000, 2],
+])('after a claim of 5 s, jobs of %i ms have a limit of %i', async (ms, limit) => {
+  const { clock, buffer, runs } = await setup();
+  buffer.onClaimed({ jobs: [], nextInMs: 1 }, 5000);
+  await clock.run(ms - 1);
+  buffer.leave(runs[0]!);
+  expect(buffer.limit).toBe(limit);
+});
+
+it('an overdue job that keeps its key order starts only after the next claim response', async () => {
+  const [clock, requestClaim] = [new VirtualClock(), vi.fn()];
+  const buffer = new PrefetchBuffer(clock, 1, { requestClaim });
+  const runs = [0, 1].map(() => ({ stored: { key: 'k' } }) as JobRun);
+  const entries = runs.map((run) => buffer.enter(run));
+  await clock.run(1000);
+  expect(requestClaim).toHaveBeenCalledOnce();
+  buffer.leave(runs[0]!);
+  expect([buffer.size, buffer.needsClaim]).toEqual([1, true]);
+  buffer.onClaimed({ jobs: [], nextInMs: 1 });
+  await clock.run(1);
+  expect([buffer.size, buffer.needsClaim]).toEqual([0, false]);
+  expect(await Promise.all(entries)).toEqual([true, true]);
 });

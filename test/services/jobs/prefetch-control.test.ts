@@ -86,3 +86,39 @@ it('prefetching keeps the slots busy when a request takes 80 ms', async () => {
   await world.run(3000);
   expect(worker.status().done).toBeGreaterThan(540);
 });
+
+describe('under a `keyConcurrency` above 1,', () => {
+  /** Job 1 has no key. The other five share one, and the last of them has a higher priority. */
+  async function setUpKey() {
+    const world = new World();
+    Object.assign(world, { engine: memoryJobs({ clock: world.clock }).engine });
+    const open = () => world.open().queue<number>('q', { limits: { keyConcurrency: 4 } });
+    const [local, remote] = [open(), open()];
+    const jobs = range(6).map((input) => ({
+      input,
+      key: input === 1 ? undefined : 'k',
+      priority: input === 5 ? 1 : 0,
+    }));
+    await world.end(local.addMany(jobs));
+    const started: number[] = [];
+    local.work(({ input }) => (started.push(input), world.sleep(3000)), { prefetch: 4 });
+    await world.run(1000);
+    return { world, started, remote };
+  }
+
+  it('only prefetched jobs with a key stay behind a slow job, and no later job overtakes them', async () => {
+    const { world, started, remote } = await setUpKey();
+    expect(await world.end(remote.counts(), 1)).toMatchObject({ running: 4, waiting: 2 });
+    await world.run(20_000);
+    expect(started.filter((input) => input !== 1)).toEqual([0, 2, 3, 4, 5]);
+  });
+
+  it('`pause` and `clear` in another process remove the prefetched jobs', async () => {
+    const { world, started, remote } = await setUpKey();
+    await world.end(remote.pause(), 1);
+    expect(await world.end(remote.clear(), 10)).toBe(5);
+    await world.end(remote.resume());
+    await world.run(10_000);
+    expect(started).toEqual([0]);
+  });
+});
