@@ -87,3 +87,11 @@ it('an overdue job that keeps its key order starts only after the next claim res
   expect([buffer.size, buffer.needsClaim]).toEqual([0, false]);
   expect(await Promise.all(entries)).toEqual([true, true]);
 });
+
+it('a job that is claimed later is also dismissed after 200 ms', async () => {
+  const { clock, buffer } = await setup();
+  await clock.run(1000);
+  void buffer.enter({} as JobRun);
+  await clock.run(200);
+  expect(buffer.size).toBe(0);
+});

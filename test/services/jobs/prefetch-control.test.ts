@@ -122,3 +122,34 @@ describe('under a `keyConcurrency` above 1,', () => {
     expect(started).toEqual([0]);
   });
 });
+
+describe('`clear` beside a job that another process has claimed', () => {
+  async function startClear(outcome: string) {
+    const world = new World();
+    const { engine } = memoryJobs({ clock: world.clock });
+    const queue = Object.assign(world, { engine }).open().queue('q');
+    const { id } = await world.end(queue.add(1));
+    await engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 60_000, limits: {} });
+    await engine.settle('q', [{ id, claim: 'c', type: 'renew', ttlMs: 60_000, outcome }]);
+    const cleared = queue.clear();
+    await world.run(150);
+    return { world, engine, queue, id, cleared };
+  }
+
+  it('ends after a second if the job keeps running', async () => {
+    const { world, cleared } = await startClear('{}');
+    await world.run(1000);
+    expect(await Promise.race([cleared, Promise.resolve('pending')])).toBe(0);
+  });
+
+  it.each([
+    ['with a new due time', '{}', false],
+    ['after an earlier postponement', '{"putOffUntil":null}', true],
+  ])('removes the job if it returns %s, and keeps a newer job', async (_, outcome, keepsRunAt) => {
+    const { world, engine, queue, id, cleared } = await startClear(outcome);
+    await world.end(queue.add(2), 1);
+    await engine.settle('q', [{ id, claim: 'c', type: 'retry', delayMs: 0, isUncounted: true, keepsRunAt }]);
+    expect(await world.end(cleared)).toBe(1);
+    expect((await queue.list('waiting')).jobs).toMatchObject([{ input: 2 }]);
+  });
+});

@@ -43,3 +43,46 @@ it('another queue gets its reserve if only the middle of a backlog has failed', 
   await expect(imports.add(1)).rejects.toMatchObject(FULL);
   expect(await jobs.queue('mails').add(1)).toMatchObject({ isNew: true });
 });
+
+/** Opens an engine of 400 kB. `fail` adds a job for each length, and stores a text of that length in `field`. */
+function open(field: 'outcome' | 'checkpoint') {
+  const world = new World();
+  const jobs = memoryJobs({ clock: world.clock, maxBytes: 400_000, onError() {}, log() {} });
+  onTestFinished(() => world.end(jobs.close()));
+  async function fail(queue: string, lengths: readonly number[]): Promise<void> {
+    const added = await jobs.queue(queue).addMany(lengths.map((input, index) => ({ input, id: `${1000 + index}` })));
+    await jobs.engine.claim(queue, { id: 'c', isRepeat: false, maxJobs: 1000, ttlMs: 1000, limits: {} });
+    const retry = { claim: 'c', type: 'retry', delayMs: 60_000 } as const;
+    await jobs.engine.settle(
+      queue,
+      added.map(({ id }, index) => ({ ...retry, id, [field]: '1'.repeat(lengths[index]!) })),
+    );
+  }
+  return { jobs, fail };
+}
+
+it.each([
+  ['large checkpoints', 'checkpoint', range(100).map(() => 8000)],
+  ['large errors after many small ones', 'outcome', range(600).map((index) => (index < 300 ? 1 : 2000))],
+] as const)('another queue gets its reserve beside a backlog with %s', async (_, field, lengths) => {
+  const { jobs, fail } = open(field);
+  await fail('imports', lengths);
+  expect(await jobs.queue('mails').add(1)).toMatchObject({ isNew: true });
+});
+
+it('the checkpoints of small queues count against the reserve', async () => {
+  const { jobs, fail } = open('checkpoint');
+  for (const name of range(23)) await fail(`q${name}`, [20_000]);
+  await expect(jobs.queue('mails').add(1)).rejects.toMatchObject(FULL);
+});
+
+it('the reserve stays bounded if the first jobs of a backlog are its smallest', async () => {
+  const { jobs, fail } = open('outcome');
+  await fail(
+    'imports',
+    range(200).map(() => 5),
+  );
+  await jobs.queue('imports').add('x'.repeat(330_000), { id: 'last' });
+  for (const name of range(3)) await fail(`q${name}`, [20_000]);
+  await expect(jobs.queue('mails').add(1)).rejects.toMatchObject(FULL);
+});
