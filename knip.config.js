@@ -13,6 +13,7 @@ export default {
         'test/**/*.test.ts',
         'test/e2e/{orms,frameworks}/install.ts',
         'test/conventions/{tables,mistakes}/*.ts',
+        'test/conventions/two-copies-bundle.ts',
         'test/support/commands/*.ts',
         'test/e2e/browser/page.ts',
         'test/stress/mutation/vitest.config.ts',
