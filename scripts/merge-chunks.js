@@ -84,11 +84,13 @@ async function trialBuild({ esbuild, initialOptions }) {
   const chunks = new Map();
   const shared = files.filter(({ entryPoint }) => entryPoint === undefined);
   const kept = await Promise.all(shared.map(({ text }) => keptBytesOf(esbuild, text)));
-  for (const [at, { path, text, bytes, inputs, imported }] of shared.entries()) {
+  for (const [at, { path, text, bytes, inputs, imports, imported }] of shared.entries()) {
     const modules = Object.keys(inputs).map((input) => resolve(input));
     const external = imported.filter((name) => !byPath.has(name));
     // A bundler keeps each package that a chunk imports. The chunk of esbuild's own helpers has no modules to import.
     const staysAlone = external.some((name) => !name.startsWith('node:')) || modules.length === 0;
+    // A bundler also resolves unused dynamic imports, and a browser build fails on a driver. So no entry may gain one.
+    const hasDynamicImport = imports.some(({ kind }) => kind === 'dynamic-import');
     const keptBytes = kept[at] ?? 0;
     const reachedBytes = [...reachedFrom(path)].reduce((sum, name) => sum + (byPath.get(name)?.bytes ?? 0), 0);
     const words = new Set(text.match(/\b[A-Z]\w+/g));
@@ -99,7 +101,7 @@ async function trialBuild({ esbuild, initialOptions }) {
       bytes,
       keptBytes,
       maxKeptBytes: keptBytes + MAX_KEPT_SHARE * reachedBytes,
-      allowed: staysAlone ? 0n : usersOf(external),
+      allowed: staysAlone ? 0n : usersOf(hasDynamicImport ? [path] : external),
       ambiguous: ambiguous.filter((name) => words.has(name)),
     });
   }
