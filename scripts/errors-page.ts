@@ -23,7 +23,7 @@ api: [core]
 
 quorate throws \`QuorateError\`s. Compare their \`code\`, which is stable across versions. Messages may change. \`cause\` holds the underlying error, if there is one.
 
-Test for them with \`isQuorateError(error, code?)\`. Unlike \`instanceof\`, it also recognises errors from another copy of the package.
+Test for them with \`isQuorateError(error, code?)\`. Both it and \`instanceof\` also recognise errors from another copy of the package.
 
 \`\`\`ts
 import { isQuorateError, isTemporary, meaningOf, TimeoutError } from 'quorate/core';

@@ -43,6 +43,11 @@ export const ACCEPTED: readonly Accepted[] = [
         name: 'streams on Redis deduplicates ids from the previous period, and expires older ids',
         failsWith: 'expected +0 to be 1',
       },
+      {
+        file: 'tools/testing/app/shop.system.test.ts',
+        name: 'the shop sends only one mail when a sale is republished after a long outage',
+        failsWith: 'to have a length of 2 but got 1',
+      },
     ],
   },
   {

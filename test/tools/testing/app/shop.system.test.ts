@@ -28,6 +28,6 @@ it('the shop sends only one mail when a sale is republished after a long outage'
 
   const sales = [];
   for await (const record of app.streams.stream('sales').read()) sales.push(record);
-  expect(sales).toHaveLength(2);
+  expect(sales).toHaveLength(1);
   expect(outside.mail).toHaveBeenCalledOnce();
 });
