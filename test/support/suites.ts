@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs';
+import { basename } from 'node:path';
 
 const SUITES = ['quick', 'system', 'long'] as const;
 
@@ -44,6 +45,9 @@ export function groupOf(file: string): string {
   // `openTestApp` takes over periodic timers. Leftover timers stop it from skipping idle time, so a one-second test
   // takes a minute.
   if (file.startsWith('test/tools/testing/app/')) return ', test apps';
+  // These count or run all fake timers. Another file's leftover loop would set its next timer among them.
+  if (/\/(fake-timers|lost-timers|gossip-identity-probes|platform-stream|transport\/silence\.system)\.test/.test(file))
+    return `, ${basename(file, '.test.ts')}`;
   // Guide tests fail on any warning, even from another file's client that is still retrying a stopped server.
   return isGuideTest(file) ? ', guides' : '';
 }
