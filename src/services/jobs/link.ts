@@ -6,6 +6,8 @@ import type { JobRun } from './run.js';
 
 /** How long a call waits for prefetched jobs to return to their queue. */
 export const RETURN_TIMEOUT_MS = 1000;
+/** How long a result waits for the local worker that stored it. */
+const RECORD_TIMEOUT_MS = 250;
 
 /**
  * Options of `Jobs`. Workers and schedules report failures to this `onError` and `log`, unless their own options say
@@ -42,6 +44,17 @@ export class JobsLink extends EngineLink<InternalEngine> {
       ({ prefetched, runs }) => prefetched?.dismiss(ids).flatMap((run) => runs.get(run) ?? []) ?? [],
     );
     if (stored.length > 0) await waitAtMost({ clock: this.clock, timeoutMs: RETURN_TIMEOUT_MS }, Promise.all(stored));
+  }
+
+  /**
+   * Waits until a local worker has counted and reported the end of a job. A reader can see that end first, since the
+   * worker's response also waits for its next claim.
+   */
+  async untilRecorded(queue: string, id: string): Promise<void> {
+    for (const { runs } of this.#workersOf(queue))
+      for (const [run, recorded] of runs)
+        if (run.stored.id === id && run.nextState !== undefined)
+          return waitAtMost({ clock: this.clock, timeoutMs: RECORD_TIMEOUT_MS }, recorded);
   }
 
   /** Leaves out the ids of the jobs whose handlers have started in a local worker. */

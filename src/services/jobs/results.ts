@@ -69,6 +69,7 @@ class ResultPoller {
       const message = `the queue ${this.#queue} has no job ${id}; it was never added, or has been removed`;
       throw new QuorateError('not-found', message);
     }
+    await this.#link.untilRecorded(this.#queue, id);
     const { result, error } = (decode(job.outcome) ?? {}) as Outcome;
     if (job.state === 'dead' || error !== undefined) throw failedError(id, error);
     return result;
