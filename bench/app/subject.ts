@@ -1,6 +1,7 @@
 // The child process that runs one app under load.
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { openApp } from 'quorate/app';
 import { counter, defineState } from 'quorate/state';
@@ -67,6 +68,43 @@ async function onPostgres(): Promise<Record<string, Load>> {
   return { 'run a saga': closedLoop(CALLERS, (number) => app.sagas.run(order, `order-${number}`)) };
 }
 
-const SETUPS = { 'one member': onOneMember, PostgreSQL: onPostgres };
+/** An app that runs no sagas awaits one at a time. The worker is in this process, but is reached by sockets. */
+async function fromWeb(url: string): Promise<Record<string, Load>> {
+  const web = closeAtEnd(await openApp(url));
+  await web.ready();
+  await closedLoop(200, (number) => web.sagas.run(order, `warm-up-${number}`)).run(600);
+  let next = 0;
+  const run: Load['run'] = async (count) => {
+    const times: number[] = [];
+    while (times.length < count) {
+      await setTimeout(Math.random() * 1000); // a request arrives at any time between two polls
+      const start = performance.now();
+      await web.sagas.run(order, `order-${next++}`);
+      times.push(performance.now() - start);
+    }
+    return { p50Ms: median(times) };
+  };
+  return { 'one-step saga from a web process': { run } };
+}
+
+async function webAndMembers(): Promise<Record<string, Load>> {
+  const url = `quorate://a=127.0.0.1:${await freePort()},b=127.0.0.1:${await freePort()},c=127.0.0.1:${await freePort()}`;
+  const open = (id: string) => openApp(url, { id, directory: join(scratchOfProcess().directory, id), sagas: [order] });
+  for (const member of await Promise.all(['a', 'b', 'c'].map(open))) closeAtEnd(member);
+  return fromWeb(url);
+}
+
+async function webAndPostgres(): Promise<Record<string, Load>> {
+  const url = await durablePostgres();
+  closeAtEnd(await openApp(url, { sagas: [order] }));
+  return fromWeb(url);
+}
+
+const SETUPS = {
+  'one member': onOneMember,
+  PostgreSQL: onPostgres,
+  'web and members': webAndMembers,
+  'web and PostgreSQL': webAndPostgres,
+};
 
 serve((setup: Setup) => SETUPS[setup]());

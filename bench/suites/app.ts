@@ -17,9 +17,13 @@ const ON_ONE_MEMBER = [
   { load: 'start and first write', perSecond: 1, unit: 'ms' as const },
 ];
 
+const FROM_WEB = [{ load: 'one-step saga from a web process', perSecond: 10, unit: 'ms' as const }];
+
 const suite: Suite = () => [
   ...compare('one member', ON_ONE_MEMBER, builds<Setup>(program, 'one member')),
   ...compare('PostgreSQL', [{ load: 'run a saga', perSecond: 2000 }], builds<Setup>(program, 'PostgreSQL')),
+  ...compare('three members', FROM_WEB, builds<Setup>(program, 'web and members')),
+  ...compare('PostgreSQL', FROM_WEB, builds<Setup>(program, 'web and PostgreSQL')),
 ];
 
 export default suite;

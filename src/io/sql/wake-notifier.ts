@@ -20,6 +20,12 @@ interface NotifyChannel {
   readonly send: (messages: readonly string[]) => Promise<unknown>;
 }
 
+/** Watches one message, or all messages if `message` is `null`. */
+interface Watcher {
+  readonly message: string | null;
+  readonly wake: (message?: string) => void;
+}
+
 /** The name of the channel on which engines with the same table prefix wake each other. */
 export const channelOf = (prefix: string): string => prefix.toLowerCase().slice(-63);
 
@@ -37,9 +43,10 @@ const BATCH_DELAY_MS = 20;
 export class WakeNotifier {
   readonly #clock: Clock;
   readonly #channel: NotifyChannel | undefined;
-  readonly #watchers = new Set<{ readonly message: string; readonly wake: () => void }>();
+  readonly #watchers = new Set<Watcher>();
   readonly #unsent = new Set<string>();
   #sending: Promise<void> | undefined;
+  #lastBatch: Promise<unknown> | undefined;
   /** Aborted when the last watcher is removed. */
   #watching = new AbortController();
   readonly #closed = new AbortController();
@@ -64,9 +71,21 @@ export class WakeNotifier {
   }
 
   watch(message: string, wake: () => void): Cancel {
-    const watcher = { message, wake };
-    this.#watchers.add(watcher);
+    const watcher = { message, wake: () => wake() };
     inMicrotask(() => this.#watchers.has(watcher) && callListeners(wake));
+    return this.#add(watcher);
+  }
+
+  /**
+   * Passes on every message, and calls `wake` without one when messages may have been missed. The caller must poll: it
+   * is not woken periodically while the channel is down.
+   */
+  watchAll(wake: (message?: string) => void): Cancel {
+    return this.#add({ message: null, wake });
+  }
+
+  #add(watcher: Watcher): Cancel {
+    this.#watchers.add(watcher);
     const { name, listen } = this.#channel ?? {};
     if (this.#watchers.size === 1 && listen !== undefined) {
       const { signal } = (this.#watching = new AbortController());
@@ -79,7 +98,7 @@ export class WakeNotifier {
   /** Wakes this process's watchers of `message`, or all of its watchers if `message` is omitted. */
   wake(message?: string): void {
     for (const watcher of [...this.#watchers])
-      if (watcher.message === (message ?? watcher.message)) callListeners(watcher.wake);
+      if (message === undefined || message === (watcher.message ?? message)) callListeners(() => watcher.wake(message));
   }
 
   /**
@@ -93,6 +112,11 @@ export class WakeNotifier {
     this.#sending ??= this.#send(this.#channel);
   }
 
+  /** Sends the pending announcements without the batch delay, and resolves when they have been sent. */
+  async flush(): Promise<void> {
+    await Promise.all([this.#lastBatch, this.#unsent.size > 0 && this.#sendBatch(this.#channel!)]);
+  }
+
   /** Cancels all watches, and resolves when pending announcements have been sent. */
   async close(): Promise<void> {
     this.#watchers.clear();
@@ -103,20 +127,25 @@ export class WakeNotifier {
 
   async #send(channel: NotifyChannel): Promise<void> {
     while (this.#unsent.size > 0) {
-      const messages = [...this.#unsent];
-      this.#unsent.clear();
-      // Safe to ignore: watchers also poll, and report an outage themselves.
-      await channel.send(messages).catch(() => {});
+      await this.#sendBatch(channel);
       await sleepInBackground(this.#clock, BATCH_DELAY_MS, this.#closed.signal);
     }
     this.#sending = undefined;
+  }
+
+  #sendBatch(channel: NotifyChannel): Promise<unknown> {
+    const messages = [...this.#unsent];
+    this.#unsent.clear();
+    // Safe to ignore: watchers also poll, and report an outage themselves.
+    return (this.#lastBatch = channel.send(messages).catch(() => {}));
   }
 
   async #poll(signal: AbortSignal): Promise<void> {
     this.#isChannelWorking = false;
     while (!signal.aborted) {
       await sleepInBackground(this.#clock, POLL_MS, signal);
-      if (!this.#isChannelWorking) this.wake();
+      if (this.#isChannelWorking) continue;
+      for (const { message, wake } of [...this.#watchers]) if (message !== null) callListeners(wake);
     }
   }
 

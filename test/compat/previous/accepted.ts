@@ -238,4 +238,15 @@ export const ACCEPTED: readonly Accepted[] = [
       },
     ],
   },
+  {
+    change: 'An event wakes its running saga at once, so the next poll no longer checks for it.',
+    reason: 'internal or wording',
+    tests: [
+      {
+        file: 'services/transaction/coordinator/lease-renewer.test.ts',
+        name: 'a coordinator checks for the events of all running sagas with one store call per poll',
+        failsWith: 'expected [ 2, 2, 2 ] to deeply equal [ 3, 2, 2 ]',
+      },
+    ],
+  },
 ];

@@ -1,6 +1,6 @@
 import { checkOptions, pickOptions } from '../../../base/core/options.js';
-import { checkClock } from '../../../base/core/system.js';
-import type { WithParts, WithPayloadLimit } from '../../../replication/state/client.js';
+import { checkClock, systemRandom } from '../../../base/core/system.js';
+import type { PartClient, WithParts, WithPayloadLimit } from '../../../replication/state/client.js';
 import type { AnyState, Calls } from '../../../replication/state/define.js';
 import type {
   SharedRateLimiter,
@@ -16,7 +16,9 @@ import type { Streams } from '../../stream/streams.js';
 import { replicatedTransactions } from '../../transaction/store/replicated.js';
 import type { transactionState } from '../../transaction/store/state.js';
 import type { TransactionStore } from '../../transaction/store/store.js';
+import { wakeChannels } from '../../transaction/store/wakes.js';
 import { EmbeddedRateLimiter, type LimitsState } from './limits.js';
+import { embeddedWakes, type wakesState } from './saga-wakes.js';
 
 /** The options of a replica or a client, as an application takes them. */
 export type AppOptionsOf<Options, State extends AnyState> = Omit<WithoutState<Options>, 'group'> &
@@ -61,13 +63,17 @@ export function partsOfState<State extends AnyState>(
   const access = { ...partOf<JobsState>('jobs'), roomBytes, readsLocally: 'local' in host, close: async () => {} };
   const limits = partOf<LimitsState>('limits');
   const shared = pickOptions(options, 'clock onError log');
+  const sagas = partOf<typeof transactionState>('sagas');
+  const transactions = replicatedTransactions(sagas.with({}));
+  const wakes = sagas as unknown as PartClient<typeof wakesState>; // the part combines both states
+  wakeChannels.set(transactions, embeddedWakes(wakes, checkClock(options.clock), options.random ?? systemRandom));
   return {
     state,
     jobs: new Jobs(
       new EmbeddedEngine(access, checkClock(options.clock), options.random),
       pickOptions(options, LINK_KEYS),
     ),
-    transactions: replicatedTransactions(partOf<typeof transactionState>('sagas').with({})),
+    transactions,
     rateLimiter: (name, rule) =>
       new EmbeddedRateLimiter((signal) => limits.with({ signal }), { ...shared, ...checkOptions('rule', rule), name }),
   };

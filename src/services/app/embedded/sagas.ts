@@ -26,6 +26,7 @@ import {
   transactionState,
 } from '../../transaction/store/state.js';
 import { hasEnded, type NewTransaction, type TransactionChange } from '../../transaction/store/store.js';
+import { recordWake, wakesState } from './saga-wakes.js';
 
 const quotaCollections = {
   sagaBytes: /* @__PURE__ */ counter(),
@@ -75,7 +76,7 @@ const REMEDY =
 export function sagasState(maxBytes: number): AnyState {
   const { collections, commands, queries } = transactionState;
   return defineState(
-    { ...collections, ...quotaCollections },
+    { ...collections, ...quotaCollections, ...wakesState.collections },
     {
       ...commands,
       create(state, transaction: NewTransaction): boolean {
@@ -84,6 +85,7 @@ export function sagasState(maxBytes: number): AnyState {
       },
       update(state, id: string, token: number, change: TransactionChange): boolean {
         if (!commands.update(state, id, token, change)) return false;
+        recordWake(state, id, change);
         if (change.state === undefined || !hasEnded(change.state)) return true;
         addToIndex(state, timeKey(state.context.time, id), id);
         repairIndex(state);
@@ -97,6 +99,7 @@ export function sagasState(maxBytes: number): AnyState {
     },
     {
       ...queries,
+      ...wakesState.queries,
       usage(state): Usage {
         const used = Math.max(usedBytes(state) - freeableBytes(state), state.ended.size * ENDED_ROW_BYTES);
         return { resource: 'sagas', used, limit: maxBytes, remedy: REMEDY };

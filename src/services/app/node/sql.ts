@@ -87,7 +87,11 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
     const routes = { calls: withSeparateShare(database, Math.max(1, size - shareOf(size))), renewals: database };
     // The saga store uses the handle exposed as `app.database`, so that an `inDatabase` step and the record of its
     // completion commit in one transaction.
-    const transactions = new TransactionTable(forUser, { table: tableOf('transactions') }, routes);
+    const transactions = new TransactionTable(
+      forUser,
+      { table: tableOf('transactions') },
+      { ...routes, listen: pool.listen },
+    );
     const tableStore = hasStoreSchema
       ? undefined
       : sqlStoreOn(poolFor('store'), { ...storeOptions, prefix: tables.store });

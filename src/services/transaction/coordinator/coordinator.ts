@@ -2,21 +2,16 @@
  * The saga coordinator. It stores new transactions, polls the store to claim due transactions under a lease, runs their
  * saga functions, and delivers the results to waiting callers.
  */
-import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import type { Cancel } from '../../../base/core/clock.js';
+import { ClosedError, InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { backOffMs, checkSignal, holdProcess, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
+import { checkSignal, holdProcess, waitAtMost } from '../../../base/waiting/index.js';
 import { addWork, closeAfterDrain, drainBackground } from '../../../base/waiting/work.js';
 import { checkName } from '../../../io/sql/table.js';
-import { checksumOf } from '../checksum.js';
-import { parseStoredName, storedName } from '../records.js';
-import {
-  isLocal,
-  type LocalStore,
-  type NewTransaction,
-  type TransactionHistory,
-  type TransactionRecord,
-} from '../store/store.js';
+import { storedName } from '../records.js';
+import { isLocal, type LocalStore, type TransactionHistory } from '../store/store.js';
+import { announcing, CHANGED, ENDED, wakeChannelOf, type WakeChannel } from '../store/wakes.js';
 import { DeferredCreation } from './deferred-creation.js';
 import { recordSagaStart, startupEndFor } from './compat.js';
 import { needsAttentionError, rethrowToCaller } from './errors.js';
@@ -30,12 +25,15 @@ import {
   type CoordinatorOptions,
   type CoordinatorSettings,
 } from './options.js';
+import { PollSchedule } from './poll-schedule.js';
 import { enqueue, unknownTransaction } from './requests.js';
+import { ResultReader } from './result-reader.js';
 import { encodeEvent, encodeResult } from './results.js';
 import { SagaRun, type RunEnd } from './run.js';
 import { type AnySaga, type Saga, type SendEventOptions } from './saga.js';
+import { initialHistory, requireSameRequest, type StartRequest } from './start-request.js';
 import { checkStepName } from './step.js';
-import { SagaLeaseRenewer } from './lease-renewer.js';
+import { reportLostLease, SagaLeaseRenewer } from './lease-renewer.js';
 import { ResultWaiters } from './waiters.js';
 import { Registrations, type Registration, type SagaWorker } from './workers.js';
 
@@ -57,11 +55,11 @@ export interface WaitOptions {
   readonly signal?: AbortSignal;
 }
 
-/** The fields of a new transaction that come from the caller. */
-type StartRequest = Pick<NewTransaction, 'id' | 'name' | 'input'>;
-
-/** The maximum transactions that one poll claims, or checks for waiting callers. */
+/** The maximum transactions that one poll claims. */
 const BATCH_SIZE = 200;
+
+/** How long `close` waits for its last wakes to be sent. */
+const FLUSH_MS = 250;
 
 /**
  * Opens a coordinator, which starts transactions and awaits their results. Call `work` to run them in this process.
@@ -77,6 +75,8 @@ export class Coordinator implements AsyncDisposable {
   /** Lists, retries, aborts and settles the transactions of the store. */
   readonly operator: TransactionOperator;
   readonly #options: CoordinatorSettings;
+  /** The settings for writes to transactions that another coordinator may run. */
+  readonly #requestOptions: CoordinatorSettings;
   readonly #sagas = new Registrations();
   readonly #housekeeping: Housekeeping;
   readonly #coordinatorId: string;
@@ -92,11 +92,12 @@ export class Coordinator implements AsyncDisposable {
   readonly #polling: Promise<void>;
   #isDraining = false;
   #isClosing = false;
-  readonly #pause: WakeablePause;
-  /** The time of the next poll, which is earlier than usual if a retry is due first. */
-  #nextPollAt = 0;
-  /** The earliest due time of a transaction that this coordinator released. Regular polls find the later ones. */
-  #firstDueAt = Infinity;
+  readonly #schedule: PollSchedule;
+  readonly #results: ResultReader;
+  readonly #wakes: WakeChannel;
+  #stopListening: Cancel | undefined;
+  /** The running transactions that got a wake. One that is being released may be due at once. */
+  readonly #wokenRuns = new Set<string>();
   /** Whether more transactions may be due than there were free slots. */
   #mayHaveMoreDue = false;
   #storeProblem: string | null = null;
@@ -105,12 +106,16 @@ export class Coordinator implements AsyncDisposable {
   constructor(options: CoordinatorOptions) {
     this.#options = checkCoordinatorOptions(options);
     const { store, transactions, maxWaiting, clock, random } = this.#options;
-    this.operator = new TransactionOperator(store, (id) => this.#runs.get(id)?.run.untilWritten());
+    this.#requestOptions = { ...this.#options, store: announcing(store) };
+    this.operator = new TransactionOperator(announcing(store), (id) => this.#runs.get(id)?.run.untilWritten());
     this.#sagas.add(transactions.map((definition) => ({ definition, listedAt: clock.now() })));
     this.#housekeeping = new Housekeeping(this.#options, this.#sagas);
     this.#coordinatorId = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32).toString(36)).join('-');
     this.#waiters = new ResultWaiters(maxWaiting);
-    this.#pause = new WakeablePause(clock);
+    this.#results = new ResultReader(this.#options, this.#waiters, this.#runs);
+    this.#schedule = new PollSchedule(this.#options);
+    this.#wakes = wakeChannelOf(store);
+    if (transactions.length > 0) this.#listen();
     const isBusy = (): boolean => !this.#isClosing && this.#runs.size + this.#creations.size > 0;
     const release = addWork({ kind: 'background', owner: this, isBusy, drain: (ended) => this.#drain(ended) });
     this.#polling = this.#pollLoop().finally(release);
@@ -127,7 +132,8 @@ export class Coordinator implements AsyncDisposable {
     this.#requireOpen();
     const added = checkSagas('sagas', sagas).map((definition) => ({ definition }));
     this.#sagas.add(added);
-    this.#pollAt(this.#options.clock.now());
+    this.#listen();
+    this.#schedule.pollAt(this.#options.clock.now());
     let closing: Promise<void> | undefined;
     const close = (): Promise<void> => (closing ??= this.#stopWorking(added));
     return { close, [Symbol.asyncDispose]: close };
@@ -170,6 +176,7 @@ export class Coordinator implements AsyncDisposable {
   ): Promise<unknown> {
     this.#waiters.requireCapacity();
     const signal = checkSignal(checkOptionKeys(call, options, 'signal', this.#options)?.signal);
+    this.#listen();
     return waitAtMost({ clock: this.#options.clock, signal }, wait(signal)).catch(rethrowToCaller);
   }
 
@@ -183,13 +190,14 @@ export class Coordinator implements AsyncDisposable {
     let result: Promise<unknown> | undefined;
     await this.#begin(request, () => {
       result = this.#waiters.wait(id, signal);
+      if (this.#results.queueIfEnded(id)) this.#schedule.wake();
     });
     return result;
   }
 
   /**
    * Starts a transaction. Once the promise resolves, the transaction is stored and continues even if this process ends.
-   * It runs here if this process works on a saga of that name. Otherwise a worker picks it up within `pollMs`.
+   * It runs here if this process works on a saga of that name. Otherwise a worker picks it up.
    *
    * @throws QuorateError with code `id-reused` if a transaction with this id has a different name or input
    * @throws ClosedError; InvalidOptionError; what the store throws
@@ -223,7 +231,7 @@ export class Coordinator implements AsyncDisposable {
     const transaction = { owner: this.#coordinatorId, dueInMs: leaseMs, ...request };
     const creation = hasFreeSlot
       ? this.#reserve(1, () => store.create(transaction))
-      : enqueue(this.#options, transaction);
+      : enqueue(this.#requestOptions, transaction);
     this.#trackCreation(request.id, creation);
     const existing = await creation;
     requireSameRequest(existing, request);
@@ -275,6 +283,7 @@ export class Coordinator implements AsyncDisposable {
       if (record === null) throw unknownTransaction(id);
       const result = this.#waiters.wait(record.id, signal);
       this.#waiters.settle(record);
+      if (this.#results.queueIfEnded(record.id)) this.#schedule.wake();
       return result;
     });
   }
@@ -303,11 +312,11 @@ export class Coordinator implements AsyncDisposable {
     if (eventId !== undefined) checkName('id', eventId);
     const result = encodeEvent(name, value, this.#options);
     await this.#creations.get(id);
-    const isStored = await sendEvent(this.#options, id, name, { result, id: eventId });
+    const isStored = await sendEvent(this.#requestOptions, id, name, { result, id: eventId });
     const running = this.#runs.get(id);
     running?.run.notify();
     // A run may be releasing the transaction right now, so poll after it ends.
-    void Promise.resolve(running?.ended).then(() => this.#pollAt(clock.now()));
+    void Promise.resolve(running?.ended).then(() => this.#schedule.pollAt(clock.now()));
     return isStored;
   }
 
@@ -340,7 +349,8 @@ export class Coordinator implements AsyncDisposable {
       this.#isClosing = true;
       for (const { run } of this.#runs.values()) run.stop();
       this.#waiters.close(new ClosedError('the coordinator', { outcome: 'unknown' }));
-      this.#pause.wake();
+      this.#stopListening?.();
+      this.#schedule.interrupt();
     }
     await this.#polling;
   }
@@ -351,25 +361,42 @@ export class Coordinator implements AsyncDisposable {
   }
 
   async #pollLoop(): Promise<void> {
-    const { clock, random, pollMs } = this.#options;
+    const { clock } = this.#options;
     const leaseRenewer = new SagaLeaseRenewer(this.#options, this.#coordinatorId, this.#runs);
     const releaseProcess = holdProcess(clock);
     while (!this.#isClosing || this.#runs.size > 0) {
-      if (this.#firstDueAt <= clock.now()) this.#firstDueAt = Infinity;
-      this.#nextPollAt = Math.min(clock.now() + pollMs, this.#firstDueAt);
+      this.#schedule.beginPoll();
       try {
         await leaseRenewer.runPoll(() => this.#poll(), this.#storeFailed);
         this.#storeProblem = null;
       } catch (error) {
         this.#storeFailed(error);
-        const backoffMs = backOffMs({ backoffMs: pollMs, maxBackoffMs: pollMs }, 1, random);
-        this.#nextPollAt = Math.min(this.#nextPollAt, clock.now() + backoffMs);
+        this.#schedule.backOff();
       }
-      do {
-        await this.#pause.wait(Math.max(this.#nextPollAt - clock.now(), 0));
-      } while (!this.#isClosing && clock.now() < this.#nextPollAt); // the poll may have been rescheduled
+      do await this.#schedule.wait();
+      while (!this.#isClosing && !this.#schedule.isDue);
     }
+    if (this.#wakes.flush) await waitAtMost({ clock, timeoutMs: FLUSH_MS }, this.#wakes.flush());
     releaseProcess();
+  }
+
+  /** Subscribes to wakes. That may take a connection, which a process that only starts sagas does not need. */
+  #listen(): void {
+    if (!this.#isClosing) this.#stopListening ??= this.#wakes.watchAll((wake) => this.#onWake(wake));
+  }
+
+  #onWake(wake: string | undefined): void {
+    if (wake === undefined) {
+      this.#results.requestSweep();
+      this.#schedule.wake();
+    } else if (wake.startsWith(ENDED)) {
+      if (this.#results.noteEnd(wake.slice(ENDED.length))) this.#schedule.wake();
+    } else if (wake.startsWith(CHANGED)) {
+      const id = wake.slice(CHANGED.length);
+      this.#runs.get(id)?.run.notify();
+      if (this.#runs.has(id)) this.#wokenRuns.add(id);
+      else if (this.#sagas.byName.size > 0) this.#schedule.wake();
+    }
   }
 
   readonly #storeFailed = (error: unknown): void => {
@@ -390,13 +417,9 @@ export class Coordinator implements AsyncDisposable {
     const claimed = limit < 1 ? [] : await this.#reserve(limit, claim);
     for (const history of claimed) this.#launch(byName.get(history.name)!, history);
     this.#mayHaveMoreDue = claimed.length > 0 || limit < 1;
-    if (this.#mayHaveMoreDue && this.#freeSlots > 0) this.#nextPollAt = now;
-    for (const id of this.#waiters.next(BATCH_SIZE)) {
-      if (this.#runs.has(id)) continue;
-      const record = await store.get(id);
-      if (record !== null) this.#waiters.settle(record);
-    }
-    await this.#housekeeping.runIfDue(now);
+    if (this.#mayHaveMoreDue && this.#freeSlots > 0) this.#schedule.pollAt(now);
+    this.#schedule.pollAt(await this.#results.read(now));
+    await this.#housekeeping.runIfDue(now, limit < 1);
   }
 
   /** How many more transactions this coordinator may run. */
@@ -432,28 +455,22 @@ export class Coordinator implements AsyncDisposable {
     const running = earlier?.ended.then(() => run.run()) ?? run.run();
     const ended = running.then((end) => {
       if (this.#runs.get(id)?.run === run) this.#runs.delete(id);
-      if (end.type === 'lost' && (creation?.isOurs ?? true)) void this.#reportLost(history);
+      if (end.type === 'lost' && (creation?.isOurs ?? true)) void reportLostLease(this.#options, history);
       this.#onRunEnded(id, end);
     });
     this.#runs.set(id, { run, saga, ended });
   }
 
-  /** Reports that the lease was lost and the transaction claimed again, unless an operator aborted it. */
-  async #reportLost({ id, token }: TransactionHistory): Promise<void> {
-    const { store, leaseMs, report } = this.#options;
-    const record = await store.get(id).catch(() => null); // the poll loop reports store outages
-    if (record === null || record.token === token || record.output?.includes('"aborted-by-operator"') === true) return;
-    const remedy = `raise leaseMs (${leaseMs}) if this process or the store can stall for so long`;
-    const message = `the lease of transaction ${id} was not renewed in time, so its unfinished steps run again; ${remedy}`;
-    report.lost(id, message, new QuorateError('interrupted', message, { outcome: 'unknown' }));
-  }
-
   #onRunEnded(id: string, end: RunEnd): void {
     const { clock, report } = this.#options;
-    if (end.type === 'ended') this.#waiters.settle({ id, ...end });
+    if (end.type === 'ended') {
+      this.#waiters.settle({ id, ...end });
+      this.#wakes.announce(ENDED + id);
+    }
+    if (end.type === 'left') this.#wakes.announce(CHANGED + id);
+    if (this.#wokenRuns.delete(id) && end.type !== 'ended') this.#schedule.wake();
     if (end.type === 'waits') {
-      this.#firstDueAt = Math.min(this.#firstDueAt, clock.now() + end.dueInMs + 1);
-      this.#pollAt(this.#firstDueAt);
+      this.#schedule.pollWhenDue(end.dueInMs);
       const { problem } = end;
       if (problem !== null) {
         const message = `transaction ${id} needs attention: ${problem}. Retries continue`;
@@ -466,32 +483,11 @@ export class Coordinator implements AsyncDisposable {
     if (end.type === 'failed' && this.#storeProblem === null)
       report.write(id, `the progress of transaction ${id} was not stored: ${reasonOf(end.error)}`, end.error);
     this.#pollIfSlotsFree();
-    if (this.#isClosing && this.#runs.size === 0) this.#pollAt(clock.now());
+    if (this.#isClosing && this.#runs.size === 0) this.#schedule.pollAt(clock.now());
   }
 
   #pollIfSlotsFree(): void {
     const { clock, maxRunning } = this.#options;
-    if (this.#mayHaveMoreDue && this.#runs.size <= maxRunning / 2) this.#pollAt(clock.now());
+    if (this.#mayHaveMoreDue && this.#runs.size <= maxRunning / 2) this.#schedule.pollAt(clock.now());
   }
-
-  /** Reschedules the next poll to `at`, if that is earlier. */
-  #pollAt(at: number): void {
-    if (at >= this.#nextPollAt) return;
-    this.#nextPollAt = at;
-    this.#pause.wake();
-  }
-}
-
-/** The history of a newly stored transaction. */
-function initialHistory(transaction: StartRequest & Pick<TransactionRecord, 'owner' | 'dueInMs'>): TransactionHistory {
-  const rest = { state: 'open', token: 1, output: null, attempts: 0, problem: null, ageMs: 0, steps: [] } as const;
-  return Object.assign({}, transaction, rest);
-}
-
-/** Throws `id-reused` if an existing transaction with this id has a different saga name or input. */
-function requireSameRequest(existing: TransactionRecord | null, { id, name, input }: StartRequest): void {
-  if (existing === null) return;
-  const hasSameInput = existing.input === input || existing.inputChecksum === checksumOf(input);
-  if (parseStoredName(existing.name).name === parseStoredName(name).name && hasSameInput) return;
-  throw new QuorateError('id-reused', `there is a transaction ${id} with another name or input; choose a new id`);
 }

@@ -9,7 +9,7 @@ const HOUSEKEEPING_INTERVAL_MS = 60_000;
 /** How many old transactions are deleted at once. */
 const CLEAN_BATCH_SIZE = 1000;
 
-/** Deletes old transactions, and reports those that no process runs. */
+/** Deletes old transactions, and reports those that no process runs or has a slot for. */
 export class Housekeeping {
   /** The names of overdue sagas for which this process has no definition. */
   missing: readonly string[] = [];
@@ -17,6 +17,8 @@ export class Housekeeping {
   readonly #sagas: Registrations;
   readonly #openedAt: number;
   #ranAt = -Infinity;
+  /** Set while every poll finds all slots taken. */
+  #full: { readonly since: number; isReported: boolean } | undefined;
 
   constructor(settings: CoordinatorSettings, sagas: Registrations) {
     this.#settings = settings;
@@ -24,7 +26,8 @@ export class Housekeeping {
     this.#openedAt = settings.clock.now();
   }
 
-  async runIfDue(now: number): Promise<void> {
+  async runIfDue(now: number, isFull = false): Promise<void> {
+    this.#full = isFull ? (this.#full ?? { since: now, isReported: false }) : undefined;
     if (now - this.#ranAt < HOUSEKEEPING_INTERVAL_MS) return;
     const { store, keepMs, leaseMs, report, hasTransactionsOption } = this.#settings;
     this.#ranAt = now;
@@ -37,6 +40,7 @@ export class Housekeeping {
     }
     if (!hasTransactionsOption && now - this.#openedAt < HOUSEKEEPING_INTERVAL_MS) return; // more calls of `work` may follow
     const overdue = await (store.overdueNames?.(leaseMs) ?? overdueNamesByCount(store, leaseMs));
+    this.#reportIfFull(now, overdue);
     const missing = overdue.filter((name) => !this.#sagas.byName.has(name));
     const added = missing.filter((name) => !this.missing.includes(name));
     this.missing = missing;
@@ -44,6 +48,18 @@ export class Housekeeping {
       const message = this.#describeMissing(name);
       report.missing(null, message, needsAttentionError(message));
     }
+  }
+
+  #reportIfFull(now: number, overdue: readonly string[]): void {
+    const full = this.#full;
+    if (full === undefined || full.isReported || now - full.since < HOUSEKEEPING_INTERVAL_MS) return;
+    const names = overdue.filter((name) => this.#sagas.byName.has(name));
+    if (names.length === 0) return;
+    full.isReported = true;
+    const { maxRunning, report } = this.#settings;
+    const problem = `transactions "${names.join('", "')}" are overdue, and this coordinator has been at maxRunning (${maxRunning}) for ${Math.round((now - full.since) / 1000)} s`;
+    const message = `${problem}; raise maxRunning or add workers. If a step awaits another saga, start that saga and wait for an event from it instead`;
+    report.full(null, message, needsAttentionError(message));
   }
 
   #describeMissing(storedSagaName: string): string {

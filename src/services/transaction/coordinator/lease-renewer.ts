@@ -1,5 +1,7 @@
+import { QuorateError } from '../../../base/core/errors.js';
 import { waitAtMost } from '../../../base/waiting/index.js';
 import { wokenIn } from '../store/fallbacks.js';
+import type { TransactionHistory } from '../store/store.js';
 import type { CoordinatorSettings } from './options.js';
 import type { SagaRun } from './run.js';
 
@@ -65,4 +67,14 @@ export class SagaLeaseRenewer {
     while (waits.length > 0)
       for (const id of await wokenIn(store, waits.splice(0, CHECK_BATCH_SIZE))) this.#runs.get(id)?.run.notify();
   }
+}
+
+/** Reports that the lease was lost and the transaction claimed again, unless an operator aborted it. */
+export async function reportLostLease(settings: CoordinatorSettings, { id, token }: TransactionHistory): Promise<void> {
+  const { store, leaseMs, report } = settings;
+  const record = await store.get(id).catch(() => null); // the poll loop reports store outages
+  if (record === null || record.token === token || record.output?.includes('"aborted-by-operator"') === true) return;
+  const remedy = `raise leaseMs (${leaseMs}) if this process or the store can stall for so long`;
+  const message = `the lease of transaction ${id} was not renewed in time, so its unfinished steps run again; ${remedy}`;
+  report.lost(id, message, new QuorateError('interrupted', message, { outcome: 'unknown' }));
 }

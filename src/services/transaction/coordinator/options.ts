@@ -30,7 +30,7 @@ export interface CoordinatorOptions extends ReportOptions {
   readonly leaseMs?: number;
   /**
    * How often to poll for due transactions, and for the end of transactions that other coordinators run, in
-   * milliseconds.
+   * milliseconds. On PostgreSQL, in an embedded app and within a process, coordinators also wake each other at once.
    *
    * @defaultValue 1000
    */
@@ -39,7 +39,7 @@ export interface CoordinatorOptions extends ReportOptions {
   readonly keepMs?: number;
   /**
    * Called in place of `onError` when a transaction needs attention, cannot be stored or loses its claim. `id` is
-   * `null` when the store does not answer, or when transactions are waiting that no process runs.
+   * `null` when the store does not answer, or when transactions are waiting that no process runs or has a slot for.
    *
    * @defaultValue none: problems go to `onError` or `log`
    */
@@ -59,10 +59,10 @@ type ReportProblem = (id: string | null, message: string, error: unknown) => voi
 export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, 'onProblem' | keyof ReportOptions>> {
   /**
    * A reporter for each kind of problem: a store outage, a failed write, a stuck transaction, a missing saga
-   * definition, a lost claim, a changed saga function, and a failure during startup (`early`).
+   * definition, no free slot, a lost claim, a changed saga function, and a failure during startup (`early`).
    */
   readonly report: Readonly<
-    Record<'store' | 'write' | 'attention' | 'missing' | 'lost' | 'changed' | 'early', ReportProblem>
+    Record<'store' | 'write' | 'attention' | 'missing' | 'full' | 'lost' | 'changed' | 'early', ReportProblem>
   >;
   /** Waits for the end of the event loop turn, together with the coordinator's other sagas. */
   readonly nextTurn: () => Promise<void>;
@@ -104,6 +104,7 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
       write: problemReporter(options, 'the progress of a transaction was not stored'),
       attention: problemReporter(options, 'a transaction is stuck'),
       missing: problemReporter(options, 'a saga is missing'),
+      full: problemReporter(options, 'a coordinator stays full'),
       lost: problemReporter(options, 'the claim of a transaction was lost'),
       early: problemReporter(options, 'a saga failed during startup'),
       changed: problemReporter(options, 'a step was removed from a saga'),

@@ -25,6 +25,14 @@ export class ResultWaiters {
     return this.#size;
   }
 
+  get ids(): string[] {
+    return [...this.#waiters.keys()];
+  }
+
+  has(id: string): boolean {
+    return this.#waiters.has(id);
+  }
+
   /** @throws OverloadedError */
   requireCapacity(): void {
     if (this.#size >= this.#limit)
@@ -90,6 +98,6 @@ export class ResultWaiters {
   /** Rejects all calls, including calls that are still waiting for the store. */
   close(error: Error): void {
     this.#closeError = error;
-    for (const id of [...this.#waiters.keys()]) this.reject(id, error);
+    for (const id of this.ids) this.reject(id, error);
   }
 }

@@ -75,6 +75,8 @@ export function replicatedTransactions(calls: StateCalls): TransactionStore {
       },
     }),
     woken: (waits) => withFallback(calls.woken?.(waits), () => wokenByReads(store, waits)),
+    endedAmong: (ids) =>
+      withFallback((calls as Pick<TransactionStore, 'endedAmong'>).endedAmong?.(ids), () => undefined),
     overdueNames: (overdueMs) =>
       withFallback(calls.overdueNames?.(overdueMs), () => overdueNamesByCount(store, overdueMs)),
     count: () => calls.count(),

@@ -75,6 +75,9 @@ const untypedCommands = {
   },
 };
 const untypedQueries = {
+  /** Returns the ids of the given transactions that have ended. */
+  endedAmong: ({ rows }: Readable, ids: readonly string[]): string[] =>
+    ids.filter((id) => hasEnded(rows.get(id)?.state ?? 'open')),
   /** Returns the ids of the transactions that have a step record with a name in their `wakeOn`. */
   woken: ({ steps }: Readable, waits: AwaitedRecords): string[] =>
     waits.filter(({ id, wakeOn }) => wakeOn.some((name) => steps.has(`${id}\0${name}`))).map(({ id }) => id),

@@ -190,6 +190,12 @@ export interface TransactionStore {
    * those that are not due. Without this method, each coordinator calls {@link count} once a minute.
    */
   overdueNames?(overdueMs: number): Promise<readonly string[]>;
+  /**
+   * Returns the ids of the given transactions that have ended, or `undefined` if they must be read one by one.
+   *
+   * @internal
+   */
+  endedAmong?(ids: readonly string[]): Promise<readonly string[] | undefined>;
   /** Counts the transactions that have not ended, for each name. */
   count(): Promise<readonly TransactionCount[]>;
   /** Lists the transactions that have not ended, oldest first. */

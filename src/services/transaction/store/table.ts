@@ -1,6 +1,7 @@
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import type { Database } from '../../../io/sql/database.js';
 import { classifySqlError } from '../../../io/sql/errors.js';
+import type { Listen } from '../../../io/sql/listen.js';
 import { changedRows, type Query, type Row } from '../../../io/sql/query.js';
 import { scopeToCall } from '../../../io/sql/pool-share.js';
 import { statement } from '../../../io/sql/statement.js';
@@ -17,6 +18,7 @@ import {
   Parameters,
   type Update,
 } from './bulk-writes.js';
+import { wakeByNotify } from './postgres-wakes.js';
 import { renewLeases } from './renewal.js';
 import { SharedWrites, type WriteKind } from './shared-writes.js';
 import {
@@ -52,6 +54,7 @@ export interface TransactionTableOptions {
 interface Routes {
   readonly calls: Database;
   readonly renewals: Database;
+  readonly listen?: Listen | undefined;
 }
 
 /** Turns off PostgreSQL's synchronous commit for the current transaction only. */
@@ -62,7 +65,7 @@ const ASYNC_COMMIT = "set_config('synchronous_commit', 'off', true)";
  * MySQL 8 or SQLite 3.35, or a later version.
  *
  * Its calls stay within the share of the pool that jobs and streams use, and fail after 30 s without a connection or an
- * answer. Lease renewals go first.
+ * answer. Lease renewals go first. On PostgreSQL, coordinators listen for changes on one connection outside the pool.
  */
 export class TransactionTable implements TransactionStore {
   readonly database: Database;
@@ -123,6 +126,7 @@ export class TransactionTable implements TransactionStore {
     this.#unforcedWrites = new SharedWrites(this.#calls);
     this.#bulk = new BulkWrites(database.dialect, this.#table.name, this.#steps.name);
     this.#columns = `id, name, state, token, owner, input, output, attempts, problem, began, due, ${NOW[database.dialect]} AS now_ms`;
+    wakeByNotify(this, this.#renewals, table, routes?.listen);
   }
 
   /** The statements that create the tables, for your own migrations. */
@@ -345,6 +349,12 @@ export class TransactionTable implements TransactionStore {
     ]);
     const found = new Set(rows.map((row) => [row['transaction_id'], row['step']].join('\0')));
     return waits.filter(({ id, wakeOn }) => wakeOn.some((name) => found.has(`${id}\0${name}`))).map(({ id }) => id);
+  }
+
+  /** Returns the ids of the given transactions that have ended. @internal */
+  async endedAmong(ids: readonly string[]): Promise<readonly string[]> {
+    const rows = await this.#read(`SELECT id, due FROM ${this.#table.name} WHERE id IN (${placeholders(ids, 1)})`, ids);
+    return rows.filter((row) => Number(row['due']) < 0).map((row) => row['id'] as string);
   }
 
   /** Returns the names of the transactions that have been claimable for more than `overdueMs`. */

@@ -1,0 +1,75 @@
+/*
+ * The wakes of an embedded app's sagas. The command that changes a saga also adds its wake to a ring buffer in the
+ * replicated state, which coordinators watch. A leader of version 0.4 leaves the buffer alone, so they only poll.
+ */
+import type { Clock } from '../../../base/core/clock.js';
+import { backOffMs, sleepInBackground } from '../../../base/waiting/index.js';
+import type { PartClient } from '../../../replication/state/client.js';
+import { counter } from '../../../replication/state/collections/counter.js';
+import { map } from '../../../replication/state/collections/map.js';
+import { defineState, type CommandState } from '../../../replication/state/define.js';
+import { EVENT, RETRY } from '../../transaction/records.js';
+import { hasEnded, type TransactionChange } from '../../transaction/store/store.js';
+import { CHANGED, ENDED, type WakeChannel, type WakeListener } from '../../transaction/store/wakes.js';
+
+const RING_SIZE = 256;
+/** The delay after a read of the buffer, during which further wakes are batched. */
+const BATCH_DELAY_MS = 10;
+const BACKOFF = { backoffMs: 1000, maxBackoffMs: 30_000 };
+
+/** The prefixes of the records that other processes write for the owner of a transaction. */
+const REQUEST_RECORDS = [EVENT, RETRY];
+
+export const wakesState = /* @__PURE__ */ defineState(
+  { wakes: /* @__PURE__ */ map<number, string>(), wakeCount: /* @__PURE__ */ counter() },
+  {},
+  {
+    countWakes: ({ wakeCount }): number => wakeCount.value,
+    /** Returns the wakes in a range, or `null` if the buffer no longer has all of them. */
+    readWakes({ wakes, wakeCount }, from: number, to: number): string[] | null {
+      if (from > to || to > wakeCount.value || wakeCount.value - from > RING_SIZE) return null;
+      return Array.from({ length: to - from }, (_, index) => wakes.get((from + index) % RING_SIZE)!);
+    },
+  },
+);
+
+/** Adds a wake for an applied change, if another coordinator may be waiting for it. */
+export function recordWake(
+  { wakes, wakeCount }: CommandState<typeof wakesState.collections>,
+  id: string,
+  { state = 'open', dueInMs, steps = [] }: TransactionChange,
+): void {
+  const hasRequest = steps.some(({ name }) => REQUEST_RECORDS.some((prefix) => name.startsWith(prefix)));
+  if (!hasEnded(state) && state !== 'aborting' && dueInMs !== 0 && !hasRequest) return;
+  wakes.set(wakeCount.value % RING_SIZE, (hasEnded(state) ? ENDED : CHANGED) + id);
+  wakeCount.add(1);
+}
+
+export function embeddedWakes(part: PartClient<typeof wakesState>, clock: Clock, random: () => number): WakeChannel {
+  const follow = async (listener: WakeListener, signal: AbortSignal): Promise<void> => {
+    const calls = part.with({ signal });
+    let failures = 0;
+    while (!signal.aborted) {
+      try {
+        let seen: number | undefined;
+        for await (const count of part.watch('countWakes', [], { signal })) {
+          const wakes = seen === undefined ? null : await calls.readWakes(seen, count);
+          [seen, failures] = [count, 0];
+          for (const wake of wakes ?? [undefined]) listener(wake);
+          await sleepInBackground(clock, BATCH_DELAY_MS, signal);
+        }
+      } catch {
+        // Safe to ignore: coordinators also poll, and report an outage themselves. Older members lack these queries.
+      }
+      if (!signal.aborted) await sleepInBackground(clock, backOffMs(BACKOFF, ++failures, random), signal);
+    }
+  };
+  return {
+    announce() {}, // the write has already called `recordWake`
+    watchAll(listener) {
+      const watching = new AbortController();
+      void follow(listener, watching.signal);
+      return () => watching.abort();
+    },
+  };
+}

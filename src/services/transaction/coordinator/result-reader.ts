@@ -1,0 +1,87 @@
+import { hasEnded } from '../store/store.js';
+import type { CoordinatorSettings } from './options.js';
+import type { ResultWaiters } from './waiters.js';
+
+/** How many transactions one poll reads, and how many of them concurrently. */
+const [BATCH_SIZE, MAX_CONCURRENT_READS] = [200, 4];
+
+/** How many ids one call of `endedAmong` checks. */
+const CHECK_BATCH_SIZE = 1000;
+
+/** How many announced ends are remembered at least, for calls that are about to wait. */
+const RECENT_ENDS = 1000;
+
+/** Reads the results of awaited transactions that other coordinators run. */
+export class ResultReader {
+  readonly #settings: CoordinatorSettings;
+  readonly #waiters: ResultWaiters;
+  readonly #runs: ReadonlyMap<string, unknown>;
+  /** The awaited transactions that have probably ended. */
+  readonly #unread = new Set<string>();
+  #recentEnds = [new Set<string>(), new Set<string>()] as const;
+  #sweptAt = -Infinity;
+
+  constructor(settings: CoordinatorSettings, waiters: ResultWaiters, runs: ReadonlyMap<string, unknown>) {
+    this.#settings = settings;
+    this.#waiters = waiters;
+    this.#runs = runs;
+  }
+
+  /** Records an announced end. Returns whether a call waits for it. */
+  noteEnd(id: string): boolean {
+    const [newest] = this.#recentEnds;
+    if (newest.add(id).size >= RECENT_ENDS) this.#recentEnds = [new Set(), newest];
+    return this.queueIfEnded(id);
+  }
+
+  /** Queues the read of an awaited transaction whose end was announced. Returns whether it did. */
+  queueIfEnded(id: string): boolean {
+    const isReady = this.#waiters.has(id) && !this.#runs.has(id) && this.#recentEnds.some((ends) => ends.has(id));
+    if (isReady) this.#unread.add(id);
+    return isReady;
+  }
+
+  /** Makes the next read also look for ends that were not announced. */
+  requestSweep(): void {
+    this.#sweptAt = -Infinity;
+  }
+
+  /** Reads a batch of results, and delivers them. Returns when the next read is due. */
+  async read(now: number): Promise<number> {
+    const { pollMs } = this.#settings;
+    // Throttled, because wakes and backlogs make polls frequent.
+    if (now - this.#sweptAt >= pollMs / 2) await this.#sweep(now);
+    const ids = [...this.#unread].slice(0, BATCH_SIZE);
+    for (const id of ids) this.#unread.delete(id);
+    while (ids.length > 0) await Promise.all(ids.splice(0, MAX_CONCURRENT_READS).map((id) => this.#deliver(id)));
+    if (this.#unread.size > 0) return now;
+    return this.#waiters.size > 0 ? this.#sweptAt + pollMs : Infinity;
+  }
+
+  async #sweep(now: number): Promise<void> {
+    this.#sweptAt = now;
+    const hasBacklog = this.#waiters.size > BATCH_SIZE;
+    if (hasBacklog && (await this.#queueAllEnded())) return;
+    for (const id of this.#waiters.next(BATCH_SIZE))
+      if (!this.#runs.has(id) && (await this.#deliver(id)) && hasBacklog) this.requestSweep();
+  }
+
+  /** Returns `false` if the store cannot check many transactions at once. */
+  async #queueAllEnded(): Promise<boolean> {
+    const ids = this.#waiters.ids.filter((id) => !this.#runs.has(id));
+    while (ids.length > 0) {
+      const ended = await this.#settings.store.endedAmong?.(ids.splice(0, CHECK_BATCH_SIZE));
+      if (ended === undefined) return false;
+      for (const id of ended) this.#unread.add(id);
+    }
+    return true;
+  }
+
+  /** Returns whether a result was delivered. */
+  async #deliver(id: string): Promise<boolean> {
+    const record = this.#waiters.has(id) ? await this.#settings.store.get(id) : null;
+    if (record === null) return false;
+    this.#waiters.settle(record);
+    return hasEnded(record.state);
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * Wakes are hints between the coordinators of a store, which save the wait for the next poll. A wake may be lost or
+ * repeated, so its receiver always reads the store.
+ */
+import type { Cancel } from '../../../base/core/clock.js';
+import { sharedWeakMap } from '../../../base/core/copies.js';
+import { hasEnded, type TransactionChange, type TransactionStore } from './store.js';
+
+/** A wake is one of these prefixes and an id. `CHANGED`: the transaction is due, or has a record for its owner. */
+export const CHANGED = 'changed ';
+export const ENDED = 'ended ';
+
+/** Receives a wake, or nothing if wakes may have been missed. */
+export type WakeListener = (wake?: string) => void;
+
+/** Delivers the wakes of one store. */
+export interface WakeChannel {
+  /** Call it after the write has committed. */
+  announce(wake: string): void;
+  watchAll(listener: WakeListener): Cancel;
+  /** Resolves when the announced wakes have been sent. */
+  flush?(): Promise<void>;
+}
+
+/** The channel of each store. Stores that can reach other processes register theirs here. */
+export const wakeChannels = /* @__PURE__ */ sharedWeakMap<TransactionStore, WakeChannel>('sagaWakeChannels');
+
+/** Returns a store's channel. The default reaches the coordinators that use the same store object. */
+export function wakeChannelOf(store: TransactionStore): WakeChannel {
+  if (!wakeChannels.has(store)) wakeChannels.set(store, localChannel());
+  return wakeChannels.get(store)!;
+}
+
+function localChannel(): WakeChannel {
+  const listeners = new Set<WakeListener>();
+  return {
+    announce: (wake) => listeners.forEach((listener) => listener(wake)),
+    watchAll(listener) {
+      listeners.add(listener);
+      return () => void listeners.delete(listener);
+    },
+  };
+}
+
+/** Wraps a store so that it announces each update. For writers that do not run the transaction. */
+export function announcing(store: TransactionStore): TransactionStore {
+  const update = async (id: string, token: number, change: TransactionChange): Promise<boolean> => {
+    const isChanged = await store.update(id, token, change);
+    if (isChanged) wakeChannelOf(store).announce((hasEnded(change.state ?? 'open') ? ENDED : CHANGED) + id);
+    return isChanged;
+  };
+  // The target is empty, because a proxy cannot replace the methods of a frozen store.
+  return new Proxy({} as TransactionStore, {
+    get(_, key): unknown {
+      const member: unknown = key === 'update' ? update : Reflect.get(store, key);
+      return typeof member === 'function' ? member.bind(store) : member;
+    },
+  });
+}
