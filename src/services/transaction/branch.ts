@@ -122,3 +122,6 @@ export interface Voter {
 
 /** Voters, keyed by the branch's `confirm` function so that a copy of the branch votes too. */
 export const voters = /* @__PURE__ */ sharedWeakMap<object, Voter>('branch.voters');
+
+/** The `cancel` functions of branches that must be compensated even if `run` reports that it had no effect. */
+export const alwaysCancelled = /* @__PURE__ */ sharedWeakSet<object>('alwaysCancelled');

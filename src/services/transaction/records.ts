@@ -15,6 +15,18 @@ export const PAUSE = `${MARK}pause `;
 /** The name prefix of a record that holds an event's value or a timeout marker. The event's name follows. */
 export const EVENT = `${MARK}event `;
 
+/**
+ * The name prefix of the record which says that a saga selects an event name. It has the form of a wait that never ends,
+ * so that senders from before `select` wake the saga too.
+ */
+export const LISTEN = `${BEGIN}${MARK}listen `;
+
+/** Holds the reason for an operator's abort, which the transaction's owner or its next run must carry out. */
+export const ABORT = `${MARK}abort`;
+
+/** Says that the saga function has called `continueAsNew`, and only confirmations or compensations are left. */
+export const CONTINUES = `${MARK}continues`;
+
 /** Holds the data that `continueAsNew` passed on from the previous run. */
 export const RUN = `${MARK}run`;
 

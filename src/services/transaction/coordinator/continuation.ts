@@ -3,15 +3,18 @@
  * input and an empty history.
  */
 import { QuorateError } from '../../../base/core/errors.js';
-import { PAUSE, RUN, storedName } from '../records.js';
+import { ABORT, LISTEN, PAUSE, RUN, storedName } from '../records.js';
 import type { StepRecord, TransactionStore } from '../store/store.js';
-import { inSlot, keyOf, queuesIn, slotName } from './events.js';
+import { eventsIn, inSlot, keyOf, queuesIn, slotName } from './events.js';
 import type { PauseRecord, StoredRun } from './history.js';
 import type { SagaLedger } from './ledger.js';
 import type { AnySaga } from './saga.js';
 
 /** How many event keys from earlier runs are kept to detect redeliveries. */
 const MAX_RECEIVED_KEYS = 1000;
+
+/** How many selected event names are passed on. A loop may use a new name in each round. */
+const MAX_LISTENED_NAMES = 100;
 
 /**
  * The data that `continueAsNew` passes to the next run. A run is one execution of the saga function, with its own
@@ -53,17 +56,20 @@ export async function continueAsNew(
  */
 function nextRunRecords(
   previous: readonly StepRecord[],
-  { history, token }: SagaLedger,
+  { history, token, timeoutMs }: SagaLedger,
   { input, taken: consumedEvents }: Continuation,
 ): StepRecord[] {
   const receivedKeys = [...history.run.received];
   const records: [name: string, value: object][] = [];
-  for (const [name, queue] of queuesIn(previous)) {
-    let slot = 0;
-    for (const [index, event] of queue.entries()) {
-      if (consumedEvents.has(slotName(name, index + 1))) receivedKeys.push(keyOf(name, event));
-      else if (event.result !== undefined) records.push([slotName(name, ++slot), inSlot(slot, event)]);
+  const lastSlots = new Map<string, number>();
+  for (const { name, slot, event } of eventsIn(queuesIn(previous))) {
+    if (consumedEvents.has(slotName(name, slot))) {
+      receivedKeys.push(keyOf(name, event));
+      continue;
     }
+    const nextSlot = (lastSlots.get(name) ?? 0) + 1;
+    lastSlots.set(name, nextSlot);
+    records.push([slotName(name, nextSlot), inSlot(nextSlot, event)]);
   }
   const run: StoredRun = {
     number: history.run.number + 1,
@@ -71,6 +77,9 @@ function nextRunRecords(
     input,
     received: receivedKeys.slice(-MAX_RECEIVED_KEYS),
   };
-  records.push([RUN, run], [`${PAUSE}${run.firstToken}`, { attempts: 0, steps: [] } satisfies PauseRecord]);
-  return records.map(([name, value]) => ({ name, value: JSON.stringify(value) }));
+  const pause: PauseRecord = { attempts: 0, steps: [], sagaTimeoutMs: timeoutMs };
+  records.push([RUN, run], [`${PAUSE}${run.firstToken}`, pause]);
+  const listened = previous.filter(({ name }) => name.startsWith(LISTEN)).slice(-MAX_LISTENED_NAMES);
+  const abort = previous.filter(({ name }) => name === ABORT);
+  return [...records.map(([name, value]) => ({ name, value: JSON.stringify(value) })), ...listened, ...abort];
 }

@@ -11,11 +11,11 @@ import { addWork, closeAfterDrain, drainBackground } from '../../../base/waiting
 import { checkName } from '../../../io/sql/table.js';
 import { storedName } from '../records.js';
 import { isLocal, type LocalStore, type TransactionHistory } from '../store/store.js';
-import { announcing, CHANGED, ENDED, wakeChannelOf, type WakeChannel } from '../store/wakes.js';
+import { CHANGED, ENDED, wakeChannelOf, type WakeChannel } from '../store/wakes.js';
 import { DeferredCreation } from './deferred-creation.js';
 import { recordSagaStart, startupEndFor } from './compat.js';
 import { needsAttentionError, rethrowToCaller } from './errors.js';
-import { sendEvent } from './events.js';
+import { EventSender } from './event-sender.js';
 import { Housekeeping } from './housekeeping.js';
 import { TransactionOperator } from './operator.js';
 import {
@@ -75,8 +75,7 @@ export class Coordinator implements AsyncDisposable {
   /** Lists, retries, aborts and settles the transactions of the store. */
   readonly operator: TransactionOperator;
   readonly #options: CoordinatorSettings;
-  /** The settings for writes to transactions that another coordinator may run. */
-  readonly #requestOptions: CoordinatorSettings;
+  readonly #sender: EventSender;
   readonly #sagas = new Registrations();
   readonly #housekeeping: Housekeeping;
   readonly #coordinatorId: string;
@@ -106,8 +105,8 @@ export class Coordinator implements AsyncDisposable {
   constructor(options: CoordinatorOptions) {
     this.#options = checkCoordinatorOptions(options);
     const { store, transactions, maxWaiting, clock, random } = this.#options;
-    this.#requestOptions = { ...this.#options, store: announcing(store) };
-    this.operator = new TransactionOperator(announcing(store), (id) => this.#runs.get(id)?.run.untilWritten());
+    this.#sender = new EventSender(this.#options);
+    this.operator = new TransactionOperator(store, (id) => this.#runs.get(id)?.run.untilWritten());
     this.#sagas.add(transactions.map((definition) => ({ definition, listedAt: clock.now() })));
     this.#housekeeping = new Housekeeping(this.#options, this.#sagas);
     this.#coordinatorId = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32).toString(36)).join('-');
@@ -165,7 +164,9 @@ export class Coordinator implements AsyncDisposable {
   run<Result>(definition: Saga<undefined, Result>, id: string): Promise<Result>;
   run<Input, Result>(definition: Saga<Input, Result>, id: string, input: Input, options?: WaitOptions): Promise<Result>;
   async run(definition: AnySaga, id: string, input?: unknown, options?: WaitOptions): Promise<unknown> {
-    return this.#wait('run', options, (signal) => this.#run(this.#toStartRequest(definition, id, input), signal));
+    return this.#wait('run', options, (signal) =>
+      this.#run(definition, this.#toStartRequest(definition, id, input), signal),
+    );
   }
 
   /** Runs `wait`, keeping the process alive. Rejects when the caller's signal aborts, even during a store call. */
@@ -180,7 +181,7 @@ export class Coordinator implements AsyncDisposable {
     return waitAtMost({ clock: this.#options.clock, signal }, wait(signal)).catch(rethrowToCaller);
   }
 
-  async #run(request: StartRequest, signal?: AbortSignal): Promise<unknown> {
+  async #run(definition: AnySaga, request: StartRequest, signal?: AbortSignal): Promise<unknown> {
     const { id } = request;
     while (this.#creations.has(id)) await this.#creations.get(id);
     const { store } = this.#options;
@@ -188,8 +189,8 @@ export class Coordinator implements AsyncDisposable {
     if (saga !== undefined && isLocal(store) && this.#freeSlots > 0 && !this.#runs.has(id))
       return this.#runWithDeferredCreation(saga, request, store, signal);
     let result: Promise<unknown> | undefined;
-    await this.#begin(request, () => {
-      result = this.#waiters.wait(id, signal);
+    await this.#begin(definition, request, () => {
+      result = this.#waiters.wait(id, signal, undefined, definition);
       if (this.#results.queueIfEnded(id)) this.#schedule.wake();
     });
     return result;
@@ -207,7 +208,7 @@ export class Coordinator implements AsyncDisposable {
   async start(definition: AnySaga, id: string, input?: unknown): Promise<void> {
     const request = this.#toStartRequest(definition, id, input);
     while (this.#creations.has(id)) await this.#creations.get(id);
-    await this.#begin(request, () => {});
+    await this.#begin(definition, request, () => {});
   }
 
   #toStartRequest(definition: AnySaga, id: string, input: unknown): StartRequest {
@@ -223,7 +224,7 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /** Stores a new transaction, and runs it here if there is capacity. Calls `onStored` before it can end. */
-  async #begin(request: StartRequest, onStored: () => void): Promise<void> {
+  async #begin(definition: AnySaga, request: StartRequest, onStored: () => void): Promise<void> {
     this.#requireOpen();
     const { store, leaseMs } = this.#options;
     const saga = this.#sagas.byName.get(request.name);
@@ -231,7 +232,7 @@ export class Coordinator implements AsyncDisposable {
     const transaction = { owner: this.#coordinatorId, dueInMs: leaseMs, ...request };
     const creation = hasFreeSlot
       ? this.#reserve(1, () => store.create(transaction))
-      : enqueue(this.#requestOptions, transaction);
+      : enqueue(this.#options, transaction, definition.options.timeoutMs);
     this.#trackCreation(request.id, creation);
     const existing = await creation;
     requireSameRequest(existing, request);
@@ -260,7 +261,7 @@ export class Coordinator implements AsyncDisposable {
       if (existing !== null) this.#waiters.settle(existing);
     });
     this.#trackCreation(id, stored);
-    const result = this.#waiters.wait(id, signal, stored);
+    const result = this.#waiters.wait(id, signal, stored, saga.definition);
     this.#launch(saga, initialHistory(transaction), creation);
     return result;
   }
@@ -281,7 +282,7 @@ export class Coordinator implements AsyncDisposable {
     return this.#wait('result', options, async (signal) => {
       const record = await this.#options.store.get(id);
       if (record === null) throw unknownTransaction(id);
-      const result = this.#waiters.wait(record.id, signal);
+      const result = this.#waiters.wait(record.id, signal, undefined, this.#sagas.byName.get(record.name)?.definition);
       this.#waiters.settle(record);
       if (this.#results.queueIfEnded(record.id)) this.#schedule.wake();
       return result;
@@ -294,11 +295,11 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /**
-   * Sends an event to a transaction, whichever process runs it. The transaction gets it from `step.event`, now or when
+   * Sends an event to a transaction, whichever process runs it. The transaction gets it from `step.select`, now or when
    * it reaches that call. A call is safe to repeat. For several events with the same name, give each an `id`.
    *
    * @param value - plain data, of at most a million bytes of JSON
-   * @returns `true` if the event is stored. `false` if the transaction has ended or was aborted. Without an `id`, also
+   * @returns `true` if the event is stored. `false` if the transaction has closed its inbox, ended or aborted. Without an `id`,
    *   `false` if a timeout or another value came first, and the transaction does not wait for this name again.
    * @throws QuorateError with code `unknown-transaction`, `too-large`, `not-encodable`, or `overloaded` at 1000 unread
    *   events
@@ -312,7 +313,7 @@ export class Coordinator implements AsyncDisposable {
     if (eventId !== undefined) checkName('id', eventId);
     const result = encodeEvent(name, value, this.#options);
     await this.#creations.get(id);
-    const isStored = await sendEvent(this.#requestOptions, id, name, { result, id: eventId });
+    const isStored = await this.#sender.send(id, name, { result, id: eventId });
     const running = this.#runs.get(id);
     running?.run.notify();
     // A run may be releasing the transaction right now, so poll after it ends.

@@ -150,6 +150,13 @@ export class StepErrorCodec {
     return hasBigintsOrDates(stored) ? { ...stored, isPartial: true, isWhole: true } : stored;
   }
 
+  /** Serializes an error whose class is in the option `errors`. */
+  storeIfListed(error: unknown): SerializedStepError | undefined {
+    return isError(error) && this.#nearestDeclared(Object.getPrototypeOf(error) as object)
+      ? this.store(error)
+      : undefined;
+  }
+
   #store(error: unknown, depth: number, isTooLarge = false): SerializedStepError {
     if (!isError(error)) return storedData(toPlainData(error, Math.max(depth, 1)), false);
     const { name, message, cause, errors, details } = error as AggregateError & { readonly details?: unknown };

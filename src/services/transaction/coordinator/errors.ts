@@ -20,7 +20,8 @@ import type { SerializedStepError } from './error-codec.js';
 
 /**
  * The transaction was aborted, and all its steps were compensated. Code `transaction-aborted`; `cause` is the error
- * that led to it, and `step` names the step that failed.
+ * that led to it, and `step` names the step that failed. Its `outcome` is `unknown` if a step without a
+ * compensation failed but may have taken effect, as after a timeout.
  */
 export class TransactionAbortedError extends QuorateError {
   static override get name(): string {
@@ -33,9 +34,9 @@ export class TransactionAbortedError extends QuorateError {
   /** The step that failed; `null` if the transaction was aborted for another reason, such as its timeout. */
   readonly step: string | null;
 
-  constructor(id: string, cause: unknown, step: string | null = null) {
+  constructor(id: string, cause: unknown, step: string | null = null, outcome: Outcome = 'failed') {
     const where = step === null ? '' : `step ${step} failed: `;
-    super('transaction-aborted', `transaction ${id} was aborted: ${where}${reasonOf(cause)}`, { cause });
+    super('transaction-aborted', `transaction ${id} was aborted: ${where}${reasonOf(cause)}`, { cause, outcome });
     this.step = step;
   }
 }

@@ -2,34 +2,24 @@ import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { deferred, onDeadline, sleepInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
-import { kindOf } from '../branch.js';
 import { StepRunner } from './step-runner.js';
 import { CodeChangeDetector } from './code-change-detector.js';
 import { isUninitialized } from './compat.js';
 import type { Continuation } from './continuation.js';
 import { setErrorStep, restoredError, storedError } from './errors.js';
-import type { StepBeginRecord, StoredStepOutcome, StepMetadata } from './history.js';
+import type { EventRef, StepBeginRecord, StoredStepOutcome } from './history.js';
 import { ClaimLostError, NotCommittedError, type SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import { encodeResult, valueOf, type StoredResult } from './results.js';
 import { createSagaStep, type StepCall } from './saga-step.js';
 import type { AnySaga, FunctionStepOptions } from './saga.js';
-import {
-  branchOf,
-  causesOf,
-  dutiesOf,
-  hasTimeout,
-  MAX_IN_MEMORY_WAIT_MS,
-  isPivot,
-  mayHaveHappened,
-  type Delivery,
-  type ExecutedStep,
-  type StepProgress,
-} from './step.js';
+import { StepFactory } from './step-factory.js';
+import { MAX_IN_MEMORY_WAIT_MS, isPivot, mayHaveHappened, type Delivery, type ExecutedStep } from './step.js';
 import { StepErrorCodec } from './error-codec.js';
 import { OutcomeQueue } from './outcome-queue.js';
 import { collectVotes, isHeld } from './votes.js';
-import { Waits, type Wait, type WaitCall } from './waits.js';
+import type { Wait, WaitCall } from './wait-call.js';
+import { Waits } from './waits.js';
 import type { ExecutionEnd, Interruption } from './execution-end.js';
 
 /** How long a saga function may take to replay its recorded steps. */
@@ -51,6 +41,8 @@ export class Execution {
   readonly waits: Waits;
   /** Set once the function has called `continueAsNew`, which counts as returning. */
   continuation: Continuation | undefined;
+  /** Set once the transaction has aborted. A step that still succeeds afterwards is compensated again. */
+  isAbandoned = false;
   readonly #waitSteps = new Map<ExecutedStep, WaitCall>();
   readonly #definition: AnySaga;
   readonly #ledger: SagaLedger;
@@ -59,7 +51,7 @@ export class Execution {
   readonly #outcomeQueue: OutcomeQueue;
   readonly #controller = new AbortController();
   readonly #ended = deferred<ExecutionEnd>();
-  readonly #callCounts = new Map<string, number>();
+  readonly #stepFactory: StepFactory;
   /** Steps whose outcome has not been delivered to the saga function, with their pending calls. */
   readonly #awaited = new Map<ExecutedStep, StepCall>();
   readonly #codeChanges: CodeChangeDetector;
@@ -86,7 +78,7 @@ export class Execution {
   #output: string | null = null;
   #interruption: Interruption | null = null;
   /** A failing step's request to suspend the saga until its retry. Takes effect once no other step is running. */
-  #pendingPause: Interruption | null = null;
+  #requestedPause: Interruption | null = null;
   #hasEnded = false;
 
   constructor(definition: AnySaga, ledger: SagaLedger, settings: CoordinatorSettings) {
@@ -95,6 +87,7 @@ export class Execution {
     this.#settings = settings;
     this.#lastOrder = ledger.history.lastOrder;
     this.#uncalled = new Set(ledger.history.labels);
+    this.#stepFactory = new StepFactory(definition, ledger);
     this.#codeChanges = new CodeChangeDetector(ledger);
     this.#outcomeQueue = new OutcomeQueue(settings.nextTurn, () => this.#isParallel, this.#checkEnded);
     const outcomes = { done: this.#onStepDone.bind(this), failed: this.#onStepFailed.bind(this) };
@@ -103,6 +96,8 @@ export class Execution {
       signal: this.#controller.signal,
       mayAttempt: () => this.#mayAttempt(),
       hasEnded: () => this.#hasEnded,
+      isAbandoned: () => this.isAbandoned,
+      track: (work) => this.#track(work),
       holdMs: () => this.#holdMs,
       steps: this.steps,
       hasOneStep: () => this.#awaited.size === 1,
@@ -187,11 +182,14 @@ export class Execution {
     return [...this.#uncalled];
   }
 
-  /** Suspends the saga for a step's retry. Deferred if it has waits or timeouts, whose next steps must still run. */
+  /** Suspends the saga for a step's retry, once the parallel steps have got as far as they can. */
   #pauseStep(pause: Interruption): void {
-    const hasDeadlines = this.#waitSteps.size > 0 || this.steps.some(hasTimeout);
-    if (!hasDeadlines || this.#isRewinding) this.interrupt(pause);
-    else this.#pendingPause ??= pause;
+    if (this.#isRewinding) this.interrupt(pause);
+    else this.#requestedPause ??= pause;
+  }
+
+  get #pendingPause(): Interruption | null {
+    return this.#requestedPause ?? this.#runner.backoffPause;
   }
 
   /** Whether a step is pending. Waits do not count, because the loser of a race may never end. */
@@ -209,7 +207,7 @@ export class Execution {
     this.#cancelRelease();
     if (this.#hasEnded || this.#isRewinding) return;
     if (!this.waits.isEmpty && this.#output === null) this.#checkWaits();
-    if (this.#isIdle && (this.#output ?? this.waits.problem) !== undefined) this.#checkSamePath();
+    if (this.#isIdle && (this.#output ?? this.waits.eventCalls.problem) !== undefined) this.#checkSamePath();
     if (this.#isIdle) this.#interruption ??= this.#pendingPause;
     const end =
       this.#interruption ?? (this.#output === null ? null : ({ type: 'returned', output: this.#output } as const));
@@ -242,25 +240,43 @@ export class Execution {
   }
 
   #onReturn(value: unknown): void {
+    this.#markFollower();
     this.#output = encodeResult('the transaction', value, this.#settings);
     if (!this.#awaitsStep) this.#cancelStoring();
     this.#checkEnded();
   }
 
   readonly #continueAsNew = (input: string): void => {
-    this.continuation ??= { input, taken: this.waits.consumedRecords() };
+    this.waits.eventCalls.warnOfUnread();
+    this.#markFollower();
+    this.continuation ??= { input, taken: this.waits.readRecords() };
     for (const step of this.#waitSteps.keys()) this.#awaited.delete(step); // their events are for the next run
     this.#onReturn(undefined);
   };
 
   #onThrow(error: unknown): void {
+    this.#markFollower();
     if (this.#isRewinding) return;
     const mayBeEarly = this.#settings.startupEndsAt !== undefined && storedError(error).step === undefined;
     // Recorded but uncalled steps show that an earlier run got further, so blame any error on incomplete startup.
     if (mayBeEarly && (isUninitialized(error) || (this.#uncalled.size > 0 && this.#replayProblem === undefined))) {
       this.#runner.postpone(error);
       this.#checkEnded();
-    } else if (this.#checkSamePath()) this.interrupt({ type: 'threw', error });
+    } else if (this.#isBadRelease(error))
+      this.#needsAttention(
+        `its function has changed, and now throws: ${fullReasonOf(error)}; fix or roll back the release, or abort it`,
+      );
+    else if (this.#checkSamePath()) this.interrupt({ type: 'threw', error });
+  }
+
+  /** Whether the function's own error comes from code that the transaction did not start with, so must not abort it. */
+  #isBadRelease(error: unknown): boolean {
+    const { history } = this.#ledger;
+    if (storedError(error).step !== undefined || this.#replayProblem !== undefined) return false;
+    const earlierRunGotFurther = this.#uncalled.size > 0;
+    if (error instanceof TypeError || error instanceof ReferenceError)
+      return earlierRunGotFurther || history.version < (this.#definition.options.version ?? 1);
+    return earlierRunGotFurther && this.#lastOrder === history.lastOrder; // a new outcome may have caused any other error
   }
 
   /** Stores the last failure now, since the transaction aborts after all. */
@@ -283,9 +299,11 @@ export class Execution {
     const step = this.#createStep(`${request.name} (${request.type})`, ignore, {});
     const wait = { ...request, step, promise: call.promise };
     this.#waitSteps.set(step, wait);
-    const { previous, isReplaced } = wait.type === 'event' ? this.waits.addEvent(wait) : {};
-    if (previous && isReplaced) this.#awaited.delete(previous);
-    else if (previous && this.#awaited.has(previous) && previous.cause !== step.cause)
+    const { previous, isReplaced } = wait.type === 'event' ? this.waits.eventCalls.add(wait) : {};
+    if (previous && isReplaced) {
+      this.#awaited.delete(previous);
+      this.waits.remove(previous);
+    } else if (previous && this.#awaited.has(previous) && previous.cause !== step.cause)
       this.#needsAttention(
         `it waits for ${wait.name} while an earlier wait for that event is open; await the earlier promise again, or use another name`,
       );
@@ -306,40 +324,13 @@ export class Execution {
   }
 
   #createStep(name: string, action: unknown, options: FunctionStepOptions<unknown>): ExecutedStep {
-    if (this.#lastDelivered && !this.#outcomeQueue.isIdle) this.#lastDelivered.hasFollower = true;
-    const count = (this.#callCounts.get(name) ?? 0) + 1;
-    this.#callCounts.set(name, count);
-    const label = this.#ledger.history.labelOf(name, count);
-    const declaredBranch = branchOf(action, options, () => step.result);
-    const hasOtherKind = this.#ledger.history.hasOtherKind(label, kindOf(declaredBranch));
-    const branch: ExecutedStep['branch'] = hasOtherKind ? { run: ignore } : declaredBranch;
-    const progress = this.#ledger.history.progressOf(label) ?? this.#progressWithoutRecord(branch.cancel !== undefined);
-    const duties = dutiesOf(branch, options);
-    const flags = { hasOtherKind, hasOutcome: false, hasFollower: false };
-    const step: ExecutedStep = {
-      name,
-      label,
-      branch,
-      options,
-      duties,
-      cause: this.#lastDelivered,
-      ...flags,
-      ...progress,
-    };
-    return step;
+    this.#markFollower();
+    return this.#stepFactory.create(name, action, options, this.#lastDelivered);
   }
 
-  /**
-   * Estimates the progress of an unrecorded step. An earlier owner that stored nothing (`hasGaps`) may have run it,
-   * unless it depends on an outcome first produced in this execution.
-   */
-  #progressWithoutRecord(hasUndo: boolean): StepProgress {
-    const { history, attempts } = this.#ledger;
-    if (!history.hasGaps) return { attempts: 0, effect: 'none' };
-    const isNew = ({ label, branch, hasOutcome }: ExecutedStep): boolean =>
-      hasOutcome && branch.recall === undefined && history.outcomeOf(label) === undefined;
-    const isAfterNew = !hasUndo && causesOf(this.#lastDelivered).some(isNew);
-    return { attempts, effect: isAfterNew ? 'none' : 'possible' };
+  /** Records that the saga function is acting on the outcome that it has just received. */
+  #markFollower(): void {
+    if (this.#lastDelivered && !this.#outcomeQueue.isIdle) this.#lastDelivered.hasFollower = true;
   }
 
   /**
@@ -354,7 +345,7 @@ export class Execution {
     const problem =
       this.#replayProblem !== undefined && this.#uncalled.size > 0
         ? this.#replayProblem
-        : (skipped ?? this.waits.problem);
+        : (skipped ?? this.waits.eventCalls.problem);
     if (problem !== undefined) this.#needsAttention(problem);
     return problem === undefined;
   }
@@ -370,7 +361,7 @@ export class Execution {
     const { cause, label } = step;
     const isRacing = cause !== undefined && this.#awaited.keys().next().value!.cause !== cause;
     const beginRecord: StepBeginRecord = {
-      ...this.#metadataOf(step),
+      ...this.#stepFactory.metadataOf(step),
       ...(isRacing && { after: cause.label }),
       replaces,
     };
@@ -403,10 +394,6 @@ export class Execution {
     }
   }
 
-  #metadataOf({ branch, duties }: ExecutedStep): StepMetadata {
-    return { claim: this.#ledger.token, duties, kind: kindOf(branch) };
-  }
-
   #stopFor(error: unknown): void {
     if (error instanceof ClaimLostError) return this.interrupt({ type: 'lost' });
     // Other errors, such as from a branch's vote or the user's `isFinal` callback, count as thrown by the saga.
@@ -436,26 +423,19 @@ export class Execution {
     Object.assign(step, { effect: 'done', hasOutcome: true, result: valueOf(result) });
     if (!this.#isRewinding) {
       ledger.attempts = 0;
-      ledger.add(step.label, Object.assign({}, result, { order, slot: step.slot }, this.#metadataOf(step)));
+      ledger.add(step.label, Object.assign({}, result, { order, slot: step.slot }, this.#stepFactory.metadataOf(step)));
       if (isPivot(step)) ledger.passPivot();
     }
     this.#outcomeQueue.add(order, () => this.#deliverNew(step, { value: step.result }));
+    this.#runner.retryDue();
   }
 
   #onStepFailed(step: ExecutedStep, cause: unknown): void {
     const ledger = this.#ledger;
-    const { label, effect } = step;
+    const { label } = step;
     setErrorStep(cause, label);
-    const error = { ...storedError(cause), step: label, thrown: StepErrorCodec.of(this.#definition).store(cause) };
     const order = ++this.#lastOrder;
-    const text = JSON.stringify({
-      error,
-      hadEffect: effect !== 'none',
-      effect,
-      order,
-      ...this.#metadataOf(step),
-    } satisfies StoredStepOutcome);
-    const outcome = JSON.parse(text) as StoredStepOutcome; // the function may change the error before it is stored
+    const outcome = this.#stepFactory.failureOf(step, cause, order);
     const store = (): void => {
       if (!step.hasOutcome) ledger.add(label, outcome);
       step.hasOutcome = true;
@@ -491,8 +471,9 @@ export class Execution {
     const wait = this.#waitSteps.get(step);
     if (wait) wait.delivery = { readers: wait.promise.readers, isOvertaken: this.#lastCalled?.cause !== step.cause };
     this.#lastDelivered = step;
-    this.#mayBeComputing = call.promise.isUsed || this.#mayBeComputing;
-    if ('value' in delivery) return call.resolve(delivery.value);
+    this.#mayBeComputing ||= wait?.events !== undefined || call.promise.isUsed;
+    if ('value' in delivery)
+      return call.resolve(wait?.events ? this.waits.inbox.deliver(delivery.value as EventRef[]) : delivery.value);
     setErrorStep(delivery.thrown, step.label);
     call.reject(delivery.thrown);
   }

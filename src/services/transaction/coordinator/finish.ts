@@ -39,6 +39,8 @@ interface FinishPlan {
   readonly confirm: readonly ExecutedStep[];
   /** Steps that may have taken effect and should be undone, but have no compensation. */
   readonly stranded: readonly ExecutedStep[];
+  /** Whether to run the operations even if they have completion markers. */
+  readonly isRepeat?: boolean;
 }
 
 /**
@@ -61,7 +63,7 @@ export async function finishSteps(
   let retryAfterMs = 0;
   const finish = async (operation: 'confirm' | 'cancel', step: ExecutedStep): Promise<void> => {
     const { label, branch } = step;
-    if (ledger.history.isFinished(operation, label)) return;
+    if (plan.isRepeat !== true && ledger.history.isFinished(operation, label)) return;
     const context = contextOf(ledger.id, label, operation, signal);
     if (step.effect === 'done' && jointWorks.has(branch)) callsAfterRun.add(context);
     const activity = () => ({

@@ -6,13 +6,19 @@
  * claimed. A coordinator that releases its claim stores a pause record; one that crashes does not.
  */
 import type { BranchKind } from '../branch.js';
-import { BEGIN, EVENT, finishedMark, MARK, parseStoredName, PAUSE, RETRY, RUN } from '../records.js';
+import { ABORT, BEGIN, EVENT, finishedMark, LISTEN, MARK, parseStoredName, PAUSE, RETRY, RUN } from '../records.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { StoredResult } from './results.js';
 import type { StepDuty, Effect, StepProgress } from './step.js';
 
+/** A field of the first begin record, outcome or pause record of each run. */
+export interface StoredTimeout {
+  /** The saga's `timeoutMs` when the transaction started, or `null` for none. Older coordinators do not store it. */
+  readonly sagaTimeoutMs?: number | null | undefined;
+}
+
 /** The fields that are stored twice for each step: when it begins, and again with its outcome. */
-export interface StepMetadata {
+export interface StepMetadata extends StoredTimeout {
   /** The token of the claim under which the record was written. */
   readonly claim?: number;
   /** Whether the step has a confirmation (`confirm`) or a compensation (`cancel`), or cannot be undone (`pivot`). */
@@ -35,12 +41,17 @@ export interface StepBeginRecord extends StepMetadata {
   readonly untilAgeMs?: number | undefined;
 }
 
-/** A call of `step.sleep` or `step.event`. */
+/** The position of an event. The outcome of `select` and `closeInbox` is a list of these. */
+export type EventRef = readonly [name: string, slot: number];
+
+/** A call of `step.sleep`, `step.event`, `step.select` or `step.closeInbox`. */
 export interface StoredWait {
   readonly type: 'sleep' | 'event';
   readonly name: string;
   /** When the wait ends, in milliseconds since the transaction was created; `null` for an event without a timeout. */
   readonly untilAgeMs: number | null;
+  /** The names passed to `select`. Empty for `closeInbox`, and absent for other waits. */
+  readonly events?: readonly string[] | undefined;
 }
 
 /** An event that was sent, or a marker that the wait timed out first. */
@@ -53,10 +64,12 @@ export interface StoredEvent {
   readonly resultChecksum?: string;
   /** The id that the sender passed to `send`, for deduplication. */
   readonly id?: string | undefined;
-  /** Orders the events of all names within one millisecond. Absent for the first. */
+  /** Orders the events of all names. Absent for the first. */
   readonly sequence?: number | undefined;
   /** The event's position in the queue for its name. Absent for slot 1. */
   readonly slot?: number | undefined;
+  /** Marks the end of a queue that `closeInbox` has closed. */
+  readonly isLast?: boolean;
 }
 
 /** One run of a saga's function, from its start or from `continueAsNew`. */
@@ -82,7 +95,7 @@ export interface StoredStepOutcome extends StoredResult, StepMetadata {
 }
 
 /** The record stored when a coordinator releases a transaction. */
-export interface PauseRecord {
+export interface PauseRecord extends StoredTimeout {
   readonly attempts: number;
   /** The progress of each step that has no outcome yet. */
   readonly steps: readonly (readonly [label: string, progress: StepProgress])[];
@@ -117,6 +130,10 @@ export class History {
    * such claim counts as one unanswered attempt.
    */
   readonly isStalled: boolean;
+  /** The saga's timeout when the transaction started, if it was stored. */
+  readonly timeoutMs: number | undefined;
+  /** The event names that the saga has passed to `select`, in any run. */
+  readonly listenedNames: string[] = [];
   readonly #token: number;
   readonly #attempts: number;
   readonly #outcomes = new Map<string, StoredStepOutcome>();
@@ -130,7 +147,8 @@ export class History {
     this.#token = token;
     this.#attempts = attempts;
     for (const { name, value } of steps) {
-      if (name.startsWith(BEGIN))
+      if (name.startsWith(LISTEN)) this.listenedNames.push(name.slice(LISTEN.length));
+      else if (name.startsWith(BEGIN))
         this.#beginRecords.set(name.slice(BEGIN.length), JSON.parse(value) as StepBeginRecord);
       else if (name.startsWith(PAUSE))
         this.#pauses.set(Number(name.slice(PAUSE.length)), JSON.parse(value) as PauseRecord);
@@ -139,9 +157,10 @@ export class History {
       else this.#outcomes.set(name, JSON.parse(value) as StoredStepOutcome);
     }
     for (const { order = 0 } of this.#outcomes.values()) this.lastOrder = Math.max(this.lastOrder, order);
-    const claims = new Set(
-      [...this.#beginRecords.values(), ...this.#outcomes.values()].flatMap(({ claim }) => claim ?? []),
-    );
+    const stepRecords = [...this.#beginRecords.values(), ...this.#outcomes.values()];
+    const first = [...this.#pauses.values(), ...stepRecords].find(({ sagaTimeoutMs }) => sagaTimeoutMs !== undefined);
+    this.timeoutMs = first && (first.sagaTimeoutMs ?? Infinity);
+    const claims = new Set(stepRecords.flatMap(({ claim }) => claim ?? []));
     this.hasGaps = new Set([...claims, ...this.#pauses.keys()]).size < token - this.run.firstToken;
     const lastPause = Math.max(0, ...this.#pauses.keys());
     const olderPauses = Math.max(attempts - (this.#pauses.get(lastPause)?.attempts ?? 0), 0);
@@ -186,12 +205,31 @@ export class History {
     );
   }
 
+  /** The reason that an operator gave for an abort, if one was requested while the saga was running or committing. */
+  get abortReason(): string | undefined {
+    const reason = this.#marks.get(ABORT);
+    return reason && (JSON.parse(reason) as string);
+  }
+
+  get isInboxClosed(): boolean {
+    return [...this.#beginRecords.values()].some(({ wait }) => wait?.events?.length === 0);
+  }
+
+  /** The events that `select` and `closeInbox` have taken. */
+  get selectedEvents(): EventRef[] {
+    return [...this.#outcomes].flatMap(([label, { value }]) =>
+      this.#beginRecords.get(label)?.wait?.events ? (value as EventRef[]) : [],
+    );
+  }
+
   /** The last slot that a wait for this event has taken, or 0. */
   lastSlotOf(name: string): number {
     let last = 0;
-    for (const [label, { error, slot = 1 }] of this.#outcomes) {
+    for (const [label, { error, value, slot = 1 }] of this.#outcomes) {
       const wait = this.#beginRecords.get(label)?.wait;
-      if (error === undefined && wait?.type === 'event' && wait.name === name) last = Math.max(last, slot);
+      if (error !== undefined || wait?.type !== 'event') continue;
+      const taken: EventRef[] = wait.events ? (value as EventRef[]) : [[wait.name, slot]];
+      for (const [takenName, takenSlot] of taken) if (takenName === name) last = Math.max(last, takenSlot);
     }
     return last;
   }

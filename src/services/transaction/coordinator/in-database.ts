@@ -1,10 +1,11 @@
 import { isInstance } from '../../../base/core/copies.js';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { FinalError } from '../../../base/waiting/retry-decision.js';
 import { handlerTransaction, inHandlerShare } from '../../../io/sql/handler-share.js';
 import type { Query } from '../../../io/sql/query.js';
 import {
+  alwaysCancelled,
   branchKinds,
   callsAfterRun,
   firstCalls,
@@ -49,6 +50,8 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
     firstCalls.delete(context); // from now on the fence table may hold a row from this call, so a repeat no longer indicates a reused id
     const result = await work.run(query);
     checkResult(context.branch, result, 'failed');
+    // Without a compensation, nothing would undo a commit after the step's timeout.
+    if (cancel === undefined && isQuorateError(context.signal?.reason, 'timeout')) context.signal.throwIfAborted();
     return result;
   };
   const runFenced = <Value>(context: BranchContext, name: 'run' | 'confirm', step: DatabaseWork<Value>['run']) =>
@@ -74,6 +77,7 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
     }),
   };
   branchKinds.set(branch, 'inDatabase');
+  if (alwaysCancel && branch.cancel) alwaysCancelled.add((branch as { readonly cancel: object }).cancel);
   jointWorks.set(branch, {
     fence,
     run: (context, beforeCommit) =>

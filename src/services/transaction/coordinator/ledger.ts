@@ -6,7 +6,7 @@ import { expectWork, retryTemporary } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { jointWorks, type JointWork } from '../branch.js';
-import { BEGIN, RETRY } from '../records.js';
+import { ABORT, BEGIN, RETRY } from '../records.js';
 import { suspendByUpdates, wokenIn } from '../store/fallbacks.js';
 import {
   hasEnded,
@@ -20,6 +20,7 @@ import type { DeferredCreation } from './deferred-creation.js';
 import { isFinal } from './errors.js';
 import { History, type StepBeginRecord, type StoredStepOutcome, type StoredEvent } from './history.js';
 import type { CoordinatorSettings } from './options.js';
+import type { AnySaga } from './saga.js';
 
 /** Another process has claimed the transaction, or may have. This process must stop working on it. */
 export class ClaimLostError extends Error {}
@@ -57,6 +58,8 @@ export class SagaLedger {
   readonly id: string;
   readonly token: number;
   readonly history: History;
+  /** The transaction's timeout. Stored as JSON, `Infinity` becomes `null`. */
+  readonly timeoutMs: number;
   /** The number of consecutive failed attempts. */
   attempts: number;
   /** The error of a store call that failed after all retries, if any. */
@@ -78,15 +81,25 @@ export class SagaLedger {
   #mustWriteState = false;
   #lastWrite: Promise<unknown> = Promise.resolve();
   #writes = 0;
+  #isTimeoutStored: boolean;
   #failure: ClaimLostError | NotCommittedError | null = null;
   #openStep: OpenStep | null = null;
 
   /** @param creation - for a transaction that is not in the store yet */
-  constructor(history: TransactionHistory, settings: CoordinatorSettings, creation: DeferredCreation | null) {
+  constructor(
+    history: TransactionHistory,
+    settings: CoordinatorSettings,
+    creation: DeferredCreation | null,
+    { timeoutMs = Infinity, version = 1 }: Partial<AnySaga['options']> = {},
+  ) {
     this.#creation = creation;
     this.id = history.id;
     this.token = history.token;
     this.history = new History(history);
+    const { timeoutMs: storedMs = timeoutMs } = this.history;
+    // Raising the timeout without a new version gives open transactions more time. Nothing shortens it.
+    this.timeoutMs = version === this.history.version ? Math.max(storedMs, timeoutMs) : storedMs;
+    this.#isTimeoutStored = this.history.timeoutMs !== undefined;
     this.attempts = history.attempts;
     this.#settings = settings;
     this.#state = history.state;
@@ -118,7 +131,26 @@ export class SagaLedger {
   /** Buffers a record for the next write. */
   add(name: string, value: StepBeginRecord | StoredStepOutcome | StoredEvent): void {
     this.hasProgress = true;
-    this.#records.push({ name, value: JSON.stringify(value) });
+    const hasTimeout = !this.#isTimeoutStored && 'claim' in value;
+    this.#isTimeoutStored ||= hasTimeout;
+    this.#records.push({
+      name,
+      value: JSON.stringify(hasTimeout ? Object.assign({}, value, { sagaTimeoutMs: this.timeoutMs }) : value),
+    });
+  }
+
+  /** Buffers the completion markers of compensations for the next write. */
+  addMarks(marks: readonly StepRecord[]): void {
+    this.history.addMarks(marks);
+    this.#records.push(...marks);
+  }
+
+  /** Asks the store whether an operator has aborted the open transaction. */
+  async checkAborted(): Promise<boolean> {
+    const woken = await wokenIn(this.#settings.store, [{ id: this.id, wakeOn: [ABORT] }]);
+    if (woken.length === 0 || this.#state !== 'open') return false;
+    this.#refusedRecords ??= [];
+    return true;
   }
 
   /** Makes the next write fail if the transaction has been decided differently meanwhile. */
@@ -195,14 +227,18 @@ export class SagaLedger {
 
   /**
    * After an abort by an operator, stores the data that the compensations need: the results of the last steps, and the
-   * progress of the others. The store refuses this if the transaction has been claimed again. Never rejects.
+   * progress of the others. Then the compensations are due. Never rejects.
+   *
+   * @returns `false` if the transaction has been claimed again instead
    */
-  async handOver(pause: readonly StepRecord[]): Promise<void> {
-    if (this.#refusedRecords === null) return;
-    const records = [...this.#refusedRecords, ...this.#records, ...pause].filter(({ name }) => !name.startsWith(BEGIN));
-    const steps = [...new Map(records.map((record) => [record.name, record])).values()];
+  async handOver(pause: readonly StepRecord[]): Promise<boolean> {
+    await this.#lastWrite;
+    if (this.storeFailure !== null || this.#creation?.isOurs === false) return false;
+    const records = this.#refusedRecords === null ? [] : [...this.#refusedRecords, ...this.#records, ...pause];
+    const results = records.filter(({ name }) => !name.startsWith(BEGIN));
+    const steps = [...new Map(results.map((record) => [record.name, record])).values()];
     // On failure, compensation proceeds as after a crash.
-    await this.#settings.store.update(this.id, this.token, { steps }).catch(() => {});
+    return this.#settings.store.update(this.id, this.token, { steps, dueInMs: 0 }).catch(() => false);
   }
 
   #enqueue(change: TransactionChange, send?: ChangeSender): Promise<void> {

@@ -1,8 +1,9 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { BEGIN, parseStoredName, PAUSE, RETRY, RUN } from '../records.js';
+import { ABORT, BEGIN, CONTINUES, finishedMark, parseStoredName, PAUSE, RETRY, RUN } from '../records.js';
 import {
   checkStore,
   type ListOptions,
+  type StepRecord,
   type TransactionCount,
   type TransactionHistory,
   type TransactionRecord,
@@ -10,20 +11,32 @@ import {
 } from '../store/store.js';
 import { storedError } from './errors.js';
 import { History } from './history.js';
-import { changeTransaction, requestRetry } from './requests.js';
+import { changeTransaction, isPaused, requestRetry } from './requests.js';
 import type { StoredResult } from './results.js';
+
+/** Other users of a store write records that `History` cannot parse. */
+function isSaga(steps: readonly StepRecord[]): boolean {
+  return steps.some(({ name }) => name.startsWith(BEGIN));
+}
+
+/** The markers that let a run which has called `continueAsNew` skip its remaining confirmations and compensations. */
+function missingMarks(transaction: TransactionHistory): StepRecord[] {
+  const history = new History(transaction);
+  return (['confirm', 'cancel'] as const).flatMap((operation) =>
+    history.labels
+      .filter((label) => !history.isFinished(operation, label))
+      .map((label) => ({ name: finishedMark(operation, label), value: '' })),
+  );
+}
 
 /** Returns the sleeps and events that an unfinished saga is waiting for, with their remaining time. */
 function waitsOf(history: TransactionHistory): Pick<TransactionRecord, 'waits'> {
   const { state, steps, ageMs } = history;
-  // Other users of a store write records that History cannot parse.
-  const isSaga = steps.some(({ name }) => name.startsWith(BEGIN));
-  if (!isSaga || (state !== 'open' && state !== 'committing')) return {};
-  const waits = new History(history).waits.map(({ type, name, untilAgeMs }) => ({
-    type,
-    name,
-    endsInMs: untilAgeMs === null ? null : Math.max(untilAgeMs - ageMs, 0),
-  }));
+  if (!isSaga(steps) || (state !== 'open' && state !== 'committing')) return {};
+  const waits = new History(history).waits.flatMap(({ type, name: waitName, events = [waitName], untilAgeMs }) => {
+    const endsInMs = untilAgeMs === null ? null : Math.max(untilAgeMs - ageMs, 0);
+    return events.map((name) => ({ type, name, endsInMs }));
+  });
   return waits.length > 0 ? { waits } : {};
 }
 
@@ -75,12 +88,14 @@ export class TransactionOperator {
     return records;
   }
 
-  /** Returns a transaction with the results of its steps, and what it waits for. */
+  /** Returns a transaction with the input and the step results of its current run, and what it waits for. */
   async get(id: string): Promise<TransactionHistory | null> {
     const found = await this.#store.get(id);
     if (found === null) return null;
-    const steps = found.steps.filter(({ name }) => ![BEGIN, PAUSE, RETRY, RUN].some((mark) => name.startsWith(mark)));
-    return { ...found, ...waitsOf(found), steps };
+    const hidden = [ABORT, BEGIN, CONTINUES, PAUSE, RETRY, RUN];
+    const steps = found.steps.filter(({ name }) => !hidden.some((mark) => name.startsWith(mark)));
+    const { input = found.input } = found.steps.some(({ name }) => name === RUN) ? new History(found).run : {};
+    return { ...found, ...waitsOf(found), input, steps };
   }
 
   /**
@@ -94,42 +109,64 @@ export class TransactionOperator {
   }
 
   /**
-   * Aborts a transaction: no further step begins, and its steps are compensated. A step counts as begun once the store
-   * has recorded that, so a coordinator in another process may still be about to call it.
+   * Aborts a transaction: no further step begins, running steps get their signal, and then all steps are compensated. A
+   * step counts as begun once the store has recorded that, so a coordinator in another process may still be about to
+   * call it.
    *
    * @param reason - reported to callers that wait for the transaction
+   * @param options - with `orNextRun`, a saga that is past its pivot is not refused: it finishes this run, and aborts if it
+   * then calls `continueAsNew`
    * @throws QuorateError with code `unknown-transaction` if no transaction has this id, or `decided` if the decision to
    * commit was already made
    */
-  async abort(id: string, reason = 'an operator aborted it'): Promise<void> {
+  async abort(
+    id: string,
+    reason = 'an operator aborted it',
+    options?: { readonly orNextRun?: boolean },
+  ): Promise<void> {
     const error = storedError(new QuorateError('aborted-by-operator', reason));
     const output = JSON.stringify({ error } satisfies StoredResult);
-    await changeTransaction(this.#store, id, ({ state }) => {
+    const request = [{ name: ABORT, value: JSON.stringify(reason) }];
+    const before = await changeTransaction(this.#store, id, ({ state, owner, steps, dueInMs }) => {
+      if (state === 'committing' && options?.orNextRun === true) return { steps: request };
       if (state === 'committing' || state === 'committed')
         throw new QuorateError(
           'decided',
           `transaction ${id} cannot be aborted, since the decision to commit is already made; retry it, or settle it by hand`,
         );
-      return state === 'open' ? { state: 'aborting', output, attempts: 0, problem: null, dueInMs: 0 } : null;
+      if (state !== 'open') return null;
+      // The owner has the rest of its lease to stop its steps, and then makes the compensations due.
+      const handOver = owner !== null && isSaga(steps) && { steps: request, dueInMs: Math.max(Math.ceil(dueInMs!), 0) };
+      return { state: 'aborting', output, attempts: 0, problem: null, dueInMs: 0, ...handOver };
     });
+    if (before.state === 'open' && before.owner !== null)
+      await changeTransaction(this.#store, id, (current) => {
+        const hasOwnerLeft =
+          current.token === before.token && current.steps.some(({ name }) => name === PAUSE + before.token);
+        return hasOwnerLeft && isPaused(current) ? { dueInMs: 0 } : null;
+      });
     await this.#afterAbort?.(id);
   }
 
   /**
    * Marks a decided transaction as ended, without further attempts. Call it after you have done the remaining work by
-   * hand.
+   * hand. A saga that is stuck in `continueAsNew` goes on with its next run instead.
    *
    * @throws QuorateError with code `unknown-transaction` if no transaction has this id, or `undecided` if the
    * transaction is still open
    */
   async settle(id: string): Promise<void> {
-    await changeTransaction(this.#store, id, ({ state }) => {
+    await changeTransaction(this.#store, id, (transaction) => {
+      const { state, steps, problem } = transaction;
       if (state === 'open')
         throw new QuorateError(
           'undecided',
           `transaction ${id} is open, so it cannot be settled; abort it, or wait for its decision`,
         );
       if (state === 'committed' || state === 'aborted') return null;
+      const marks = steps.some(({ name }) => name === CONTINUES) ? missingMarks(transaction) : null;
+      if (marks !== null && (marks.length > 0 || problem === null))
+        return { steps: marks, attempts: 0, problem: null, dueInMs: 0 };
       return { state: state === 'committing' ? 'committed' : 'aborted', problem: null };
     });
   }

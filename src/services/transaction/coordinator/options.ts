@@ -59,10 +59,14 @@ type ReportProblem = (id: string | null, message: string, error: unknown) => voi
 export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, 'onProblem' | keyof ReportOptions>> {
   /**
    * A reporter for each kind of problem: a store outage, a failed write, a stuck transaction, a missing saga
-   * definition, no free slot, a lost claim, a changed saga function, and a failure during startup (`early`).
+   * definition, no free slot, a lost claim, a changed saga function, unread events,
+   * and a failure during startup (`early`).
    */
   readonly report: Readonly<
-    Record<'store' | 'write' | 'attention' | 'missing' | 'full' | 'lost' | 'changed' | 'early', ReportProblem>
+    Record<
+      'store' | 'write' | 'attention' | 'missing' | 'full' | 'lost' | 'changed' | 'unread' | 'early',
+      ReportProblem
+    >
   >;
   /** Waits for the end of the event loop turn, together with the coordinator's other sagas. */
   readonly nextTurn: () => Promise<void>;
@@ -106,6 +110,7 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
       missing: problemReporter(options, 'a saga is missing'),
       full: problemReporter(options, 'a coordinator stays full'),
       lost: problemReporter(options, 'the claim of a transaction was lost'),
+      unread: problemReporter(options, 'a saga ended with unread events'),
       early: problemReporter(options, 'a saga failed during startup'),
       changed: problemReporter(options, 'a step was removed from a saga'),
     },

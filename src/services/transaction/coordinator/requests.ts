@@ -14,6 +14,7 @@ import {
   type TransactionHistory,
   type TransactionStore,
 } from '../store/store.js';
+import { updateAndWake } from '../store/wakes.js';
 import type { PauseRecord } from './history.js';
 import type { CoordinatorSettings } from './options.js';
 
@@ -26,12 +27,15 @@ import type { CoordinatorSettings } from './options.js';
 export async function enqueue(
   { store, leaseMs }: CoordinatorSettings,
   transaction: Omit<NewTransaction, 'dueInMs'>,
+  sagaTimeoutMs?: number,
 ): Promise<TransactionRecord | null> {
   const existing = await store.create({ ...transaction, dueInMs: leaseMs });
   if (existing !== null) return existing;
-  const steps = [{ name: `${PAUSE}1`, value: JSON.stringify({ attempts: 0, steps: [] } satisfies PauseRecord) }];
+  const steps = [
+    { name: `${PAUSE}1`, value: JSON.stringify({ attempts: 0, steps: [], sagaTimeoutMs } satisfies PauseRecord) },
+  ];
   // On failure, the transaction starts when the lease expires.
-  await store.update(transaction.id, 1, { steps, dueInMs: 0 }).catch(() => {});
+  await updateAndWake(store, transaction.id, 1, { steps, dueInMs: 0 }).catch(() => {});
   return null;
 }
 
@@ -49,7 +53,7 @@ export async function changeTransaction(
     const current = await store.get(id);
     if (current === null) throw unknownTransaction(id);
     const change = changeOf(current);
-    if (change === null || (await store.update(current.id, current.token, change))) return current;
+    if (change === null || (await updateAndWake(store, current.id, current.token, change))) return current;
   }
   throw new QuorateError('conflict', `transaction ${id} keeps changing; try again`);
 }

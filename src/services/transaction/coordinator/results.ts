@@ -15,6 +15,8 @@ export { valueOf } from '../stored-value.js';
  */
 export interface StoredResult extends StoredValue {
   readonly error?: StoredError;
+  /** Whether an aborted transaction has a step without a compensation that may have taken effect. */
+  readonly isUnknown?: boolean;
 }
 
 /**

@@ -3,7 +3,7 @@ import { onDeadline, waitAtMost } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import { storableReason } from '../../../io/sql/table.js';
 import { preparedBranches } from '../branch.js';
-import { PAUSE } from '../records.js';
+import { ABORT, CONTINUES } from '../records.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { DeferredCreation } from './deferred-creation.js';
 import { continueAsNew, type Continuation } from './continuation.js';
@@ -11,10 +11,12 @@ import { isFinal, storedError } from './errors.js';
 import { Execution } from './execution.js';
 import type { ExecutionEnd } from './execution-end.js';
 import { finishSteps, type FinishResult } from './finish.js';
-import type { PauseRecord } from './history.js';
-import { ClaimLostError, SagaLedger, NotCommittedError, type ClaimRelease } from './ledger.js';
+import { StepErrorCodec } from './error-codec.js';
+import { ClaimLostError, SagaLedger, NotCommittedError } from './ledger.js';
 import {
+  isInDoubt,
   needsCancel,
+  needsConfirm,
   needsEarlyCancel,
   orphanedSteps,
   missingHandlerProblems,
@@ -25,7 +27,9 @@ import {
 import type { CoordinatorSettings } from './options.js';
 import { valueOf, type StoredResult } from './results.js';
 import type { AnySaga } from './saga.js';
-import { hasTimeout, mayHaveHappened, stepBackoffMs, type ExecutedStep, type StepProgress } from './step.js';
+import { RunSchedule, type RetrySchedule } from './run-schedule.js';
+import { GRACE_MS, MAX_IN_MEMORY_WAIT_MS, mayHaveHappened, type ExecutedStep } from './step.js';
+import { reportUnreadEvents } from './unread-events.js';
 import { unrecordedSteps } from './unrecorded.js';
 import { collectVotes, isHeld, withdrawVotes } from './votes.js';
 
@@ -38,12 +42,6 @@ export type RunEnd =
   | { readonly type: 'waits'; readonly dueInMs: number; readonly problem: string | null }
   | { readonly type: 'left' | 'lost' }
   | { readonly type: 'failed'; readonly error: unknown };
-
-/** A change that releases the claim and schedules the next attempt. */
-type RetrySchedule = ClaimRelease & { readonly attempts: number; readonly problem: string | null };
-
-/** How long a stopping transaction waits for steps that cannot be undone, and for steps whose signal was aborted. */
-const GRACE_MS = 5000;
 
 /**
  * Advances a claimed transaction as far as possible: runs its function, records the decision, and then confirms or
@@ -58,9 +56,12 @@ export class SagaRun {
   readonly #input: string;
   /** The abort reason or result that was stored with an earlier decision. */
   readonly #output: string | null;
-  readonly #remainingMs: number;
+  readonly #schedule: RunSchedule;
+  readonly #claimedAtAgeMs: number;
   readonly #stopped = new AbortController();
   #execution: Execution;
+  #wasNotified = false;
+  #isCheckingAbort = false;
 
   /** @param creation - for a transaction that is not in the store yet */
   constructor(
@@ -72,10 +73,11 @@ export class SagaRun {
     this.#definition = definition;
     this.#settings = settings;
     this.#creation = creation;
-    this.#ledger = new SagaLedger(history, settings, creation);
+    this.#ledger = new SagaLedger(history, settings, creation, definition.options);
     this.#input = this.#ledger.history.run.input ?? history.input;
     this.#output = history.output;
-    this.#remainingMs = definition.options.timeoutMs - history.ageMs;
+    this.#claimedAtAgeMs = history.ageMs;
+    this.#schedule = new RunSchedule(definition.options, this.#ledger, settings.random, () => this.#execution);
     this.#execution = new Execution(definition, this.#ledger, settings);
   }
 
@@ -90,19 +92,35 @@ export class SagaRun {
     void this.#creation?.createEarly();
   }
 
-  /** The names of the event records that the transaction is waiting for. */
+  /** The names of the records that this run must be notified of: the awaited events, and an operator's abort. */
   get wakeOn(): readonly string[] {
-    return this.#execution.waits.wakeOn;
+    const { wakeOn } = this.#execution.waits;
+    return this.#mayBeAborted ? [...wakeOn, ABORT] : wakeOn;
   }
 
-  /** Signals that an event was stored for this transaction. */
+  get #mayBeAborted(): boolean {
+    return this.#ledger.state === 'open' && this.#ledger.history.abortReason === undefined;
+  }
+
+  /** Signals that a record in `wakeOn` may have been stored. */
   notify(): void {
+    this.#wasNotified = true;
     this.#execution.waits.notify();
+    if (!this.#isCheckingAbort) void this.#stopIfAborted();
   }
 
-  /** Resolves when the writes in flight have ended, so that the steps waiting on them have started or been refused. */
+  async #stopIfAborted(): Promise<void> {
+    if (!this.#mayBeAborted) return;
+    this.#isCheckingAbort = true;
+    const isAborted = await this.#ledger.checkAborted().catch(() => false); // the next poll notifies again
+    this.#isCheckingAbort = false;
+    if (isAborted) this.#execution.interrupt({ type: 'lost' });
+  }
+
+  /** Call after an abort. Resolves when the steps that wait for a write have started or been refused. */
   async untilWritten(): Promise<void> {
     await this.#ledger.written;
+    await this.#stopIfAborted();
   }
 
   /** Runs the transaction until it ends, must wait, or loses its lease. Never rejects. */
@@ -115,7 +133,9 @@ export class SagaRun {
       if (!(error instanceof ClaimLostError)) return { type: 'failed', error };
     }
     await this.#execution.endSteps(GRACE_MS);
-    await ledger.handOver(this.#pauseRecords(0));
+    const isAborted = await ledger.handOver(this.#schedule.pauseRecords(0));
+    this.#execution.isAbandoned = isAborted;
+    if (isAborted) return { type: 'waits', dueInMs: 0, problem: null };
     return ledger.storeFailure === null ? { type: 'lost' } : this.#onStoreFailure(ledger.storeFailure.error);
   }
 
@@ -124,7 +144,7 @@ export class SagaRun {
     const failed = { type: 'failed', error } as const;
     if (!isFinal(error)) return failed;
     const problem = `the store refuses to save the transaction: ${fullReasonOf(error)}`;
-    const change = this.#scheduleRetry(this.#ledger.attempts + 1, storableReason(problem));
+    const change = this.#schedule.retry(this.#ledger.attempts + 1, storableReason(problem));
     const waits = { type: 'waits', dueInMs: change.dueInMs, problem } as const;
     return this.#ledger.writeWithoutResults(change).then(
       () => waits,
@@ -140,12 +160,14 @@ export class SagaRun {
 
   async #run(): Promise<RunEnd> {
     const ledger = this.#ledger;
-    const { lostClaims } = ledger.history;
+    const { lostClaims, abortReason, labels } = ledger.history;
+    if (abortReason !== undefined && ledger.state === 'open' && labels.length === 0)
+      return this.#abort(new QuorateError('aborted-by-operator', abortReason)); // requested during the previous run
     if (lostClaims >= this.#definition.options.attentionAfter) {
       const problem = `${lostClaims} claims in a row were lost: the process that runs the transaction keeps dying, or cannot reach the store within leaseMs`;
       return this.#retryLater(ledger.attempts + lostClaims, problem);
     }
-    const isOutOfTime = ledger.state === 'open' && this.#remainingMs <= 0;
+    const isOutOfTime = ledger.state === 'open' && this.#schedule.remainingMs <= 0;
     if (ledger.state !== 'aborting' && (!isOutOfTime || this.#hasOpenPivot)) return this.#execute();
     const end = await this.#execution.rewind(this.#inputValue);
     if (end !== null && end.type !== 'returned') return this.#handleEnd(end);
@@ -172,7 +194,7 @@ export class SagaRun {
 
   async #execute(): Promise<RunEnd> {
     const [execution, { clock }] = [this.#execution, this.#settings];
-    let cancel = onDeadline(clock, this.#canTimeOut ? this.#remainingMs : Infinity, () => {
+    let cancel = onDeadline(clock, this.#schedule.canTimeOut ? this.#schedule.remainingMs : Infinity, () => {
       cancel = onDeadline(clock, GRACE_MS, () => execution.isAtPivot || execution.interrupt({ type: 'overdue' }));
       execution.expire();
     });
@@ -196,24 +218,24 @@ export class SagaRun {
         await execution.untilIdle();
         const problem = `the transaction can no longer abort, but its function threw: ${fullReasonOf(end.error)}`;
         const { done } = await this.#finishEarly();
-        return this.#release({ ...this.#scheduleRetry(ledger.attempts + 1, problem), steps: done });
+        return this.#release({ ...this.#schedule.retry(ledger.attempts + 1, problem), steps: done });
       }
       case 'pause': {
         await execution.untilIdle();
-        const attempts = Math.max(end.attempts, this.#maxOfPendingSteps('attempts'));
+        const attempts = Math.max(end.attempts, this.#schedule.maxOfPendingSteps('attempts'));
         const needsAttention = end.isFinal === true || attempts >= this.#definition.options.attentionAfter;
-        const retryAfterMs = Math.ceil(this.#maxOfPendingSteps('retryAtAgeMs') - ledger.ageMs);
-        const change = this.#scheduleRetry(attempts, needsAttention ? end.problem : null, retryAfterMs);
+        const retryAfterMs = Math.ceil(this.#schedule.maxOfPendingSteps('retryAtAgeMs') - ledger.ageMs);
+        const change = this.#schedule.retry(attempts, needsAttention ? end.problem : null, retryAfterMs);
         return end.isFinal === true ? this.#release(change) : this.#suspend(change);
       }
       case 'wait':
-        return this.#suspend({ attempts: 0, problem: null, dueInMs: this.#capAtTimeout(Infinity) });
+        return this.#suspend({ attempts: 0, problem: null, dueInMs: this.#schedule.capAtTimeout(Infinity) });
       case 'stop':
         if (ledger.state === 'open' && execution.isAtPivot && execution.steps.some(isHeld))
           await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.untilIdle()); // the held branches need the pivot's result
         await execution.endSteps(GRACE_MS);
         return this.#releaseOnShutdown(
-          Math.max(ledger.attempts, this.#maxOfPendingSteps('attempts')),
+          Math.max(ledger.attempts, this.#schedule.maxOfPendingSteps('attempts')),
           (await this.#finishEarly()).done,
         );
       case 'lost':
@@ -249,12 +271,16 @@ export class SagaRun {
 
   async #abort(error: unknown, isRewound = false): Promise<RunEnd> {
     const [execution, ledger] = [this.#execution, this.#ledger];
-    const output = JSON.stringify({ error: storedError(error) } satisfies StoredResult);
+    const thrown = StepErrorCodec.of(this.#definition).storeIfListed(error);
+    const output = JSON.stringify({
+      error: { ...storedError(error), ...(thrown && { thrown }) },
+    } satisfies StoredResult);
     execution.storeLastFailure();
     const mayNeedWork = ({ duties, effect }: ExecutedStep): boolean => duties.length > 0 && effect !== 'none';
     if (ledger.isResumed || execution.steps.some(mayNeedWork) || ledger.isWriting)
       await ledger.write({ state: 'aborting', output, attempts: 0 });
     await execution.endSteps(GRACE_MS);
+    execution.isAbandoned = true;
     // If an earlier owner stored no records, it may have run further steps after a step whose result only its branch
     // stores. Retry, so that the next replay recalls that result and finds the steps to compensate.
     const needsRecall = ({ branch, hasOutcome }: ExecutedStep): boolean => branch.recall !== undefined && !hasOutcome;
@@ -294,16 +320,26 @@ export class SagaRun {
     const { continuation } = this.#execution;
     if (problems.length === 0 && isCommit && continuation !== undefined) return this.#continue(continuation, finished);
     if (problems.length === 0) {
-      await ledger.write({ state, output, problem: null }, isDurable);
+      const isUnknown = !isCommit && steps.some((step) => isInDoubt(step) && !plan.stranded.includes(step));
+      const stored = isUnknown ? JSON.stringify({ ...(JSON.parse(output) as StoredResult), isUnknown }) : output;
+      await ledger.write({ state, output: stored, problem: null }, isDurable);
       if (isCommit) this.#reportOrphaned([...orphanedSteps(stepsToFinish), ...unrecorded]);
-      return { type: 'ended', state, output };
+      if (!isCommit || this.#mayHaveEvents) await reportUnreadEvents(ledger.id, this.#execution.waits, this.#settings);
+      return { type: 'ended', state, output: stored };
     }
-    const change = this.#scheduleFinishRetry({
+    const change = this.#schedule.finishRetry({
       ...finished,
       problems,
       isFinal: finished.isFinal || missingHandlers.length > 0,
     });
-    return this.#release({ ...change, steps: finished.done });
+    const continues = isCommit && continuation !== undefined ? [{ name: CONTINUES, value: '' }] : [];
+    return this.#release({ ...change, steps: [...finished.done, ...continues] });
+  }
+
+  /** False for a short run that shows no sign of events. Most sagas are like that, and are spared a read at their end. */
+  get #mayHaveEvents(): boolean {
+    const isLong = this.#ledger.ageMs - this.#claimedAtAgeMs >= MAX_IN_MEMORY_WAIT_MS;
+    return isLong || this.#wasNotified || this.#execution.waits.involvesEvents;
   }
 
   async #continue(continuation: Continuation, finished: FinishResult): Promise<RunEnd> {
@@ -314,15 +350,14 @@ export class SagaRun {
       if (error instanceof ClaimLostError || error instanceof NotCommittedError) throw error;
       const problems = [`its history cannot be replaced: ${fullReasonOf(error)}`];
       return this.#release({
-        ...this.#scheduleFinishRetry({ ...finished, problems, isFinal: isFinal(error) }),
+        ...this.#schedule.finishRetry({ ...finished, problems, isFinal: isFinal(error) }),
         steps: finished.done,
       });
     }
   }
 
   /**
-   * Before the claim is released, compensates failed steps that have a timeout, and confirms completed steps after a
-   * pivot.
+   * Before the claim is released, compensates failed steps, and confirms completed steps after a pivot.
    */
   async #finishEarly(): Promise<FinishResult> {
     const [ledger, { steps, isAtPivot }] = [this.#ledger, this.#execution];
@@ -365,26 +400,22 @@ export class SagaRun {
 
   /** Releases the claim until the next attempt. */
   #retryLater(attempts: number, problem: string | null): Promise<RunEnd> {
-    return this.#release(this.#scheduleRetry(attempts, problem));
+    return this.#release(this.#schedule.retry(attempts, problem));
   }
 
   /** Releases the claim, at most until a wait ends or a confirmation must be retried. */
   async #suspend(change: RetrySchedule): Promise<RunEnd> {
     const finished = await this.#finishEarly();
-    if (this.#stopped.signal.aborted && (this.#ledger.state === 'committing' || this.#execution.steps.some(hasTimeout)))
+    if (
+      this.#stopped.signal.aborted &&
+      (this.#ledger.state === 'committing' || this.#execution.steps.some(needsEarlyCancel))
+    )
       return this.#releaseOnShutdown(change.attempts, finished.done);
-    const retry = finished.problems.length > 0 ? this.#scheduleFinishRetry(finished) : change;
+    const retry = finished.problems.length > 0 ? this.#schedule.finishRetry(finished) : change;
     const { waits } = this.#execution;
-    const dueInMs = Math.min(change.dueInMs, retry.dueInMs, waits.dueInMs, this.#untilStepIsDue);
+    const dueInMs = Math.min(change.dueInMs, retry.dueInMs, waits.dueInMs, this.#schedule.untilStepIsDue);
     const [attempts, problem] = [Math.max(change.attempts, retry.attempts), change.problem ?? retry.problem];
     return this.#release({ attempts, problem, dueInMs, steps: finished.done }, waits.wakeOn);
-  }
-
-  /** Schedules the retry of steps that could not be confirmed or compensated. */
-  #scheduleFinishRetry(finished: FinishResult): RetrySchedule {
-    const attempts = this.#ledger.attempts + 1;
-    const needsAttention = finished.isFinal || attempts >= this.#definition.options.attentionAfter;
-    return this.#scheduleRetry(attempts, needsAttention ? finished.problems.join('. ') : null, finished.retryAfterMs);
   }
 
   async #release(change: RetrySchedule, events: readonly string[] = []): Promise<RunEnd> {
@@ -392,89 +423,21 @@ export class SagaRun {
     const stored = {
       ...change,
       problem: problem && storableReason(problem),
-      steps: [...this.#pauseRecords(attempts), ...steps],
+      steps: [...this.#schedule.pauseRecords(attempts), ...steps],
     };
     return { type: 'waits', dueInMs: await this.#ledger.releaseClaim(stored, events), problem };
   }
 
-  /**
-   * Caps a retry delay at the time left until the saga's timeout. There is no cap if the timeout had already passed
-   * when this run began, because the saga evidently cannot abort.
-   */
-  #capAtTimeout(delayMs: number): number {
-    if (!this.#canTimeOut) return delayMs;
-    return Math.min(delayMs, Math.max(this.#definition.options.timeoutMs - this.#ledger.ageMs, 0));
-  }
-
-  get #canTimeOut(): boolean {
-    return this.#ledger.state === 'open' && this.#remainingMs > 0;
-  }
-
-  /**
-   * Schedules the next attempt. A transaction that needs attention backs off as if at least `attentionAfter` attempts
-   * had failed.
-   */
-  #scheduleRetry(attempts: number, problem: string | null, retryAfterMs = 0): RetrySchedule {
-    const { options } = this.#definition;
-    const backoffAttempts = problem === null ? Math.max(attempts, 1) : Math.max(attempts, options.attentionAfter);
-    const dueInMs = this.#capAtTimeout(
-      Math.max(stepBackoffMs(backoffAttempts, options, this.#settings.random), retryAfterMs),
-    );
-    return { attempts, problem, dueInMs };
-  }
-
   async #releaseOnShutdown(attempts: number, done: readonly StepRecord[] = []): Promise<RunEnd> {
-    await this.#ledger.write({ dueInMs: 0, attempts, steps: [...this.#pauseRecords(attempts), ...done] });
+    await this.#ledger.write({ dueInMs: 0, attempts, steps: [...this.#schedule.pauseRecords(attempts), ...done] });
     return { type: 'left' };
-  }
-
-  /** The pause record, which passes the progress of unfinished steps to the next claim. */
-  #pauseRecords(attempts: number): StepRecord[] {
-    const { token, history, hasProgress, ageMs } = this.#ledger;
-    if (history.isStalled && !hasProgress) return [];
-    const open = this.#execution.steps.filter(({ hasOutcome }) => !hasOutcome);
-    const pause: PauseRecord = { attempts, steps: open.map((step) => [step.label, storedProgress(step, ageMs)]) };
-    return [{ name: `${PAUSE}${token}`, value: JSON.stringify(pause) }];
-  }
-
-  /** The time until an unfinished step times out, or is due for a retry while a parallel wait is open. */
-  get #untilStepIsDue(): number {
-    const [{ steps, waits }, { ageMs }] = [this.#execution, this.#ledger];
-    const dueOf = (step: ExecutedStep): number => {
-      const { untilAgeMs, retryAtAgeMs = 0 } = step;
-      const isRetried = (hasTimeout(step) || !waits.isEmpty) && retryAtAgeMs > ageMs;
-      return Math.min((hasTimeout(step) ? untilAgeMs : null) ?? Infinity, isRetried ? retryAtAgeMs : Infinity);
-    };
-    const open = this.#ledger.state === 'aborting' ? [] : steps.filter(({ hasOutcome }) => !hasOutcome);
-    return Math.max(Math.ceil(Math.min(...open.map(dueOf)) - ageMs), 0);
-  }
-
-  /** The maximum of `field` over the steps without an outcome. */
-  #maxOfPendingSteps(field: 'attempts' | 'retryAtAgeMs'): number {
-    return this.#execution.steps.reduce((max, step) => Math.max(max, step.hasOutcome ? 0 : (step[field] ?? 0)), 0);
   }
 
   #timeoutError(): QuorateError {
     const inFlight = this.#execution.steps
       .filter(({ effect, hasOutcome, problem }) => !hasOutcome && (effect !== 'none' || problem !== undefined))
       .map(({ label, problem }) => problem ?? `${label} was under way`);
-    const message = `the transaction had not ended within ${this.#definition.options.timeoutMs} ms`;
+    const message = `the transaction had not ended within ${this.#ledger.timeoutMs} ms`;
     return new QuorateError('time-limit', [message, ...inFlight].join('; '));
   }
-}
-
-/**
- * A step's progress for the pause record. Includes the backoff, because a parallel wait may wake the transaction before
- * it ends.
- */
-function storedProgress(
-  { attempts, effect, problem, untilAgeMs, retryAtAgeMs = 0 }: StepProgress,
-  ageMs: number,
-): StepProgress {
-  if (problem === undefined || retryAtAgeMs <= ageMs) return { attempts, effect, untilAgeMs };
-  return { attempts, effect, problem: storableReason(problem), retryAtAgeMs, untilAgeMs };
-}
-
-function needsConfirm({ effect, branch }: ExecutedStep): boolean {
-  return effect === 'done' && branch.confirm !== undefined;
 }

@@ -1,11 +1,13 @@
 /** Builds the `step` function that a saga receives. It validates each call, and passes it to the saga's execution. */
+import { ClosedError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { LogOptions } from '../../../base/core/report.js';
 import { encodeResult } from './results.js';
-import type { EventOptions, FunctionStepOptions, VersionedStep } from './saga.js';
-import { StepPromise } from './step-promise.js';
+import type { EventOptions, FunctionStepOptions, WorkflowStep } from './saga.js';
+import type { SelectOptions } from './select.js';
+import { StepPromise } from './compat-step-promise.js';
 import { checkStepName } from './step.js';
-import { checkWait, type Wait } from './waits.js';
+import { checkSelect, checkWait, CLOSE_INBOX, type Wait } from './wait-call.js';
 
 /** The promise of one step or wait, with its resolvers. */
 export interface StepCall {
@@ -23,7 +25,12 @@ interface SagaStepHost {
 }
 
 /** Creates the first argument of a saga's function. */
-export function createSagaStep(host: SagaStepHost, version: number, logging: LogOptions): VersionedStep {
+export function createSagaStep(host: SagaStepHost, version: number, logging: LogOptions): WorkflowStep {
+  let isInboxClosed = false;
+  const waitForEvent = (call: StepCall, wait: Wait): void => {
+    if (isInboxClosed) throw new ClosedError('the inbox of the saga');
+    host.wait(call, wait);
+  };
   const step = (name: string, action: unknown, options: FunctionStepOptions<unknown> = {}) =>
     promiseOf((call) => {
       checkStepName(name);
@@ -43,10 +50,21 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
           'timeoutMs',
           logging,
         );
-        host.wait(call, checkWait('event', name, timeoutMs));
+        waitForEvent(call, checkWait('event', name, timeoutMs));
+      }),
+    select: (options: SelectOptions) =>
+      promiseOf((call) => {
+        checkOptionKeys('select', checkOptions('options', options), 'events timeoutMs untilAgeMs', logging);
+        const resolve = (events: unknown): void => call.resolve((events as unknown[])[0] ?? null);
+        waitForEvent({ ...call, resolve }, checkSelect(options));
+      }),
+    closeInbox: () =>
+      promiseOf((call) => {
+        isInboxClosed = true;
+        host.wait(call, CLOSE_INBOX);
       }),
     continueAsNew: (input: unknown) => promiseOf(() => host.continueAsNew(encodeResult('the input', input, logging))),
-  }) as VersionedStep;
+  }) as WorkflowStep;
 }
 
 /**

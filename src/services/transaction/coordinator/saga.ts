@@ -12,6 +12,7 @@ import {
 import { checkName } from '../../../io/sql/table.js';
 import type { Branch, BranchContext } from '../branch.js';
 import { storedName } from '../records.js';
+import type { SagaEvent, SelectOptions } from './select.js';
 
 /** The context passed to a step's function. */
 export interface StepContext extends BranchContext {
@@ -39,8 +40,8 @@ export interface StepOptions {
   readonly maxAttempts?: number;
   /**
    * How long the step may take with all its attempts, in milliseconds, including restarts. Then its signal aborts, and
-   * it rejects with a `TimeoutError`. If it may have had an effect, it is compensated before the saga next waits, ends
-   * or repeats a step of this name; other steps may run first. If it ignores the signal and succeeds later, the process
+   * it rejects with a `TimeoutError`. If it may have had an effect, it is compensated like any other failed
+   * step. If it ignores the signal and succeeds later, the process
    * that timed it out calls its `undo` again, or reports it if the step has been repeated.
    *
    * @defaultValue no limit
@@ -57,7 +58,9 @@ export interface StepOptions {
 /** Options of a step that is a function. */
 export interface FunctionStepOptions<Result> extends StepOptions {
   /**
-   * The step's compensation. It runs when the transaction aborts, and is retried until it succeeds. Also called when it
+   * The step's compensation. It runs when the transaction aborts or, if the step fails and the saga continues,
+   * before the next step. It is retried until it succeeds.
+   * Also called when it
    * is unknown whether the step had an effect, so it must do nothing if the step had no effect.
    *
    * @param result - what the step returned; `undefined` if that is not known
@@ -102,6 +105,9 @@ export interface SagaStep extends Step {
    * `Promise.race` leaves its event to the next call. Any other earlier wait for the name must have ended, or have been
    * called together with this one; otherwise the transaction needs attention.
    *
+   * Prefer {@link WorkflowStep.select}. A lost race is not detected beside or inside an `async` function, a
+   * `Promise.all` or a second race, and a promise that has already resolved wins over older events.
+   *
    * @throws TimeoutError if the wait times out. Unless you catch it, the transaction aborts.
    */
   readonly event: <Value = unknown>(name: string, options?: EventOptions) => Promise<Value>;
@@ -122,6 +128,27 @@ export interface VersionedStep<Input = unknown> extends SagaStep {
   readonly continueAsNew: (input: Input) => Promise<never>;
 }
 
+/** The `step` argument of a saga's function: a {@link VersionedStep} that also reads the transaction's inbox. */
+export interface WorkflowStep<Input = unknown> extends VersionedStep<Input> {
+  /**
+   * Takes the oldest event with one of the given names from the inbox, and waits if there is none. Resolves with `null`
+   * on a timeout. Each call takes an event whether or not you await it, so do not pass it to `Promise.race`.
+   *
+   * @throws ClosedError after `closeInbox`
+   */
+  readonly select: {
+    <Events = Record<string, unknown>>(
+      options: SelectOptions<Events> & { readonly timeoutMs?: undefined; readonly untilAgeMs?: undefined },
+    ): Promise<SagaEvent<Events>>;
+    <Events = Record<string, unknown>>(options: SelectOptions<Events>): Promise<SagaEvent<Events> | null>;
+  };
+  /**
+   * Makes `send` resolve with `false` for all further events, and takes the unread ones, oldest first. `continueAsNew`
+   * opens the inbox again.
+   */
+  readonly closeInbox: <Events = Record<string, unknown>>() => Promise<SagaEvent<Events>[]>;
+}
+
 /** Options of `Coordinator.send`. */
 export interface SendEventOptions {
   /**
@@ -129,7 +156,7 @@ export interface SendEventOptions {
    * until the saga waits for it, and one with a known id is ignored.
    *
    * @defaultValue none: the value identifies the event, and further events with the same name are accepted only while
-   *   the saga is waiting for one
+   *   the saga is waiting for one, or once it has passed that name to `select`
    */
   readonly id?: string | undefined;
 }
@@ -138,6 +165,7 @@ export interface SendEventOptions {
 export interface SagaOptions {
   /**
    * The transaction's timeout, counted from its start, in milliseconds. The transaction aborts after that time.
+   * An open transaction keeps the timeout that it started with, unless you raise it without a new `version`.
    *
    * @defaultValue none
    */
@@ -217,7 +245,7 @@ export type AnySaga = Saga<any, any>;
  */
 export function saga<Input, Result>(
   name: string,
-  run: (step: VersionedStep<Input>, input: Input) => Result | Promise<Result>,
+  run: (step: WorkflowStep<Input>, input: Input) => Result | Promise<Result>,
   options: SagaOptions & SagaErrorKeys & SagaVersionOptions = {},
 ): Saga<Input, Result> {
   const checked = checkOptions('options', options);

@@ -7,14 +7,14 @@ import { isQuorateError, QuorateError, TimeoutError } from '../../../base/core/e
 import { runObserved, sleepInBackground, withAnySignal, withTimeout } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
-import { firstCalls, type JointWork } from '../branch.js';
+import { alwaysCancelled, firstCalls, type JointWork } from '../branch.js';
 import { BEGIN } from '../records.js';
 import { isUninitialized } from './compat.js';
-import { checkResponse, effectOfError, isFinal, needsAttentionError } from './errors.js';
-import { finishSteps, type FinishResult } from './finish.js';
+import { checkResponse, effectOfError, isFinal } from './errors.js';
+import { EarlyCompensations, type CompensationHost } from './early-compensations.js';
+import type { Interruption } from './execution-end.js';
 import type { StepBeginRecord } from './history.js';
 import { ClaimLostError, NotCommittedError, type SagaLedger } from './ledger.js';
-import { needsEarlyCancel } from './unfinished-steps.js';
 import type { CoordinatorSettings } from './options.js';
 import { encodeResult } from './results.js';
 import type { AnySaga, StepContext } from './saga.js';
@@ -27,25 +27,23 @@ import {
   isPivot,
   mayHaveHappened,
   stepBackoffMs,
+  type Effect,
   type ExecutedStep,
 } from './step.js';
 
 /** The parts of an `Execution` that the step runner uses. */
-export interface StepRunnerHost {
-  /** Aborts when running steps should stop. */
-  readonly signal: AbortSignal;
-  readonly steps: readonly ExecutedStep[];
+export interface StepRunnerHost extends CompensationHost {
   /** Whether another attempt may begin. */
   mayAttempt(): boolean;
-  /** Whether the saga function has ended, so that its steps may have been compensated. */
-  hasEnded(): boolean;
+  /** Whether the transaction has aborted, and no longer waits for its running steps. */
+  isAbandoned(): boolean;
   /**
    * The longest backoff that must be waited out in this process because steps hold open database transactions, or 0.
    */
   holdMs(): number;
   /** Whether the saga function is waiting for exactly one step. */
   hasOneStep(): boolean;
-  /** Releases the claim on the transaction until its next attempt. */
+  /** Releases the claim on the transaction until its next attempt, once no other step is running. */
   pause(attempts: number, problem: string, isFinal?: boolean): void;
   /** Reports that a step succeeded. `value` is its encoded result. */
   done(step: ExecutedStep, value: string): void;
@@ -58,12 +56,31 @@ export class StepRunner {
   readonly #ledger: SagaLedger;
   readonly #settings: CoordinatorSettings;
   readonly #host: StepRunnerHost;
+  readonly #compensations: EarlyCompensations;
+  /** The steps whose backoff is too long to wait out in memory, with their begin records. */
+  readonly #backingOff = new Map<ExecutedStep, StepBeginRecord>();
 
   constructor(definition: AnySaga, ledger: SagaLedger, settings: CoordinatorSettings, host: StepRunnerHost) {
     this.#definition = definition;
     this.#ledger = ledger;
     this.#settings = settings;
     this.#host = host;
+    this.#compensations = new EarlyCompensations(definition, ledger, settings, host);
+  }
+
+  /** The pause that the steps in a long backoff need, if there are any. */
+  get backoffPause(): Interruption | null {
+    const [step] = this.#backingOff.keys();
+    return step === undefined ? null : { type: 'pause', attempts: step.attempts, problem: step.problem! };
+  }
+
+  /** Retries the steps whose backoff has ended while parallel steps kept the saga in memory. */
+  retryDue(): void {
+    for (const [step, beginRecord] of [...this.#backingOff]) {
+      if (step.retryAtAgeMs! > this.#ledger.ageMs) continue;
+      this.#backingOff.delete(step);
+      void this.#host.track(() => this.run(step, beginRecord));
+    }
   }
 
   /**
@@ -81,14 +98,12 @@ export class StepRunner {
       return host.failed(step, new QuorateError('failed', message, { outcome: 'unknown' }));
     }
     if (!host.mayAttempt()) return;
-    const earlier = hasTimeout(step)
-      ? host.steps.filter((other) => other.name === step.name && needsEarlyCancel(other))
-      : [];
-    if (earlier.length > 0 && !(await this.#compensateBeforeRepeat(earlier))) return;
+    const failed = this.#compensations.dueBefore(step);
+    if (failed.length > 0 && !(await this.#compensateBefore(step, failed))) return;
     if (hasTimeout(step)) this.#setDeadline(step);
     const backoffLeftMs = Math.min((step.retryAtAgeMs ?? 0) - ledger.ageMs, this.#remainingMs(step));
     if (backoffLeftMs > MAX_IN_MEMORY_WAIT_MS && !this.#mustWaitInMemory(step))
-      return host.pause(step.attempts, step.problem!);
+      return void this.#backingOff.set(step, beginRecord);
     if (backoffLeftMs > 0) await this.#backOff(backoffLeftMs);
     const work = isPivot(step) || hasTimeout(step) ? null : ledger.jointWorkOf(step.branch);
     if (work === null || ledger.isResumed)
@@ -107,7 +122,7 @@ export class StepRunner {
         if (error instanceof ClaimLostError || error instanceof NotCommittedError) throw error;
         if (host.signal.aborted) return; // the abort may be the only cause of the error
         const isRefusal = isFinal(error) || step.options.isFinal?.(error) === true;
-        const effect = effectOfError(error, isRefusal);
+        const effect = greaterEffect(effectOfError(error, isRefusal), leastEffectOf(step));
         // If the service rejected this attempt, it probably also rejected an earlier attempt whose response was lost.
         // That is not certain enough for a step that cannot be undone, so the effect is only lowered to `possible`.
         step.effect = greaterEffect(isRefusal && previousEffect === 'unanswered' ? 'possible' : previousEffect, effect);
@@ -121,7 +136,7 @@ export class StepRunner {
         step.retryAtAgeMs = ledger.ageMs + (delayMs > MAX_IN_MEMORY_WAIT_MS ? delayMs : retryAfterMs);
         const isStuck = step.attempts >= this.#definition.options.attentionAfter;
         const isLong = delayMs > Math.max(MAX_IN_MEMORY_WAIT_MS, host.holdMs());
-        if ((isStuck || isLong) && !this.#mustWaitInMemory(step)) return host.pause(step.attempts, step.problem);
+        if ((isStuck || isLong) && !this.#mustWaitInMemory(step)) return void this.#backingOff.set(step, beginRecord);
         await this.#backOff(delayMs);
       }
     }
@@ -135,24 +150,12 @@ export class StepRunner {
     return hasTimeout(step) && !this.#host.hasOneStep();
   }
 
-  /**
-   * Compensates timed-out steps before a loop repeats them, because a later compensation could undo the repeat.
-   *
-   * @returns whether the repeat may proceed
-   */
-  async #compensateBeforeRepeat(cancel: readonly ExecutedStep[]): Promise<boolean> {
-    const ledger = this.#ledger;
-    await ledger.flush();
-    const { done, problems, isFinal } = await this.#undo(cancel, this.#host.signal);
-    ledger.history.addMarks(done);
-    if (done.length > 0) await ledger.write({ steps: done });
-    if (problems.length > 0) this.#host.pause(ledger.attempts + 1, problems.join('. '), isFinal);
-    return problems.length === 0 && this.#host.mayAttempt();
-  }
-
-  #undo(cancel: readonly ExecutedStep[], signal: AbortSignal): Promise<FinishResult> {
-    const settings = { ...this.#settings, saga: this.#definition.name, options: this.#definition.options, signal };
-    return finishSteps({ cancel, confirm: [], stranded: [] }, this.#ledger, settings);
+  /** @returns whether `step` may run */
+  async #compensateBefore(step: ExecutedStep, failed: readonly ExecutedStep[]): Promise<boolean> {
+    const failure = await this.#compensations.runBefore(step, failed);
+    if (failure !== undefined)
+      this.#host.pause(this.#ledger.attempts + 1, failure.problems.join('. '), failure.isFinal);
+    return failure === undefined && this.#host.mayAttempt();
   }
 
   #setDeadline(step: ExecutedStep): void {
@@ -182,26 +185,11 @@ export class StepRunner {
         const timedContext = { ...context, signal };
         if (firstCalls.has(context)) firstCalls.add(timedContext);
         const result = await step.branch.run(timedContext);
-        if (timeout.aborted) await this.#onLateSuccess(step, result);
+        if (timeout.aborted) step.result = result;
+        if (timeout.aborted && step.hasOutcome) await this.#compensations.onLateSuccess(step, false);
         return result;
       }),
     );
-  }
-
-  /**
-   * Handles a step that ignored its signal and succeeded after its timeout. Its compensation may already have run and
-   * found nothing to undo.
-   */
-  async #onLateSuccess(step: ExecutedStep, result: unknown): Promise<void> {
-    step.result = result;
-    const isRepeated = this.#ledger.history.isFinished('cancel', step.label);
-    if (!step.hasOutcome || !(isRepeated || this.#host.hasEnded()) || step.branch.cancel === undefined) return;
-    const [problem] = isRepeated
-      ? ['it has been repeated since']
-      : (await this.#undo([step], new AbortController().signal)).problems;
-    if (problem === undefined) return;
-    const message = `a step of transaction ${this.#ledger.id} succeeded after its timeout, and ${problem}; undo it by hand`;
-    this.#settings.report.attention(this.#ledger.id, message, needsAttentionError(message));
   }
 
   /**
@@ -277,6 +265,7 @@ export class StepRunner {
       throw new QuorateError('commit-unknown', fullReasonOf(error), { cause: error, outcome: 'unknown' });
     });
     this.#host.done(step, value);
+    if (this.#host.isAbandoned()) await this.#compensations.onLateSuccess(step, true);
   }
 
   /**
@@ -348,4 +337,10 @@ export class StepRunner {
   #contextOf({ label }: ExecutedStep): StepContext {
     return contextOf(this.#ledger.id, label, '', this.#host.signal);
   }
+}
+
+/** The least effect that a failed attempt is assumed to have had. */
+function leastEffectOf({ branch }: ExecutedStep): Effect {
+  const { cancel } = branch as { readonly cancel?: object };
+  return cancel !== undefined && alwaysCancelled.has(cancel) ? 'refused' : 'none';
 }

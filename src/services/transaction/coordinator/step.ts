@@ -122,6 +122,9 @@ export function contextOf(transaction: string, label: string, operation: string,
  */
 export const MAX_IN_MEMORY_WAIT_MS = 1000;
 
+/** How long a saga waits for a pivot, a step whose signal was aborted, or a compensation, before it moves on. */
+export const GRACE_MS = 5000;
+
 /** The delay that an error requests with `retryAfterMs`, or 0. */
 export function requestedDelayMs(error: unknown): number {
   return decideRetry(error, 1, { backoffMs: 0, maxBackoffMs: 0, pausesMs: [0] }).backoffMs;

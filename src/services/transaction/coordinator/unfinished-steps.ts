@@ -4,7 +4,7 @@
  */
 import type { StoredError } from './errors.js';
 import type { History } from './history.js';
-import { hasTimeout, isPivot, mayHaveHappened, type ExecutedStep } from './step.js';
+import { isPivot, mayHaveHappened, type ExecutedStep } from './step.js';
 
 /** The steps of a transaction that is about to commit or abort. */
 export interface StepsToFinish {
@@ -22,9 +22,18 @@ export function needsCancel({ effect, branch }: ExecutedStep, isCommit: boolean)
   return branch.cancel !== undefined && effect !== 'none' && !(isCommit && effect === 'done');
 }
 
-/** Whether a step with a timeout has failed, and is undone before the transaction ends. */
+/** Whether a step has failed and may have had an effect, so that it is compensated before the saga continues. */
 export function needsEarlyCancel(step: ExecutedStep): boolean {
-  return hasTimeout(step) && step.hasOutcome && needsCancel(step, true);
+  return step.hasOutcome && needsCancel(step, true);
+}
+
+export function needsConfirm({ effect, branch }: ExecutedStep): boolean {
+  return effect === 'done' && branch.confirm !== undefined;
+}
+
+/** Whether nobody knows if a step took effect, and no compensation makes that irrelevant. */
+export function isInDoubt({ effect, branch }: ExecutedStep): boolean {
+  return branch.cancel === undefined && effect !== 'done' && mayHaveHappened(effect);
 }
 
 /**

@@ -1,10 +1,13 @@
 import { OverloadedError } from '../../../base/core/errors.js';
 import { onAbort } from '../../../base/waiting/index.js';
 import { hasEnded, type TransactionRecord } from '../store/store.js';
+import { StepErrorCodec } from './error-codec.js';
 import { restoredError, TransactionAbortedError } from './errors.js';
 import { valueOf, type StoredResult } from './results.js';
+import type { AnySaga } from './saga.js';
 
 interface Waiter {
+  readonly definition: AnySaga | undefined;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -43,8 +46,9 @@ export class ResultWaiters {
    * Waits for the result of a transaction.
    *
    * @param creation - the transaction's creation; if it rejects, so does this call
+   * @param definition - the saga, whose option `errors` restores the cause of an abort
    */
-  wait(id: string, signal?: AbortSignal, creation?: Promise<void>): Promise<unknown> {
+  wait(id: string, signal?: AbortSignal, creation?: Promise<void>, definition?: AnySaga): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const unwatch = signal && onAbort(signal, () => end(() => reject(signal.reason)));
       const end = (settle: () => void): void => {
@@ -55,6 +59,7 @@ export class ResultWaiters {
         settle();
       };
       const waiter: Waiter = {
+        definition,
         resolve: (value) => end(() => resolve(value)),
         reject: (error) => end(() => reject(error)),
       };
@@ -81,13 +86,10 @@ export class ResultWaiters {
   settle({ id, state, output }: Pick<TransactionRecord, 'id' | 'state' | 'output'>): void {
     if (!hasEnded(state)) return;
     const stored = JSON.parse(output ?? '{}') as StoredResult;
-    const { error } = stored;
+
     for (const waiter of [...(this.#waiters.get(id) ?? [])]) {
       if (state === 'committed') waiter.resolve(valueOf(stored));
-      else
-        waiter.reject(
-          new TransactionAbortedError(id, error === undefined ? 'it was settled' : restoredError(error), error?.step),
-        );
+      else waiter.reject(abortError(id, stored, waiter.definition));
     }
   }
 
@@ -100,4 +102,13 @@ export class ResultWaiters {
     this.#closeError = error;
     for (const id of this.ids) this.reject(id, error);
   }
+}
+
+function abortError(id: string, { error, isUnknown }: StoredResult, definition: AnySaga | undefined): Error {
+  if (error === undefined) return new TransactionAbortedError(id, 'it was settled');
+  const aborted = new TransactionAbortedError(id, restoredError(error), error.step, isUnknown ? 'unknown' : 'failed');
+  if (error.thrown === undefined || definition === undefined) return aborted;
+  const cause = StepErrorCodec.of(definition).restore(error.thrown) as Error;
+  for (const key of ['code', 'outcome'] as const) if (!(key in cause)) Object.assign(cause, { [key]: error[key] });
+  return Object.assign(aborted, { cause });
 }

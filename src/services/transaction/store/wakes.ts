@@ -42,18 +42,14 @@ function localChannel(): WakeChannel {
   };
 }
 
-/** Wraps a store so that it announces each update. For writers that do not run the transaction. */
-export function announcing(store: TransactionStore): TransactionStore {
-  const update = async (id: string, token: number, change: TransactionChange): Promise<boolean> => {
-    const isChanged = await store.update(id, token, change);
-    if (isChanged) wakeChannelOf(store).announce((hasEnded(change.state ?? 'open') ? ENDED : CHANGED) + id);
-    return isChanged;
-  };
-  // The target is empty, because a proxy cannot replace the methods of a frozen store.
-  return new Proxy({} as TransactionStore, {
-    get(_, key): unknown {
-      const member: unknown = key === 'update' ? update : Reflect.get(store, key);
-      return typeof member === 'function' ? member.bind(store) : member;
-    },
-  });
+/** Updates a transaction that another coordinator may run, and announces the change. */
+export async function updateAndWake(
+  store: TransactionStore,
+  id: string,
+  token: number,
+  change: TransactionChange,
+): Promise<boolean> {
+  const isChanged = await store.update(id, token, change);
+  if (isChanged) wakeChannelOf(store).announce((hasEnded(change.state ?? 'open') ? ENDED : CHANGED) + id);
+  return isChanged;
 }

@@ -80,8 +80,8 @@ async function changeTransaction(
     throw new QuorateError('ended', `transaction ${id} is ${before.state}: there is nothing to retry`);
   if (!json) print(consequencesText(type, before));
   await (type === 'abort' ? operator.abort(id, reason) : operator[type](id));
-  const { name, state } = (await operator.get(id)) ?? before;
-  const changed = type === 'retry' ? before.owner === null : state !== before.state;
+  const { name, state, problem } = (await operator.get(id)) ?? before;
+  const changed = type === 'retry' ? before.owner === null : state !== before.state || problem !== before.problem;
   print(json ? `${JSON.stringify({ id, name, state, changed })}\n` : outcomeText(type, state, changed));
 }
 

@@ -1,4 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
+import { TimeoutError } from '../../../../src/entries/core.js';
 import {
   BranchFence,
   FinalError,
@@ -39,6 +40,25 @@ export function sagaCases(fixture: DatabaseFixture): void {
   };
   const add = (owner: string, amount: number) => (query: Query) =>
     query(`UPDATE accounts SET money = money + ${amount} WHERE owner = '${owner}'`);
+
+  it('calls cancel after a FinalError of a branch with alwaysCancel', async () => {
+    let cancels = 0;
+    const run = () => Promise.reject(new FinalError('no'));
+    const book = saga('book', (step) =>
+      step('seat', inDatabase(fence, { run, cancel: () => cancels++, alwaysCancel: true })),
+    );
+    await using coordinator = openCoordinator({ store, transactions: [book] });
+    await expect(coordinator.run(book, 'always cancelled')).rejects.toMatchObject({ code: 'transaction-aborted' });
+    expect(cancels).toBe(1);
+  });
+
+  it('rolls back a branch without cancel that timed out before its commit', async () => {
+    const [owner, timeout] = [await open(), new AbortController()];
+    const run = (query: Query) => add(owner, 5)(query).then(() => timeout.abort(new TimeoutError('the step', 1)));
+    const context = { transaction: owner, branch: 'pay', signal: timeout.signal };
+    await expect(inDatabase(fence, { run }).run(context)).rejects.toMatchObject({ code: 'timeout' });
+    expect(await moneyOf(owner)).toBe(10);
+  });
 
   const transfer = saga('transfer', async (step: Step, [from, to, isRefused]: [string, string, boolean]) => {
     await step('debit', inDatabase(fence, { run: add(from, -3), cancel: add(from, 3) }));

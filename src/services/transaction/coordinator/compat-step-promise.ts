@@ -1,4 +1,7 @@
-/** Tracks how a saga function uses the promises of its steps, to find out which waits have lost a `Promise.race`. */
+/*
+ * Compatibility: tracks how a saga function uses the promises of its steps, to find out which waits have lost a
+ * `Promise.race`. See `compat-event-calls.ts`.
+ */
 
 type Callback = (value: unknown) => unknown;
 

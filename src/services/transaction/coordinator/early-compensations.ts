@@ -1,0 +1,107 @@
+/**
+ * Compensates failed steps while their saga continues. A compensation that waited for the end of the saga could undo a
+ * later attempt at the same work.
+ */
+import { deferred, waitAtMost } from '../../../base/waiting/index.js';
+import { needsAttentionError } from './errors.js';
+import { finishSteps, type FinishResult } from './finish.js';
+import type { SagaLedger } from './ledger.js';
+import type { CoordinatorSettings } from './options.js';
+import type { AnySaga } from './saga.js';
+import { GRACE_MS, type ExecutedStep } from './step.js';
+import { needsEarlyCancel } from './unfinished-steps.js';
+
+/** The parts of an `Execution` that compensations use. */
+export interface CompensationHost {
+  /** Aborts when running steps should stop. */
+  readonly signal: AbortSignal;
+  readonly steps: readonly ExecutedStep[];
+  /** Whether the saga function has ended, so that its steps may have been compensated. */
+  hasEnded(): boolean;
+  /** Keeps the execution from ending normally until `work` has ended, and handles its error. Never rejects. */
+  track(work: () => Promise<void>): Promise<void>;
+}
+
+/** A compensation that this execution has started. */
+interface Compensation {
+  /** Resolves with `undefined` if the execution was interrupted. */
+  readonly result: Promise<FinishResult | undefined>;
+  /** Resolves with `result`, or once steps of other names have waited long enough. */
+  readonly grace: Promise<unknown>;
+}
+
+export class EarlyCompensations {
+  readonly #definition: AnySaga;
+  readonly #ledger: SagaLedger;
+  readonly #settings: CoordinatorSettings;
+  readonly #host: CompensationHost;
+  readonly #started = new Map<ExecutedStep, Compensation>();
+
+  constructor(definition: AnySaga, ledger: SagaLedger, settings: CoordinatorSettings, host: CompensationHost) {
+    this.#definition = definition;
+    this.#ledger = ledger;
+    this.#settings = settings;
+    this.#host = host;
+  }
+
+  /** The failed steps that were called before `next`, and are not compensated yet. */
+  dueBefore(next: ExecutedStep): ExecutedStep[] {
+    const { steps } = this.#host;
+    const due = steps.filter(
+      (step) => needsEarlyCancel(step) && !this.#ledger.history.isFinished('cancel', step.label),
+    );
+    return due.filter((step) => steps.indexOf(step) < steps.indexOf(next));
+  }
+
+  /**
+   * Compensates failed steps before `next` runs. A compensation that fails or hangs blocks only steps of the same name,
+   * so that a dead provider does not block its fallback.
+   *
+   * @returns the failure that blocks `next`, if any
+   */
+  async runBefore(next: ExecutedStep, failed: readonly ExecutedStep[]): Promise<FinishResult | undefined> {
+    for (const step of failed) if (!this.#started.has(step)) this.#started.set(step, this.#start(step));
+    for (const step of failed) {
+      const { result, grace } = this.#started.get(step)!;
+      await grace;
+      const finished = step.name === next.name ? await result : undefined;
+      if (finished !== undefined && finished.problems.length > 0) return finished;
+    }
+    return undefined;
+  }
+
+  #start(step: ExecutedStep): Compensation {
+    const [ledger, { promise: result, resolve }] = [this.#ledger, deferred<FinishResult | undefined>()];
+    const compensate = async (): Promise<void> => {
+      await ledger.flush(); // once its failure is stored, the step cannot run again
+      const finished = await this.#undo(step, this.#host.signal);
+      ledger.addMarks(finished.done);
+      resolve(finished);
+    };
+    void this.#host.track(compensate).then(() => resolve(undefined));
+    return { result, grace: waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, result) };
+  }
+
+  /**
+   * Handles a step that ignored its signal and succeeded after the saga had given up on it. Its compensation may already
+   * have run and found nothing to undo.
+   */
+  async onLateSuccess(step: ExecutedStep, isAborted: boolean): Promise<void> {
+    const [{ steps }, { id }] = [this.#host, this.#ledger];
+    const mayHaveRun = this.#started.has(step) || this.#host.hasEnded();
+    if (step.branch.cancel === undefined || !mayHaveRun) return;
+    const isRepeat = (other: ExecutedStep): boolean => other.name === step.name && other.cause !== step.cause;
+    const isRepeated = !isAborted && steps.slice(steps.indexOf(step) + 1).some(isRepeat);
+    const [problem] = isRepeated
+      ? ['it has been repeated since']
+      : (await this.#undo(step, new AbortController().signal, true)).problems;
+    if (problem === undefined) return;
+    const message = `a step of transaction ${id} succeeded after its ${isAborted ? 'abort' : 'timeout'}, and ${problem}; undo it by hand`;
+    this.#settings.report.attention(id, message, needsAttentionError(message));
+  }
+
+  #undo(step: ExecutedStep, signal: AbortSignal, isRepeat = false): Promise<FinishResult> {
+    const settings = { ...this.#settings, saga: this.#definition.name, options: this.#definition.options, signal };
+    return finishSteps({ cancel: [step], confirm: [], stranded: [], isRepeat }, this.#ledger, settings);
+  }
+}

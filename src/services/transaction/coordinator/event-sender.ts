@@ -1,0 +1,187 @@
+/** Implements `Coordinator.send`. `events.ts` describes the records. */
+import { OverloadedError } from '../../../base/core/errors.js';
+import { warn } from '../../../base/core/report.js';
+import { MARK } from '../records.js';
+import type { StepRecord, TransactionChange, TransactionHistory } from '../store/store.js';
+import { eventsIn, inSlot, keyOf, queuesIn, slotName, timesOut } from './events.js';
+import { History, type StoredEvent, type StoredWait } from './history.js';
+import type { CoordinatorSettings } from './options.js';
+import { changeTransaction, isPaused } from './requests.js';
+
+/** How many events of one name may be unread. */
+const MAX_UNREAD = 1000;
+
+/** The most events in one write, and the most characters of their values unless there is only one. */
+const [MAX_BATCH_SIZE, MAX_BATCH_LENGTH] = [200, 500_000];
+
+/** The encoded value of an event that was sent without one. */
+const NO_VALUE = '{}';
+
+/** An event passed to `send`. */
+type SentEvent = Pick<StoredEvent, 'id'> & { readonly result: string };
+
+/** A call of `send` that has not settled. */
+interface PendingSend {
+  readonly name: string;
+  event: SentEvent;
+  /** Whether a write of the event has been attempted. */
+  isWritten?: boolean;
+  /** Whether the event was accepted, once a read has shown it. */
+  answer?: boolean | OverloadedError | undefined;
+  readonly resolve: (isAccepted: boolean) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Stores events. Concurrent events for one transaction share their reads and writes, instead of competing for slots. */
+export class EventSender {
+  readonly #settings: CoordinatorSettings;
+  /** The calls that wait for the next batch, by transaction. */
+  readonly #waiting = new Map<string, PendingSend[]>();
+
+  constructor(settings: CoordinatorSettings) {
+    this.#settings = settings;
+  }
+
+  /**
+   * Stores an event, and makes the transaction due if it waits for that name.
+   *
+   * @returns whether the event is stored
+   */
+  send(id: string, name: string, event: SentEvent): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      const [waiting, send] = [this.#waiting.get(id), { name, event, resolve, reject }];
+      const limit = Math.max(this.#settings.maxWaiting, MAX_UNREAD);
+      if (waiting === undefined) void this.#sendAll(id, [send]);
+      else if (waiting.length < limit) waiting.push(send);
+      else reject(new OverloadedError(`the events being sent to transaction ${id}`, limit));
+    });
+  }
+
+  async #sendAll(id: string, waiting: PendingSend[]): Promise<void> {
+    this.#waiting.set(id, waiting);
+    while (waiting.length > 0) {
+      const batch = takeBatch(waiting);
+      await this.#sendBatch(id, batch).catch((error: unknown) => batch.forEach(({ reject }) => reject(error)));
+    }
+    this.#waiting.delete(id);
+  }
+
+  /** Another process may take the same slot first, and the write does not report that. So only a read settles a call. */
+  async #sendBatch(id: string, batch: readonly PendingSend[]): Promise<void> {
+    for (let sends = batch; sends.length > 0; sends = sends.filter(({ answer }) => answer === undefined)) {
+      await changeTransaction(this.#settings.store, id, (transaction) => {
+        const plan = new AppendPlan(transaction, this.#settings);
+        for (const send of sends) send.answer = plan.add(send);
+        return plan.change;
+      });
+      for (const { answer, resolve, reject } of sends)
+        if (typeof answer === 'boolean') resolve(answer);
+        else if (answer !== undefined) reject(answer);
+    }
+  }
+}
+
+function takeBatch(waiting: PendingSend[]): PendingSend[] {
+  let length = 0;
+  const end = waiting.findIndex(
+    ({ event }, index) => index === MAX_BATCH_SIZE || (length += event.result.length) > MAX_BATCH_LENGTH,
+  );
+  return waiting.splice(0, end < 0 ? waiting.length : Math.max(end, 1));
+}
+
+/** Decides, from one read of a transaction, which events to write into which slots. */
+class AppendPlan {
+  readonly #transaction: TransactionHistory;
+  readonly #settings: CoordinatorSettings;
+  readonly #history: History;
+  readonly #waits: readonly StoredWait[];
+  /** The stored queues, extended by the planned records. */
+  readonly #queues: Map<string, StoredEvent[]>;
+  /** The keys of the stored events, oldest first. */
+  readonly #storedKeys: ReadonlySet<string>;
+  readonly #plannedKeys = new Set<string>();
+  readonly #records: StepRecord[] = [];
+  readonly #isOpen: boolean;
+  #nextSequence: number;
+  #isAwaited = false;
+  /** Set once an event must wait for the next read. Later events wait too, to keep their order. */
+  #isComplete = false;
+
+  constructor(transaction: TransactionHistory, settings: CoordinatorSettings) {
+    this.#transaction = transaction;
+    this.#settings = settings;
+    this.#history = new History(transaction);
+    this.#waits = this.#history.waits.filter(({ type }) => type === 'event');
+    this.#queues = queuesIn(transaction.steps);
+    const events = eventsIn(this.#queues);
+    this.#storedKeys = new Set([...this.#history.run.received, ...events.map(({ name, event }) => keyOf(name, event))]);
+    this.#nextSequence = events.length === 0 ? 0 : (events.at(-1)!.event.sequence ?? 0) + 1;
+    this.#isOpen = ['open', 'committing'].includes(transaction.state) && !this.#history.isInboxClosed;
+  }
+
+  get change(): TransactionChange | null {
+    const wakeUp = this.#isAwaited && isPaused(this.#transaction) ? { dueInMs: 0 } : null;
+    return this.#records.length === 0 ? wakeUp : { state: this.#transaction.state, steps: this.#records, ...wakeUp };
+  }
+
+  /** Plans to write the event, unless the call can be answered now. */
+  add(send: PendingSend): PendingSend['answer'] {
+    const { name } = send;
+    const { id, ageMs } = this.#transaction;
+    if (!this.#isOpen) return this.#storedKeys.has(keyOf(name, send.event));
+    const isSelected = this.#history.listenedNames.includes(name);
+    this.#isAwaited ||= this.#waits.some((wait) => (wait.events === undefined ? wait.name === name : isSelected));
+    const { queue, unread, wait } = this.#statusOf(name);
+    const isExpected = isSelected || wait !== undefined;
+    // Without an id, the answer depends on the events before it, so those must be stored first.
+    const dependsOnOthers = send.event.id === undefined && (!isSelected || send.event.result === NO_VALUE);
+    if ((this.#isComplete ||= dependsOnOthers && this.#records.length > 0)) return undefined;
+    if (isExpected && send.isWritten !== true) this.#identifyRepeat(send, queue.length + 1);
+    const key = keyOf(name, send.event);
+    if (this.#storedKeys.has(key)) {
+      if (isExpected && send.isWritten !== true && send.event.id === undefined) this.#warnOfRedelivery(name);
+      return true;
+    }
+    if (this.#plannedKeys.has(key)) return undefined;
+    if (send.event.id === undefined && queue.length > 0 && !isExpected) return false;
+    if (unread >= MAX_UNREAD) return new OverloadedError(`the unread events ${name} of transaction ${id}`, MAX_UNREAD);
+    const untilAgeMs = wait?.untilAgeMs ?? Infinity;
+    this.#isComplete = ageMs >= untilAgeMs; // the wait has timed out, so its marker comes first
+    const sequence = this.#nextSequence++ || undefined;
+    const record = inSlot(
+      queue.length + 1,
+      this.#isComplete ? { ageMs: untilAgeMs } : { ageMs, sequence, ...send.event },
+    );
+    this.#records.push({ name: slotName(name, queue.push(record)), value: JSON.stringify(record) });
+    this.#plannedKeys.add(key);
+    send.isWritten = true;
+    return undefined;
+  }
+
+  /** The records of one queue, the unread count, and the call of `step.event` that the next event would end. */
+  #statusOf(name: string) {
+    const queue = this.#queues.get(name) ?? [];
+    this.#queues.set(name, queue);
+    const unread = queue.slice(this.#history.lastSlotOf(name)).filter(({ result }) => result !== undefined).length;
+    const waits = this.#waits.filter(
+      (wait) => !wait.events && wait.name === name && !queue.some((queued) => timesOut(queued, wait.untilAgeMs)),
+    );
+    return { queue, unread, wait: waits[unread] };
+  }
+
+  /**
+   * An event with neither id nor value counts again after an event of another name, as in "pause, resume, pause". Its
+   * position becomes its id, so that two processes that deliver it together store it once.
+   */
+  #identifyRepeat(send: PendingSend, slot: number): void {
+    const { name, event } = send;
+    if (event.id !== undefined || event.result !== NO_VALUE || !this.#storedKeys.has(keyOf(name, event))) return;
+    if ([...this.#storedKeys].at(-1)!.startsWith(`${name} ${MARK}`)) return;
+    send.event = { ...event, id: `${MARK}${this.#history.run.number}.${slot}` };
+  }
+
+  #warnOfRedelivery(name: string): void {
+    const problem = `transaction ${this.#transaction.id} waits for another event ${name}, and one with an earlier value was taken as a redelivery`;
+    warn(this.#settings, 'unsafe-setting', `${problem}; pass the option id to send`);
+  }
+}

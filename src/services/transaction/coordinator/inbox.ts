@@ -1,0 +1,118 @@
+/** A running saga's view of its events, for `step.select` and `step.closeInbox`. `events.ts` describes the records. */
+import { LISTEN } from '../records.js';
+import { bySendOrder, CLOSING_MARKER, eventsIn, inSlot, queuesIn, slotName, type QueuedEvent } from './events.js';
+import type { EventRef, StoredEvent } from './history.js';
+import type { SagaLedger } from './ledger.js';
+import { valueOf, type StoredResult } from './results.js';
+import type { SagaEvent } from './select.js';
+
+/** The events of a transaction as of the last read, and which of them have been taken. */
+export class SagaInbox {
+  /** The record names of the events that the saga function has received from this inbox. */
+  readonly delivered = new Set<string>();
+  readonly #ledger: SagaLedger;
+  readonly #takenByEventCalls: (name: string) => ReadonlySet<number>;
+  /** The slots taken from each queue. */
+  readonly #taken = new Map<string, Set<number>>();
+  readonly #listenedNames: Set<string>;
+  #queues: ReadonlyMap<string, readonly StoredEvent[]>;
+
+  /** @param takenByEventCalls - returns the slots that `step.event` has taken from a queue */
+  constructor(ledger: SagaLedger, takenByEventCalls: (name: string) => ReadonlySet<number>) {
+    this.#ledger = ledger;
+    this.#takenByEventCalls = takenByEventCalls;
+    this.#queues = queuesIn(ledger.history.records);
+    this.#listenedNames = new Set(ledger.history.listenedNames);
+    this.take(ledger.history.selectedEvents);
+  }
+
+  /** Whether the saga has called `select` or `closeInbox`, in this run or an earlier one. */
+  get isInUse(): boolean {
+    return this.#listenedNames.size + this.#taken.size > 0;
+  }
+
+  get isEmpty(): boolean {
+    return this.#queues.size === 0;
+  }
+
+  /** @throws ClaimLostError; NotCommittedError */
+  async refresh(): Promise<void> {
+    this.#queues = queuesIn(await this.#ledger.read());
+  }
+
+  /** Tells senders that the saga selects these names. */
+  listen(names: readonly string[]): void {
+    for (const name of names) {
+      if (!this.#listenedNames.has(name))
+        this.#ledger.add(LISTEN + name, { wait: { type: 'event', name, untilAgeMs: null } });
+      this.#listenedNames.add(name);
+    }
+  }
+
+  recordAt(name: string, slot: number): StoredEvent | undefined {
+    return this.#queues.get(name)?.[slot - 1];
+  }
+
+  /** The first slot of a queue that is empty, holds an event that nobody has taken, or holds a wanted marker. */
+  nextSlot(name: string, isWanted: (marker: StoredEvent) => boolean = () => false): number {
+    const queue = this.#queues.get(name) ?? [];
+    const isFree = this.#isFreeIn(name);
+    const index = queue.findIndex((event, at) => (event.result === undefined ? isWanted(event) : isFree(at + 1)));
+    return 1 + (index < 0 ? queue.length : index);
+  }
+
+  #isFreeIn(name: string): (slot: number) => boolean {
+    const [taken, takenByEventCalls] = [this.#taken.get(name), this.#takenByEventCalls(name)];
+    return (slot) => taken?.has(slot) !== true && !takenByEventCalls.has(slot);
+  }
+
+  isClosed(name: string): boolean {
+    return this.#queues.get(name)?.at(-1)?.isLast === true;
+  }
+
+  /** The oldest event with one of these names that nobody has taken. */
+  oldest(names: readonly string[]): QueuedEvent | undefined {
+    const heads = names.flatMap((name) => {
+      const slot = this.nextSlot(name);
+      const event = this.recordAt(name, slot);
+      return event === undefined ? [] : { name, slot, event };
+    });
+    return heads.sort(bySendOrder)[0];
+  }
+
+  take(events: readonly EventRef[]): void {
+    for (const [name, slot] of events) this.#taken.set(name, (this.#taken.get(name) ?? new Set<number>()).add(slot));
+  }
+
+  /** Returns taken events in the form that the saga function receives. */
+  deliver(events: readonly EventRef[]): SagaEvent[] {
+    return events.map(([name, slot]) => {
+      const { result, ageMs } = this.recordAt(name, slot)!;
+      this.delivered.add(slotName(name, slot));
+      return { name, value: valueOf(JSON.parse(result!) as StoredResult), ageMs };
+    });
+  }
+
+  /**
+   * Ends each queue with a marker. Senders stop once they see that `closeInbox` has begun. A sender that read the history
+   * earlier competes with the marker for the next slot, so both sides agree on whether its event was accepted.
+   *
+   * @param otherNames - names whose queues may not exist yet
+   * @returns the events that nobody has taken, oldest first
+   * @throws ClaimLostError; NotCommittedError
+   */
+  async close(otherNames: readonly string[]): Promise<EventRef[]> {
+    for (;;) {
+      await this.refresh();
+      const names = new Set([...this.#queues.keys(), ...this.#listenedNames, ...otherNames]);
+      const openNames = [...names].filter((name) => !this.isClosed(name));
+      if (openNames.length === 0) break;
+      for (const name of openNames) {
+        const slot = (this.#queues.get(name)?.length ?? 0) + 1;
+        this.#ledger.add(slotName(name, slot), inSlot(slot, CLOSING_MARKER));
+      }
+    }
+    const unread = eventsIn(this.#queues).filter(({ name, slot }) => this.#isFreeIn(name)(slot));
+    return unread.map(({ name, slot }) => [name, slot]);
+  }
+}

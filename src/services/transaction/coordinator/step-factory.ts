@@ -1,0 +1,65 @@
+import { kindOf } from '../branch.js';
+import { StepErrorCodec } from './error-codec.js';
+import { storedError } from './errors.js';
+import type { StepMetadata, StoredStepOutcome } from './history.js';
+import type { SagaLedger } from './ledger.js';
+import type { AnySaga, FunctionStepOptions } from './saga.js';
+import { branchOf, causesOf, dutiesOf, type ExecutedStep, type StepProgress } from './step.js';
+
+/** Creates the steps of one execution from the saga function's calls and the stored history, and builds their records. */
+export class StepFactory {
+  readonly #definition: AnySaga;
+  readonly #ledger: SagaLedger;
+  readonly #callCounts = new Map<string, number>();
+
+  constructor(definition: AnySaga, ledger: SagaLedger) {
+    this.#definition = definition;
+    this.#ledger = ledger;
+  }
+
+  /** @throws InvalidOptionError */
+  create(
+    name: string,
+    action: unknown,
+    options: FunctionStepOptions<unknown>,
+    cause: ExecutedStep | undefined,
+  ): ExecutedStep {
+    const { history } = this.#ledger;
+    const count = (this.#callCounts.get(name) ?? 0) + 1;
+    this.#callCounts.set(name, count);
+    const label = history.labelOf(name, count);
+    const declaredBranch = branchOf(action, options, () => step.result);
+    const hasOtherKind = history.hasOtherKind(label, kindOf(declaredBranch));
+    const branch: ExecutedStep['branch'] = hasOtherKind ? { run: () => {} } : declaredBranch;
+    const progress = history.progressOf(label) ?? this.#progressWithoutRecord(branch.cancel !== undefined, cause);
+    const duties = dutiesOf(branch, options);
+    const flags = { hasOtherKind, hasOutcome: false, hasFollower: false };
+    const step: ExecutedStep = { name, label, branch, options, duties, cause, ...flags, ...progress };
+    return step;
+  }
+
+  /**
+   * Estimates the progress of an unrecorded step. An earlier owner that stored nothing (`hasGaps`) may have run it,
+   * unless it depends on an outcome first produced in this execution.
+   */
+  #progressWithoutRecord(hasUndo: boolean, cause: ExecutedStep | undefined): StepProgress {
+    const { history, attempts } = this.#ledger;
+    if (!history.hasGaps) return { attempts: 0, effect: 'none' };
+    const isNew = ({ label, branch, hasOutcome }: ExecutedStep): boolean =>
+      hasOutcome && branch.recall === undefined && history.outcomeOf(label) === undefined;
+    const isAfterNew = !hasUndo && causesOf(cause).some(isNew);
+    return { attempts, effect: isAfterNew ? 'none' : 'possible' };
+  }
+
+  metadataOf({ branch, duties }: ExecutedStep): StepMetadata {
+    return { claim: this.#ledger.token, duties, kind: kindOf(branch) };
+  }
+
+  /** The outcome of a failed step. It is a copy, because the function may change the error before it is stored. */
+  failureOf(step: ExecutedStep, cause: unknown, order: number): StoredStepOutcome {
+    const { label, effect } = step;
+    const error = { ...storedError(cause), step: label, thrown: StepErrorCodec.of(this.#definition).store(cause) };
+    const outcome: StoredStepOutcome = { error, hadEffect: effect !== 'none', effect, order, ...this.metadataOf(step) };
+    return JSON.parse(JSON.stringify(outcome)) as StoredStepOutcome;
+  }
+}

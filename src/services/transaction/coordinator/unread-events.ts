@@ -1,0 +1,28 @@
+import { warn } from '../../../base/core/report.js';
+import { fullReasonOf } from '../../../io/sql/errors.js';
+import { needsAttentionError } from './errors.js';
+import { eventsIn, queuesIn, slotName } from './events.js';
+import type { CoordinatorSettings } from './options.js';
+import type { Waits } from './waits.js';
+
+/** How many events one report names. */
+const MAX_LISTED = 10;
+
+/**
+ * Reports the events that `send` accepted and the saga never read. Call it after the transaction has ended, when no
+ * further event can be stored. Never rejects.
+ */
+export async function reportUnreadEvents(id: string, waits: Waits, settings: CoordinatorSettings): Promise<void> {
+  const record = await settings.store.get(id).catch((error: unknown) => {
+    settings.report.store(id, `transaction ${id} was not checked for unread events: ${fullReasonOf(error)}`, error);
+  });
+  const read = waits.readRecords();
+  const unread = eventsIn(queuesIn(record?.steps ?? [])).filter(({ name, slot }) => !read.has(slotName(name, slot)));
+  if (unread.length === 0) return;
+  const listed = unread.slice(0, MAX_LISTED).map(({ name, event }) => (event.id ? `${name} (${event.id})` : name));
+  if (unread.length > MAX_LISTED) listed.push(`and ${unread.length - MAX_LISTED} more`);
+  const message = `transaction ${id} ended with unread events: ${listed.join(', ')}; operator.get shows their values, and step.closeInbox() refuses late events`;
+  // Only `select` promises that every event is read, so other sagas get no call of `onError`.
+  if (waits.inbox.isInUse) settings.report.unread(id, message, needsAttentionError(message));
+  else warn(settings, 'needs-attention', message);
+}
