@@ -8,7 +8,7 @@ import { finishSteps, type FinishResult } from './finish.js';
 import type { SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { AnySaga } from './saga.js';
-import { GRACE_MS, type ExecutedStep } from './step.js';
+import { GRACE_MS, hasTimeout, type ExecutedStep } from './step.js';
 import { needsEarlyCancel } from './unfinished-steps.js';
 
 /** The parts of an `Execution` that compensations use. */
@@ -44,13 +44,15 @@ export class EarlyCompensations {
     this.#host = host;
   }
 
-  /** The failed steps that were called before `next`, and are not compensated yet. */
+  /** The failed steps to compensate before `next` runs. */
   dueBefore(next: ExecutedStep): ExecutedStep[] {
     const { steps } = this.#host;
     const due = steps.filter(
       (step) => needsEarlyCancel(step) && !this.#ledger.history.isFinished('cancel', step.label),
     );
-    return due.filter((step) => steps.indexOf(step) < steps.indexOf(next));
+    // After a timeout the compensation is likely to hang too, so a step that cannot be a retry does not wait for it.
+    const mayBeRetryOf = (step: ExecutedStep): boolean => step.name === next.name || next.branch.cancel !== undefined;
+    return due.filter((step) => steps.indexOf(step) < steps.indexOf(next) && (!hasTimeout(step) || mayBeRetryOf(step)));
   }
 
   /**

@@ -273,7 +273,7 @@ export class Execution {
   #isBadRelease(error: unknown): boolean {
     const { history } = this.#ledger;
     if (storedError(error).step !== undefined || this.#replayProblem !== undefined) return false;
-    const earlierRunGotFurther = this.#uncalled.size > 0;
+    const earlierRunGotFurther = this.unseen.some((label) => history.dutiesOf(label) !== undefined);
     if (error instanceof TypeError || error instanceof ReferenceError)
       return earlierRunGotFurther || history.version < (this.#definition.options.version ?? 1);
     return earlierRunGotFurther && this.#lastOrder === history.lastOrder; // a new outcome may have caused any other error

@@ -112,6 +112,7 @@ export class SagaRun {
   async #stopIfAborted(): Promise<void> {
     if (!this.#mayBeAborted) return;
     this.#isCheckingAbort = true;
+    await this.#ledger.written;
     const isAborted = await this.#ledger.checkAborted().catch(() => false); // the next poll notifies again
     this.#isCheckingAbort = false;
     if (isAborted) this.#execution.interrupt({ type: 'lost' });

@@ -41,7 +41,8 @@ export interface StepOptions {
   /**
    * How long the step may take with all its attempts, in milliseconds, including restarts. Then its signal aborts, and
    * it rejects with a `TimeoutError`. If it may have had an effect, it is compensated like any other failed
-   * step. If it ignores the signal and succeeds later, the process
+   * step, but steps without a compensation may run first.
+   * If it ignores the signal and succeeds later, the process
    * that timed it out calls its `undo` again, or reports it if the step has been repeated.
    *
    * @defaultValue no limit

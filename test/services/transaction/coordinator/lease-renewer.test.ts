@@ -27,6 +27,6 @@ it('a coordinator checks for the events of all running sagas with one store call
   const woken = vi.spyOn(scene.store, 'woken');
   await scene.open([]).send('b', 'cancel');
   await scene.clock.run(3000);
-  expect(woken.mock.calls.map(([waits]) => waits.length)).toEqual([2, 2, 2]);
+  expect(woken.mock.calls.map(([waits]) => waits.length)).toEqual([1, 3, 3, 3]); // the wake, and three polls
   expect(scene.log).toEqual(['cancel']);
 });

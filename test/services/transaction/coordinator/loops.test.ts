@@ -536,14 +536,14 @@ it('a step that succeeds within its timeout is not undone by a repeat or a sleep
   expect([(await advance(DAY)).state, scene.log]).toEqual(['committed', ['a', 'b']]);
 });
 
-it('a failed step without a timeout is not undone until the saga ends', async () => {
+it('a failed step without a timeout is undone before the saga sleeps', async () => {
   await start(async (step) => {
     await step('card', failTemporarily, { maxAttempts: 1, undo: scene.logAction('undo') }).catch(() => {});
     await step.sleep('rest', HOUR);
     await logStep(step, 'last');
   });
   await advance(DAY);
-  expect(scene.log).toEqual(['last', 'undo']);
+  expect(scene.log).toEqual(['undo', 'last']);
 });
 
 it('a late success of a step that was already repeated is reported instead of undone', async () => {
