@@ -26,6 +26,8 @@ export class CommitJournal<Write = unknown, State = unknown> {
   readonly settlements = new Settlements();
   /** Whether the journal had no record when it was opened. */
   wasEmpty = true;
+  /** Resolves once all records appended so far are durable. */
+  flushed: Promise<void> = Promise.resolve();
   readonly #journal: Journal;
   readonly #group: string;
   readonly #protocol: CommitProtocol<unknown, Write, State>;
@@ -75,9 +77,9 @@ export class CommitJournal<Write = unknown, State = unknown> {
   /** Persists records that have already been applied to the state. */
   append(writes: readonly (Write | SettlementRecord)[]): Promise<void> {
     const records = writes.map((write) => ({ group: this.#group, index: 0, data: codec.encode(write) }));
-    const stored = this.#journal.append(records);
+    this.flushed = this.#journal.append(records);
     this.#checkpoints.appended(records);
-    return stored;
+    return this.flushed;
   }
 
   /** Persists an operator's manual settlement. */
@@ -87,7 +89,9 @@ export class CommitJournal<Write = unknown, State = unknown> {
   }
 
   *#currentRecords(): Generator<Uint8Array> {
-    for (const record of this.#protocol.recordsOf(this.#state)) yield codec.encode(record);
+    // Copy the records at once: a transaction that ends during the checkpoint moves to a history that was already read.
+    const records = [...this.#protocol.recordsOf(this.#state)];
+    for (const record of records) yield codec.encode(record);
     for (const settlement of this.settlements.all) {
       yield codec.encode({ type: 'settlement', ...settlement } satisfies SettlementRecord);
     }

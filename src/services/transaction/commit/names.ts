@@ -66,7 +66,7 @@ export function withOptional<Value extends object>(
  * parses.
  */
 export type WithoutOptionalFields<Value> = Value extends unknown
-  ? Omit<Value, 'journal' | 'journals' | 'usedLog' | 'asks' | 'aborted'>
+  ? Omit<Value, 'journal' | 'journals' | 'usedLog' | 'asks' | 'aborted' | 'outcome'>
   : never;
 
 // Parses a transaction name. This parser and those below cover the fields that all protocols share.

@@ -15,6 +15,7 @@ import { CommitJournal, requireSameProtocol } from './journal.js';
 import { checkParticipants, checkTransaction } from './names.js';
 import { resolveCommitNodeOptions, type CommitNodeOptions, type ResolvedCommitNodeOptions } from './node-options.js';
 import { serveOperators } from './operator.js';
+import { outcomeOf, recordOutcome, type Outcomes } from './outcomes.js';
 import type { CommitDecision } from './participant.js';
 import type {
   CommitCommand,
@@ -71,6 +72,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   readonly #recorder: DecisionRecorder | null;
   readonly #calls: OpenCalls<string, OpenCall<CommitDecision>>;
   readonly #report: Report;
+  /** The answers since this node opened, for {@link outcome}. The protocols do not store most aborts. */
+  readonly #answered: Outcomes = {};
   #stopping = false;
 
   /**
@@ -143,7 +146,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   /**
    * Commits a transaction whose participants have done their work. Resolves with the decision once it is durable:
    * `committed` if all voted yes, otherwise `aborted`. The participants then carry out the decision, even after
-   * failures.
+   * failures. After an unknown outcome, call it again on any node, with the same name and participants.
    *
    * @param transaction - the transaction's name. Use the same name on all participants, and never reuse it
    * @param participants - the nodes that take part
@@ -169,6 +172,23 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       this.#driver.command(command);
     };
     return openCall(this.#calls.deadline(), options, begin, this.#options.clock);
+  }
+
+  /**
+   * Looks up how a transaction ended, without starting it or contacting other nodes. A node knows at least the last
+   * 10,000 commits in which it voted yes, and the last 10,000 results of its `commit` since it opened.
+   *
+   * @returns `unknown` if the transaction is undecided, or this node has no record of it. It may have committed
+   * @throws InvalidOptionError
+   * @throws ClosedError
+   */
+  async outcome(transaction: string): Promise<CommitDecision | 'unknown'> {
+    this.#driver.requireOpen();
+    checkTransaction(transaction);
+    const decision = this.#options.protocol.outcome?.(this.#state, transaction);
+    if (decision === undefined) return outcomeOf(this.#answered, transaction) ?? 'unknown';
+    await this.#journal.flushed; // until then, a crash could undo the decision
+    return decision;
   }
 
   /**
@@ -237,6 +257,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       case 'end':
         return this.#resource.end(output.transaction, output.decision);
       case 'decided':
+        recordOutcome(this.#answered, output.transaction, output.decision);
         return this.#calls.take(output.transaction)?.resolve(output.decision);
       case 'refused':
         return this.#calls.take(output.transaction)?.reject(overloadedError(output.limit));

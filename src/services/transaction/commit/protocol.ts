@@ -127,6 +127,8 @@ export interface CommitProtocol<Message, Write, State> {
   recordsOf(state: State): Iterable<Write>;
   /** Summarizes a state as a status. */
   status(state: State): CommitStatus;
+  /** The outcome of a transaction, if the state has it. It need not be durable yet. */
+  outcome?(state: State, transaction: string): CommitDecision | undefined;
   /** Where decisions are recorded, if the machine emits `record` outputs. */
   readonly decisions?: DecisionLog;
   /** The acceptors. All nodes must have the same list. @internal */

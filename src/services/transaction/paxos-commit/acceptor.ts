@@ -5,7 +5,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.js';
 import type { Vote } from '../commit/participant.js';
-import { resetTakeoverTimer, openTransaction, sendDurably, write, type PaxosCommit } from './context.js';
+import { resetTakeoverTimer, openUnlessFinished, sendDurably, write, type PaxosCommit } from './context.js';
 import { sendDecision } from './ending.js';
 import type { Begin, Propose, Roles, Voted } from './messages.js';
 import type { Transaction } from './state.js';
@@ -70,7 +70,7 @@ function persist(pc: PaxosCommit, tx: Transaction): void {
  */
 function openToAccept(pc: PaxosCommit, from: NodeId, name: string, roles: Roles): Transaction | null {
   if (!pc.options.acceptors.includes(pc.id)) return null;
-  const tx = openTransaction(pc, name, roles);
+  const tx = openUnlessFinished(pc, from, name, roles);
   if (tx === undefined) return null;
   if (tx.decision === null) {
     resetTakeoverTimer(pc, tx);

@@ -3,10 +3,11 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';
 import { exponentialMs } from '../../../base/waiting/index.js';
 import type { PendingEffects } from '../../../replication/consensus/turn.js';
+import { outcomeOf } from '../commit/outcomes.js';
 import type { CommitOutput, JournalLost } from '../commit/protocol.js';
 import type { PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
 import type { ResolvedPaxosCommitOptions } from './options.js';
-import { forget as forgetIn, newTransaction, type PaxosCommitState, type Transaction } from './state.js';
+import { newTransaction, replay, type PaxosCommitState, type Transaction } from './state.js';
 
 /** The context passed to every Paxos Commit handler: options, state and pending effects. */
 export interface PaxosCommit extends PendingEffects<PaxosCommitMessage, CommitOutput, PaxosCommitRecord> {
@@ -59,6 +60,14 @@ export function openTransaction(pc: PaxosCommit, name: string, roles: Roles): Tr
   return addTransaction(pc, name, roles);
 }
 
+/** Like {@link openTransaction}, but answers a request about a finished transaction with its outcome instead. */
+export function openUnlessFinished(pc: PaxosCommit, from: NodeId, name: string, roles: Roles): Transaction | undefined {
+  const decision = outcomeOf(pc.state, name);
+  if (decision === undefined) return openTransaction(pc, name, roles);
+  sendAtOnce(pc, from, { type: 'end', transaction: name, roles, decision });
+  return undefined;
+}
+
 /** Adds a transaction that is new to this node. */
 export function addTransaction({ state }: PaxosCommit, name: string, roles: Roles): Transaction {
   state.openCount++;
@@ -71,11 +80,16 @@ function haveSameParticipants({ participants }: Roles, other: Roles): boolean {
   );
 }
 
-/** Forgets a transaction that has ended everywhere, or whose local state no other node needs. */
-export function forget(pc: PaxosCommit, { name, recorded, roles, decision }: Transaction): void {
+/**
+ * Replaces a transaction that has ended by its outcome, so that a later ballot cannot choose another. An abort is kept
+ * only if a ballot may have chosen it: after a participant's `no`, no ballot can commit.
+ */
+export function forget(pc: PaxosCommit, { name, recorded, roles, decision, promised }: Transaction): void {
   const isCommitted = roles.leader === pc.id && decision === 'committed';
-  if (recorded) write(pc, { type: 'forgotten', transaction: name, isCommitted });
-  forgetIn(pc.state, name, isCommitted);
+  const outcome = !isCommitted && (decision === 'committed' || promised !== null) ? decision : null;
+  const record = { type: 'forgotten', transaction: name, isCommitted, ...(outcome && { outcome }) } as const;
+  if (recorded) write(pc, record);
+  replay(pc.state, record);
 }
 
 /**

@@ -17,7 +17,7 @@ import {
   type PaxosCommit,
 } from './context.js';
 import type { End, Ended, Forget, Roles } from './messages.js';
-import { abortRecord, hasRememberedDecision, replay, type Transaction } from './state.js';
+import { abortRecord, hasRememberedDecision, paxosOutcome, replay, type Transaction } from './state.js';
 
 /** Records the decision, answers a waiting caller, and has the local participant carry it out. */
 export function learnDecision(pc: PaxosCommit, tx: Transaction, decision: CommitDecision): void {
@@ -42,7 +42,7 @@ export function learnDecision(pc: PaxosCommit, tx: Transaction, decision: Commit
  */
 export function rememberAbort(pc: PaxosCommit, name: string, { leader }: Roles): void {
   const { state } = pc;
-  if (leader !== pc.id || state.transactions[name]?.decision || hasRememberedDecision(state, name)) return;
+  if (leader !== pc.id || paxosOutcome(state, name) !== undefined) return;
   const record = abortRecord(name);
   write(pc, record);
   replay(state, record);

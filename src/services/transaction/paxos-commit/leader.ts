@@ -20,16 +20,15 @@ import {
 import { announce, learnDecision, rememberAbort } from './ending.js';
 import { hasQuorum, ballotAfterLoss, checkJournal, currentJournals } from './journals.js';
 import type { Accepted, AcceptedReply, PromiseReply, Refused } from './messages.js';
-import { rememberedDecision, type Attempt, type Transaction } from './state.js';
+import { paxosOutcome, type Attempt, type Transaction } from './state.js';
 
 /** Handles a local request to commit. This node becomes the leader, unless the transaction already has one. */
 export function commit(pc: PaxosCommit, transaction: string, participants: readonly NodeId[]): void {
-  const decision = rememberedDecision(pc.state, transaction);
+  const decision = paxosOutcome(pc.state, transaction);
   if (decision !== undefined) return output(pc, { type: 'decided', transaction, decision });
   const tx = pc.state.transactions[transaction];
   if (tx !== undefined) {
-    if (tx.decision !== null) output(pc, { type: 'decided', transaction, decision: tx.decision });
-    else tx.asked = true;
+    tx.asked = true;
     return;
   }
   const created = openTransaction(pc, transaction, { leader: pc.id, participants, ...currentJournals(pc) });

@@ -149,4 +149,6 @@ export type PaxosCommitRecord =
       readonly journal?: number;
       /** If set, the record only stores that the transaction of this name was aborted. */
       readonly aborted?: string;
+      /** The outcome that this node remembers as a participant or an acceptor. */
+      readonly outcome?: CommitDecision;
     };

@@ -4,7 +4,7 @@ import type { Vote } from '../commit/participant.js';
 import {
   addTransaction,
   resetTakeoverTimer,
-  openTransaction,
+  openUnlessFinished,
   output,
   sendAtOnce,
   sendDurably,
@@ -18,7 +18,7 @@ import type { Transaction } from './state.js';
 /** Handles the leader's request for the local participant's vote. */
 export function handlePrepare(pc: PaxosCommit, from: NodeId, { transaction, roles, acceptors }: Prepare): void {
   if (!roles.participants.includes(pc.id)) return;
-  const tx = openTransaction(pc, transaction, roles);
+  const tx = openUnlessFinished(pc, from, transaction, roles);
   if (tx === undefined) return; // do not vote: an unrecorded "no" could later become a "yes"
   if (tx.decision !== null) return sendDecision(pc, tx, from);
   resetTakeoverTimer(pc, tx);

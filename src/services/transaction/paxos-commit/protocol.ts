@@ -30,7 +30,7 @@ import { statusOf, type CommitProtocol } from '../commit/protocol.js';
 import { PaxosCommitMachine } from './machine.js';
 import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
 import { MAX_ACCEPTORS, resolveOptions, type PaxosCommitOptions } from './options.js';
-import { initialState, recordsOf, replay, waitingTransactions, type PaxosCommitState } from './state.js';
+import { initialState, paxosOutcome, recordsOf, replay, waitingTransactions, type PaxosCommitState } from './state.js';
 
 const ballotOrZero: Parse<Ballot | null> = (value) => (value === null ? null : parseBallot(value));
 const votes: Parse<Vote[]> = (value) => parseList(value, vote, MAX_PARTICIPANTS);
@@ -86,8 +86,13 @@ export function paxosCommit(
     create: (id, state, identity) => new PaxosCommitMachine(id, resolved, state, identity),
     parseMessage: (value) => withOptional(parseKind(value, MESSAGE_PARSERS), value, { journal: count, asks: bool }),
     parseRecord: (value) =>
-      withOptional(parseKind(value, RECORD_PARSERS), value, { journal: count, aborted: transaction }),
+      withOptional(parseKind(value, RECORD_PARSERS), value, {
+        journal: count,
+        aborted: transaction,
+        outcome: decision,
+      }),
     recordsOf,
+    outcome: paxosOutcome,
     status: (state) => statusOf(waitingTransactions(state, resolved.acceptors)),
   };
 }

@@ -2,15 +2,10 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { seedRandom, streamOf, type RandomState } from '../../../base/core/random.js';
 import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.js';
+import { outcomeOf, recordOutcome, recordWitnessed } from '../commit/outcomes.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.js';
 import type { WaitingTransaction } from '../commit/protocol.js';
-import {
-  emptyHistory,
-  findInHistory,
-  historyEntries,
-  addToHistory,
-  type CommitHistory,
-} from '../commit/commit-history.js';
+import { emptyHistory, historyEntries, type CommitHistory } from '../commit/commit-history.js';
 import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
 
 /** One ballot of a leader: an attempt to learn the chosen votes, or to have votes chosen. */
@@ -75,6 +70,8 @@ export interface PaxosCommitState {
   remembered: CommitHistory<true>;
   /** The most recent transactions that this node was asked to commit, and that the acceptors aborted. */
   aborted?: CommitHistory<true>;
+  /** The most recent outcomes that this node learned as a participant or an acceptor. */
+  witnessed?: CommitHistory<CommitDecision>;
   /** The time of each transaction's next timer, by transaction name. */
   readonly timers: Record<string, number>;
   /** The earliest time at which a timer can be due. */
@@ -154,8 +151,8 @@ export function replay(state: PaxosCommitState, record: PaxosCommitRecord): void
   const name = record.transaction;
   if (record.type === 'forgotten' && record.journal !== undefined) return void (state.journal = record.journal);
   if (record.type === 'forgotten' && record.aborted !== undefined)
-    return addToHistory((state.aborted ??= emptyHistory()), record.aborted, true);
-  if (record.type === 'forgotten') return forget(state, name, record.isCommitted);
+    return recordOutcome(state, record.aborted, 'aborted');
+  if (record.type === 'forgotten') return forget(state, record);
   if (transactions[name] === undefined) state.openCount++;
   const tx = (transactions[name] ??= newTransaction(name, record.roles));
   tx.recorded = true;
@@ -176,24 +173,25 @@ export function replay(state: PaxosCommitState, record: PaxosCommitRecord): void
 }
 
 /** Drops a transaction that has ended everywhere. */
-export function forget(state: PaxosCommitState, name: string, isCommitted: boolean): void {
+function forget(
+  state: PaxosCommitState,
+  { transaction: name, isCommitted, outcome }: PaxosCommitRecord & { type: 'forgotten' },
+): void {
   if (state.transactions[name] !== undefined) state.openCount--;
   delete state.transactions[name];
   delete state.timers[name];
-  if (isCommitted && !hasRememberedDecision(state, name)) addToHistory(state.remembered, name, true);
+  if (isCommitted) recordOutcome(state, name, 'committed');
+  else if (outcome !== undefined) recordWitnessed(state, name, outcome);
 }
 
-/** The decision on a transaction that this node was asked to commit, if it remembers one. */
-export function rememberedDecision(
-  { remembered, aborted }: PaxosCommitState,
-  name: string,
-): CommitDecision | undefined {
-  return (findInHistory(aborted, name) && 'aborted') ?? (findInHistory(remembered, name) && 'committed');
-}
-
-/** Whether there is a {@link rememberedDecision}. */
+/** Whether the record of outcomes has the transaction. */
 export function hasRememberedDecision(state: PaxosCommitState, name: string): boolean {
-  return rememberedDecision(state, name) !== undefined;
+  return outcomeOf(state, name) !== undefined;
+}
+
+/** The outcome of an open or finished transaction, if this node knows it. */
+export function paxosOutcome(state: PaxosCommitState, name: string): CommitDecision | undefined {
+  return outcomeOf(state, name) ?? state.transactions[name]?.decision ?? undefined;
 }
 
 /** Returns records that rebuild the durable part of the state. */
@@ -201,6 +199,7 @@ export function* recordsOf({
   transactions,
   remembered,
   aborted,
+  witnessed,
   journal,
 }: PaxosCommitState): Generator<PaxosCommitRecord> {
   if (journal !== undefined) yield identityRecord(journal);
@@ -208,6 +207,9 @@ export function* recordsOf({
     yield { type: 'forgotten', transaction, isCommitted: true };
   }
   for (const [transaction] of historyEntries(aborted)) yield abortRecord(transaction);
+  for (const [transaction, outcome] of historyEntries(witnessed)) {
+    yield { type: 'forgotten', transaction, isCommitted: false, outcome };
+  }
   for (const tx of Object.values(transactions)) {
     const { name: transaction, roles, recorded, work, vote, promised, accepted, decision, heuristic } = tx;
     if (!recorded) continue;

@@ -157,4 +157,11 @@ export const commitMutants: readonly Mutant[] = [
     find: ' && entry.coordinator === from',
     replace: '',
   },
+  {
+    name: 'the decision log commits before the vote of the coordinator is durable',
+    suite: 'test/services/transaction/commit/decision-log-explorer.test.ts',
+    file: `${folder}/two-phase/coordinator.ts`,
+    find: "this.effects.output({ type: 'record',",
+    replace: "this.effects.outputAtOnce({ type: 'record',",
+  },
 ];

@@ -32,9 +32,10 @@ export class ThreePhaseCoordinator extends Role<
    * Handles a participant's vote. No participant pre-commits before all have voted yes, so that an abort needs no
    * quorum until then.
    */
-  onVote(from: NodeId, { transaction, attempt, vote }: ThreePhaseMessage & { type: 'vote' }): void {
+  onVote(from: NodeId, { transaction, attempt, vote, outcome }: ThreePhaseMessage & { type: 'vote' }): void {
     const entry = this.state.coordinated[transaction];
     if (entry?.attempt !== attempt || entry.phase !== 'voting') return;
+    if (outcome === 'pending' && entry.reached.length === 0) return; // the next round asks again
     if (vote === 'no') return this.#decide(transaction, 'aborted');
     if (!entry.reached.includes(from)) entry.reached = [...entry.reached, from];
     if (entry.reached.length < entry.participants.length) return;

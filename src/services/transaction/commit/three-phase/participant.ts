@@ -43,7 +43,8 @@ export class ThreePhaseParticipant extends Role<
     } else if (isDecided(entry.phase)) {
       this.effects.send(from, { type: 'standing', transaction, attempt, standing: entry.phase });
     } else if (entry.attempt !== attempt) {
-      if (entry.phase === 'preparing') vote('no');
+      if (entry.phase === 'preparing')
+        this.effects.send(from, { type: 'vote', transaction, attempt, vote: 'no', outcome: 'pending' });
     } else if (entry.phase === 'prepared') vote('yes');
   }
 

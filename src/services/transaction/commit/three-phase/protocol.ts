@@ -2,7 +2,7 @@ import type { NodeId } from '../../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../../base/core/options.js';
 import { count, parseKind, type ParsersByType } from '../../../../replication/consensus/fields.js';
 import { LoopingMachine, resolveRoundOptions } from '../looping-machine.js';
-import { decision, oneOf, participants, transaction } from '../names.js';
+import { decision, oneOf, participants, transaction, withOptional, type WithoutOptionalFields } from '../names.js';
 import { statusOf, type CommitProtocol, type WaitingTransaction } from '../protocol.js';
 import { ThreePhaseCoordinator } from './coordinator.js';
 import { resolveThreePhaseOptions, type ResolvedThreePhaseOptions, type ThreePhaseOptions } from './options.js';
@@ -12,6 +12,7 @@ import {
   isDecided,
   recordsOfThreePhase,
   replayThreePhase,
+  threePhaseOutcome,
   type ReportedPhase,
   type ThreePhaseMessage,
   type ThreePhaseRecord,
@@ -23,12 +24,13 @@ export type ThreePhaseCommit = CommitProtocol<ThreePhaseMessage, ThreePhaseRecor
 
 const PHASES = ['prepared', 'pre-committed', 'pre-aborted', 'committed', 'aborted'] as const;
 const parseReportedPhase = /* @__PURE__ */ oneOf<ReportedPhase>(...PHASES, 'unknown');
+const outcome = /* @__PURE__ */ oneOf('pending');
 const ATTEMPT = { transaction, attempt: count };
 
 const OPTION_KEYS = 'prepareTimeoutMs retryMs maxTransactions';
 
 /** The message parsers. `pre` requests a pre-commit or pre-abort, and `standing` reports a participant's phase. */
-const MESSAGES: ParsersByType<ThreePhaseMessage> = {
+const MESSAGES: ParsersByType<WithoutOptionalFields<ThreePhaseMessage>> = {
   prepare: { ...ATTEMPT, participants },
   vote: { ...ATTEMPT, vote: /* @__PURE__ */ oneOf<'yes' | 'no'>('yes', 'no') },
   pre: { ...ATTEMPT, decision },
@@ -70,9 +72,10 @@ function protocolOf(options: ResolvedThreePhaseOptions): ThreePhaseCommit {
     initialState: initialThreePhaseState,
     replay: replayThreePhase,
     create: (_, state) => new ThreePhaseMachine(options, state),
-    parseMessage: (value) => parseKind(value, MESSAGES),
+    parseMessage: (value) => withOptional(parseKind(value, MESSAGES), value, { outcome }),
     parseRecord: (value) => parseKind(value, RECORDS),
     recordsOf: recordsOfThreePhase,
+    outcome: threePhaseOutcome,
     status: (state) => statusOf(waitingTransactions(state)),
   };
 }

@@ -3,8 +3,9 @@
  * coordinates (`coordinated`) separately from those in which it is a participant (`joined`).
  */
 import type { NodeId } from '../../../../base/core/node-id.js';
+import { outcomeOf, recordOutcome } from '../outcomes.js';
 import type { CommitDecision } from '../participant.js';
-import { emptyHistory, findInHistory, historyEntries, addToHistory, type CommitHistory } from '../commit-history.js';
+import { historyEntries, type CommitHistory } from '../commit-history.js';
 import type { Attempt } from '../two-phase/messages.js';
 
 /**
@@ -22,7 +23,12 @@ export type ReportedPhase = Exclude<Phase, 'preparing'> | 'unknown';
 /** What the nodes of three-phase commit send each other. */
 export type ThreePhaseMessage =
   | (Attempt & { readonly type: 'prepare'; readonly participants: readonly NodeId[] })
-  | (Attempt & { readonly type: 'vote'; readonly vote: 'yes' | 'no' })
+  | (Attempt & {
+      readonly type: 'vote';
+      readonly vote: 'yes' | 'no';
+      /** Set if a `no` refuses only this attempt, because another attempt may still commit. */
+      readonly outcome?: 'pending';
+    })
   /** Asks the receiver to move toward this decision. */
   | (Attempt & { readonly type: 'pre'; readonly decision: CommitDecision })
   | (Attempt & { readonly type: 'decision'; readonly decision: CommitDecision })
@@ -88,15 +94,18 @@ export function replayThreePhase(state: ThreePhaseState, record: ThreePhaseRecor
 
 /** Removes a transaction that has finished on all nodes, and adds it to the history if it committed. */
 export function forget(state: ThreePhaseState, transaction: string): void {
-  const isCommitted = state.joined[transaction]?.phase === 'committed';
+  if (state.joined[transaction]?.phase === 'committed') recordOutcome(state, transaction, 'committed');
   delete state.joined[transaction];
-  if (!isCommitted || wasCommitted(state, transaction)) return;
-  addToHistory((state.remembered ??= emptyHistory()), transaction, true);
 }
 
-/** Whether the history lists the transaction as committed and finished. */
-export function wasCommitted({ remembered }: ThreePhaseState, transaction: string): boolean {
-  return findInHistory(remembered, transaction) === true;
+/** Whether the transaction has committed and finished. */
+export function wasCommitted(state: ThreePhaseState, transaction: string): boolean {
+  return outcomeOf(state, transaction) === 'committed';
+}
+
+/** The outcome of an open or finished transaction, if this node knows it. */
+export function threePhaseOutcome(state: ThreePhaseState, name: string): CommitDecision | undefined {
+  return state.joined[name]?.phase === 'committed' ? 'committed' : outcomeOf(state, name);
 }
 
 /** The records that rebuild the durable part of a state. */

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { Role } from '../looping-machine.js';
+import { recordWitnessed } from '../outcomes.js';
 import type { CommitDecision } from '../participant.js';
 import type { CommitCommand } from '../protocol.js';
 import { identityRecord, isOfAnotherJournal, embedJournalId, USED_LOG_RECORD } from './identity.js';
@@ -10,13 +11,17 @@ import {
   committingEntry,
   finishCommit,
   mayBeInLog,
+  twoPhaseOutcome,
   type TwoPhaseCoordinatorEntry,
   type TwoPhaseState,
 } from './state.js';
 
 /**
  * The coordinator of two-phase commit with presumed abort (Mohan, Lindsay, Obermarck 1986). It persists only commit
- * decisions, and presumes that an unknown transaction was aborted.
+ * decisions, and presumes that an unknown attempt was aborted.
+ *
+ * Another node's attempt at the same transaction may commit, so the caller is told `aborted` only with proof: a
+ * participant has prepared its work for the aborted attempt, or has discarded it.
  *
  * The effects `send` and `output` wait until earlier journal writes are durable; their `AtOnce` variants do not.
  */
@@ -55,7 +60,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   begin({ transaction, attempt: randomAttempt, participants }: CommitCommand & { type: 'commit' }): void {
     const entry = this.state.coordinated[transaction];
     if (entry?.phase === 'voting' || entry?.phase === 'recording') return;
-    if (entry !== undefined || committedAttempt(this.state, transaction) !== undefined) {
+    if (twoPhaseOutcome(this.state, transaction) === 'committed') {
       return this.#answerCaller(transaction, 'committed');
     }
     const { maxTransactions: limit } = this.options;
@@ -74,16 +79,24 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   }
 
   /** Handles a participant's vote. */
-  onVote(from: NodeId, { transaction, attempt, vote }: TwoPhaseMessage & { type: 'vote' }): void {
+  onVote(from: NodeId, { transaction, attempt, vote, outcome }: TwoPhaseMessage & { type: 'vote' }): void {
     const entry = this.#find({ transaction, attempt });
     if (entry?.phase !== 'voting') {
       if (vote === 'yes') this.onInquiry(from, { transaction, attempt });
       return;
     }
     if (!entry.waiting.includes(from)) return;
+    if (outcome === 'committed') return this.#adoptCommit(transaction, entry);
+    if (outcome === 'pending' && entry.prepared.length === 0) return; // the next round asks again
     entry.waiting = entry.waiting.filter((id) => id !== from);
-    if (vote === 'no') return this.#abort(transaction, entry);
+    if (vote === 'no') entry.isRefused = true;
     if (vote === 'yes') entry.prepared = [...entry.prepared, from];
+    const isConclusive =
+      (vote === 'no' && outcome === undefined) || entry.prepared.length > 0 || entry.waiting.length === 0;
+    if (entry.isRefused && isConclusive) {
+      delete entry.isInconclusive;
+      return this.#abort(transaction, entry);
+    }
     if (entry.waiting.length === 0) this.#commit(transaction, entry);
   }
 
@@ -92,7 +105,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
    * or restarted, because the caller may retry.
    */
   onOnePhaseCommit(from: NodeId, { transaction, attempt }: Attempt): void {
-    if (this.state.coordinated[transaction] !== undefined) this.#openCount--;
+    if (this.state.coordinated[transaction] !== undefined) this.#remove(transaction);
     if (committedAttempt(this.state, transaction) === undefined) {
       this.effects.write({ type: 'ended', transaction, attempt });
       finishCommit(this.state, { transaction, attempt });
@@ -133,7 +146,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
       this.#openCount++;
     }
     for (const id of participants) this.#sendDecision(id, { transaction, attempt }, decision);
-    this.#answerCaller(transaction, decision);
+    if (decision === 'committed' || !entry?.isInconclusive) this.#answerCaller(transaction, decision);
   }
 
   /** Answers an in-doubt participant's request for the decision. */
@@ -169,7 +182,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
       if (phase === 'committing')
         for (const id of waiting) this.#sendDecision(id, { transaction, attempt }, 'committed');
       else if (rounds < maxRounds) this.#askForVotes({ transaction, attempt }, participants, waiting);
-      else if (participants.length > 1) this.#abort(transaction, entry);
+      else if (participants.length > 1) this.#timeOut(transaction, entry);
       else this.#remove(transaction); // the sole participant may have committed, so the caller's outcome is unknown
     }
   }
@@ -210,6 +223,24 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     this.#answerCaller(transaction, 'committed');
   }
 
+  /** Aborts after the vote timeout. Without a yes, it first gives the participants one round to confirm the abort. */
+  #timeOut(transaction: string, entry: TwoPhaseCoordinatorEntry): void {
+    const { attempt, participants, prepared, waiting } = entry;
+    if (prepared.length > 0 || entry.isInconclusive) return this.#abort(transaction, entry);
+    entry.isRefused = true;
+    entry.isInconclusive = true;
+    for (const id of waiting) this.#sendDecision(id, { transaction, attempt }, 'aborted');
+    this.#askForVotes({ transaction, attempt }, participants, waiting);
+  }
+
+  /** Drops this attempt, because another attempt has committed the transaction. */
+  #adoptCommit(transaction: string, { attempt, prepared }: TwoPhaseCoordinatorEntry): void {
+    this.#remove(transaction);
+    recordWitnessed(this.state, transaction, 'committed');
+    for (const id of prepared) this.#sendDecision(id, { transaction, attempt }, 'aborted');
+    this.#answerCaller(transaction, 'committed');
+  }
+
   /** Aborts a transaction and notifies its participants. Those that voted `no` or `read-only` need no notification. */
   #abort(transaction: string, entry: TwoPhaseCoordinatorEntry): void {
     const { attempt, prepared, waiting } = entry;
@@ -219,11 +250,12 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     }
     this.#remove(transaction);
     for (const id of [...prepared, ...waiting]) this.#sendDecision(id, { transaction, attempt }, 'aborted');
-    this.#answerCaller(transaction, 'aborted');
+    if (!entry.isInconclusive) this.#answerCaller(transaction, 'aborted');
   }
 
   #record(attempt: Attempt, decision: CommitDecision, participants: readonly NodeId[]): void {
-    this.effects.outputAtOnce({ type: 'record', ...attempt, decision, participants });
+    // This node's own vote may not be durable yet, and the log must not commit without it.
+    this.effects.output({ type: 'record', ...attempt, decision, participants });
   }
 
   #sendDecision(to: NodeId, attempt: Attempt, decision: CommitDecision): void {

@@ -14,7 +14,15 @@ export interface Attempt {
 export type TwoPhaseMessage =
   /** The coordinator wants a vote. A sole participant that would vote yes commits at once, and answers `committed`. */
   | (Attempt & { readonly type: 'prepare'; readonly participants: readonly NodeId[] })
-  | (Attempt & { readonly type: 'vote'; readonly vote: Vote })
+  | (Attempt & {
+      readonly type: 'vote';
+      readonly vote: Vote;
+      /**
+       * Set if a `no` refuses only this attempt. `committed`: another attempt has committed. `pending`: another attempt may
+       * still commit. `unknown`: the sender may have voted read-only in another attempt.
+       */
+      readonly outcome?: 'committed' | 'pending' | 'unknown';
+    })
   | (Attempt & { readonly type: 'decision'; readonly decision: CommitDecision })
   /** The only participant has committed. */
   | (Attempt & { readonly type: 'committed' })
@@ -51,6 +59,8 @@ export type TwoPhaseRecord =
       readonly journal?: number;
       /** If set, the record only stores that this node has relied on a decision log. */
       readonly usedLog?: boolean;
+      /** In a checkpoint: the outcome of these transactions. */
+      readonly outcome?: CommitDecision;
     }
   /** This participant may have voted read-only. Such votes leave no other record. */
   | { readonly type: 'read-only' };

@@ -1,10 +1,17 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { Role } from '../looping-machine.js';
+import { outcomeOf, recordWitnessed } from '../outcomes.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
 import { hasJournalId } from './identity.js';
-import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
+import type { Attempt, TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import type { ResolvedTwoPhaseOptions } from './options.js';
-import { participantEntry, mayBeInLog, type TwoPhaseParticipantEntry, type TwoPhaseState } from './state.js';
+import {
+  participantEntry,
+  mayBeInLog,
+  twoPhaseOutcome,
+  type TwoPhaseParticipantEntry,
+  type TwoPhaseState,
+} from './state.js';
 
 /**
  * The maximum number of transactions in one `settle` message, which asks the coordinator which of them can be
@@ -29,13 +36,13 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   onPrepare(coordinator: NodeId, { transaction, attempt, participants }: TwoPhaseMessage & { type: 'prepare' }): void {
     const entry = this.state.joined[transaction];
     if (entry?.phase === 'preparing' && isSoleParticipant(entry)) return; // an earlier attempt may still commit
-    if (entry === undefined && !this.#isFull) {
+    if (entry === undefined && !this.#isFull && !this.#hasFinished(transaction)) {
       this.#join(transaction, participantEntry({ attempt, coordinator }, 'preparing', participants));
       this.effects.outputAtOnce({ type: 'prepare', transaction });
     } else if (entry?.phase === 'committed' && participants.length === 1) {
       this.effects.send(coordinator, { type: 'committed', transaction, attempt: entry.attempt });
-    } else if (entry?.attempt !== attempt || entry.phase === 'refused') {
-      this.effects.sendAtOnce(coordinator, { type: 'vote', transaction, attempt, vote: 'no' });
+    } else if (entry?.attempt !== attempt || entry.phase === 'refused' || entry.phase === 'aborted') {
+      this.#voteNo(coordinator, { transaction, attempt });
     } else if (entry.phase === 'prepared') {
       this.effects.send(coordinator, { type: 'vote', transaction, attempt, vote: 'yes' });
     }
@@ -60,6 +67,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     } else {
       entry.phase = 'aborted';
       this.#end(transaction, entry, 'aborted');
+      return this.#voteNo(coordinator, { transaction, attempt });
     }
     this.effects.send(coordinator, { type: 'vote', transaction, attempt, vote });
   }
@@ -70,6 +78,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     if (entry === undefined && decision === 'committed') {
       return this.effects.send(from, { type: 'ack', transaction, attempt, decision, heuristic: null });
     }
+    if (this.#hasFinished(transaction)) return;
     if (entry === undefined) return this.#abortUnprepared(transaction, from, attempt);
     if (entry.attempt !== attempt) return;
     const { phase, isEnding } = entry;
@@ -99,7 +108,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     const phase = entry?.phase ?? 'preparing';
     if (phase === 'prepared') return;
     if (phase === 'preparing') {
-      if (mayBeInLog(this.state, attempt)) return;
+      if (mayBeInLog(this.state, attempt) || this.#hasFinished(transaction)) return;
       if (!this.#mayRefuse || (entry === undefined && this.#isFull)) return;
       const refused = participantEntry({ attempt, coordinator }, 'refused');
       if (entry === undefined) this.#join(transaction, refused);
@@ -164,7 +173,10 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
       return isRetained && !entry.isEnding && entry.coordinator === from;
     });
     if (finished.length === 0) return;
-    for (const transaction of finished) this.#leave(transaction);
+    for (const transaction of finished) {
+      if (this.state.joined[transaction]?.phase === 'committed') recordWitnessed(this.state, transaction, 'committed');
+      this.#leave(transaction);
+    }
     this.effects.write({ type: 'forgotten', transactions: finished });
   }
 
@@ -180,6 +192,34 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
 
   get #isFull(): boolean {
     return this.#openCount >= this.options.maxTransactions;
+  }
+
+  #hasFinished(transaction: string): boolean {
+    return this.state.joined[transaction] === undefined && outcomeOf(this.state, transaction) !== undefined;
+  }
+
+  /** Refuses an attempt, and tells its coordinator if the transaction may commit all the same. */
+  #voteNo(coordinator: NodeId, refused: Attempt): void {
+    const outcome = this.#outcomeOfOtherAttempts(coordinator, refused);
+    this.effects.send(coordinator, { type: 'vote', ...refused, vote: 'no', ...(outcome && { outcome }) });
+  }
+
+  /** Returns `undefined` if no other attempt can commit once `coordinator` has aborted this one. */
+  #outcomeOfOtherAttempts(
+    coordinator: NodeId,
+    { transaction, attempt }: Attempt,
+  ): (TwoPhaseMessage & { type: 'vote' })['outcome'] {
+    const { state } = this;
+    if (twoPhaseOutcome(state, transaction) === 'committed') return 'committed';
+    const other = state.joined[transaction];
+    if (other?.phase === 'preparing' || other?.phase === 'prepared') {
+      const hasSameDecider = mayBeInLog(state, other.attempt)
+        ? mayBeInLog(state, attempt)
+        : other.coordinator === coordinator;
+      // Work that is still being prepared may turn out to be read-only, and then binds no attempt.
+      return hasSameDecider && other.phase === 'prepared' ? undefined : 'pending';
+    }
+    return state.votesReadOnly ? 'unknown' : undefined;
   }
 
   #join(transaction: string, entry: TwoPhaseParticipantEntry): void {

@@ -18,6 +18,7 @@ import { LoopingMachine } from '../looping-machine.js';
 import {
   decision,
   heuristic,
+  oneOf,
   participants,
   transaction,
   vote,
@@ -30,12 +31,19 @@ import { hasJournalId } from './identity.js';
 import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import { resolveTwoPhaseOptions, type ResolvedTwoPhaseOptions, type TwoPhaseOptions } from './options.js';
 import { MAX_SETTLED, TwoPhaseParticipant } from './participant.js';
-import { initialTwoPhaseState, recordsOfTwoPhase, replayTwoPhase, type TwoPhaseState } from './state.js';
+import {
+  initialTwoPhaseState,
+  recordsOfTwoPhase,
+  replayTwoPhase,
+  twoPhaseOutcome,
+  type TwoPhaseState,
+} from './state.js';
 
 const transactions: Parse<string[]> = (value) => parseList(value, transaction, MAX_SETTLED);
+const outcome = /* @__PURE__ */ oneOf('committed', 'pending', 'unknown');
 const ATTEMPT = { transaction, attempt: count };
 
-const MESSAGE_PARSERS: ParsersByType<TwoPhaseMessage> = {
+const MESSAGE_PARSERS: ParsersByType<WithoutOptionalFields<TwoPhaseMessage>> = {
   prepare: { ...ATTEMPT, participants },
   vote: { ...ATTEMPT, vote },
   decision: { ...ATTEMPT, decision },
@@ -75,9 +83,11 @@ export function twoPhaseCommit(options: TwoPhaseOptions = {}): TwoPhaseCommit {
     initialState: initialTwoPhaseState,
     replay: replayTwoPhase,
     create: (_, state, identity) => new TwoPhaseMachine(resolved, state, identity),
-    parseMessage: (value) => parseKind(value, MESSAGE_PARSERS),
-    parseRecord: (value) => withOptional(parseKind(value, RECORD_PARSERS), value, { journal: count, usedLog: bool }),
+    parseMessage: (value) => withOptional(parseKind(value, MESSAGE_PARSERS), value, { outcome }),
+    parseRecord: (value) =>
+      withOptional(parseKind(value, RECORD_PARSERS), value, { journal: count, usedLog: bool, outcome: decision }),
     recordsOf: recordsOfTwoPhase,
+    outcome: twoPhaseOutcome,
     status: (state) => statusOf(waitingTransactions(state)),
   };
 }

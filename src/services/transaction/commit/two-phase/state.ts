@@ -1,6 +1,8 @@
 /** The state of a two-phase commit node, and its conversion to and from journal records. */
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { emptyHistory, findInHistory, historyEntries, addToHistory, type CommitHistory } from '../commit-history.js';
+import { outcomeOf, recordWitnessed } from '../outcomes.js';
+import type { CommitDecision } from '../participant.js';
 import { identityRecord, hasJournalId, USED_LOG_RECORD } from './identity.js';
 import type { Attempt, TwoPhaseRecord } from './messages.js';
 
@@ -14,6 +16,10 @@ export interface TwoPhaseCoordinatorEntry {
   waiting: readonly NodeId[];
   /** The participants that have voted yes. */
   prepared: readonly NodeId[];
+  /** Whether this attempt can no longer commit. */
+  isRefused?: boolean;
+  /** Whether this attempt timed out without ruling out that another attempt commits. */
+  isInconclusive?: boolean;
   /** Retry rounds since the phase began. Capped at 1 after the commit decision. */
   rounds: number;
 }
@@ -44,6 +50,8 @@ export interface TwoPhaseState {
   readonly joined: Record<string, TwoPhaseParticipantEntry>;
   /** The attempt numbers of the most recent transactions that were committed and have ended. */
   remembered: CommitHistory<number>;
+  /** The most recent commits that other nodes coordinated. */
+  witnessed?: CommitHistory<CommitDecision>;
   /** Whether the local participant has ever voted read-only. */
   votesReadOnly: boolean;
   /** The identity of this node's journal. */
@@ -80,7 +88,11 @@ export function replayTwoPhase(state: TwoPhaseState, record: TwoPhaseRecord): vo
     case 'forgotten':
       if (record.journal !== undefined) state.journal = record.journal;
       if (record.usedLog === true) state.usedLog = true;
-      for (const transaction of record.transactions) delete joined[transaction];
+      for (const transaction of record.transactions) {
+        if ((record.outcome ?? joined[transaction]?.phase) === 'committed')
+          recordWitnessed(state, transaction, 'committed');
+        delete joined[transaction];
+      }
       return;
     case 'read-only':
       state.votesReadOnly = true;
@@ -96,6 +108,9 @@ export function* recordsOfTwoPhase(state: TwoPhaseState): Generator<TwoPhaseReco
   for (const [transaction, attempt] of historyEntries(remembered)) {
     yield { type: 'ended', transaction, attempt };
   }
+  for (const [transaction, outcome] of historyEntries(state.witnessed)) {
+    yield { type: 'forgotten', transactions: [transaction], outcome };
+  }
   for (const [transaction, { phase, attempt, prepared }] of Object.entries(coordinated)) {
     if (phase === 'committing') yield { type: 'decided', transaction, attempt, participants: prepared };
   }
@@ -106,6 +121,12 @@ export function* recordsOfTwoPhase(state: TwoPhaseState): Generator<TwoPhaseReco
       yield { type: 'committed', transaction, attempt, coordinator, isAlone: participants.length === 1 };
     }
   }
+}
+
+/** The outcome of an open or finished transaction, if either role of this node knows it. */
+export function twoPhaseOutcome(state: TwoPhaseState, name: string): CommitDecision | undefined {
+  const isCommitting = state.coordinated[name]?.phase === 'committing' || state.joined[name]?.phase === 'committed';
+  return isCommitting ? 'committed' : outcomeOf(state, name);
 }
 
 /** Whether a decision log may have committed an attempt, even if this node no longer has the options for that log. */

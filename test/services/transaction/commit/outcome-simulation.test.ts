@@ -1,0 +1,15 @@
+import { expect, it } from 'vitest';
+import { budget, seedsFor } from '../../../support/budget.js';
+import { CONFIGURATIONS, OutcomeSimulation, type Configuration } from './outcome-simulation.js';
+
+it.each(Object.keys(CONFIGURATIONS) as Configuration[])(
+  'every answer of %s matches the data, with faults and retries on any node',
+  async (configuration) => {
+    for (const seed of seedsFor(2, 250)) {
+      const { committed, violations } = await new OutcomeSimulation(configuration, seed).run();
+      expect(violations, `seed ${seed}`).toEqual([]);
+      expect(committed).toBeGreaterThan(10);
+    }
+  },
+  budget(30_000, 600_000),
+);
