@@ -218,3 +218,12 @@ describe('a node that has reached maxTransactions', () => {
     expect(cluster.sent).toEqual([]);
   });
 });
+
+it('a node that took over keeps the transaction open until the original leader knows the decision', () => {
+  const cluster = clusterOf();
+  cluster.commit('a', ['b']);
+  cluster.settle(allBut('accepted'));
+  cluster.stop('a');
+  cluster.advance(1500);
+  expect([cluster.ends, openIn(cluster, 'b')]).toEqual([{ b: 'committed' }, [1]]);
+});

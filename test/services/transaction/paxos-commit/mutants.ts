@@ -4,7 +4,6 @@ const folder = 'services/transaction/paxos-commit';
 const roles = 'test/services/transaction/paxos-commit/roles.test.ts';
 const machine = 'test/services/transaction/paxos-commit/machine.test.ts';
 const explorer = 'test/services/transaction/paxos-commit/explorer.system.test.ts';
-const simulation = 'test/services/transaction/paxos-commit/simulation.test.ts';
 const costs = 'test/services/transaction/paxos-commit/costs.test.ts';
 
 /**
@@ -133,7 +132,7 @@ export const paxosCommitMutants: readonly Mutant[] = [
   },
   {
     name: 'Paxos Commit forgets a transaction before its leader has received the decision',
-    suite: simulation,
+    suite: machine,
     file: `${folder}/ending.ts`,
     find: 'new Set([...participants.filter((id) => !done.includes(id)), leader])',
     replace: 'new Set(participants.filter((id) => !done.includes(id)))',
