@@ -56,6 +56,15 @@ export function encode(option: string, name: string): string {
   return name.replace(/[^ -~]|[%':\\]/gu, (character) => (character === "'" ? '%27' : encodeURIComponent(character)));
 }
 
+/**
+ * Splits off the counter that a saga appends to the name of a repeated step, such as ` ~10.1`. The counter grows while
+ * the saga runs, so it must not count towards a length limit.
+ */
+export function splitCounter(branch: string): readonly [step: string, counter: string] {
+  const counter = / ~[\d.]{1,15}$/.exec(branch)?.[0] ?? '';
+  return [branch.slice(0, branch.length - counter.length), counter];
+}
+
 /** The reverse of {@link encode}. Returns a malformed string unchanged. */
 export function decode(text: string): string {
   return tryOrUndefined(() => decodeURIComponent(text)) ?? text;

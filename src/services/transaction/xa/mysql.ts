@@ -2,15 +2,24 @@
  * Prepared transaction branches on MariaDB and MySQL, using their `XA` statements. Each branch also inserts a row into
  * the fence table, which reveals its age and whether it has committed.
  */
+import { crc32 } from '../../../base/core/crc32.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
 import { warn } from '../../../base/core/report.js';
-import { decoder } from '../../../base/core/utf8.js';
+import { decoder, encoder } from '../../../base/core/utf8.js';
 import { withAutocommit } from '../../../io/sql/autocommit.js';
 import { fullReasonOf, preparedFaultOf } from '../../../io/sql/errors.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { lockTimeoutSql } from '../finish.js';
-import { alreadyPrepared, decode, encode, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
+import {
+  alreadyPrepared,
+  decode,
+  encode,
+  splitCounter,
+  type BranchId,
+  type PreparedBranch,
+  type XaEngine,
+} from './engine.js';
 import type { BranchBounds } from './pinned-connections.js';
 
 /** The `formatID` that marks this package's XA ids. Version 0.1.0 supports only this format. */
@@ -30,10 +39,31 @@ function xaIdOf({ coordinator, transaction, branch }: BranchId, format: number):
     `at most ${bytes} bytes in MariaDB and MySQL, where characters beyond ASCII take 6 or more`;
   if (global.length > MAX_BYTES)
     throw new InvalidOptionError('the id of the transaction', transaction, atMost(MAX_BYTES));
-  if (local.length > maxBranchBytes)
+  if (splitCounter(local)[0].length > maxBranchBytes)
     throw new InvalidOptionError('the name of the branch', branch, atMost(maxBranchBytes));
-  return `'${global}','${coordinator}:${local}',${format}`;
+  return `'${global}','${coordinator}:${local.length > maxBranchBytes ? abbreviate(branch) : local}',${format}`;
 }
+
+/** Starts an abbreviated branch name. `encode` never produces it. */
+const ABBREVIATED = '%#';
+
+/** Replaces the step's name with its checksum, which gives at most 27 bytes. The fence row has the full name. */
+function abbreviate(branch: string): string {
+  const [step, counter] = splitCounter(branch);
+  return `${ABBREVIATED}${crc32(encoder.encode(step)).toString(16)}${counter}`;
+}
+
+/** Restores an abbreviated name from the branch's uncommitted fence row. */
+async function expand(query: Query, table: string, id: BranchId): Promise<BranchId> {
+  if (!id.branch.startsWith(ABBREVIATED)) return id;
+  await query('SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED'); // for the next statement
+  const select = `SELECT branch FROM ${table} WHERE transaction_id = ? AND branch LIKE ?`;
+  const rows = await query(select, [id.transaction, `%${splitCounter(id.branch)[1]}`]);
+  const names = rows.map(({ branch }) => textOf(branch));
+  return { ...id, branch: names.find((name) => abbreviate(name) === id.branch) ?? id.branch };
+}
+
+const textOf = (value: unknown): string => (value instanceof Uint8Array ? decoder.decode(value) : String(value));
 
 /**
  * The XA engine for MariaDB and MySQL.
@@ -99,8 +129,9 @@ async function warnOfCrashRollback(query: Query): Promise<void> {
 async function list(query: Query, fenceTable: string): Promise<PreparedBranch[]> {
   const found: PreparedBranch[] = [];
   for (const row of await query('XA RECOVER').catch(rethrowRecoverError)) {
-    const id = parseRecoverRow(row);
-    if (id === null) continue;
+    const parsed = parseRecoverRow(row);
+    if (parsed === null) continue;
+    const id = await expand(query, fenceTable, parsed);
     const ageMs = await ageOf(query, fenceTable, id);
     if (ageMs !== null) found.push({ ...id, name: xaIdOf(id, Number(row['formatID'])), ageMs, tables: null });
   }
@@ -138,7 +169,7 @@ async function ageOf(query: Query, table: string, { transaction, branch }: Branc
 
 function parseRecoverRow({ formatID, gtrid_length, data }: Row): BranchId | null {
   if (![OWN_FORMAT, DEFAULT_FORMAT].includes(Number(formatID))) return null;
-  const text = data instanceof Uint8Array ? decoder.decode(data) : String(data);
+  const text = textOf(data);
   const [, coordinator, branch] = /^([\w-]{16,36}):([^:]+)$/.exec(text.slice(Number(gtrid_length))) ?? [];
   if (coordinator === undefined) return null; // other programs use the default format too
   return { coordinator, transaction: decode(text.slice(0, Number(gtrid_length))), branch: decode(branch!) };

@@ -7,16 +7,40 @@ import type { TransactionBounds } from '../../../io/sql/database.js';
 import { preparedFaultOf } from '../../../io/sql/errors.js';
 import { commandOf, type Row } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
-import { alreadyPrepared, decode, encode, IN_XA, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
+import {
+  alreadyPrepared,
+  decode,
+  encode,
+  IN_XA,
+  splitCounter,
+  type BranchId,
+  type PreparedBranch,
+  type XaEngine,
+} from './engine.js';
 
 /** The longest name that PostgreSQL allows for a prepared transaction. */
 const MAX_NAME_BYTES = 199;
 
-const NAME_PATTERN = /^quorate:([\w-]+):([^:]+):([^:]+)$/;
+const NAME_PATTERN = /^quorate:([\w-]+|~[A-Za-z\d+/]{22}):([^:]+):([^:]+)$/;
+
+/** Shortens a UUID by 13 bytes, as `~` and base64. Returns any other name unchanged. */
+function packUuid(name: string): string {
+  if (!/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(name)) return name;
+  return `~${btoa(name.replace(/-?(\w\w)/g, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)))).slice(0, 22)}`;
+}
+
+function unpackUuid(name: string): string {
+  if (!name.startsWith('~')) return name;
+  const hex = Array.from(atob(name.slice(1)), (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0')).join('');
+  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+}
 
 function nameOf({ coordinator, transaction, branch }: BranchId): string {
   const name = `quorate:${coordinator}:${encode('the id of the transaction', transaction)}:${encode('the name of the branch', branch)}`;
   if (name.length <= MAX_NAME_BYTES) return name;
+  // Recovery cannot read the rows of a prepared transaction, so the shorter name must be reversible.
+  const packed = name.replace(coordinator, packUuid);
+  if (Math.max(splitCounter(name)[0].length, packed.length) <= MAX_NAME_BYTES) return packed;
   const maxBytes = MAX_NAME_BYTES - `quorate:${coordinator}::`.length;
   throw new InvalidOptionError(
     'the transaction id plus the branch name',
@@ -98,5 +122,7 @@ function parsePreparedRow({ gid, age, tables }: Row): PreparedBranch[] {
   const [name, coordinator, transaction, branch] = NAME_PATTERN.exec(String(gid)) ?? [];
   if (name === undefined) return [];
   const names = { transaction: decode(transaction!), branch: decode(branch!) };
-  return [{ coordinator: coordinator!, ...names, name, ageMs: Number(age), tables: tables as readonly string[] }];
+  return [
+    { coordinator: unpackUuid(coordinator!), ...names, name, ageMs: Number(age), tables: tables as readonly string[] },
+  ];
 }

@@ -198,6 +198,19 @@ onDatabases(ALL_SERVERS, 'an XA branch', (here) => {
     await credit.cancel(long);
   });
 
+  it("lists and commits a branch whose name is too long only with a saga's counter", async () => {
+    const started = await start();
+    const bytes = (here.database.dialect === 'mysql' ? 63 : 189 - started.transaction.length) - coordinator.id.length;
+    const context = { ...started, branch: `${'ééé'.padEnd(bytes - 15, 'x')} ~1000000.12` };
+    await credit.run(context);
+    expect(await xa.prepared()).toMatchObject([{ coordinator: coordinator.id, branch: context.branch }]);
+    await credit.confirm(context);
+    expect(await balance()).toBe(110);
+    await expect(credit.run({ ...context, branch: `x${context.branch}` })).rejects.toMatchObject({
+      code: 'invalid-option',
+    });
+  });
+
   describe('recovery', () => {
     const recover = (options = {}) =>
       xa.recover({ store: coordinator.store, olderThanMs: 0, orphanAfterMs: 0, ...options });
