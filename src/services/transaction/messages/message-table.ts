@@ -8,7 +8,7 @@ import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
 import type { LogOptions } from '../../../base/core/report.js';
 import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import type { Database } from '../../../io/sql/database.js';
-import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.js';
+import { classifySqlError, fullReasonOf, hasCode } from '../../../io/sql/errors.js';
 import type { DriverQuery, Row } from '../../../io/sql/query.js';
 import { afterCommit } from '../../../io/sql/statements.js';
 import { scopeToCall } from '../../../io/sql/pool-share.js';
@@ -49,6 +49,8 @@ const MAX_LISTED_LENGTH = 4 * MAX_TEXT_LENGTH;
 export const NEVER = 8.64e15;
 
 export const COLUMNS = 'id, message_id, message_key, body, attempts, reason, due';
+
+const MYSQL_ACCESS_DENIED = 1142;
 
 const TRACE_COLUMN = 'traceparent text';
 
@@ -179,18 +181,34 @@ export class MessageTable {
     for (const listener of this.listeners) listener();
   };
 
-  /** Reads the next messages in `ranges`, skipping `busyGroups`: up to `limit` of each requested kind. */
+  /** The stored text of a message, if the transaction of `query` can see it. */
+  async textOf(query: DriverQuery, id: string): Promise<string | undefined> {
+    try {
+      const [row] = await this.run(query, `SELECT body FROM ${this.name} WHERE message_id = $1`, id);
+      return row && String(row['body']);
+    } catch (error) {
+      if (hasCode(error, MYSQL_ACCESS_DENIED)) return undefined; // adding messages needs only the INSERT privilege
+      throw error;
+    }
+  }
+
+  /**
+   * Reads the next messages in `ranges`: up to `limit` of each requested kind. Skips `busyGroups`, and messages whose
+   * text starts with one of `skippedPrefixes`.
+   */
   async take(
     ranges: readonly number[],
     busyGroups: readonly string[],
     limit: number,
     wanted: WantedKinds,
+    skippedPrefixes: readonly string[] = [],
   ): Promise<MessageBatch> {
     if (ranges.length === 0) return { fresh: [], retries: [] };
     const now = Math.floor(this.now());
     const group = this.order === 'keys' ? 'message_key' : 'message_id';
     const isFree =
       busyGroups.length === 0 ? '' : ` AND ${group} NOT IN (${busyGroups.map((_, i) => `$${i + 1}`).join(', ')})`;
+    const isNotSkipped = startsWithNone(skippedPrefixes, busyGroups.length + 1);
     const inRanges = `key_range IN (${ranges.join(', ')})`;
     const isDue = `due > 0 AND due <= ${now}`;
     const conditions = {
@@ -200,10 +218,10 @@ export class MessageTable {
           : `${isDue} AND attempts = 0 ORDER BY due`,
       retries: `${isDue}${this.order === 'keys' ? '' : ' AND attempts > 0'} ORDER BY attempts, due`,
     };
-    const select = `SELECT ${COLUMNS}${this.#traces ? ', traceparent' : ''} FROM ${this.name} WHERE ${inRanges}${isFree}`;
+    const select = `SELECT ${COLUMNS}${this.#traces ? ', traceparent' : ''} FROM ${this.name} WHERE ${inRanges}${isFree}${isNotSkipped}`;
     const kinds = (['fresh', 'retries'] as const).filter((kind) => wanted[kind]);
     const parts = kinds.map((kind) => `SELECT * FROM (${select} AND ${conditions[kind]} LIMIT ${limit}) AS ${kind}`);
-    const messages = await this.#select(parts.join(' UNION ALL '), ...busyGroups);
+    const messages = await this.#select(parts.join(' UNION ALL '), ...busyGroups, ...skippedPrefixes);
     const isRetry = ({ attempts, due }: StoredMessage): boolean => (this.order === 'keys' ? due : attempts) > 0;
     return {
       fresh: messages.filter((message) => !isRetry(message)).sort((a, b) => a.due - b.due || a.place - b.place),
@@ -344,6 +362,18 @@ export class MessageTable {
   protected run(query: DriverQuery, text: string, ...values: readonly unknown[]): Promise<readonly Row[]> {
     return statement(this.database.dialect, text)(query, ...values);
   }
+}
+
+/** SQL conditions that the body has none of the prefixes, which are the parameters from `firstParameter` on. */
+function startsWithNone(prefixes: readonly string[], firstParameter: number): string {
+  const byLength = new Map<number, string[]>();
+  for (const [index, prefix] of prefixes.entries()) {
+    const { length } = Array.from(prefix); // SQL counts code points
+    byLength.set(length, [...(byLength.get(length) ?? []), `$${firstParameter + index}`]);
+  }
+  return Array.from(byLength, ([length, list]) => ` AND SUBSTR(body, 1, ${length}) NOT IN (${list.join(', ')})`).join(
+    '',
+  );
 }
 
 /** Converts a message to the form that operators see. */

@@ -26,7 +26,11 @@ export interface NewNotice<Body = unknown> {
   readonly about: string;
   /** The content of the notification, sent as JSON. */
   readonly body: Body;
-  /** The notification's id. Adding a notification again with the same id does nothing. @defaultValue a random id */
+  /**
+   * The notification's id. Adding a notification again with the same id does nothing, so each receiver needs its own.
+   *
+   * @defaultValue a random id
+   */
   readonly id?: string;
 }
 
@@ -95,6 +99,9 @@ export interface NotificationRelayOptions extends RelayOptions {
  */
 export type SendNotice<Body = unknown> = (notice: Notice<Body>, options: { readonly signal: AbortSignal }) => unknown;
 
+/** The start of a stored notification, up to the character after its host, or after a `to` that is not a URL. */
+const HOST_PREFIX = /^\{"to":"(?:\w+:\/\/(?:[^"\\/?#]|\\.)+|(?:[^"\\]|\\.)+)./;
+
 /** The default delays between retries, which add up to about three days. */
 const DEFAULT_RETRY_DELAYS: Pauses = [
   ...[10 * SECOND, 30 * SECOND, 2 * MINUTE, 10 * MINUTE, 30 * MINUTE, HOUR, 2 * HOUR, 4 * HOUR],
@@ -106,6 +113,7 @@ const DEFAULT_RETRY_DELAYS: Pauses = [
  * notification is received. Notifications do not wait for each other, so a later one may arrive first. They are not
  * traced.
  *
+ * Hosts take turns, so the backlog of one does not delay the others.
  * A host whose last call took over a second gets an equal share of a relay's slots, and at most half. Hosts that time
  * out share the half that retries use. Waiting for a slot costs no attempt.
  */
@@ -140,7 +148,13 @@ export class Notifications {
     if (typeof to !== 'string' || to === '') throw new InvalidOptionError('to', to, 'a string, such as a URL');
     encodeMessageBody(body);
     const due = this.#table.now();
-    await this.#table.insert(query, { id, key: about, text: encodeMessageBody({ to, body }), due });
+    if (await this.#table.insert(query, { id, key: about, text: encodeMessageBody({ to, body }), due })) return id;
+    const stored = await this.#table.textOf(query, id);
+    if (stored !== undefined && (JSON.parse(stored) as NewNotice).to !== to) {
+      const problem = `${this.#table.name} has a notification with the same id for another receiver`;
+      const describe = (): string => `notification ${id} is not added: ${problem}; give each receiver its own id`;
+      this.#table.database.warnOnce(problem, 'invalid-option', describe);
+    }
     return id;
   }
 
@@ -171,6 +185,7 @@ export class Notifications {
         checkAnswer(answer, clock, warnOnce, `the send function of ${this.#table.name}`);
       },
       receiverOf: (message) => originOf(toStatus(message).to),
+      laneOf: ({ text }) => HOST_PREFIX.exec(text)?.[0] ?? text.slice(0, 100),
       finish: (messages) => this.#table.keep(messages),
       fail: async (message, error) => {
         const { isDead, backoffMs } = decideRetry(error, message.attempts + 1, retries);

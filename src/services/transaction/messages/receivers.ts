@@ -37,10 +37,17 @@ export class ReceiverTracker {
     if (slow.hasTimedOut) return takeRetrySlot() ? 0 : this.#timeoutMs;
     // Divide the slots evenly among the busy receivers, and keep one share free for the others.
     const share = Math.max(Math.floor(this.#concurrency / (this.#calls.size + 1)), 1);
-    if ((this.#calls.get(receiver) ?? 0) < share) return 0;
+    if ((this.#calls.get(receiver) ?? 0) < share || this.#hasSpareSlot(receiver, share)) return 0;
     // Stagger the delayed messages at the rate at which this receiver handles them. If all became due at once, most
     // would be delayed again, leaving slots idle in between.
     return slow.tookMs / share + (((slow.deferred++ * slow.tookMs) / share) % this.#timeoutMs);
+  }
+
+  /** Whether a receiver may take one of the slots that remain because the shares are rounded down. */
+  #hasSpareSlot(receiver: string, share: number): boolean {
+    if (this.#calls.size === 1 || this.#calls.get(receiver) !== share) return false;
+    const used = [...this.#calls.values()].reduce((sum, calls) => sum + calls);
+    return used >= share * this.#calls.size && used < this.#concurrency - share;
   }
 
   begin(receiver: string): void {

@@ -53,6 +53,11 @@ export interface RelayWork {
   readonly keepsOrder?: boolean;
   /** Identifies a message's receiver, if known. */
   readonly receiverOf?: ((message: StoredMessage) => string) | undefined;
+  /**
+   * A message's lane: a prefix of its stored text, so that a read can skip the lane. Lanes take turns. Only for tables
+   * whose messages are unordered.
+   */
+  readonly laneOf?: (message: StoredMessage) => string;
   /** Records that messages were sent. */
   finish(messages: readonly StoredMessage[]): Promise<void>;
   /** Records a failure, and schedules the retry. */
@@ -68,6 +73,12 @@ export interface RelayWork {
 
 /** How many messages are read, and deleted, at once. */
 const BATCH_SIZE = 100;
+
+/** How many messages the waiting lanes keep in memory together, and so the number of lanes that can take turns. */
+const MAX_READ_AHEAD = 1000;
+
+/** A search for other lanes scans the whole backlog, so the next waits `factor` times as long, and at least `minMs`. */
+const SEARCH_PAUSE = { factor: 20, minMs: 100 };
 
 /** How long a key keeps its slot while other keys wait, in milliseconds. */
 const TIME_SLICE_MS = 1000;
@@ -100,6 +111,7 @@ export class Relay implements AsyncDisposable {
   readonly #stuckKeys = new Set<string>();
   readonly #receivers: ReceiverTracker;
   #retriesReadAt = -Infinity;
+  #nextSearchAt = -Infinity;
   #readCount = 0;
   /** Whether there may be more messages than were read. */
   #hasMore = true;
@@ -232,6 +244,8 @@ export class Relay implements AsyncDisposable {
   /** Reads more messages if the queues have capacity. @returns whether the relay is idle */
   async #poll(): Promise<boolean> {
     await this.#renew();
+    const mayHideLanes = this.#work.laneOf !== undefined && !this.#scheduler.capacity.fresh;
+    if (mayHideLanes && this.#clock.now() >= this.#nextSearchAt) await this.#readAhead();
     // Reload retries that have been queued for long: other messages may have fewer failures, or an operator may have
     // dropped them.
     if (this.#clock.now() >= this.#retriesReadAt + this.#pollMs)
@@ -254,12 +268,47 @@ export class Relay implements AsyncDisposable {
     for (const message of fresh) this.#enqueue(message, readNumber, false);
     for (const message of retries) this.#enqueue(message, readNumber, true);
     this.#start();
+    if (this.#work.laneOf !== undefined && retries.length === BATCH_SIZE) {
+      const suspects = [...this.#groups.values()].filter(({ isSuspect }) => isSuspect);
+      await this.#readOtherLanes(new Set(suspects.map(({ lane }) => lane!)), true);
+    }
     return fresh.length + retries.length + busy.length === 0;
+  }
+
+  /** While the queue is full, reads the messages of lanes that wait behind the backlog in the table. */
+  async #readAhead(): Promise<void> {
+    const [lanes, ranges] = [this.#scheduler.waitingLanes, this.#leases.open];
+    // Queued messages would also delay the handover of their range to another relay.
+    const surplus = this.#scheduler.takeHealthy(
+      ({ key }, position) => position >= MAX_READ_AHEAD / lanes.length || !ranges.includes(rangeOf(key)),
+    );
+    for (const { key } of surplus) this.#groups.delete(key);
+    const startedAt = this.#clock.now();
+    const count = lanes.length < MAX_READ_AHEAD ? await this.#readOtherLanes(new Set(lanes), false) : 0;
+    if (count === BATCH_SIZE) return this.wake();
+    const now = this.#clock.now();
+    const pauseMs = Math.max(SEARCH_PAUSE.factor * (now - startedAt), SEARCH_PAUSE.minMs);
+    this.#nextSearchAt = now + Math.min(pauseMs, this.#ttlMs);
+  }
+
+  /** Queues a batch of first attempts or of retries from outside `lanes`. @returns the number of messages */
+  async #readOtherLanes(lanes: ReadonlySet<string>, retries: boolean): Promise<number> {
+    const busy = [...this.#groups.values()].filter(({ lane }) => !lanes.has(lane!)).map(({ key }) => key);
+    const wanted = { fresh: !retries, retries };
+    const batch = await this.#table.take(this.#leases.open, [...busy, ...this.#stuckKeys], BATCH_SIZE, wanted, [
+      ...lanes,
+    ]);
+    // A database with another character set may fail to skip a lane, whose messages may be queued already.
+    const messages = [...batch.fresh, ...batch.retries].filter((message) => !lanes.has(this.#work.laneOf!(message)));
+    for (const message of messages) this.#enqueue(message, this.#readCount, retries);
+    this.#start();
+    return messages.length;
   }
 
   #enqueue(message: StoredMessage, readNumber: number, isSuspect: boolean): void {
     const key = this.#table.groupOf(message);
-    const group = this.#groups.get(key) ?? { key, messages: [], read: readNumber, isSuspect };
+    const lane = this.#work.laneOf?.(message);
+    const group = this.#groups.get(key) ?? { key, lane, messages: [], read: readNumber, isSuspect };
     if (group.messages.push(message) > 1) return;
     this.#groups.set(key, group);
     this.#scheduler.add(group);
@@ -274,7 +323,8 @@ export class Relay implements AsyncDisposable {
   async #sendGroup(group: MessageGroup): Promise<void> {
     const { key, messages, read: readNumber } = group;
     const finished: Promise<void>[] = [];
-    const until = this.#clock.now() + TIME_SLICE_MS;
+    const startedAt = this.#clock.now();
+    const until = startedAt + TIME_SLICE_MS;
     do {
       const message = messages.shift()!;
       const maySend = !this.#closing.signal.aborted && this.#leases.has(rangeOf(key));
@@ -282,7 +332,7 @@ export class Relay implements AsyncDisposable {
       else messages.length = 0;
     } while (messages.length > 0 && (this.#clock.now() < until || !this.#scheduler.hasHealthyBacklog));
     await Promise.all(finished);
-    this.#scheduler.end(group);
+    this.#scheduler.end(group, this.#clock.now() - startedAt);
     if (messages.length > 0) this.#scheduler.add({ ...group, isSuspect: false });
     else this.#groups.delete(key);
     this.#start();
@@ -299,6 +349,9 @@ export class Relay implements AsyncDisposable {
         receiver === undefined ? 0 : this.#receivers.delayMs(receiver, () => this.#scheduler.markSuspect(group));
       if (delayMs > 0) await this.#write(() => this.#table.setAside(message, delayMs));
       else await this.#call(message, group.key, receiver);
+      // The receiver's slots would otherwise stay idle until the next poll.
+      if (delayMs > 0 && delayMs < this.#pollMs)
+        void sleepInBackground(this.#clock, Math.ceil(delayMs), this.#closing.signal).then(this.wake);
       return delayMs === 0;
     } catch (error) {
       await this.#write(() => this.#work.fail(message, error));

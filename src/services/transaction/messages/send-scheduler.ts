@@ -1,9 +1,12 @@
 /** Decides which messages a relay sends next, within its concurrency limit. */
+import { FairQueue } from './fair-queue.js';
 import type { StoredMessage } from './message-table.js';
 
 /** Messages in memory that are sent one after another. */
 export interface MessageGroup {
   readonly key: string;
+  /** Groups of different lanes take turns. */
+  readonly lane?: string | undefined;
   readonly messages: StoredMessage[];
   /**
    * The number of the table read that found these messages. Later reads skip this group's key, so the key may have more
@@ -21,9 +24,10 @@ export interface MessageGroup {
 export class SendScheduler {
   readonly #concurrency: number;
   readonly #maxSuspects: number;
-  readonly #healthy: MessageGroup[] = [];
-  readonly #suspects: MessageGroup[] = [];
-  readonly #sending = new Set<MessageGroup>();
+  readonly #healthy = new FairQueue<MessageGroup>();
+  readonly #suspects = new FairQueue<MessageGroup>();
+  /** The groups in flight, each with the queue that it came from. */
+  readonly #sending = new Map<MessageGroup, FairQueue<MessageGroup>>();
   #lastWasSuspect = false;
 
   constructor(concurrency: number) {
@@ -47,7 +51,17 @@ export class SendScheduler {
 
   /** Removes and returns the queued suspect groups. */
   takeSuspects(): readonly MessageGroup[] {
-    return this.#suspects.splice(0);
+    return this.#suspects.remove(() => true);
+  }
+
+  /** The lanes in which healthy groups are waiting for a slot. */
+  get waitingLanes(): readonly string[] {
+    return this.#healthy.lanes;
+  }
+
+  /** Removes and returns the queued healthy groups that match. */
+  takeHealthy(matches: (group: MessageGroup, positionInLane: number) => boolean): readonly MessageGroup[] {
+    return this.#healthy.remove(matches);
   }
 
   /** Assigns a slot to the next group, alternating between healthy and suspect groups. */
@@ -55,10 +69,11 @@ export class SendScheduler {
     if (this.#sending.size >= this.#concurrency) return undefined;
     const mayBeSuspect =
       !(this.#lastWasSuspect && this.hasHealthyBacklog) && this.#suspects.length > 0 && this.#hasSuspectSlot();
-    const group = (mayBeSuspect ? this.#suspects : this.#healthy).shift();
+    const queue = mayBeSuspect ? this.#suspects : this.#healthy;
+    const group = queue.shift();
     if (group === undefined) return undefined;
     this.#lastWasSuspect = mayBeSuspect;
-    this.#sending.add(group);
+    this.#sending.set(group, queue);
     return group;
   }
 
@@ -68,11 +83,12 @@ export class SendScheduler {
   }
 
   /** Frees a group's slot. */
-  end(group: MessageGroup): void {
+  end(group: MessageGroup, tookMs = 0): void {
+    this.#sending.get(group)?.end(group, tookMs);
     this.#sending.delete(group);
   }
 
   #hasSuspectSlot(): boolean {
-    return [...this.#sending].filter(({ isSuspect }) => isSuspect).length < this.#maxSuspects;
+    return [...this.#sending.keys()].filter(({ isSuspect }) => isSuspect).length < this.#maxSuspects;
   }
 }

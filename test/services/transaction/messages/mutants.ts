@@ -16,9 +16,9 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'an outbox reads only ids above the highest that it has seen',
     suite: outbox,
     file: `${folder}/message-table.ts`,
-    find: "const messages = await this.#select(parts.join(' UNION ALL '), ...busyGroups);",
+    find: "const messages = await this.#select(parts.join(' UNION ALL '), ...busyGroups, ...skippedPrefixes);",
     replace:
-      "const cursor = this as unknown as { seen?: number };\n    const messages = (await this.#select(parts.join(' UNION ALL '), ...busyGroups)).filter(({ rowId }) => rowId > (cursor.seen ?? 0));\n    cursor.seen = Math.max(cursor.seen ?? 0, ...messages.map(({ rowId }) => rowId));",
+      "const cursor = this as unknown as { seen?: number };\n    const messages = (await this.#select(parts.join(' UNION ALL '), ...busyGroups, ...skippedPrefixes)).filter(({ place }) => place > (cursor.seen ?? 0));\n    cursor.seen = Math.max(cursor.seen ?? 0, ...messages.map(({ place }) => place));",
   },
   {
     name: 'a relay takes keys that another relay holds',

@@ -1,5 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { beforeEach, expect, it } from 'vitest';
+import { resetWarnings } from '../../../../src/base/core/report.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import {
   Notifications,
@@ -8,8 +9,10 @@ import {
   type FailingMessage,
   type Notice,
 } from '../../../../src/entries/transaction.js';
+import { catchWarnings } from '../../../support/warnings.js';
 import type { DatabaseFixture } from '../databases.js';
-import { withClock } from '../intercept.js';
+import { intercept, withClock } from '../intercept.js';
+import { Latch } from '../latch.js';
 
 const DAY = 86_400_000;
 
@@ -99,6 +102,35 @@ export function notificationCases(fixture: DatabaseFixture): void {
     });
     await expect(failing).rejects.toThrow('no');
     expect(await notifications.about('order-7')).toHaveLength(1);
+  });
+
+  it('warns of a duplicate id only if its receiver differs', async () => {
+    resetWarnings();
+    const warnings = catchWarnings();
+    for (const id of ['paid', 'paid']) await add(id);
+    expect(warnings).toEqual([]);
+    await database.transaction((query) => notifications.add(query, { id: 'paid', about: 'a', to: 'bank', body: 1 }));
+    expect(warnings).toMatchObject([{ code: 'invalid-option' }]);
+  });
+
+  it("sends a notification ahead of another host's backlog, and each only once", async () => {
+    const [busy, quiet] = ['https://bü😀"y.example', 'https://bü😀"y.example.org'];
+    await database.transaction(async (query) => {
+      for (let n = 0; n < 105; n++) await notifications.add(query, { about: 'a', to: `${busy}/${n}`, body: n });
+      clock.advance(1);
+      await notifications.add(query, { about: 'a', to: quiet, body: 1 });
+    });
+    const [sent, readAhead] = [[] as string[], new Latch()];
+    const watched = intercept(
+      database,
+      (text, run) => run().finally(() => text.includes('SUBSTR') && readAhead.come()),
+      clock,
+    );
+    await using relay = new Notifications(watched, { table: `notices_${number}` }).relay(
+      ({ to }) => (sent.push(to), readAhead.comes),
+    );
+    await relay.idle();
+    expect([sent.length, sent.slice(0, 40).includes(quiet)]).toEqual([106, true]);
   });
 
   it('signs notifications according to Standard Webhooks', async () => {
