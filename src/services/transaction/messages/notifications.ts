@@ -114,6 +114,7 @@ const DEFAULT_RETRY_DELAYS: Pauses = [
  * traced.
  *
  * Hosts take turns, so the backlog of one does not delay the others.
+ *
  * A host whose last call took over a second gets an equal share of a relay's slots, and at most half. Hosts that time
  * out share the half that retries use. Waiting for a slot costs no attempt.
  */

@@ -86,7 +86,7 @@ const TIME_SLICE_MS = 1000;
 /**
  * Sends the messages of a table in the background: those of one key in order, each at least once. Relays of several
  * processes divide the keys among them. Busy keys take turns, and a relay keeps at most 100 messages in memory per
- * active key.
+ * active key. Beyond twice `concurrency` busy keys, further keys wait behind the older messages.
  *
  * Each poll reads the keys of all failing messages. In PostgreSQL, they must fit into one `jsonb` value (256 MB). In
  * SQLite, a process that freezes while it writes blocks all other writers.
