@@ -12,8 +12,9 @@ describe.each(grid)('notifications for $hosts hosts that answer in $callMs ms', 
   async function offer(webhooks: Webhooks, load: number): Promise<number> {
     const { traffic, received } = webhooks;
     const before = received.length;
+    let added = 0;
     const rate = { perSecond: (1000 * load * SLOTS) / callMs, durationMs: 10 * callMs };
-    const { offered } = await traffic.offer(rate, () => webhooks.add(Math.floor(traffic.random() * hosts)));
+    const { offered } = await traffic.offer(rate, () => webhooks.add(added++ % hosts));
     return (received.length - before) / Math.min(offered, 10 * SLOTS);
   }
 
