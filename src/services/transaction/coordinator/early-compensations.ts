@@ -36,6 +36,8 @@ export class EarlyCompensations {
   readonly #settings: CoordinatorSettings;
   readonly #host: CompensationHost;
   readonly #started = new Map<ExecutedStep, Compensation>();
+  /** How many of the first steps will never be due, so that a long saga does not check them again. */
+  #settledCount = 0;
 
   constructor(definition: AnySaga, ledger: SagaLedger, settings: CoordinatorSettings, host: CompensationHost) {
     this.#definition = definition;
@@ -47,9 +49,10 @@ export class EarlyCompensations {
   /** The failed steps to compensate before `next` runs. */
   dueBefore(next: ExecutedStep): ExecutedStep[] {
     const { steps } = this.#host;
-    const due = steps.filter(
-      (step) => needsEarlyCancel(step) && !this.#ledger.history.isFinished('cancel', step.label),
-    );
+    const isDue = (step: ExecutedStep): boolean =>
+      needsEarlyCancel(step) && !this.#ledger.history.isFinished('cancel', step.label);
+    while (steps[this.#settledCount]?.hasOutcome && !isDue(steps[this.#settledCount]!)) this.#settledCount++;
+    const due = steps.slice(this.#settledCount).filter(isDue);
     // After a timeout the compensation is likely to hang too, so a step that cannot be a retry does not wait for it.
     const mayBeRetryOf = (step: ExecutedStep): boolean => step.name === next.name || next.branch.cancel !== undefined;
     return due.filter((step) => steps.indexOf(step) < steps.indexOf(next) && (!hasTimeout(step) || mayBeRetryOf(step)));

@@ -100,6 +100,7 @@ class AppendPlan {
   /** The keys of the stored events, oldest first. */
   readonly #storedKeys: ReadonlySet<string>;
   readonly #plannedKeys = new Set<string>();
+  readonly #plannedNames = new Set<string>();
   readonly #records: StepRecord[] = [];
   readonly #isOpen: boolean;
   #nextSequence: number;
@@ -130,7 +131,8 @@ class AppendPlan {
     const { id, ageMs } = this.#transaction;
     if (!this.#isOpen) return this.#storedKeys.has(keyOf(name, send.event));
     const isSelected = this.#history.listenedNames.includes(name);
-    this.#isAwaited ||= this.#waits.some((wait) => (wait.events === undefined ? wait.name === name : isSelected));
+    // Any name wakes a `select`, because a new release may have added it.
+    this.#isAwaited ||= this.#waits.some((wait) => wait.events !== undefined || wait.name === name);
     const { queue, unread, wait } = this.#statusOf(name);
     const isExpected = isSelected || wait !== undefined;
     // Without an id, the answer depends on the events before it, so those must be stored first.
@@ -148,12 +150,14 @@ class AppendPlan {
     const untilAgeMs = wait?.untilAgeMs ?? Infinity;
     this.#isComplete = ageMs >= untilAgeMs; // the wait has timed out, so its marker comes first
     const sequence = this.#nextSequence++ || undefined;
+    const isBatched = this.#plannedNames.has(name) || undefined;
     const record = inSlot(
       queue.length + 1,
-      this.#isComplete ? { ageMs: untilAgeMs } : { ageMs, sequence, ...send.event },
+      this.#isComplete ? { ageMs: untilAgeMs } : { ageMs, sequence, isBatched, ...send.event },
     );
     this.#records.push({ name: slotName(name, queue.push(record)), value: JSON.stringify(record) });
     this.#plannedKeys.add(key);
+    this.#plannedNames.add(name);
     send.isWritten = true;
     return undefined;
   }

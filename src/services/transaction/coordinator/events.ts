@@ -38,9 +38,11 @@ export function queuesIn(records: readonly StepRecord[]): Map<string, StoredEven
     queues.get(name)![slot - 1] = event;
   }
   for (const queue of queues.values()) {
-    // The rest of a batch whose first event lost its slot to the closing marker was refused.
+    // The rest of a batch whose first event lost its slot to the closing marker was refused. A sender of 0.4.0 ignores
+    // the marker, so its events were accepted.
     const last = queue.findIndex((event) => event?.isLast);
-    if (last >= 0) queue.length = last + 1;
+    if (last >= 0)
+      for (let at = last + 1; at < queue.length; at++) if (queue[at]?.isBatched) queue[at] = CLOSING_MARKER;
   }
   return queues;
 }

@@ -298,6 +298,10 @@ export class Execution {
   readonly #callWait = (call: StepCall, request: Wait): void => {
     const step = this.#createStep(`${request.name} (${request.type})`, ignore, {});
     const wait = { ...request, step, promise: call.promise };
+    if (wait.type === 'select' && this.#ledger.history.hasOtherEvents(step.label, wait.events!)) {
+      const problem = `its function has changed, and ${step.label} began with other events; run it with the earlier function`;
+      return this.#isRewinding ? undefined : this.#needsAttention(problem);
+    }
     this.#waitSteps.set(step, wait);
     const { previous, isReplaced } = wait.type === 'event' ? this.waits.eventCalls.add(wait) : {};
     if (previous && isReplaced) {

@@ -11,9 +11,9 @@ import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { StoredResult } from './results.js';
 import type { StepDuty, Effect, StepProgress } from './step.js';
 
-/** A field of the first begin record, outcome or pause record of each run. */
+/** A field of the first begin record, outcome or pause record of each run, and of a claim that changes it. */
 export interface StoredTimeout {
-  /** The saga's `timeoutMs` when the transaction started, or `null` for none. Older coordinators do not store it. */
+  /** The transaction's timeout, or `null` for none. Older coordinators do not store it. */
   readonly sagaTimeoutMs?: number | null | undefined;
 }
 
@@ -70,6 +70,8 @@ export interface StoredEvent {
   readonly slot?: number | undefined;
   /** Marks the end of a queue that `closeInbox` has closed. */
   readonly isLast?: boolean;
+  /** Set if the same write also aimed at the slot before this one. */
+  readonly isBatched?: true | undefined;
 }
 
 /** One run of a saga's function, from its start or from `continueAsNew`. */
@@ -130,7 +132,7 @@ export class History {
    * such claim counts as one unanswered attempt.
    */
   readonly isStalled: boolean;
-  /** The saga's timeout when the transaction started, if it was stored. */
+  /** The transaction's timeout, if it was stored. */
   readonly timeoutMs: number | undefined;
   /** The event names that the saga has passed to `select`, in any run. */
   readonly listenedNames: string[] = [];
@@ -158,8 +160,11 @@ export class History {
     }
     for (const { order = 0 } of this.#outcomes.values()) this.lastOrder = Math.max(this.lastOrder, order);
     const stepRecords = [...this.#beginRecords.values(), ...this.#outcomes.values()];
-    const first = [...this.#pauses.values(), ...stepRecords].find(({ sagaTimeoutMs }) => sagaTimeoutMs !== undefined);
-    this.timeoutMs = first && (first.sagaTimeoutMs ?? Infinity);
+    const pauses = Array.from(this.#pauses, ([claim, { sagaTimeoutMs }]) => ({ claim, sagaTimeoutMs }));
+    const [latest] = [...stepRecords, ...pauses]
+      .filter(({ sagaTimeoutMs }) => sagaTimeoutMs !== undefined)
+      .sort((left, right) => right.claim! - left.claim!);
+    this.timeoutMs = latest && (latest.sagaTimeoutMs ?? Infinity);
     const claims = new Set(stepRecords.flatMap(({ claim }) => claim ?? []));
     this.hasGaps = new Set([...claims, ...this.#pauses.keys()]).size < token - this.run.firstToken;
     const lastPause = Math.max(0, ...this.#pauses.keys());
@@ -220,6 +225,13 @@ export class History {
     return [...this.#outcomes].flatMap(([label, { value }]) =>
       this.#beginRecords.get(label)?.wait?.events ? (value as EventRef[]) : [],
     );
+  }
+
+  /** Whether the records under this label belong to a `select` for other events. All selects share one name. */
+  hasOtherEvents(label: string, events: readonly string[]): boolean {
+    const [taken] = (this.#outcomes.get(label)?.value ?? []) as EventRef[];
+    const stored = taken ? [taken[0]] : this.#beginRecords.get(label)?.wait?.events;
+    return stored !== undefined && !stored.some((name) => events.includes(name));
   }
 
   /** The last slot that a wait for this event has taken, or 0. */

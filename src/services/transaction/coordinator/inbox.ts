@@ -67,7 +67,7 @@ export class SagaInbox {
   }
 
   isClosed(name: string): boolean {
-    return this.#queues.get(name)?.at(-1)?.isLast === true;
+    return this.#queues.get(name)?.some(({ isLast }) => isLast) === true;
   }
 
   /** The oldest event with one of these names that nobody has taken. */

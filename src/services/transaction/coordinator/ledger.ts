@@ -97,9 +97,12 @@ export class SagaLedger {
     this.token = history.token;
     this.history = new History(history);
     const { timeoutMs: storedMs = timeoutMs } = this.history;
+    // A process that only starts sagas may declare them without their options.
+    const isLeftToWorker = storedMs === Infinity && this.history.run.number === 1 && this.history.labels.length === 0;
     // Raising the timeout without a new version gives open transactions more time. Nothing shortens it.
-    this.timeoutMs = version === this.history.version ? Math.max(storedMs, timeoutMs) : storedMs;
-    this.#isTimeoutStored = this.history.timeoutMs !== undefined;
+    const sameVersionMs = isLeftToWorker ? timeoutMs : Math.max(storedMs, timeoutMs);
+    this.timeoutMs = version === this.history.version ? sameVersionMs : storedMs;
+    this.#isTimeoutStored = this.history.timeoutMs === this.timeoutMs;
     this.attempts = history.attempts;
     this.#settings = settings;
     this.#state = history.state;

@@ -61,22 +61,27 @@ export class RunSchedule {
 
   /** The pause record, which passes the progress of unfinished steps to the next claim. */
   pauseRecords(attempts: number): StepRecord[] {
-    const { token, history, hasProgress, ageMs } = this.#ledger;
+    const { token, history, hasProgress, ageMs, timeoutMs } = this.#ledger;
     if (history.isStalled && !hasProgress) return [];
     const open = this.#execution().steps.filter(({ hasOutcome }) => !hasOutcome);
-    const pause: PauseRecord = { attempts, steps: open.map((step) => [step.label, storedProgress(step, ageMs)]) };
+    const sagaTimeoutMs = (history.timeoutMs ?? timeoutMs) === timeoutMs ? undefined : timeoutMs;
+    const pause: PauseRecord = {
+      attempts,
+      sagaTimeoutMs,
+      steps: open.map((step) => [step.label, storedProgress(step, ageMs)]),
+    };
     return [{ name: `${PAUSE}${token}`, value: JSON.stringify(pause) }];
   }
 
-  /** The time until an unfinished step times out, or is due for a retry while a parallel wait is open. */
+  /** The time until an unfinished step times out, or is due for a retry while a parallel step or wait is open. */
   get untilStepIsDue(): number {
     const [{ steps, waits }, { ageMs }] = [this.#execution(), this.#ledger];
+    const open = this.#ledger.state === 'aborting' ? [] : steps.filter(({ hasOutcome }) => !hasOutcome);
     const dueOf = (step: ExecutedStep): number => {
       const { untilAgeMs, retryAtAgeMs = 0 } = step;
-      const isRetried = (hasTimeout(step) || !waits.isEmpty) && retryAtAgeMs > ageMs;
+      const isRetried = (hasTimeout(step) || !waits.isEmpty || open.length > 1) && retryAtAgeMs > ageMs;
       return Math.min((hasTimeout(step) ? untilAgeMs : null) ?? Infinity, isRetried ? retryAtAgeMs : Infinity);
     };
-    const open = this.#ledger.state === 'aborting' ? [] : steps.filter(({ hasOutcome }) => !hasOutcome);
     return Math.max(Math.ceil(Math.min(...open.map(dueOf)) - ageMs), 0);
   }
 

@@ -106,3 +106,18 @@ describe('a retrying step', () => {
     expect(scene.log).toEqual(['crm', 'ship at 300000']);
   });
 });
+
+describe('parallel steps that both retry', () => {
+  it('each keep their own backoff', async () => {
+    const limited = (name: string, retryAfterMs: number) => () => {
+      scene.log.push(name);
+      if (scene.clock.now() < retryAfterMs) throw Object.assign(new Error('status 429'), { retryAfterMs });
+    };
+    const definition = saga('s', (step) =>
+      Promise.all([step('crm', limited('crm', 60 * MINUTE)), step('ship', limited('ship', 5000))]),
+    );
+    await scene.open([definition]).start(definition, 't');
+    await scene.clock.run(MINUTE);
+    expect(scene.log).toEqual(['crm', 'ship', 'ship']);
+  });
+});

@@ -103,3 +103,45 @@ describe('an operator and a continueAsNew loop', () => {
     expect([await deploy(loop, 5), scene.log]).toEqual(['aborted', ['charge']]);
   });
 });
+
+describe('the timeout of a worker', () => {
+  const release = (version: number, minutes: number) =>
+    saga('s', (step) => step.sleep('wait', 6 * MINUTE), { version, timeoutMs: minutes * MINUTE });
+
+  it('applies if the process that started the saga declares none', async () => {
+    await scene.open([]).start(release(1, Infinity), 't', 1);
+    expect(await deploy(release(1, 2), 3)).toBe('aborted');
+  });
+
+  it('stays raised when a new version follows', async () => {
+    await deploy(release(1, 2), 1);
+    await deploy(release(1, 10), 2);
+    expect(await deploy(release(2, 10), 4)).toBe('committed');
+  });
+});
+
+describe('a release that changes a select without a new version', () => {
+  const release = (...selects: string[][]) =>
+    saga('s', async (step) => {
+      for (const events of selects) await step.select({ events, timeoutMs: 10 * MINUTE });
+      await step('ship', scene.logAction('ship'));
+    });
+
+  it('does not replay the event of another select, and can be aborted', async () => {
+    const web = scene.open([]);
+    await web.start(release(), 't', 1);
+    await web.send('t', 'ordered');
+    await deploy(release(['ordered'], ['paid']), 1);
+    await web.send('t', 'paid');
+    expect([await deploy(release(['checked'], ['paid']), 1), scene.log]).toEqual(['open', []]);
+    expect(scene.problems).not.toEqual([]);
+    await web.operator.abort('t');
+    expect(await deploy(release(['checked'], ['paid']), 1)).toBe('aborted');
+  });
+
+  it('wakes a waiting saga for an added name', async () => {
+    await deploy(release(['paid']), 1);
+    await scene.open([]).send('t', 'waived');
+    expect(await deploy(release(['paid', 'waived']), 1)).toBe('committed');
+  });
+});

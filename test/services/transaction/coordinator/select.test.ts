@@ -231,3 +231,21 @@ describe('send', () => {
     expect(scene.log).toEqual(['run', 'run']);
   });
 });
+
+describe('an event that a sender of 0.4.0 stores after closeInbox', () => {
+  it('is reported as unread', async () => {
+    await started(
+      saga('s', async (step) => {
+        await step.select({ events: ['paid'], timeoutMs: 0 });
+        await step.closeInbox();
+        await step.sleep('rest', MINUTE);
+      }),
+    );
+    const { token, steps } = (await scene.store.get('t'))!;
+    const marker = steps.find(({ value }) => value.includes('isLast'))!;
+    const value = JSON.stringify({ ageMs: 2000, result: '{}', id: 'payment-1', slot: 2 });
+    await scene.store.update('t', token, { steps: [{ name: `${marker.name} ~2`, value }] });
+    await scene.clock.run(2 * MINUTE);
+    expect(scene.problems).toEqual([expect.stringContaining('payment-1')]);
+  });
+});
