@@ -8,6 +8,8 @@ interface Lane<Queued> {
   running: number;
   /** The total duration of the lane's items. A new lane starts level with the least served lane. */
   usedMs: number;
+  /** Whether one of the lane's items has ended. */
+  hadTurn?: boolean;
 }
 
 /**
@@ -26,7 +28,10 @@ export class FairQueue<Queued extends Item> {
 
   push(item: Queued): void {
     if (!this.#lanes.has(item.lane)) {
-      const used = Array.from(this.#lanes.values(), ({ usedMs }) => usedMs);
+      const lanes = [...this.#lanes.values()];
+      // If new lanes inherited each other's start, a stream of them would starve a lane that has had a turn.
+      const served = lanes.filter(({ hadTurn }) => hadTurn === true);
+      const used = (served.length > 0 ? served : lanes).map(({ usedMs }) => usedMs);
       this.#lanes.set(item.lane, { queued: [], running: 0, usedMs: used.length === 0 ? 0 : Math.min(...used) });
     }
     this.#lanes.get(item.lane)!.queued.push(item);
@@ -49,6 +54,7 @@ export class FairQueue<Queued extends Item> {
   end(item: Queued, tookMs: number): void {
     const lane = this.#lanes.get(item.lane)!;
     lane.usedMs += tookMs;
+    lane.hadTurn = true;
     if (--lane.running + lane.queued.length === 0) this.#lanes.delete(item.lane);
   }
 
