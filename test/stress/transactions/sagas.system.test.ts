@@ -3,7 +3,11 @@ import { isThorough } from '../../support/budget.js';
 import { CALL_DURATIONS } from '../traffic/harness.js';
 import { FAULTS, SagaFleet } from './saga-fleet.js';
 
-const grid = CALL_DURATIONS.flatMap((stepMs) => (isThorough ? [2, 10] : [2]).map((workers) => ({ stepMs, workers })));
+// A scenario lasts 15 steps, which must span many of the 10 ms intervals in which wakes are batched.
+const durations = CALL_DURATIONS.map((ms) => Math.max(ms, 10));
+const grid = (isThorough ? durations : durations.slice(0, 2)).flatMap((stepMs) =>
+  (isThorough ? [2, 10] : [2]).map((workers) => ({ stepMs, workers })),
+);
 
 describe.each(grid)('$workers coordinators with steps of $stepMs ms', (options) => {
   it.each([0.2, 0.7])('run each step once and report nothing at %d times their capacity', async (load) => {
@@ -21,7 +25,8 @@ describe.each(grid)('$workers coordinators with steps of $stepMs ms', (options) 
   it.each(FAULTS)('continue while one has the fault %s, and recover within six leases', async (fault) => {
     const fleet = new SagaFleet(options);
     fleet.processes[0]!.fault = fault;
-    expect(await fleet.offer(0.4)).toBeGreaterThan(0.7);
+    // Slots stay idle between batches of wakes, which matters if steps are as short as that interval.
+    expect(await fleet.offer(0.4)).toBeGreaterThan(options.stepMs > 10 ? 0.7 : 0.5);
     const healed = Object.assign(fleet.processes[0]!, { fault: undefined });
     expect(await fleet.settle()).toBe(0);
     expect(fleet.repeats).toBeLessThan(5);

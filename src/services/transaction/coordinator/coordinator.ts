@@ -3,7 +3,7 @@
  * saga functions, and delivers the results to waiting callers.
  */
 import type { Cancel } from '../../../base/core/clock.js';
-import { ClosedError, InvalidOptionError } from '../../../base/core/errors.js';
+import { ClosedError, InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { checkSignal, holdProcess, waitAtMost } from '../../../base/waiting/index.js';
@@ -11,7 +11,7 @@ import { addWork, closeAfterDrain, drainBackground } from '../../../base/waiting
 import { checkName } from '../../../io/sql/table.js';
 import { storedName } from '../records.js';
 import { isLocal, type LocalStore, type TransactionHistory } from '../store/store.js';
-import { CHANGED, ENDED, wakeChannelOf, type WakeChannel } from '../store/wakes.js';
+import { CHANGED, ENDED, flushWakes, wakeChannelOf, type WakeChannel } from '../store/wakes.js';
 import { DeferredCreation } from './deferred-creation.js';
 import { recordSagaStart, startupEndFor } from './compat.js';
 import { needsAttentionError, rethrowToCaller } from './errors.js';
@@ -57,9 +57,6 @@ export interface WaitOptions {
 
 /** The maximum transactions that one poll claims. */
 const BATCH_SIZE = 200;
-
-/** How long `close` waits for its last wakes to be sent. */
-const FLUSH_MS = 250;
 
 /**
  * Opens a coordinator, which starts transactions and awaits their results. Call `work` to run them in this process.
@@ -377,7 +374,7 @@ export class Coordinator implements AsyncDisposable {
       do await this.#schedule.wait();
       while (!this.#isClosing && !this.#schedule.isDue);
     }
-    if (this.#wakes.flush) await waitAtMost({ clock, timeoutMs: FLUSH_MS }, this.#wakes.flush());
+    await flushWakes(this.#options.store, clock);
     releaseProcess();
   }
 
@@ -401,6 +398,7 @@ export class Coordinator implements AsyncDisposable {
   }
 
   readonly #storeFailed = (error: unknown): void => {
+    if (this.#isClosing && isQuorateError(error, 'closed')) return; // an app ends the last poll by closing the store
     const message = `the store of transactions does not answer: ${reasonOf(error)}`;
     if (this.#storeProblem !== message) this.#options.report.store(null, message, error);
     this.#storeProblem = message;
@@ -490,5 +488,6 @@ export class Coordinator implements AsyncDisposable {
   #pollIfSlotsFree(): void {
     const { clock, maxRunning } = this.#options;
     if (this.#mayHaveMoreDue && this.#runs.size <= maxRunning / 2) this.#schedule.pollAt(clock.now());
+    else if (this.#mayHaveMoreDue && this.#freeSlots > 0) this.#schedule.wake();
   }
 }

@@ -1,14 +1,35 @@
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import type { Database } from '../../../io/sql/database.js';
 import { listenerOf, type Listen } from '../../../io/sql/listen.js';
 import { poolOf } from '../../../io/sql/pools.js';
 import { WakeNotifier } from '../../../io/sql/wake-notifier.js';
 import type { TransactionStore } from './store.js';
-import { wakeChannels } from './wakes.js';
+import { wakeChannels, type WakeChannel } from './wakes.js';
+
+/** All tables of a pool share one notifier, and so one listening connection. */
+const notifiers = /* @__PURE__ */ sharedWeakMap<object, WakeNotifier>('sagaNotifiers');
 
 /** Sends a store's wakes through LISTEN/NOTIFY, if the database and its driver support that. */
 export function wakeByNotify(store: TransactionStore, database: Database, table: string, appListen?: Listen): void {
   if (database.dialect !== 'postgres') return;
-  const listen = appListen ?? listenerOf(poolOf(database));
-  // The channel omits the schema, which one process may name while another finds it on its search path.
-  if (listen !== undefined) wakeChannels.set(store, new WakeNotifier({ database, listen }, table.split('.').at(-1)!));
+  const pool = poolOf(database);
+  const listen = appListen ?? listenerOf(pool);
+  if (listen === undefined) return;
+  if (!notifiers.has(pool)) notifiers.set(pool, new WakeNotifier({ database, listen }, 'quorate_sagas'));
+  wakeChannels.set(store, tableChannel(notifiers.get(pool)!, table));
+}
+
+/** A message is `TABLE.SCHEMA.WAKE`. A table on the search path has an empty schema, which matches any other. */
+function tableChannel(notifier: WakeNotifier, table: string): WakeChannel {
+  const [name, schema = ''] = table.replaceAll('"', '').toLowerCase().split('.').reverse();
+  return {
+    announce: (wake) => notifier.announce([name, schema, wake].join('.')),
+    flush: () => notifier.flush(),
+    watchAll: (listener) =>
+      notifier.watchAll((message) => {
+        if (message === undefined) return listener();
+        const [toName, toSchema, ...wake] = message.split('.');
+        if (toName === name && (toSchema === schema || toSchema === '' || schema === '')) listener(wake.join('.'));
+      }),
+  };
 }

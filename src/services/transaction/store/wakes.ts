@@ -2,8 +2,9 @@
  * Wakes are hints between the coordinators of a store, which save the wait for the next poll. A wake may be lost or
  * repeated, so its receiver always reads the store.
  */
-import type { Cancel } from '../../../base/core/clock.js';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { sharedWeakMap } from '../../../base/core/copies.js';
+import { waitAtMost } from '../../../base/waiting/index.js';
 import { hasEnded, type TransactionChange, type TransactionStore } from './store.js';
 
 /** A wake is one of these prefixes and an id. `CHANGED`: the transaction is due, or has a record for its owner. */
@@ -29,6 +30,15 @@ export const wakeChannels = /* @__PURE__ */ sharedWeakMap<TransactionStore, Wake
 export function wakeChannelOf(store: TransactionStore): WakeChannel {
   if (!wakeChannels.has(store)) wakeChannels.set(store, localChannel());
   return wakeChannels.get(store)!;
+}
+
+/** How long closing waits for the last wakes to be sent. */
+const FLUSH_MS = 250;
+
+/** Sends a store's pending wakes. Call it before the store's connections close. */
+export async function flushWakes(store: TransactionStore, clock: Clock): Promise<void> {
+  const flushed = wakeChannels.get(store)?.flush?.();
+  if (flushed !== undefined) await waitAtMost({ clock, timeoutMs: FLUSH_MS }, flushed);
 }
 
 function localChannel(): WakeChannel {

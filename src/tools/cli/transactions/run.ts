@@ -1,4 +1,5 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { systemClock } from '../../../base/core/system.js';
 import { qualifierIn } from '../../../io/sql/locate.js';
 import { connect } from '../../../replication/state/node/connect.js';
 import type { ConnectStoreOptions } from '../../../services/coordination/node/member.js';
@@ -7,6 +8,7 @@ import { replicatedTransactions } from '../../../services/transaction/store/repl
 import { transactionState } from '../../../services/transaction/store/state.js';
 import type { TransactionHistory, TransactionStore } from '../../../services/transaction/store/store.js';
 import { TransactionTable } from '../../../services/transaction/store/table.js';
+import { flushWakes } from '../../../services/transaction/store/wakes.js';
 import { openMemberPart, openServerPart } from '../app.js';
 import { helpOf } from '../help.js';
 import type { Streams } from '../shell.js';
@@ -44,6 +46,7 @@ export async function runTransactionCommand(command: TransactionCommand, { out }
       cause: error,
     });
   } finally {
+    await flushWakes(store, systemClock);
     await close();
   }
 }

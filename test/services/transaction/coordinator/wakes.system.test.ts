@@ -1,11 +1,13 @@
 import pg from 'pg';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openApp } from '../../../../src/entries/app.js';
 import { postgresDatabase } from '../../../../src/entries/sql.js';
 import { openCoordinator, TransactionTable } from '../../../../src/entries/transaction.js';
+import { wakeChannelOf } from '../../../../src/services/transaction/store/wakes.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { postgresUrl, startPostgres } from '../../../support/servers/postgres.js';
-import { expectWakes, RARE_POLLS } from './wake-cases.js';
+import { quorate } from '../../../tools/cli/transaction-command-cases.js';
+import { approval, expectWakes, RARE_POLLS } from './wake-cases.js';
 
 describe.runIf(isInstalled('postgres'))('on PostgreSQL', () => {
   it('an app and a coordinator on its table wake each other', async () => {
@@ -18,5 +20,25 @@ describe.runIf(isInstalled('postgres'))('on PostgreSQL', () => {
     await expectWakes(app.sagas, worker, async () => {});
     await store.create({ id: 'open', name: 'other', input: '', dueInMs: 0 });
     expect(await store.endedAmong(['first', 'open', 'unknown'])).toEqual(['first']);
+  });
+
+  it('the tables of a pool listen on one connection, and get only their own wakes from the CLI', async () => {
+    const server = await startPostgres();
+    const url = postgresUrl(server.port);
+    const pool = new pg.Pool({ connectionString: url }).on('error', () => {});
+    onTestFinished(() => pool.end().then(() => server.stop()));
+    const watch = (table: string) => {
+      const [store, onWake] = [new TransactionTable(postgresDatabase(pool), { table }), vi.fn()];
+      onTestFinished(wakeChannelOf(store).watchAll(onWake));
+      return { store, onWake };
+    };
+    const [own, ...others] = [watch('public.a'), watch('tenant.a'), watch('b')];
+    await own.store.createTables();
+    await own.store.create({ id: 'x', name: approval.name, input: '', dueInMs: 0 });
+    for (const { onWake } of [own, ...others]) await vi.waitFor(() => expect(onWake).toHaveBeenCalled(), 10_000);
+    await quorate('abort', 'x', '--database', url, '--table', 'public.a');
+    await vi.waitFor(() => expect(own.onWake).toHaveBeenCalledWith('changed x'), 10_000);
+    expect((await pool.query("SELECT 1 FROM pg_stat_activity WHERE query LIKE 'LISTEN%'")).rowCount).toBe(1);
+    for (const { onWake } of others) expect(onWake).not.toHaveBeenCalledWith('changed x');
   });
 });

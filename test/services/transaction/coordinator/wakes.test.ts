@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { ClosedError } from '../../../../src/entries/core.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import {
   MemoryTransactionStore,
@@ -90,4 +91,26 @@ it('a coordinator that stays full is reported once, and only while work is overd
   await clock.run(300_000);
   expect(onError).toHaveBeenCalledOnce();
   expect(onError.mock.calls[0]![0]).toMatchObject({ code: 'needs-attention' });
+});
+
+it('a backlog uses the free slots at once while long sagas hold most of them', async () => {
+  const { clock, store, open, sleep } = setup();
+  const sagas = open({ maxRunning: 4 });
+  const timed = saga('timed', (step, ms: number) => step('work', () => sleep(ms), { pivot: true }));
+  sagas.work([timed]);
+  for (let index = 0; index < 13; index++) await sagas.start(timed, `${index}`, index < 3 ? 900 : 20);
+  await clock.run(500);
+  expect(await store.list()).toHaveLength(3);
+});
+
+it('a poll that ends because the store closed after the coordinator is not reported', async () => {
+  const { clock, store, open, sleep } = setup();
+  const onError = vi.fn();
+  vi.spyOn(store, 'claim').mockImplementation(() =>
+    sleep(100).then(() => Promise.reject(new ClosedError('the store'))),
+  );
+  const sagas = open({ transactions: [order], onError });
+  await clock.run(10);
+  await drive(clock, sagas.close(), 100);
+  expect(onError).not.toHaveBeenCalled();
 });
