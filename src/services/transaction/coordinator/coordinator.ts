@@ -455,19 +455,21 @@ export class Coordinator implements AsyncDisposable {
     const ended = running.then((end) => {
       if (this.#runs.get(id)?.run === run) this.#runs.delete(id);
       if (end.type === 'lost' && (creation?.isOurs ?? true)) void reportLostLease(this.#options, history);
-      this.#onRunEnded(id, end);
+      this.#onRunEnded(history, end);
     });
     this.#runs.set(id, { run, saga, ended });
   }
 
-  #onRunEnded(id: string, end: RunEnd): void {
+  #onRunEnded({ id, token }: TransactionHistory, end: RunEnd): void {
     const { clock, report } = this.#options;
     if (end.type === 'ended') {
+      const isLocalCall = token === 1 && this.#waiters.has(id); // it began here, so its caller needs no wake
       this.#waiters.settle({ id, ...end });
-      this.#wakes.announce(ENDED + id);
+      if (!isLocalCall) this.#wakes.announce(ENDED + id);
     }
     if (end.type === 'left') this.#wakes.announce(CHANGED + id);
-    if (this.#wokenRuns.delete(id) && end.type !== 'ended') this.#schedule.wake();
+    const needsNoWake = end.type === 'ended' || (end.type === 'waits' && end.dueInMs === 0);
+    if (this.#wokenRuns.delete(id) && !needsNoWake) this.#schedule.wake();
     if (end.type === 'waits') {
       this.#schedule.pollWhenDue(end.dueInMs);
       const { problem } = end;
