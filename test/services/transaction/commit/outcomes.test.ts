@@ -85,3 +85,20 @@ it("the outcomes of other nodes' transactions are bounded, and do not evict a no
     'committed',
   ]);
 });
+
+it('a retry on a coordinator of 0.4.0, which ignores the outcome in a vote, learns of the commit', async () => {
+  const protocol = twoPhaseCommit();
+  const { cluster } = await afterCommit(protocol);
+  const parseMessage = (value: unknown) => protocol.parseMessage({ ...(value as object), outcome: undefined });
+  const old = await cluster.open('old', { protocol: { ...protocol, parseMessage } });
+  expect(await cluster.within(100, old.commit('t', participants))).toBe('committed');
+});
+
+it('a no from a former read-only voter aborts without waiting for a slow participant', async () => {
+  const { cluster, c } = await afterCommit(twoPhaseCommit());
+  cluster.ledgers.a!.vote = 'read-only';
+  await cluster.within(5000, c.commit('u', participants));
+  cluster.ledgers.a!.vote = 'no';
+  cluster.ledgers.b!.prepare = never as never;
+  expect(await cluster.within(1100, c.commit('v', participants))).toBe('aborted');
+});

@@ -181,7 +181,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
       if (phase === 'recording') continue;
       if (phase === 'committing')
         for (const id of waiting) this.#sendDecision(id, { transaction, attempt }, 'committed');
-      else if (rounds < maxRounds) this.#askForVotes({ transaction, attempt }, participants, waiting);
+      else if (rounds < maxRounds) this.#askAgain(transaction, entry);
       else if (participants.length > 1) this.#timeOut(transaction, entry);
       else this.#remove(transaction); // the sole participant may have committed, so the caller's outcome is unknown
     }
@@ -225,11 +225,15 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
 
   /** Aborts after the vote timeout. Without a yes, it first gives the participants one round to confirm the abort. */
   #timeOut(transaction: string, entry: TwoPhaseCoordinatorEntry): void {
-    const { attempt, participants, prepared, waiting } = entry;
-    if (prepared.length > 0 || entry.isInconclusive) return this.#abort(transaction, entry);
+    if (entry.prepared.length > 0 || entry.isInconclusive) return this.#abort(transaction, entry);
     entry.isRefused = true;
     entry.isInconclusive = true;
-    for (const id of waiting) this.#sendDecision(id, { transaction, attempt }, 'aborted');
+    this.#askAgain(transaction, entry);
+  }
+
+  /** Repeats the vote request. A refused attempt is aborted first, so that a slow participant answers immediately. */
+  #askAgain(transaction: string, { attempt, participants, waiting, isRefused }: TwoPhaseCoordinatorEntry): void {
+    if (isRefused) for (const id of waiting) this.#sendDecision(id, { transaction, attempt }, 'aborted');
     this.#askForVotes({ transaction, attempt }, participants, waiting);
   }
 

@@ -18,7 +18,7 @@ export type TwoPhaseMessage =
       readonly type: 'vote';
       readonly vote: Vote;
       /**
-       * Set if a `no` refuses only this attempt. `committed`: another attempt has committed. `pending`: another attempt may
+       * Set if only this attempt is declined. `committed`: another attempt has committed. `pending`: another attempt may
        * still commit. `unknown`: the sender may have voted read-only in another attempt.
        */
       readonly outcome?: 'committed' | 'pending' | 'unknown';

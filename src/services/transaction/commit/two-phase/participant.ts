@@ -42,7 +42,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     } else if (entry?.phase === 'committed' && participants.length === 1) {
       this.effects.send(coordinator, { type: 'committed', transaction, attempt: entry.attempt });
     } else if (entry?.attempt !== attempt || entry.phase === 'refused' || entry.phase === 'aborted') {
-      this.#voteNo(coordinator, { transaction, attempt });
+      this.#declineAttempt(coordinator, { transaction, attempt });
     } else if (entry.phase === 'prepared') {
       this.effects.send(coordinator, { type: 'vote', transaction, attempt, vote: 'yes' });
     }
@@ -67,7 +67,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     } else {
       entry.phase = 'aborted';
       this.#end(transaction, entry, 'aborted');
-      return this.#voteNo(coordinator, { transaction, attempt });
+      return this.#declineAttempt(coordinator, { transaction, attempt });
     }
     this.effects.send(coordinator, { type: 'vote', transaction, attempt, vote });
   }
@@ -199,9 +199,11 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   }
 
   /** Refuses an attempt, and tells its coordinator if the transaction may commit all the same. */
-  #voteNo(coordinator: NodeId, refused: Attempt): void {
+  #declineAttempt(coordinator: NodeId, refused: Attempt): void {
     const outcome = this.#outcomeOfOtherAttempts(coordinator, refused);
-    this.effects.send(coordinator, { type: 'vote', ...refused, vote: 'no', ...(outcome && { outcome }) });
+    // Version 0.4.0 ignores `outcome`, and would answer `aborted` after a `no`.
+    const vote = outcome === 'committed' ? 'read-only' : 'no';
+    this.effects.send(coordinator, { type: 'vote', ...refused, vote, ...(outcome && { outcome }) });
   }
 
   /** Returns `undefined` if no other attempt can commit once `coordinator` has aborted this one. */
