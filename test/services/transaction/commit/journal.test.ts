@@ -60,3 +60,17 @@ it('the record of a manually settled transaction survives a checkpoint and a res
   const again = await recover(new MemoryJournal({ store }), protocol, 'a');
   expect(again.opened.settlements.get('t')).toEqual(settlement);
 });
+
+it('a checkpoint keeps a commit that finishes while the checkpoint is written', async () => {
+  const [protocol, journal]: [AnyCommitProtocol, MemoryJournal] = [twoPhaseCommit(), new MemoryJournal()];
+  const checkpoint = vi.spyOn(journal, 'checkpoint').mockImplementation(() => new Promise(() => {}));
+  const { opened, state } = await recover(journal, protocol, 'a');
+  const end = (transaction: string) => protocol.replay(state, { type: 'ended', transaction, attempt: 1 });
+  for (let i = 0; i < 1000; i++) end(`t${i}`.padEnd(128, '-'));
+  protocol.replay(state, { type: 'decided', transaction: 'finishing', attempt: 1, participants: ['b'] });
+  while (checkpoint.mock.calls.length === 0) await opened.append([new Uint8Array(500_000)]);
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of checkpoint.mock.calls[0]![1]) if (chunks.push(chunk) === 1) end('finishing');
+  expect(chunks.length).toBeGreaterThan(1);
+  expect(Buffer.concat(chunks).includes('finishing')).toBe(true);
+});

@@ -302,3 +302,43 @@ it('a three-phase participant that is polled before the vote request arrives ref
   participant.restart();
   expect(participant.receive('c', 'prepare')).toEqual(['c: standing aborted']);
 });
+
+it.each([twoPhaseCommit(), threePhaseCommit()])('a coordinator of $name waits for a pending attempt', (protocol) => {
+  const coordinator = machineOf(protocol, 'c');
+  coordinator.command('commit');
+  for (const id of participants)
+    expect(coordinator.receive(id, 'vote', { vote: 'no', outcome: 'pending' })).toEqual([]);
+});
+
+describe('with several attempts in two-phase commit', () => {
+  it('a coordinator aborts if no participant knows of a commit', () => {
+    const coordinator = machineOf(twoPhaseCommit(), 'c');
+    coordinator.command('commit');
+    const effects = participants.map((id) => coordinator.receive(id, 'vote', { vote: 'no', outcome: 'unknown' }));
+    expect(effects).toEqual([[], [], ['decided aborted']]);
+  });
+
+  it.each(['decision', 'ask'])('a late `%s` does not abort a finished commit', (type) => {
+    const participant = preparedParticipant(twoPhaseCommit());
+    participant.receive('c', 'decision', committed);
+    participant.command('ended');
+    participant.receive('c', 'settled', { transactions: ['t'] });
+    expect(participant.receive('b', type, { ...aborted, attempt: 3 })).toEqual([]);
+  });
+
+  it('a participant does not remember a refused transaction as committed', () => {
+    const participant = machineOf(twoPhaseCommit(), 'a');
+    participant.receive('b', 'ask');
+    participant.command('ended');
+    participant.receive('c', 'settled', { transactions: ['t'] });
+    expect(participant.checkpoint()).toEqual([]);
+    participant.restart();
+    expect(participant.checkpoint()).toEqual([]);
+  });
+
+  it('a node that is still preparing an earlier attempt does not answer a retry', () => {
+    const node = machineOf(twoPhaseCommit(), 'a');
+    node.receive('a', 'prepare', { attempt: 1 });
+    expect(node.command('commit')).toEqual(['b: prepare', 'd: prepare']);
+  });
+});

@@ -102,3 +102,11 @@ it('a no from a former read-only voter aborts without waiting for a slow partici
   cluster.ledgers.b!.prepare = never as never;
   expect(await cluster.within(1100, c.commit('v', participants))).toBe('aborted');
 });
+
+it('an acceptor of Paxos Commit remembers an abort that a ballot chose', async () => {
+  const { cluster, c, d } = await afterCommit(paxosCommit({ acceptors: ['a', 'b', 'c'] }));
+  cluster.ledgers.a!.prepare = (() =>
+    new Promise((resolve) => cluster.clock.after(6000, () => resolve('yes')))) as never;
+  expect(await cluster.within(20_000, d.commit('u', participants))).toBe('aborted');
+  expect(await c.outcome('u')).toBe('aborted');
+});
