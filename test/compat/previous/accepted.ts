@@ -249,4 +249,15 @@ export const ACCEPTED: readonly Accepted[] = [
       },
     ],
   },
+  {
+    change: 'The compensations after an abort start at once, instead of at the next poll.',
+    reason: 'internal or wording',
+    tests: [
+      {
+        file: 'services/transaction/coordinator/waits.test.ts',
+        name: 'an abort by the operator does not resolve until a step that is about to start has been called',
+        failsWith: "expected [ 'reserve', 'aborted', 'release' ]",
+      },
+    ],
+  },
 ];

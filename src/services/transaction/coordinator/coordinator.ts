@@ -468,8 +468,7 @@ export class Coordinator implements AsyncDisposable {
       if (!isLocalCall) this.#wakes.announce(ENDED + id);
     }
     if (end.type === 'left') this.#wakes.announce(CHANGED + id);
-    const needsNoWake = end.type === 'ended' || (end.type === 'waits' && end.dueInMs === 0);
-    if (this.#wokenRuns.delete(id) && !needsNoWake) this.#schedule.wake();
+    if (this.#wokenRuns.delete(id) && end.type !== 'ended') this.#schedule.wake();
     if (end.type === 'waits') {
       this.#schedule.pollWhenDue(end.dueInMs);
       const { problem } = end;

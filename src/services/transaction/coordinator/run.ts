@@ -95,7 +95,12 @@ export class SagaRun {
   /** The names of the records that this run must be notified of: the awaited events, and an operator's abort. */
   get wakeOn(): readonly string[] {
     const { wakeOn } = this.#execution.waits;
-    return this.#mayBeAborted ? [...wakeOn, ABORT] : wakeOn;
+    // A short run notices an abort at its next write, so it costs no query.
+    return this.#mayBeAborted && this.#isLong ? [...wakeOn, ABORT] : wakeOn;
+  }
+
+  get #isLong(): boolean {
+    return this.#ledger.ageMs - this.#claimedAtAgeMs >= Math.min(this.#settings.pollMs, MAX_IN_MEMORY_WAIT_MS);
   }
 
   get #mayBeAborted(): boolean {
@@ -339,8 +344,7 @@ export class SagaRun {
 
   /** False for a short run that shows no sign of events. Most sagas are like that, and are spared a read at their end. */
   get #mayHaveEvents(): boolean {
-    const isLong = this.#ledger.ageMs - this.#claimedAtAgeMs >= MAX_IN_MEMORY_WAIT_MS;
-    return isLong || this.#wasNotified || this.#execution.waits.involvesEvents;
+    return this.#isLong || this.#wasNotified || this.#execution.waits.involvesEvents;
   }
 
   async #continue(continuation: Continuation, finished: FinishResult): Promise<RunEnd> {

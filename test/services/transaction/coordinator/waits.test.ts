@@ -318,7 +318,7 @@ describe('an abort by the operator', () => {
       scene.store.update(id, token, change).finally(delay(change.state === 'open' ? 100 : 0));
     const { operator } = await start(order, {}, { store: { ...dyingStore(scene.store, Infinity), update } });
     await scene.settle(operator.abort('t').then(scene.logAction('aborted')));
-    expect(scene.log).toEqual(['reserve', 'aborted']);
+    expect(scene.log).toEqual(['reserve', 'aborted', 'release']);
   });
 
   it('is not delayed by a sleep that starts concurrently', async () => {
