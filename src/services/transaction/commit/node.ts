@@ -175,8 +175,9 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   }
 
   /**
-   * Looks up how a transaction ended, without starting it or contacting other nodes. A node knows at least the last
-   * 10,000 commits in which it voted yes, and the last 10,000 results of its `commit` since it opened.
+   * Looks up how a transaction ended, without starting it or contacting other nodes. A node knows the commits in which
+   * it voted yes, among its last 10,000 transactions in any role. It also knows the last 10,000 results of its `commit`
+   * since it opened, so call this before a late retry, which can wrongly return `aborted`.
    *
    * @returns `unknown` if the transaction is undecided, or this node has no record of it. It may have committed
    * @throws InvalidOptionError
