@@ -8,7 +8,7 @@ import { finishSteps, type FinishResult } from './finish.js';
 import type { SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { AnySaga } from './saga.js';
-import { GRACE_MS, hasTimeout, type ExecutedStep } from './step.js';
+import { GRACE_MS, hasTimeout, MAX_IN_MEMORY_WAIT_MS, type ExecutedStep } from './step.js';
 import { needsEarlyCancel } from './unfinished-steps.js';
 
 /** The parts of an `Execution` that compensations use. */
@@ -36,6 +36,7 @@ export class EarlyCompensations {
   readonly #settings: CoordinatorSettings;
   readonly #host: CompensationHost;
   readonly #started = new Map<ExecutedStep, Compensation>();
+  readonly #runningSince = new Map<ExecutedStep, number>();
   /** How many of the first steps will never be due, so that a long saga does not check them again. */
   #settledCount = 0;
 
@@ -46,13 +47,28 @@ export class EarlyCompensations {
     this.#host = host;
   }
 
-  /** The failed steps to compensate before `next` runs. */
-  dueBefore(next: ExecutedStep): ExecutedStep[] {
+  /** Whether a compensation is slow, and so keeps the saga from being suspended. */
+  get isSlow(): boolean {
+    return [...this.#runningSince.values()].some((since) => this.#ledger.ageMs - since >= MAX_IN_MEMORY_WAIT_MS);
+  }
+
+  #due(): ExecutedStep[] {
     const { steps } = this.#host;
     const isDue = (step: ExecutedStep): boolean =>
       needsEarlyCancel(step) && !this.#ledger.history.isFinished('cancel', step.label);
     while (steps[this.#settledCount]?.hasOutcome && !isDue(steps[this.#settledCount]!)) this.#settledCount++;
-    const due = steps.slice(this.#settledCount).filter(isDue);
+    return steps.slice(this.#settledCount).filter(isDue);
+  }
+
+  /** Starts compensations beside a wait. Left until the saga is suspended, a slow one would delay the end of the wait. */
+  startDue(): void {
+    for (const step of this.#due())
+      if (!hasTimeout(step) && !this.#started.has(step)) this.#started.set(step, this.#start(step));
+  }
+
+  /** The failed steps to compensate before `next` runs. */
+  dueBefore(next: ExecutedStep): ExecutedStep[] {
+    const [{ steps }, due] = [this.#host, this.#due()];
     // After a timeout the compensation is likely to hang too, so a step that cannot be a retry does not wait for it.
     const mayBeRetryOf = (step: ExecutedStep): boolean => step.name === next.name || next.branch.cancel !== undefined;
     return due.filter((step) => steps.indexOf(step) < steps.indexOf(next) && (!hasTimeout(step) || mayBeRetryOf(step)));
@@ -79,7 +95,9 @@ export class EarlyCompensations {
     const [ledger, { promise: result, resolve }] = [this.#ledger, deferred<FinishResult | undefined>()];
     const compensate = async (): Promise<void> => {
       await ledger.flush(); // once its failure is stored, the step cannot run again
+      this.#runningSince.set(step, ledger.ageMs);
       const finished = await this.#undo(step, this.#host.signal);
+      this.#runningSince.delete(step);
       ledger.addMarks(finished.done);
       resolve(finished);
     };

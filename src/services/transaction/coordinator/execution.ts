@@ -141,6 +141,8 @@ export class Execution {
    * meanwhile.
    */
   interrupt(interruption: Interruption): void {
+    // A function that has returned in time commits, however long a compensation takes.
+    if (interruption.type === 'overdue' && this.#output !== null && !this.#awaitsStep) return;
     const previous = this.#interruption;
     if (this.#hasEnded || (previous !== null && (previous.type !== 'pause' || interruption.type === 'pause'))) return;
     this.#interruption = interruption;
@@ -380,6 +382,7 @@ export class Execution {
       else if (this.#checkSamePath(step)) {
         const isDeciding = isPivot(step) && this.#ledger.state === 'open' && !this.isAtPivot;
         if (isDeciding && this.steps.some(isHeld)) await collectVotes(this.#ledger.id, this.steps);
+        if (wait !== undefined && this.#interruption === null) this.#runner.startCompensations();
         await (wait === undefined ? this.#runner.run(step, beginRecord) : this.waits.begin(wait, beginRecord));
       }
     });

@@ -74,6 +74,10 @@ export class StepRunner {
     return step === undefined ? null : { type: 'pause', attempts: step.attempts, problem: step.problem! };
   }
 
+  startCompensations(): void {
+    this.#compensations.startDue();
+  }
+
   /** Retries the steps whose backoff has ended while parallel steps kept the saga in memory. */
   retryDue(): void {
     for (const [step, beginRecord] of [...this.#backingOff]) {
@@ -144,10 +148,10 @@ export class StepRunner {
 
   /**
    * Whether to wait out the backoff in memory instead of suspending the saga. Suspending first waits for parallel steps
-   * to end, which could use up this step's timeout.
+   * to end, which could use up this step's timeout. It also waits for compensations, which may hang.
    */
   #mustWaitInMemory(step: ExecutedStep): boolean {
-    return hasTimeout(step) && !this.#host.hasOneStep();
+    return (hasTimeout(step) && !this.#host.hasOneStep()) || this.#compensations.isSlow;
   }
 
   /** @returns whether `step` may run */

@@ -121,3 +121,67 @@ describe('parallel steps that both retry', () => {
     expect(scene.log).toEqual(['crm', 'ship', 'ship']);
   });
 });
+
+describe('a slow compensation of a failed step', () => {
+  it.each(['a retry', 'a sleep'])('neither delays %s, nor makes a finished saga time out', async (kind) => {
+    const undo = () => sleep(5 * MINUTE).then(scene.logAction('undo'));
+    const definition = saga(
+      's',
+      async (step) => {
+        await step('reserve', fail, { maxAttempts: 1, undo }).catch(() => {});
+        if (kind === 'a sleep') await step.sleep('rest', 20_000);
+        await step('fallback', () => (scene.clock.now() < 20_000 ? fail() : scene.log.push('fallback')));
+      },
+      { timeoutMs: 2 * MINUTE },
+    );
+    await scene.settle(scene.open([definition]).run(definition, 't'));
+    expect(scene.log).toEqual(['fallback', 'undo']);
+  });
+});
+
+describe('the compensation of a timed-out step', () => {
+  it('runs once, after the failure is stored and before a step with a compensation', async () => {
+    const undo = async () => {
+      const { steps } = (await scene.store.get('t'))!;
+      scene.log.push(steps.some(({ name }) => name === 'reserve') ? 'undo' : 'undo too early');
+    };
+    const definition = saga('s', async (step) => {
+      await step('reserve', () => new Promise(() => {}), { timeoutMs: 100, undo }).catch(() => {});
+      await step('again', scene.logAction('again'), { undo() {} });
+      await step.sleep('rest', 5000);
+    });
+    await scene.settle(scene.open([definition]).run(definition, 't'));
+    expect(scene.log).toEqual(['undo', 'again']);
+  });
+});
+
+describe('a step that succeeds late', () => {
+  const create = () => sleep(20_000).then(scene.logAction('created'));
+
+  it.each([
+    ['its own timeout', { timeoutMs: 100 }, {}],
+    ['the timeout of its saga', {}, { timeoutMs: 100 }],
+  ])('is compensated again after %s', async (_, stepOptions, sagaOptions) => {
+    const definition = saga(
+      's',
+      async (step) => {
+        await step('create', create, { undo: scene.logAction('undo'), ...stepOptions }).catch(() => {});
+        await step('fallback', () => {}, { undo() {} });
+      },
+      sagaOptions,
+    );
+    await scene.open([definition]).start(definition, 't');
+    await scene.clock.run(MINUTE);
+    expect(scene.log).toEqual(['undo', 'created', 'undo']);
+  });
+
+  it('is not compensated if another worker has taken the saga over', async () => {
+    const definition = saga('s', (step) =>
+      Promise.all([step('create', create, { undo: scene.logAction('undo') }), step('other', () => sleep(5000))]),
+    );
+    const store = { ...dyingStore(scene.store, Infinity), renew: () => new Promise<never>(() => {}) };
+    await scene.open([definition], { store, leaseMs: 1000 }).start(definition, 't');
+    await scene.settle(scene.open([definition], { random: () => 0.5 }).result('t'));
+    expect(scene.log).toEqual(['created', 'created']);
+  });
+});

@@ -145,3 +145,14 @@ describe('a release that changes a select without a new version', () => {
     expect(await deploy(release(['paid', 'waived']), 1)).toBe('committed');
   });
 });
+
+describe('an abort without orNextRun', () => {
+  it('is refused after the pivot', async () => {
+    const definition = saga('s', async (step) => {
+      await step('charge', () => {}, { pivot: true });
+      await step.sleep('month', 2 * MINUTE);
+    });
+    await deploy(definition, 1);
+    await expect(scene.open([]).operator.abort('t')).rejects.toMatchObject({ code: 'decided' });
+  });
+});

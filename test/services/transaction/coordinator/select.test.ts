@@ -249,3 +249,51 @@ describe('an event that a sender of 0.4.0 stores after closeInbox', () => {
     expect(scene.problems).toEqual([expect.stringContaining('payment-1')]);
   });
 });
+
+describe('the inbox', () => {
+  it('stores concurrent events once each and in order, whatever their size', async () => {
+    const web = await started(cart);
+    const sends = ['a', 'b'.repeat(600_000), 'cc', 'cc', 'ddd'].map((item) => web.send('t', 'add', item));
+    await scene.settle(Promise.all([...sends, web.send('t', 'checkout', null, { id: 'end' })]), MINUTE);
+    const items = (await scene.settle(web.result('t'))) as string[];
+    expect(items.map(({ length }) => length)).toEqual([1, 600_000, 2, 3]);
+  });
+
+  it('accepts new values of a name that an earlier run has selected', async () => {
+    const web = await started(
+      saga('s', async (step, isFirst: boolean) => {
+        await (isFirst ? step.select({ events: ['a'], timeoutMs: 0 }) : step.sleep('rest', MINUTE));
+        return step.continueAsNew(false);
+      }),
+      true,
+    );
+    expect([await web.send('t', 'a', 1), await web.send('t', 'a', 2)]).toEqual([true, true]);
+  });
+
+  it('leaves an event sent after a timeout to a poll in the same millisecond', async () => {
+    const definition = saga('s', async (step) => [
+      await step.select({ events: ['a'], timeoutMs: 5000 }),
+      await step.select({ events: ['a'], timeoutMs: 0 }),
+    ]);
+    const first = scene.open([definition]);
+    await first.start(definition, 't');
+    await scene.clock.run(2000);
+    await scene.settle(first.close());
+    await scene.clock.run(MINUTE);
+    await scene.open([]).send('t', 'a', 1);
+    expect(await scene.settle(scene.open([definition]).result('t'))).toMatchObject([null, { value: 1 }]);
+  });
+
+  it('does not count selected events as unread', async () => {
+    const web = await started(
+      saga('s', async (step) => {
+        await step.select({ events: ['a'] });
+        await step.sleep('rest', MINUTE);
+      }),
+    );
+    await web.send('t', 'a', 'first');
+    await scene.clock.run(2000);
+    const sends = Array.from({ length: 1000 }, (_, index) => web.send('t', 'a', index));
+    expect(await Promise.all(sends)).not.toContain(false);
+  });
+});
