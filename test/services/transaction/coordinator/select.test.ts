@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { seededRandom } from '../../../../src/entries/core.js';
 import { saga, type AnySaga, type TransactionStore } from '../../../../src/entries/transaction.js';
-import { Scene } from './scene.js';
+import { dyingStore, Scene } from './scene.js';
 
 const MINUTE = 60_000;
 interface CartEvents {
@@ -295,5 +295,22 @@ describe('the inbox', () => {
     await scene.clock.run(2000);
     const sends = Array.from({ length: 1000 }, (_, index) => web.send('t', 'a', index));
     expect(await Promise.all(sends)).not.toContain(false);
+  });
+});
+
+describe('a batch of events whose write arrives after closeInbox', () => {
+  it('is refused as a whole', async () => {
+    const web = await started(
+      saga('s', async (step) => {
+        await step('work', () => sleep(5000));
+        await step.closeInbox();
+        await step('work', () => sleep(MINUTE));
+      }),
+    );
+    await web.send('t', 'a', null, { id: '1' });
+    const update: TransactionStore['update'] = (...values) => sleep(9000).then(() => scene.store.update(...values));
+    const slow = scene.open([], { store: { ...dyingStore(scene.store, Infinity), update } });
+    const sends = ['1', '2', '3'].map((id) => slow.send('t', 'a', null, { id }));
+    expect(await scene.settle(Promise.all(sends))).toEqual([true, false, false]);
   });
 });
