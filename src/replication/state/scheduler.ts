@@ -13,6 +13,9 @@ import type { ExpirySlot, Timetable } from './collections/timetable.js';
 import type { StateCall } from './command.js';
 import type { CommandContext } from './context.js';
 
+/** How many overdue calls one catch-up may add, beyond two for each entry of the timetable, before other commands run. */
+const MAX_OVERDUE_CALLS = 20_000;
+
 /** A scheduled call that is due. */
 export interface DueCall extends StateCall {
   readonly id: string;
@@ -41,6 +44,10 @@ export class StateScheduler {
   isAvailable = false;
   /** Set during a migration, so that rewriting an entry keeps its expiry. */
   keepsExpiries = false;
+  /** The time for which the running call was scheduled; `-Infinity` during other commands. */
+  runningCallTime = -Infinity;
+  /** How many more overdue calls this catch-up may add. Cleared when no call is due. */
+  overdueBudget: number | undefined;
   readonly #options: StateSchedulerOptions;
   readonly #timetable: Timetable;
   /**
@@ -108,11 +115,14 @@ export class StateScheduler {
     };
     const set = (key: StateKey, expiry: Expiry | undefined): boolean => {
       if (expiry === undefined && this.keepsExpiries) return true;
-      const time = expiry === undefined ? Infinity : timeOfExpiry(expiry, context.time);
+      let time = expiry === undefined ? Infinity : timeOfExpiry(expiry, context.time);
       if (time < Infinity && !this.isAvailable) throw schedulingUnsupportedError();
       forget(key);
       if (time === Infinity) return true;
-      if (time <= context.time) return false;
+      if (time <= context.time) {
+        if (kind !== SCHEDULE) return false;
+        time = this.#timeOfOverdueCall(time);
+      }
       const slot: ExpirySlot = [time, context.index, this.#nextCount()];
       slots().redo(key, slot);
       this.#timetable.redo(slot, [name, kind, key]);
@@ -129,6 +139,19 @@ export class StateScheduler {
       return hidden;
     };
     return { get: (key) => slotOf(key)?.[0], set, delete: forget, expired, commands };
+  }
+
+  /**
+   * A call whose time has passed keeps that time, so that timers catch up in order. Due calls run before other commands,
+   * so a timer that reschedules itself without advancing, or without end, must wait 1 ms.
+   */
+  #timeOfOverdueCall(time: number): number {
+    const now = this.#options.context.time;
+    const mayStarve = time <= this.runningCallTime || (this.overdueBudget ??= MAX_OVERDUE_CALLS + 2 * this.size) <= 0;
+    if (time === now || mayStarve) return now + 1;
+    this.overdueBudget!--;
+    // An earlier call would make the entries visible again that are already hidden as expired.
+    return Math.max(time, this.#horizon?.[0] ?? 0);
   }
 
   #map<V>(name: string, kind: string): MapCollection<StateKey, V> {

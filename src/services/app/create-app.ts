@@ -5,8 +5,7 @@ import { checkOptions, pickOptions } from '../../base/core/options.js';
 import type { AnyState } from '../../replication/state/define.js';
 import { isValidName, VALID_NAME } from '../../traffic/resilience/fleet/limit-store.js';
 import type { SharedRateLimiter } from '../../traffic/resilience/fleet/shared-rate-limiter.js';
-import { supervisors } from '../coordination/recipes/grant.js';
-import { LockHolders } from '../coordination/recipes/holders.js';
+import { holdersOf } from '../coordination/drain.js';
 import { openCoordinator, type Coordinator } from '../transaction/coordinator/coordinator.js';
 import { COMMON_KEYS, type App, type AppEngine, type AppSettings } from './app.js';
 import { closeSagas, drainApp } from './drain.js';
@@ -40,8 +39,6 @@ export const partsOf = (app: object): AppParts | undefined => partsByApp.get(app
 /** Creates an app from the parts of an engine, and starts its sagas. @throws InvalidOptionError */
 export function createApp<State extends AnyState>(engine: AppEngine<State>, settings: AppSettings): App<State> {
   const parts: AppParts = { engine: engine as unknown as AppEngine, limiters: new Map() };
-  const lockHolders = new LockHolders();
-  supervisors.set(engine.store, lockHolders);
   let closing: Promise<void> | undefined;
   const startSagas = (): Coordinator => {
     if (engine.transactions === undefined) throw sagasUnsupportedError();
@@ -65,8 +62,8 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
     rateLimiter: (name, rule) => limiterOf(parts, settings, name, rule),
     ready: (options) => engine.member?.ready(options) ?? waitForEngine(engine, settings, options),
     close: () => {
-      lockHolders.exemptCaller();
-      return (closing ??= close(parts, lockHolders));
+      holdersOf(engine.store).exemptCaller();
+      return (closing ??= close(parts));
     },
     [Symbol.asyncDispose]: () => app.close(),
   };
@@ -98,9 +95,9 @@ function limiterOf(
   return limiter;
 }
 
-async function close(parts: AppParts, lockHolders: LockHolders): Promise<void> {
+async function close(parts: AppParts): Promise<void> {
   const { engine, coordinator } = parts;
-  await drainApp({ ...engine, sagas: coordinator, holders: lockHolders });
+  await drainApp({ ...engine, sagas: coordinator });
   parts.isDrained = true;
   // A handler may have started the saga coordinator during the drain, by reading `app.sagas`. Close it too.
   if (parts.coordinator !== coordinator) await closeSagas(engine.store.clock, parts.coordinator);

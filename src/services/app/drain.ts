@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { waitAtMost } from '../../base/waiting/timeout.js';
-import { closeAfterDrain, CLOSE_MS, DRAIN_MS, drainTogether, workOf } from '../../base/waiting/work.js';
-import type { LockHolders } from '../coordination/recipes/holders.js';
+import { closeAfterDrain, CLOSE_MS, DRAIN_MS, workOf } from '../../base/waiting/work.js';
+import { drainStore } from '../coordination/drain.js';
 import type { CoordinationStore } from '../coordination/store.js';
 import { flushDeadlines } from '../engine-client/link.js';
 import type { Jobs } from '../jobs/jobs.js';
@@ -14,22 +14,19 @@ interface DrainTargets {
   readonly jobs: Jobs;
   readonly streams: Streams;
   readonly sagas?: Coordinator | undefined;
-  /** The functions that are running under a lock. */
-  readonly holders?: LockHolders;
 }
 
 /**
  * The first phase of closing an app: waits for running handlers, saga steps and lock holders, and then closes the saga
  * coordinator. The engines stay open, so that this work can finish.
  */
-export function drainApp({ store, jobs, streams, sagas, holders }: DrainTargets): Promise<void> {
+export function drainApp({ store, jobs, streams, sagas }: DrainTargets): Promise<void> {
   const { clock } = store;
   const deadline = clock.now() + DRAIN_MS;
   for (const { engine } of [jobs, streams]) flushDeadlines.set(engine, deadline);
   const owners = [store, jobs.engine, streams.engine, sagas];
   const drain = async (): Promise<void> => {
-    await drainTogether(workOf(owners));
-    await holders?.drain(clock, deadline); // Lock holders drain after handlers and saga steps, which may take locks.
+    await drainStore(store, owners, deadline);
     await closeSagas(clock, sagas);
   };
   return closeAfterDrain(null, drain, workOf(owners));

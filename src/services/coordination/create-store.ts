@@ -16,6 +16,7 @@ import {
   type StoreOptions,
 } from './background.js';
 import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions } from './checks.js';
+import { drainStore, holdersOf, needsDrain } from './drain.js';
 import type { StoreEngine } from './engine.js';
 import type { Entry } from './entry.js';
 import {
@@ -83,6 +84,7 @@ class EngineStore implements CoordinationStore {
   readonly #sessions = new Set<Session>();
   readonly #shutdown = new AbortController();
   #closing: Promise<void> | null = null;
+  #isClosed = false;
 
   constructor(engine: StoreEngine) {
     this.#engine = engine;
@@ -266,15 +268,18 @@ class EngineStore implements CoordinationStore {
 
   /** Checks that a call may start, and returns its signal. @throws the signal's reason; ClosedError */
   #checkCall(options: CallOptions): AbortSignal | undefined {
-    if (this.#closing !== null) throw new ClosedError(`the store (${this.engine})`);
+    if (this.#isClosed) throw new ClosedError(`the store (${this.engine})`);
     return checkSignal(checkOptions('options', options).signal);
   }
 
   close(): Promise<void> {
+    holdersOf(this).exemptCaller();
     return closeAfterDrain(null, () => (this.#closing ??= this.#close()));
   }
 
   async #close(): Promise<void> {
+    if (needsDrain(this)) await drainStore(this);
+    this.#isClosed = true;
     this.#shutdown.abort(new ClosedError(`the store (${this.engine})`));
     await Promise.all(Array.from(this.#sessions, (session) => session.close()));
     await this.#engine.close();

@@ -170,6 +170,10 @@ export interface CoordinationStore extends AsyncDisposable {
    * all keys that have this key as a prefix.
    */
   untilGone(key: string, options?: CallOptions): Promise<void>;
-  /** Ends the sessions that were opened through this object, and all its pending calls. Closing twice is harmless. */
+  /**
+   * Drains running work, as an app does: tasks, schedules and shards stop, and functions in `run` of a lock or an
+   * election get their signal and up to 9 s. Then ends the sessions that were opened through this object, and all its
+   * pending calls. Closing twice is harmless.
+   */
   close(): Promise<void>;
 }

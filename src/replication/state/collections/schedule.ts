@@ -63,10 +63,12 @@ class ScheduleCollection extends InsertionOrderedMap<string, StateCall> implemen
     if ((delayMs === undefined) === (at === undefined)) {
       throw new InvalidOptionError('delayMs', delayMs, 'set if at is not set, and left out otherwise');
     }
-    const waitMs = at === undefined ? checkDuration('delayMs', delayMs, 0) : checkTimestamp('at', at) - commands.time();
+    const expiry =
+      at === undefined
+        ? { ttlMs: Math.max(checkDuration('delayMs', delayMs, 0), 1) }
+        : { expiresAt: checkTimestamp('at', at) };
     const trimmedArgs = args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1);
-    // Wait at least 1 ms, so that a command that reschedules itself does not starve others.
-    this.set(id, { name, args: trimmedArgs }, { ttlMs: Math.max(waitMs, 1) });
+    this.set(id, { name, args: trimmedArgs }, expiry);
     return id;
   }
 }

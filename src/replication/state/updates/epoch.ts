@@ -154,7 +154,11 @@ export class Epoch {
     if (slot === scheduler.nextCall) scheduler.hideExpired(this.#time);
     const call = changes.during(() => scheduler.takeNext(slot));
     this.#addInternal(undefined);
-    if (call !== null) this.#runScheduled(call, slot);
+    if (call === null) return;
+    [scheduler.runningCallTime] = slot;
+    this.#runScheduled(call, slot);
+    scheduler.runningCallTime = -Infinity;
+    if (!this.hasDueCall) scheduler.overdueBudget = undefined;
   }
 
   #runScheduled(call: DueCall, slot: ExpirySlot): void {

@@ -1,10 +1,11 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { isInstance, sharedSymbol, sharedWeakMap } from '../../../base/core/copies.js';
+import { isInstance, sharedSymbol } from '../../../base/core/copies.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
 import { holdProcess, linkAbort, runObserved, unlessAborted, holdProcessUntil } from '../../../base/waiting/index.js';
 import { throttleReports } from '../../../io/client/errors.js';
+import { holdersOf } from '../drain.js';
 import { SessionLostError } from '../errors.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Guard } from '../store.js';
@@ -37,7 +38,7 @@ export interface Grant extends Guard, AsyncDisposable {
   readonly validUntil: number;
   /**
    * A signal that aborts if the lock is lost before it is released. When it aborts, stop the work that needs the lock.
-   * For an `Election` it also aborts when the leader resigns, and inside `run` when the app closes.
+   * For an `Election` it also aborts when the leader resigns, and inside `run` when the store closes.
    */
   readonly signal: AbortSignal;
   /**
@@ -67,17 +68,6 @@ export interface TicketOwner {
 
 /** The log message for a lock that is at risk, is lost, or cannot be released. */
 export const LOCK_FAILED = 'a lock of the store failed';
-
-/** Wraps the callbacks that run under a store's locks. */
-export interface LockSupervisor {
-  run<Result>(ticket: LockTicket, action: () => Result | Promise<Result>): Promise<Result>;
-}
-
-/**
- * The lock supervisor of each store that belongs to an app. The app uses it to wait for running lock callbacks at
- * shutdown.
- */
-export const supervisors = /* @__PURE__ */ sharedWeakMap<CoordinationStore, LockSupervisor>('grant.supervisors');
 
 /** An entry in a lock's queue, waiting or granted: a unique key that is attached to a session. */
 export class LockTicket implements Grant {
@@ -205,15 +195,16 @@ export async function deleteTicket(
   await holdProcessUntil(store.clock, deletion).catch(() => {});
 }
 
-/** Like {@link runWithGrant}, under the store's supervisor if it has one. */
+/** Like {@link runWithGrant}, but the store waits for the action when it closes. */
 export function runSupervised<Result>(
   store: CoordinationStore,
   grant: Grant,
   action: (grant: Grant) => Result | Promise<Result>,
 ): Promise<Result> {
-  const supervisor = supervisors.get(store);
-  if (supervisor === undefined || !isInstance(grant, LockTicket)) return runWithGrant(store.clock, grant, action);
-  return runWithGrant(store.clock, grant, () => supervisor.run(grant, () => checkHandler('action', action)(grant)));
+  if (!isInstance(grant, LockTicket)) return runWithGrant(store.clock, grant, action);
+  return runWithGrant(store.clock, grant, () =>
+    holdersOf(store).run(grant, () => checkHandler('action', action)(grant)),
+  );
 }
 
 /**

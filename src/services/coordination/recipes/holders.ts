@@ -3,31 +3,43 @@ import { ClosedError } from '../../../base/core/errors.js';
 import { createAsyncStorage } from '../../../base/core/system.js';
 import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/timeout.js';
 import { CLOSE_MS } from '../../../base/waiting/work.js';
-import type { LockTicket, LockSupervisor } from './grant.js';
+
+/** The part of a held lock that a shutdown uses. */
+interface HeldLock {
+  interrupt(reason: Error): void;
+}
 
 /**
  * The locks that the current async context holds. Context tracking slows all promises, so it is enabled only while a
  * lock is held.
  */
-const heldLocks = /* @__PURE__ */ createAsyncStorage<readonly LockTicket[]>();
+const heldLocks = /* @__PURE__ */ createAsyncStorage<readonly HeldLock[]>();
 let runningCount = 0;
 
 /**
- * Tracks the callbacks that run under the locks and permits of an app's store, so that they finish before the app
- * closes its sessions.
+ * Tracks the callbacks that run under the locks and permits of a store, so that they finish before it closes its
+ * sessions.
  */
-export class LockHolders implements LockSupervisor {
-  readonly #running = new Map<LockTicket, Deferred>();
+export class LockHolders {
+  readonly #running = new Map<HeldLock, Deferred>();
   #isDraining = false;
+
+  get isIdle(): boolean {
+    return this.#running.size === 0;
+  }
+
+  get isDraining(): boolean {
+    return this.#isDraining;
+  }
 
   /**
    * Runs a lock's callback, and tracks it until it finishes.
    *
-   * @throws ClosedError while the app is shutting down, unless the caller already holds another lock
+   * @throws ClosedError while the store is closing, unless the caller already holds another lock
    */
-  async run<Result>(ticket: LockTicket, action: () => Result | Promise<Result>): Promise<Result> {
+  async run<Result>(ticket: HeldLock, action: () => Result | Promise<Result>): Promise<Result> {
     const enclosingTickets = this.#callerTickets();
-    if (this.#isDraining && enclosingTickets.length === 0) throw new ClosedError('the app');
+    if (this.#isDraining && enclosingTickets.length === 0) throw new ClosedError('the store');
     const ended = deferred();
     this.#running.set(ticket, ended);
     runningCount++;
@@ -42,7 +54,7 @@ export class LockHolders implements LockSupervisor {
 
   /**
    * Stops `drain` from waiting for the lock callback that calls this method. If that callback is itself closing the
-   * app, each would wait for the other.
+   * store, each would wait for the other.
    */
   exemptCaller(): void {
     for (const ticket of this.#callerTickets()) this.#running.get(ticket)!.resolve();
@@ -57,12 +69,12 @@ export class LockHolders implements LockSupervisor {
     if (this.#running.size === 0) return;
     const ended = Promise.all(Array.from(this.#running.values(), ({ promise }) => promise));
     for (const timeoutMs of [Math.max(deadline - clock.now(), 0), CLOSE_MS]) {
-      for (const ticket of this.#running.keys()) ticket.interrupt(new ClosedError('the app'));
+      for (const ticket of this.#running.keys()) ticket.interrupt(new ClosedError('the store'));
       await waitAtMost({ clock, timeoutMs }, ended);
     }
   }
 
-  #callerTickets(): readonly LockTicket[] {
+  #callerTickets(): readonly HeldLock[] {
     return heldLocks?.getStore()?.filter((ticket) => this.#running.has(ticket)) ?? [];
   }
 }
