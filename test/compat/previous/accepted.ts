@@ -260,4 +260,20 @@ export const ACCEPTED: readonly Accepted[] = [
       },
     ],
   },
+  {
+    reason: 'corrected wrong result',
+    change: 'A store waits for running work when it closes.',
+    provenBy: {
+      file: 'services/coordination/drain.test.ts',
+      name: 'a store stays usable for a leader, and closes when its work has ended',
+    },
+    tests: [
+      // This awaits `close` while its clock is stopped and its handlers never end.
+      {
+        file: 'services/coordination/recipes/tasks-rules.test.ts',
+        name: 'a worker respects `concurrency` when it finds waiting tasks during status checks',
+        failsWith: 'STACK_TRACE_ERROR',
+      },
+    ],
+  },
 ];

@@ -13,7 +13,7 @@ function setup() {
 it.each<[string, (store: Store, work: () => Promise<void>) => unknown]>([
   ['a leader', (store, work) => new Election(store, 'a').run(work)],
   ['a lock holder', (store, work) => new Mutex(store, 'a').run(work)],
-  ['a permit holder', (store, work) => new Semaphore(store, 'a', { permits: 2 }).run(work)],
+  ['a permit holder', (store, work) => new Semaphore(store, 'a', 2).run(work)],
   ['a schedule', (store, work) => openSchedule(store, 'a', { everyMs: 1000 }, work)],
 ])('a store stays usable for %s, and closes when its work has ended', async (_, start) => {
   const { clock, store, closed } = setup();

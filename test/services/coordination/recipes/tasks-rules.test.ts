@@ -112,7 +112,7 @@ describe('a worker', () => {
     work(store, handler, { concurrency: 2 });
     await owners.run(10);
     expect(handler).toHaveBeenCalledTimes(2);
-    await store.close();
+    await Promise.all([store.close(), owners.run(10_000)]);
   });
 
   it.each([
