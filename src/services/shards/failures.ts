@@ -6,8 +6,11 @@ const MIN_FAILURES = 3;
 /** The minimum time between the first and last of those failures, so that a brief burst does not move the shard. */
 const MIN_FAILING_MS = 5000;
 
-/** Failures further apart than this do not count as consecutive. */
+/** A failed attempt that began this long after the previous failure does not count as consecutive. */
 const MAX_GAP_MS = 60_000;
+
+/** An attempt that lasted longer than this has worked, so its failure begins a new series. */
+const MAX_ATTEMPT_MS = 480_000;
 
 /** How long a shard is declined. The time doubles while the process keeps failing. */
 const INITIAL_BACKOFF_MS = 60_000;
@@ -29,19 +32,39 @@ interface Streak {
 export class ShardFailures {
   readonly #clock: Clock;
   readonly #streaks = new Map<number, Streak>();
+  /** The duration of each shard's last failed attempt, and the time by which a lasting fault would fail the next one. */
+  readonly #lastFailures = new Map<number, { readonly attemptMs: number; readonly failingUntil: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  add(shard: number): void {
+  /** Counts the failure of an attempt that ran for `ranMs`. */
+  add(shard: number, ranMs = 0): void {
     const now = this.#clock.now();
+    const attemptMs = ranMs > MAX_ATTEMPT_MS ? 0 : ranMs;
+    const startedAt = now - attemptMs;
+    // Use the shorter of two attempts, since the first one includes the time before the fault.
+    const usualMs = Math.min(attemptMs, this.#lastFailures.get(shard)?.attemptMs ?? 0);
+    this.#lastFailures.set(shard, { attemptMs, failingUntil: now + MIN_FAILING_MS + 2 * usualMs });
     let streak = this.#streaks.get(shard);
-    if (streak === undefined || now >= Math.max(streak.lastAt + MAX_GAP_MS, streak.declinedUntil))
-      this.#streaks.set(shard, (streak = this.#newStreak(now)));
+    if (streak === undefined || startedAt >= Math.max(streak.lastAt + MAX_GAP_MS, streak.declinedUntil))
+      this.#streaks.set(shard, (streak = this.#newStreak(now, startedAt)));
     streak.lastAt = now;
     if (++streak.count >= MIN_FAILURES && now - streak.firstAt >= MIN_FAILING_MS)
       streak.declinedUntil = now + streak.backoffMs;
+  }
+
+  /** Accepts all shards again, and restarts the count of failures. */
+  reset(): void {
+    this.#streaks.clear();
+  }
+
+  /** The shards that failed too recently to count as recovered, each with the time until it does. */
+  failing(): Map<number, number> {
+    const now = this.#clock.now();
+    const recent = [...this.#lastFailures].filter(([, { failingUntil }]) => now < failingUntil);
+    return new Map(recent.map(([shard, { failingUntil }]) => [shard, failingUntil - now]));
   }
 
   /** The shards that are declined, each with the time of its first failure. */
@@ -64,10 +87,10 @@ export class ShardFailures {
    * Starts counting a new series of failures. If any shard's backoff ended recently, the new backoff is twice as long.
    * It carries over between shards, because a faulty process may get different shards each time.
    */
-  #newStreak(now: number): Streak {
+  #newStreak(now: number, startedAt: number): Streak {
     let backoffMs = INITIAL_BACKOFF_MS;
     for (const earlier of this.#streaks.values())
-      if (earlier.declinedUntil <= now && now < earlier.declinedUntil + MAX_GAP_MS)
+      if (earlier.declinedUntil <= now && startedAt < earlier.declinedUntil + MAX_GAP_MS)
         backoffMs = Math.max(backoffMs, exponentialMs(earlier.backoffMs, 1, MAX_BACKOFF_MS));
     const since = Math.floor(this.#clock.wall());
     return { firstAt: now, since, backoffMs, count: 0, lastAt: now, declinedUntil: -Infinity };

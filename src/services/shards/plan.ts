@@ -9,6 +9,21 @@ export interface Preferences {
    * with their current owners. See {@link plan}.
    */
   readonly spreads: boolean;
+  /** Whether all of the member's work is failing. */
+  readonly fails?: boolean;
+  /** The member's {@link PROTOCOL_VERSION}. Release 0.4.0 writes none. */
+  readonly version?: number;
+}
+
+/**
+ * From version 2, members admit waiting members only as needed, and a member keeps its shards while it restores its
+ * deleted member key.
+ */
+export const PROTOCOL_VERSION = 2;
+
+/** Whether a member follows the rules of {@link PROTOCOL_VERSION}. */
+export function isCurrent(prefers: Preferences | undefined): boolean {
+  return (prefers?.version ?? 1) >= PROTOCOL_VERSION;
 }
 
 type Owners = (string | undefined)[];
@@ -45,6 +60,12 @@ export function plan(owners: Owners, members: readonly string[], spreads = false
   return keptOwners.map((owner) => owner ?? freeSlots.pop());
 }
 
+/** Whether an even assignment would take a shard away from one of the members. */
+function takesFromMembers(owners: Owners, members: readonly string[]): boolean {
+  const planned = plan(owners, members);
+  return owners.some((owner, shard) => owner !== undefined && owner !== planned[shard] && members.includes(owner));
+}
+
 /**
  * As {@link plan}, with the preferences of the members. `term` identifies a member's session. The preferences apply
  * only if all members have published preferences: release 0.2.0 does not support them, and members with different plans
@@ -59,7 +80,6 @@ export function planPreferred(
   const sessionIds = sessionIdsOf(members);
   if (all.length < members.length) return plan(owners, sessionIds);
   const hasOrphans = owners.some((owner) => owner === undefined || !sessionIds.includes(owner));
-  const active = all.filter(({ term, waits }) => !waits || hasOrphans || owners.includes(term));
   const declining = owners.map((_, shard) =>
     all
       .filter(({ declines }) => shard in declines)
@@ -70,7 +90,14 @@ export function planPreferred(
   // member would be given a healthy shard in exchange.
   const ownersForQuota = owners.map((owner, shard) => declining[shard]![0] ?? owner);
   const spreads = all.every((member) => member.spreads);
-  return plan(ownersForQuota, sessionIdsOf(active), spreads).map((planned, shard) => {
+  const active = sessionIdsOf(all.filter(({ term, waits }) => !waits || owners.includes(term)));
+  // Waiting members replace those that left. If all members wait, they have started together, and share the shards.
+  const admitsAll = !all.every(isCurrent) || all.every(({ waits }) => waits);
+  for (const waiting of hasOrphans ? sessionIds.filter((term) => !active.includes(term)) : []) {
+    if (!admitsAll && takesFromMembers(ownersForQuota, [...active, waiting])) break;
+    active.push(waiting);
+  }
+  return plan(ownersForQuota, active, spreads).map((planned, shard) => {
     if (planned === undefined || !declining[shard]!.includes(planned)) return planned;
     const willing = sessionIds.filter((term) => !declining[shard]!.includes(term));
     return willing.find((term) => term === owners[shard]) ?? willing[shard % willing.length] ?? planned;

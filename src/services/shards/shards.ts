@@ -354,7 +354,8 @@ export class Shards implements AsyncDisposable {
     if (signal.aborted) return session.close();
     // Including the session id keeps this unique even if processes share a random seed.
     const term = `${randomLabel(store)}.${checkName(session.id)}`;
-    this.#term = new MemberTerm(this.#settings, session, { id: this.id, address: this.#address, term });
+    const settings = { ...this.#settings, previousTerm: this.#term?.record.term };
+    this.#term = new MemberTerm(settings, session, { id: this.id, address: this.#address, term });
     await this.#term.run();
   }
 }

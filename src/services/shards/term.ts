@@ -13,7 +13,7 @@ import { hasMoreInBatch } from '../coordination/watches.js';
 import { ShardFailures } from './failures.js';
 import { ShardOwnership, type OwnershipOptions } from './ownership.js';
 import { prefixOf, requireLayout, type Layout, type ShardView, type ShardMemberRecord } from './layout.js';
-import { planPreferred } from './plan.js';
+import { isCurrent, planPreferred, PROTOCOL_VERSION } from './plan.js';
 
 /** The settings shared by all terms of a member. A term is its membership during one store session. */
 export interface TermSettings extends Omit<OwnershipOptions, 'failed'>, Layout {
@@ -21,6 +21,8 @@ export interface TermSettings extends Omit<OwnershipOptions, 'failed'>, Layout {
   readonly view: ShardView;
   /** When `joinDelayMs` ends, by the clock. */
   readonly waitsUntil?: number;
+  /** This process's previous term, whose work has ended. The store may still have its keys after an outage. */
+  readonly previousTerm?: string | undefined;
   /**
    * Whether the leftover shards of an uneven division are assigned by member name, instead of staying with their
    * current owners.
@@ -71,6 +73,10 @@ export class MemberTerm {
    */
   readonly #spentTokens = new Map<number, bigint>();
   readonly #failures: ShardFailures;
+  /** When the current attempt at each shard began. */
+  readonly #attemptStarts = new Map<number, number>();
+  /** The member keys that earlier runs of this server seem to have left behind. */
+  #predecessors: { readonly term: string; readonly revision: bigint }[] | undefined;
   #isLeaving = false;
 
   constructor(settings: TermSettings, session: Session, record: ShardMemberRecord) {
@@ -89,6 +95,7 @@ export class MemberTerm {
     try {
       await followStore(this.#settings, signal, () => {
         this.#dropLost();
+        this.#resetIfAllFail();
         if (reconciling === undefined) reconciling = this.#reconcileLoop();
         else this.#pause.wake();
         this.#settings.changed();
@@ -117,8 +124,17 @@ export class MemberTerm {
 
   /** Counts a failure of the work on a shard. */
   failed(shard: number): void {
-    this.#failures.add(shard);
+    const now = this.#settings.clock.now();
+    this.#failures.add(shard, now - (this.#attemptStarts.get(shard) ?? now));
+    this.#attemptStarts.set(shard, now);
+    this.#resetIfAllFail();
     this.#pause.wake();
+  }
+
+  /** A fault that all members share is no reason to move shards. Declining them would outlast the fault. */
+  #resetIfAllFail(): void {
+    for (const { prefers } of this.#settings.view.members.values()) if (prefers?.fails !== true) return;
+    this.#failures.reset();
   }
 
   /** Stops work on shards whose key was deleted by an operator, or lost in a failover. */
@@ -138,7 +154,11 @@ export class MemberTerm {
       if (!signal.aborted && !isQuorateError(error, 'conflict')) reportUnlessOutage(report)(error);
     };
     for (let rounds = 1; !signal.aborted; rounds++) {
-      const nextPreferenceChangeMs = Math.min(this.#failures.leftMs, this.#joinDelayLeftMs() || Infinity);
+      const nextPreferenceChangeMs = Math.min(
+        this.#failures.leftMs,
+        this.#joinDelayLeftMs() || Infinity,
+        ...this.#failures.failing().values(),
+      );
       const writes = this.#reconcile().slice(0, MAX_WRITES);
       if (writes.length === 0) rounds = 0;
       await Promise.all(writes.map((write) => withTimeout(limit, write).catch(failed)));
@@ -153,9 +173,13 @@ export class MemberTerm {
   #reconcile(): StoreWrite[] {
     const { count, view, changed } = this.#settings;
     const { term } = this.record;
-    const writes = this.#reconcileMember();
+    const evictions = this.#evictPredecessors();
+    if (evictions.length > 0) return evictions;
     const owners = Array.from({ length: count }, (_, shard) => view.owners.get(shard)?.term);
-    for (const [shard, planned] of planPreferred(owners, [...view.members.values()]).entries()) {
+    const plan = planPreferred(owners, [...view.members.values()]);
+    const writes = this.#reconcileMember([...plan.keys()].filter((shard) => plan[shard] === term));
+    if (!view.members.has(term) && !this.#isLeaving) return writes;
+    for (const [shard, planned] of plan.entries()) {
       const write = this.#reconcileShard(shard, planned === term && !this.#isLeaving);
       if (write !== undefined) writes.push(write);
     }
@@ -163,21 +187,52 @@ export class MemberTerm {
     return writes;
   }
 
+  /**
+   * Deletes the member keys with this process's id or address before it joins. Otherwise each crashed run would get a
+   * share until its session expires. Their shards stay locked, and a member that is alive writes its key again.
+   */
+  #evictPredecessors(): StoreWrite[] {
+    const { members } = this.#settings.view;
+    this.#predecessors ??= [...members.values()].filter(({ id, address, prefers }) => {
+      const [isSameId, isSameAddress] = [id === this.record.id, address !== null && address === this.record.address];
+      // A live member of an older release would restart its shards, so require both.
+      return isCurrent(prefers) ? isSameId || isSameAddress : isSameId && isSameAddress;
+    });
+    return this.#predecessors
+      .filter(({ term, revision }) => members.get(term)?.revision === revision)
+      .map(({ term, revision }) => this.#delete(`members/${term}`, { ifRevision: revision }));
+  }
+
+  /** Whether this member has failures, and each of its shards is failing here or declined by some member. */
+  #failsEntirely(assigned: readonly number[]): boolean {
+    const failing = this.#failures.failing();
+    if (assigned.length === 0 || (failing.size === 0 && this.#failures.leftMs === Infinity)) return false;
+    const declines = Array.from(this.#settings.view.members.values(), ({ prefers }) => prefers?.declines ?? {});
+    return assigned.every((shard) => failing.has(shard) || declines.some((declined) => shard in declined));
+  }
+
+  /** The delay applies only to the first term. After an outage, the first process back would keep all shards. */
   #joinDelayLeftMs(): number {
-    const { clock, waitsUntil = -Infinity } = this.#settings;
-    return Math.max(0, waitsUntil - clock.now());
+    const { clock, waitsUntil = -Infinity, previousTerm } = this.#settings;
+    return previousTerm === undefined ? Math.max(0, waitsUntil - clock.now()) : 0;
   }
 
   /**
    * Publishes this member's key with its preferences: the failing shards that it declines, and whether it still waits
    * out `joinDelayMs`.
    */
-  #reconcileMember(): StoreWrite[] {
+  #reconcileMember(assigned: readonly number[]): StoreWrite[] {
     const { view, spreads = false } = this.#settings;
     const key = `members/${this.record.term}`;
     const stored = view.members.get(this.record.term);
     if (this.#isLeaving) return stored === undefined ? [] : [this.#delete(key)];
-    const prefers = { declines: this.#failures.declined(), waits: this.#joinDelayLeftMs() > 0, spreads };
+    const prefers = {
+      declines: this.#failures.declined(),
+      waits: this.#joinDelayLeftMs() > 0,
+      spreads,
+      fails: this.#failsEntirely(assigned),
+      version: PROTOCOL_VERSION,
+    };
     if (JSON.stringify(prefers) === JSON.stringify(stored?.prefers)) return [];
     return [this.#put(key, { ...this.record, prefers }, stored?.revision)];
   }
@@ -186,6 +241,7 @@ export class MemberTerm {
     const [owner, ownership] = [this.#settings.view.owners.get(shard), this.ownerships.get(shard)];
     if (ownership !== undefined) return void (isAssigned || ownership.release());
     if (owner === undefined) return isAssigned ? this.#put(`owners/${shard}`, this.record) : undefined;
+    if (owner.term === this.#settings.previousTerm) return this.#delete(`owners/${shard}`, { ifRevision: owner.token });
     if (owner.term !== this.record.term) return undefined;
     const isFresh = this.#spentTokens.get(shard) !== owner.token;
     this.#spentTokens.set(shard, owner.token);
@@ -210,6 +266,7 @@ export class MemberTerm {
       settings,
     );
     this.ownerships.set(shard, ownership);
+    this.#attemptStarts.set(shard, settings.clock.now());
     void ownership.ended.then(() => {
       this.ownerships.delete(shard);
       this.#pause.wake();
