@@ -24,6 +24,8 @@ import { checkClock, systemRandom } from '../../base/core/system.js';
 import { trySend, type Channel, type DropReason } from '../../base/core/transport.js';
 import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
 import { checkCallOptions } from './call-options.js';
+import { LateRequests, type RequestHooks } from './late-requests.js';
+import { notSentError } from './not-sent.js';
 import {
   addClusterId,
   parseEnvelope,
@@ -210,6 +212,7 @@ export function openRequests(channel: Channel, options: RequestsOptions = {}): R
 export interface Waiter {
   resolve(value: unknown): void;
   reject(reason: unknown): void;
+  readonly hooks?: RequestHooks | undefined;
 }
 
 interface PendingRequest {
@@ -241,15 +244,17 @@ export class ChannelRequests implements Requests {
    */
   calledCluster: CalledCluster | null = null;
   servedCluster: ServedCluster | null = null;
+  /** The default timeout of a request, in milliseconds. */
+  readonly timeoutMs: number;
   readonly #channel: Channel;
   readonly #clock: Clock;
-  readonly #timeoutMs: number;
   readonly #maxPending: number;
   readonly #incarnation: number;
   readonly #server: RequestServer;
   readonly #stopListening: () => void;
   /** Outgoing requests that await an answer, by id. */
   readonly #pending = new NumberMap<PendingRequest>();
+  readonly #late = new LateRequests();
   readonly #deadlines: Deadlines<PendingRequest>;
   readonly #warnOnce: WarnOnce;
   /** How many pending requests keep the process alive. */
@@ -270,7 +275,7 @@ export class ChannelRequests implements Requests {
     const { maxServingPerPeer = Math.ceil(maxServing / 2) } = options;
     this.#channel = channel;
     this.#clock = clock;
-    this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
+    this.timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     this.#maxPending = checkNumber('maxPending', maxPending, { min: 1 });
     this.#incarnation = Math.floor(random() * 2 ** 32) + Math.floor(random() * 2 ** 20) * 2 ** 32;
     const logFields = ({ from }: RequestContext) => ({ channel: channel.name, from });
@@ -301,24 +306,30 @@ export class ChannelRequests implements Requests {
     return this.#clock;
   }
 
-  request(to: NodeId, body: unknown, options: RequestOptions = NO_OPTIONS): Promise<unknown> {
+  request(to: NodeId, body: unknown, options: RequestOptions = NO_OPTIONS, hooks?: RequestHooks): Promise<unknown> {
     if (options !== NO_OPTIONS) checkCallOptions('request', options, 'signal timeoutMs', this.#warnOnce);
-    if (traced.request?.hasSubscribers !== true) return this.#request(to, body, options);
+    if (traced.request?.hasSubscribers !== true) return this.#request(to, body, options, hooks);
     const context: TracedRequest = { channel: this.#channel.name, to };
-    return trace(traced.request, context, () => this.#request(to, body, options, context));
+    return trace(traced.request, context, () => this.#request(to, body, options, hooks, context));
   }
 
-  #request(to: NodeId, body: unknown, options: RequestOptions, context?: TracedRequest): Promise<unknown> {
+  #request(
+    to: NodeId,
+    body: unknown,
+    options: RequestOptions,
+    hooks?: RequestHooks,
+    context?: TracedRequest,
+  ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const fail = (reason: unknown): void =>
         isOwnTimeout(reason, options.signal) ? resolve(rejectWithCallerStack(reason)) : reject(reason);
-      this.begin(to, body, options, { resolve, reject: fail }, context?.traceparent);
+      this.begin(to, body, options, { resolve, reject: fail, hooks }, context?.traceparent);
     });
   }
 
   /** Sends a request without allocating a promise or a trace span. @throws if the request could not be sent */
   begin(to: NodeId, body: unknown, options: RequestOptions, waiter: Waiter, traceparent?: string): void {
-    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? this.#timeoutMs, { min: 1, integer: false });
+    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? this.timeoutMs, { min: 1, integer: false });
     const signal = checkSignal(options.signal);
     checkNodeId('to', to);
     if (this.#closed) throw new ClosedError('the channel for requests');
@@ -333,6 +344,7 @@ export class ChannelRequests implements Requests {
     const deadline = this.#clock.now() + timeoutMs;
     const pending: PendingRequest = { to, id, timeoutMs, deadline, waiter, holdsProcess: !this.#isInBackground };
     this.#add(signal === undefined ? pending : this.#watchSignal(pending, signal));
+    waiter.hooks?.onSent?.(() => void (this.#pending.get(id) && trySend(this.#channel, to, envelope)));
   }
 
   /** Runs `action`. Requests that it makes synchronously do not keep the process alive. */
@@ -382,11 +394,11 @@ export class ChannelRequests implements Requests {
       this.#cancel(pending);
       waiter.reject(signal.reason);
     });
-    const settler = (end: keyof Waiter) => (outcome: unknown) => {
+    const settler = (end: 'resolve' | 'reject') => (outcome: unknown) => {
       unwatch();
       waiter[end](outcome);
     };
-    return { ...pending, waiter: { resolve: settler('resolve'), reject: settler('reject') } };
+    return { ...pending, waiter: { resolve: settler('resolve'), reject: settler('reject'), hooks: waiter.hooks } };
   }
 
   #receive(from: NodeId, message: unknown): void {
@@ -400,6 +412,7 @@ export class ChannelRequests implements Requests {
       case 'cancel':
         return this.#server.cancel(from, envelope);
       case 'reply':
+        if (envelope.run === this.#incarnation) this.#late.reply(from, envelope.id, envelope.body);
         return this.#take(from, envelope)?.waiter.resolve(envelope.body);
       case 'error':
         return this.#take(from, envelope)?.waiter.reject(new RequestError(envelope.code, envelope.message, envelope));
@@ -457,34 +470,16 @@ export class ChannelRequests implements Requests {
     pending.waiter.reject(new TimeoutError(`the request to ${pending.to}`, pending.timeoutMs));
   }
 
-  /** Stops waiting for the request, and sends the peer a cancellation. */
-  #cancel({ to, id }: PendingRequest): void {
+  /** Stops waiting for the request, and sends the peer a cancellation, unless the caller keeps the request. */
+  #cancel({ to, id, waiter: { hooks } }: PendingRequest): void {
     this.#remove(to, id);
-    this.#channel.send(to, { type: 'cancel', run: this.#incarnation, id });
+    const cancel = (): void =>
+      void (this.#closed || this.#channel.send(to, { type: 'cancel', run: this.#incarnation, id }));
+    if (hooks?.keep === undefined) cancel();
+    else hooks.keep(this.#late.add(to, id, cancel));
   }
 }
 
 function checkHandler(handler: RequestHandler): RequestHandler {
   return checkFunction('handler', handler, 'a function that answers requests');
-}
-
-/** The error for a request that the transport did not accept, and that therefore had no effect. */
-function notSentError(channel: Channel, to: NodeId, reason: DropReason): QuorateError {
-  switch (reason) {
-    case 'too-large':
-      return new QuorateError(
-        'too-large',
-        `the request does not fit into a message to ${to}, which takes ${channel.maxBytesTo?.(to) ?? channel.supports.maxBytes} bytes; split the request, or raise the limit of the transports (maxFrameBytes over TCP, else maxMessageBytes)`,
-      );
-    case 'queue-full':
-      return new QuorateError('overloaded', `the send queue to ${to} is full; try again later`);
-    case 'closed':
-      return new ClosedError('the transport');
-    case 'unreachable':
-    case 'dropped':
-      return new QuorateError(
-        'unreachable',
-        `${to} cannot be reached now: the request was not sent; status().peers of the transport says why`,
-      );
-  }
 }

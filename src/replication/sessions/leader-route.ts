@@ -13,6 +13,7 @@ import { systemClock } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
 import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
+import type { RequestHooks } from '../../io/requests/late-requests.js';
 import { ChannelRequests, RequestError, type RequestOptions, type Requests } from '../../io/requests/request.js';
 import { ClientCluster, serveOwnCluster } from '../log/cluster-requests.js';
 import { NotLeaderError } from '../log/log-errors.js';
@@ -21,6 +22,9 @@ import type { SessionAnswer } from './answer.js';
 import type { Proposer } from './retrying-call.js';
 import { isLeaderPoll, LEADER_POLL_FEATURE, LeaderNotifier } from './leader-notifier.js';
 import { LeaderSearch, MEMBERS_TIMEOUT_MS } from './leader-search.js';
+import { callEndedError, type RetriedCall } from './attempts.js';
+import { MemberRequests } from './member-requests.js';
+import { leaderIn, shouldFailOver } from './route-errors.js';
 import { RouteAddresses } from './route-addresses.js';
 
 /** The maximum number of remembered members, including former members. Far more than any cluster has. */
@@ -139,6 +143,10 @@ export function inBatches<Result>(route: LeaderRoute<Result>, _options: InBatche
 export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   /** Pins this route to one cluster id. @internal */
   readonly cluster: ClientCluster;
+  /** @internal */
+  readonly keepsAttempts = true;
+  /** `null` with a custom `Requests` implementation. */
+  readonly #memberRequests: MemberRequests | null = null;
   readonly #options: LeaderRouteOptions;
   /**
    * The ids of all members that this route has learned of. An id is not dropped when a member list omits it, because a
@@ -181,6 +189,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     this.#addresses = sibling ? sibling.#addresses : new RouteAddresses(transport, clockOf(requests));
     this.cluster = sibling?.cluster ?? new ClientCluster(this.#members, clockOf(requests));
     if (!isInstance(requests, ChannelRequests)) return;
+    this.#memberRequests = new MemberRequests(requests);
     requests.calledCluster = this.cluster;
     requests.onPeerUp.add((id) => this.#members.has(id) && this.#onConnected(id));
     if (options.leader === undefined) this.#search = this.#openSearch(requests);
@@ -221,6 +230,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
           ),
       },
       requests,
+      this.#memberRequests!,
     );
   }
 
@@ -270,9 +280,10 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     });
   }
 
-  propose(command: Uint8Array, options?: CallOptions): Promise<SessionAnswer<Result>> {
+  propose(command: Uint8Array, options?: CallOptions): Promise<SessionAnswer<Result>>;
+  propose(command: Uint8Array, options?: CallOptions, call?: RetriedCall): Promise<SessionAnswer<Result>> {
     checkCallOptions('propose', options);
-    return this.#ask(command, { signal: options?.signal }, true) as Promise<SessionAnswer<Result>>;
+    return this.#ask(command, { signal: options?.signal }, true, call) as Promise<SessionAnswer<Result>>;
   }
 
   /**
@@ -282,17 +293,34 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
    * `requests`
    * @param idempotent - as in {@link AskOptions}
    */
-  ask(body: unknown, signal?: AbortSignal, timeoutMs?: number, idempotent = false): Promise<unknown> {
-    return this.#ask(body, { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) }, idempotent);
+  ask(body: unknown, signal?: AbortSignal, timeoutMs?: number, idempotent?: boolean): Promise<unknown>;
+  /** Sends one attempt of a retried call. @internal */
+  ask(body: unknown, signal?: AbortSignal, ms?: number, idempotent?: boolean, call?: RetriedCall): Promise<unknown>;
+  ask(
+    body: unknown,
+    signal?: AbortSignal,
+    timeoutMs?: number,
+    idempotent = false,
+    call?: RetriedCall,
+  ): Promise<unknown> {
+    const options = { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) };
+    return this.#ask(body, options, idempotent, call);
   }
 
   /**
    * Sends a request to the current target, and changes the target after a failure.
    * @param mayRedirect - whether to resend the request if a `not-leader` error names the leader
    */
-  #ask(body: unknown, options: RequestOptions, idempotent = false, mayRedirect = true): Promise<unknown> {
+  #ask(
+    body: unknown,
+    options: RequestOptions,
+    idempotent: boolean,
+    call?: RetriedCall,
+    mayRedirect = true,
+  ): Promise<unknown> {
+    if (call?.isEnded === true) return Promise.reject(callEndedError());
     const target = this.#leader;
-    const answer = this.#askMember(target, body, options, idempotent);
+    const answer = this.#askMember(target, body, options, idempotent, call);
     const search = this.#search;
     const tick = search?.requestStarted() ?? 0;
     const onAnswer = (value: unknown): unknown => {
@@ -312,11 +340,17 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
       const isRedirect = error.code === 'not-leader' && mayRepeat && leaderIn(error) === this.#leader;
       if (!isRedirect || !mayRedirect) throw error;
       options.signal?.throwIfAborted();
-      return this.#ask(body, options, idempotent, false);
+      return this.#ask(body, options, idempotent, call, false);
     });
   }
 
-  #askMember(id: NodeId, body: unknown, options: RequestOptions, idempotent: boolean): Promise<unknown> {
+  #askMember(
+    id: NodeId,
+    body: unknown,
+    options: RequestOptions,
+    idempotent: boolean,
+    call?: RetriedCall,
+  ): Promise<unknown> {
     const { transport, self } = this.#options;
     if (id === transport.id && self !== undefined) {
       const answer = self(body, options.signal, options.timeoutMs);
@@ -325,19 +359,21 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
       return isBytes(body) ? unlessAborted(answer, this.#signalFor(id)) : answer;
     }
     this.#sentToOthers++;
-    if (this.#isHandshakeDone) return this.#send(id, body, options, idempotent);
+    if (this.#isHandshakeDone) return this.#send(id, body, options, idempotent, call);
     this.#handshake ??= this.#runHandshake(id);
     return unlessAborted(this.#handshake, options.signal).then(() => {
       if (this.#isLeaderKnown && id !== this.#leader) throw new NotLeaderError(this.#leader);
-      return this.#send(id, body, options, idempotent);
+      return this.#send(id, body, options, idempotent, call);
     });
   }
 
-  #send(id: NodeId, body: unknown, options: RequestOptions, idempotent: boolean): Promise<unknown> {
+  #send(id: NodeId, body: unknown, options: RequestOptions, idempotent: boolean, call?: RetriedCall): Promise<unknown> {
     const { requests } = this.#options;
-    if (!idempotent) return requests.request(id, body, options);
+    const send = (settings: RequestOptions): Promise<unknown> =>
+      (call && this.#memberRequests?.send(id, body, settings, call)) ?? requests.request(id, body, settings);
+    if (!idempotent) return send(options);
     const signals = [options.signal, this.#signalFor(id)];
-    return withAnySignal(signals, (signal) => requests.request(id, body, { ...options, signal }));
+    return withAnySignal(signals, (signal) => send({ ...options, signal }));
   }
 
   /**
@@ -439,7 +475,9 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   async #learnFrom(id: NodeId, signal?: AbortSignal): Promise<void> {
     const { transport, requests } = this.#options;
     if (id === transport.id) return;
-    this.#learn(await requests.request(id, 'members', { timeoutMs: MEMBERS_TIMEOUT_MS, signal }));
+    const ask = (timeoutMs: number, hooks?: RequestHooks): Promise<unknown> =>
+      (requests as ChannelRequests).request(id, 'members', { timeoutMs, signal }, hooks);
+    this.#learn(await (this.#memberRequests?.ping(id, MEMBERS_TIMEOUT_MS, ask) ?? ask(MEMBERS_TIMEOUT_MS)));
   }
 
   #learn(addresses: unknown): void {
@@ -459,20 +497,4 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     const { members } = this;
     return members[(members.indexOf(id) + 1) % members.length]!;
   }
-}
-
-/**
- * Whether the error shows that the member is not the leader or does not respond, so that another member should be
- * tried.
- */
-function shouldFailOver(error: QuorateError): boolean {
-  const { kind } = meaningOf(error);
-  return kind === 'not-taken' || kind === 'no-answer' || error.code === 'not-leader' || error.code === 'closed';
-}
-
-/** The leader that the error names, if any. */
-function leaderIn(error: unknown): unknown {
-  if (error instanceof NotLeaderError) return error.leader;
-  const { leader } = Object(error instanceof RequestError && error.details) as { readonly leader?: unknown };
-  return leader;
 }

@@ -7,8 +7,10 @@ import { isTemporary, meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { exponentialMs, sleepInBackground, backOffUntilWoken } from '../../base/waiting/index.js';
+import type { RequestHooks } from '../../io/requests/late-requests.js';
 import type { ChannelRequests } from '../../io/requests/request.js';
 import { LEADER_POLL_MS, type LeaderPollReply, type LeaderPoll } from './leader-notifier.js';
+import type { MemberRequests } from './member-requests.js';
 
 /** The parts of the route that a {@link LeaderSearch} reads and notifies. */
 export interface SearchingRoute {
@@ -67,6 +69,7 @@ const BACKOFF = { backoffMs: 50, maxBackoffMs: 1000, random: () => 1 };
 export class LeaderSearch {
   readonly #route: SearchingRoute;
   readonly #requests: ChannelRequests;
+  readonly #memberRequests: MemberRequests;
   readonly #clock: Clock;
   readonly #closeController = new AbortController();
   /** The members that are being polled. */
@@ -91,7 +94,8 @@ export class LeaderSearch {
   #isPinging = false;
   #hasResponse = false;
 
-  constructor(route: SearchingRoute, requests: ChannelRequests) {
+  constructor(route: SearchingRoute, requests: ChannelRequests, memberRequests: MemberRequests) {
+    this.#memberRequests = memberRequests;
     this.#route = route;
     this.#requests = requests;
     this.#clock = requests.clock;
@@ -199,7 +203,7 @@ export class LeaderSearch {
    * @returns `null` if the member knows no new leader
    */
   async #poll(id: NodeId, knownLeader: NodeId | null): Promise<NodeId | null> {
-    this.#route.learn(await this.#request(id, 'members', MEMBERS_TIMEOUT_MS));
+    this.#route.learn(await this.#askMembers(id, MEMBERS_TIMEOUT_MS));
     this.#pollAll(); // there may be new members
     if (!this.#route.supportsPolls(id)) throw new Error(`${id} did not name a leader`);
     const poll: LeaderPoll = { $leader: knownLeader };
@@ -221,18 +225,22 @@ export class LeaderSearch {
       await sleepInBackground(this.#clock, PING_MS, this.#closeController.signal);
       if (this.#hasResponse || this.#lateCount === 0) continue;
       const id = this.#route.target();
-      await this.#request(id, 'members', PING_TIMEOUT_MS).catch((error: unknown) => {
+      await this.#askMembers(id, PING_TIMEOUT_MS).catch((error: unknown) => {
         if (meaningOf(error).kind === 'no-answer') this.#route.onSilence(id, error);
       });
     }
     this.#isPinging = false;
   }
 
+  #askMembers(id: NodeId, timeoutMs: number): Promise<unknown> {
+    return this.#memberRequests.ping(id, timeoutMs, (ms, hooks) => this.#request(id, 'members', ms, hooks));
+  }
+
   /** Sends a background request, which is not traced and does not keep the process alive. */
-  #request(id: NodeId, body: unknown, timeoutMs: number): Promise<unknown> {
+  #request(id: NodeId, body: unknown, timeoutMs: number, hooks?: RequestHooks): Promise<unknown> {
     const requests = this.#requests;
     return new Promise((resolve, reject) =>
-      requests.inBackground(() => requests.begin(id, body, { timeoutMs }, { resolve, reject })),
+      requests.inBackground(() => requests.begin(id, body, { timeoutMs }, { resolve, reject, hooks })),
     );
   }
 }

@@ -5,14 +5,17 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { isTemporary, withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { isQuorateError, TimeoutError, type Outcome, type QuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
 import { causesOf } from '../../base/core/reason.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import { backOffMs, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
+import type { LateRequest } from '../../io/requests/late-requests.js';
 import { RequestError } from '../../io/requests/request.js';
 import { currentTrace } from '../../io/requests/traced.js';
 import { NotLeaderError } from '../log/log-errors.js';
 import { parseAnswer, refusalError, type SessionAnswer } from './answer.js';
+import { Attempts, type RetriedCall } from './attempts.js';
 
 /**
  * Anything that can propose a command to a log whose state machine is wrapped by {@link withSessions}: a
@@ -29,6 +32,22 @@ export interface Proposer<Result = unknown> {
    * retries without waiting for the rest of its backoff. Optional.
    */
   readonly news?: (() => AbortSignal) | undefined;
+  /** Whether `propose` takes the call as a third argument, and passes late answers to it. @internal */
+  readonly keepsAttempts?: boolean | undefined;
+}
+
+/** Proposes one attempt of a call. A custom proposer gets only the documented arguments. */
+export function proposeAttempt<Result>(
+  proposer: Proposer<Result>,
+  command: Uint8Array,
+  options: CallOptions | undefined,
+  call: RetriedCall | undefined,
+): Promise<SessionAnswer<Result>> {
+  if (proposer.keepsAttempts !== true) return proposer.propose(command, options);
+  const route: {
+    propose(command: Uint8Array, options?: CallOptions, call?: RetriedCall): Promise<SessionAnswer<Result>>;
+  } = proposer;
+  return route.propose(command, options, call);
 }
 
 /** How commands are retried. */
@@ -116,7 +135,7 @@ export interface CallOwner<Call, Result> {
  * Proposes one command, and retries until it is answered, fails with a non-retryable error, or times out. The timeout
  * starts at construction. The owner must always call `cancel` when the command ends.
  */
-export class RetryingCall<Call, Result> {
+export class RetryingCall<Call, Result> implements RetriedCall {
   readonly #owner: CallOwner<Call, Result>;
   readonly #call: Call;
   readonly #options: CallOptions | undefined;
@@ -131,6 +150,8 @@ export class RetryingCall<Call, Result> {
   isEnded = false;
   /** The number of attempts since the proposer last signalled that a retry may succeed. Determines the backoff. */
   #attempts = 0;
+  /** Created only when an attempt is abandoned, which is rare. */
+  #earlier: Attempts | undefined;
   #redirects = 0;
   #retrySignal: AbortSignal | undefined;
   /** Whether any attempt had an unknown outcome, so that the command may have been applied. */
@@ -165,6 +186,21 @@ export class RetryingCall<Call, Result> {
     if (!this.isEnded) this.#owner.pendingCalls.remove();
     this.#isSettled = this.isEnded = true;
     this.#cancelBackoff?.();
+    this.#earlier?.end();
+  }
+
+  keep(request: LateRequest): void {
+    if (this.isEnded) request.release();
+    else (this.#earlier ??= new Attempts((value) => this.#onLateAnswer(value))).keep(request);
+  }
+
+  waitsFor(member: NodeId): boolean {
+    return this.#earlier?.waitsFor(member) === true;
+  }
+
+  /** A late refusal does not settle the call, because a later attempt may be applied. */
+  #onLateAnswer(value: unknown): void {
+    if ((Object(value) as Partial<SessionAnswer>).type !== 'refused') this.#onResolved(value);
   }
 
   /** Proposes the command once. Uses callbacks instead of `async`, to save a stack frame and a promise per command. */
@@ -173,7 +209,7 @@ export class RetryingCall<Call, Result> {
     this.#isInFlight = true;
     try {
       this.#retrySignal = this.#owner.proposer.news?.();
-      const answer = this.#owner.proposer.propose(this.#owner.encode(this.#call), this.#options);
+      const answer = proposeAttempt(this.#owner.proposer, this.#owner.encode(this.#call), this.#options, this);
       Promise.resolve(answer).then(
         (value) => this.#onResolved(value),
         (error: unknown) => this.#onRejected(error),

@@ -15,9 +15,11 @@ import { isExpectedError } from '../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { openCall } from '../../io/requests/open-calls.js';
 import { parseAnswer, SessionExpiredError, unexpectedAnswerError, type SessionAnswer } from './answer.js';
+import type { RetriedCall } from './attempts.js';
 import {
   RetryingCall,
   PendingCallTracker,
+  proposeAttempt,
   type CallOwner,
   type Proposer,
   type SessionRetryRules,
@@ -86,9 +88,7 @@ const SEQUENCE_OFFSET_RANGE = 2 ** 27;
 /** The limit on unanswered bytes per session. More would overflow the send queue, and cause repeated retries. */
 const WINDOW_BYTES = 6 * 1024 ** 2;
 
-/**
- * How long closing waits for the log, in milliseconds. Without a majority there is no answer, and the session expires.
- */
+/** How long closing waits for the log. Without a majority there is no answer, and the session expires. */
 const CLOSE_TIMEOUT_MS = 1000;
 
 /**
@@ -113,7 +113,9 @@ export async function openSession<Result>(
   const resolved = resolveOptions(options);
   let lastAttempt: Promise<SessionAnswer> | undefined;
   const watched: Proposer = {
-    propose: (command, call) => (lastAttempt = proposer.propose(command, call)),
+    propose: (command, settings, call?: RetriedCall) =>
+      (lastAttempt = proposeAttempt(proposer, command, settings, call)),
+    keepsAttempts: true,
     news: proposer.news?.bind(proposer),
   };
   try {
@@ -228,9 +230,7 @@ class ClientSession<Result> implements Session<Result> {
   readonly #outstanding = new NumberMap<PendingCommand<Result>>();
   /** The lowest unanswered sequence number. */
   #lowest = 1;
-  /**
-   * Commands that were not applied because the session had expired. They are sent first once the session is reopened.
-   */
+  /** Commands that were not applied because the session had expired. They are sent first once it is reopened. */
   readonly #postponed = new Set<PendingCommand<Result>>();
   /** The queued commands, in call order. */
   readonly #waiting = new LinkedMap<PendingCommand<Result>, PendingCommand<Result>>();

@@ -1,6 +1,7 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import { inMicrotask } from '../../base/core/microtask.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
+import type { RetriedCall } from '../sessions/attempts.js';
 
 /** Larger commands are not batched, since the overhead of an entry is small in comparison. */
 const MAX_BATCHED_COMMAND_BYTES = 4096;
@@ -11,15 +12,19 @@ const FLUSH_BYTES = 16_384;
 /** A command that waits for its batch to be flushed. */
 interface QueuedCommand<Answer> {
   readonly command: Uint8Array;
+  readonly call: RetriedCall | undefined;
   readonly resolve: (answer: Answer | Promise<Answer>) => void;
 }
 
 /** Options of a {@link Batcher}. */
 export interface BatcherOptions<Answer> {
   /** Proposes one command. */
-  readonly propose: (command: Uint8Array, options?: CallOptions) => Promise<Answer>;
+  readonly propose: (command: Uint8Array, options?: CallOptions, call?: RetriedCall) => Promise<Answer>;
   /** Proposes several commands as one batch. */
-  readonly proposeBatch: (commands: readonly Uint8Array[]) => Promise<readonly (Answer | Promise<Answer>)[]>;
+  readonly proposeBatch: (
+    commands: readonly Uint8Array[],
+    calls: readonly (RetriedCall | undefined)[],
+  ) => Promise<readonly (Answer | Promise<Answer>)[]>;
 }
 
 /**
@@ -37,14 +42,14 @@ export class Batcher<Answer> {
   }
 
   /** Proposes a command, preserving order. A command with options is not batched. */
-  propose(command: Uint8Array, options?: CallOptions): Promise<Answer> {
+  propose(command: Uint8Array, options?: CallOptions, call?: RetriedCall): Promise<Answer> {
     if (options !== undefined || command.length > MAX_BATCHED_COMMAND_BYTES) {
       this.#flush();
-      return this.#options.propose(command, options);
+      return this.#options.propose(command, options, call);
     }
     return new Promise((resolve) => {
       if (this.#calls.length === 0) inMicrotask(this.#flush);
-      this.#calls.push({ command, resolve });
+      this.#calls.push({ command, call, resolve });
       this.#bytes += command.length;
       if (this.#bytes >= FLUSH_BYTES) this.#flush();
     });
@@ -56,18 +61,22 @@ export class Batcher<Answer> {
     this.#calls = [];
     this.#bytes = 0;
     if (calls.length > 1) void this.#proposeAll(calls);
-    else calls[0]!.resolve(this.#options.propose(calls[0]!.command));
+    else calls[0]!.resolve(this.#options.propose(calls[0]!.command, undefined, calls[0]!.call));
   };
 
   async #proposeAll(calls: readonly QueuedCommand<Answer>[]): Promise<void> {
     const { propose, proposeBatch } = this.#options;
     try {
-      const answers = await proposeBatch(calls.map(({ command }) => command));
+      const answers = await proposeBatch(
+        calls.map(({ command }) => command),
+        calls.map(({ call }) => call),
+      );
       for (let i = 0; i < calls.length; i++) calls[i]!.resolve(answers[i]!);
     } catch (error) {
       // A single command may have caused the batch to fail, so retry each command separately.
       const canRetry = isQuorateError(error) && error.outcome === 'failed';
-      for (const { command, resolve } of calls) resolve(canRetry ? propose(command) : Promise.reject(error));
+      for (const { command, call, resolve } of calls)
+        resolve(canRetry ? propose(command, undefined, call) : Promise.reject(error));
     }
   }
 }

@@ -17,6 +17,7 @@ import {
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { openCall, type OpenCall } from '../../io/requests/open-calls.js';
 import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.js';
+import { withAttempts, type Attempts } from '../sessions/attempts.js';
 import { isWorthRepeating } from '../sessions/retrying-call.js';
 import type { AskOptions, LeaderRoute } from '../sessions/leader-route.js';
 import { openSession, type Session } from '../sessions/session.js';
@@ -239,11 +240,13 @@ export class Caller {
     const request = { query: encodeCall(call), local };
     // A query is normally resent at once to each new leader. Turn that off after two leader changes: a slow query may
     // itself be blocking each leader and causing the elections.
-    const attempt = (lastFailure?: QuorateError): Promise<unknown> =>
-      ask?.(request, signal) ?? route.ask(request, signal, undefined, !leaderChangedTwice(lastFailure));
+    const attempt = (attempts: Attempts, lastFailure?: QuorateError): Promise<unknown> =>
+      ask?.(request, signal) ?? route.ask(request, signal, undefined, !leaderChangedTwice(lastFailure), attempts);
     let result: unknown;
     try {
-      result = await this.withRetries(call.name, attempt, signal);
+      result = await withAttempts((attempts) =>
+        this.withRetries(call.name, (failure) => attempt(attempts, failure), signal),
+      );
     } catch (error) {
       throw isQuorateError(error) && error !== signal?.reason ? withCallerStack(error) : error;
     }

@@ -185,8 +185,8 @@ export function openClientWith<State extends AnyState, More extends object>(
   const watches = new Watches({
     ...settings,
     definition,
-    ask(request, { signal, timeoutMs }) {
-      const ask = (): Promise<unknown> => route.ask(request, signal, timeoutMs, true);
+    ask(request, { signal, timeoutMs }, call) {
+      const ask = (): Promise<unknown> => route.ask(request, signal, timeoutMs, true, call);
       return request === READ ? requests.inBackground(ask) : ask();
     },
     currentMember: () => route.leader,

@@ -3,7 +3,8 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { tracesRequests } from '../../io/requests/traced.js';
 import type { SessionAnswer } from '../sessions/answer.js';
-import type { Proposer } from '../sessions/retrying-call.js';
+import { BatchedCalls, type RetriedCall } from '../sessions/attempts.js';
+import { proposeAttempt, type Proposer } from '../sessions/retrying-call.js';
 import { noBatchesError } from '../sessions/leader-route.js';
 import { Batcher } from './batcher.js';
 import { encodeBatch } from './batch.js';
@@ -18,6 +19,7 @@ const UNBATCHED_MS = 10_000;
 export class CommandRequests implements Proposer<CallResult> {
   /** Returns the route's signal that a failed command is worth retrying, for example after an election. */
   readonly news: Proposer['news'];
+  readonly keepsAttempts = true;
   readonly #clock: Clock;
   readonly #batcher: Batcher<CommandAnswer>;
   #unbatchedUntil: number | null = null;
@@ -30,17 +32,20 @@ export class CommandRequests implements Proposer<CallResult> {
       return this.#onBatchError(noBatchesError()); // an older member treats a batch as one unreadable command
     };
     this.#batcher = new Batcher({
-      propose: (command, options) => route.propose(command, options),
-      proposeBatch: (commands) =>
-        route.propose(encodeBatch(commands)).then(checkAnswers, (error: unknown) => this.#onBatchError(error)),
+      propose: (command, options, call) => proposeAttempt(route, command, options, call),
+      proposeBatch: (commands, calls) =>
+        proposeAttempt(route, encodeBatch(commands), undefined, new BatchedCalls(calls)).then(
+          checkAnswers,
+          (error: unknown) => this.#onBatchError(error),
+        ),
     });
   }
 
-  propose(command: Uint8Array, options?: CallOptions): Promise<CommandAnswer> {
+  propose(command: Uint8Array, options?: CallOptions, call?: RetriedCall): Promise<CommandAnswer> {
     if (this.#unbatchedUntil !== null && this.#clock.now() >= this.#unbatchedUntil) this.#unbatchedUntil = null;
     // A batch could carry only one command's trace context.
     const isUnbatched = this.#unbatchedUntil !== null || tracesRequests();
-    return this.#batcher.propose(command, options ?? (isUnbatched ? {} : undefined));
+    return this.#batcher.propose(command, options ?? (isUnbatched ? {} : undefined), call);
   }
 
   #onBatchError(error: unknown): never {

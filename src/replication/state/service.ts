@@ -16,9 +16,10 @@ import { isLeaderPoll, type LeaderNotifier } from '../sessions/leader-notifier.j
 import type { CommandAnswer } from './call-result.js';
 import { handleClusterRequest, isClusterRequest, notAnOperatorError, type ClusterParts } from './cluster/service.js';
 import { belongsToPart } from './combine.js';
-import { decodeCall } from './command.js';
+import { decodeCall, nameOfCall } from './command.js';
 import type { CommandService } from './command-service.js';
 import type { CollectionMachine } from './machine.js';
+import { GRACE_MS, isOverdue, waitForOverdue } from './overdue.js';
 import type { Peers } from './peers.js';
 import type { Dispatcher, MemberRequest } from './updates/dispatcher.js';
 import { parseSlowRun } from './updates/lost-runs.js';
@@ -155,17 +156,28 @@ export class StateService {
    * @param isForwarded - whether another member sent the request, so that it must not be forwarded again
    */
   async ask(read: ReadRequest, signal?: AbortSignal, isForwarded = false): Promise<unknown> {
-    const { log, machine, versions, peers, hub } = this.#options;
+    const { log, clock, machine, versions, peers, hub } = this.#options;
     const isLocal = read !== READ && 'query' in read && read.local;
     if (!isLocal) await log.read(signal && { signal });
     if (read === READ) return null;
-    const refusal = versions.refusalOfQuery(callOf(read));
+    let refusal = versions.refusalOfQuery(callOf(read));
+    const graceMs = peers.leader === peers.id ? GRACE_MS.leader : GRACE_MS.follower;
+    if (refusal === null && !isLocal && this.#isUserQuery(read) && isOverdue(machine, graceMs)) {
+      await waitForOverdue(machine, clock, graceMs, signal);
+      refusal = versions.refusalOfQuery(callOf(read));
+    }
     if (refusal === null) {
       return 'query' in read ? machine.query(decodeCall(read.query)) : hub.answer(read, signal);
     }
     const candidates = isForwarded || isKindConflict(refusal) ? [] : peers.reachable(versions.serving);
     if (candidates.length === 0) throw versions.refusalOfCall()!;
     return this.#forward(candidates[this.#forwardCount++ % candidates.length]!, read, signal);
+  }
+
+  /** Built-in queries do not wait for the user's timers. Only they can list the collections that they read. */
+  #isUserQuery(read: QueryRequest | WatchRequest): boolean {
+    const name = nameOfCall(callOf(read));
+    return !belongsToPart(name) && this.#options.machine.contents.store.readBy(name) === undefined;
   }
 
   #forward(member: NodeId, read: QueryRequest | WatchRequest, signal?: AbortSignal): Promise<unknown> {

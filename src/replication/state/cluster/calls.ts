@@ -1,12 +1,14 @@
-import type { Clock } from '../../../base/core/clock.js';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptions } from '../../../base/core/options.js';
 import { checkSignal, retryTemporary } from '../../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
 import type { ChangeMembersOptions, MembershipRequest } from '../../log/replicated-log.js';
+import { withAttempts, type Attempts } from '../../sessions/attempts.js';
 import { isWorthRepeating } from '../../sessions/retrying-call.js';
 import type { LeaderRoute } from '../../sessions/leader-route.js';
+import { every } from '../every.js';
 import type { ClusterRequest } from './service.js';
 import type { ClusterStatus } from './status.js';
 
@@ -48,6 +50,9 @@ export interface OperatorRoute {
 /** How long the leader may work on one request, in milliseconds: a new member may have gigabytes to fetch. */
 const REQUEST_TIMEOUT_MS = 3_600_000;
 
+/** How often a pending change is sent again, in case the request or its answer was lost. In milliseconds. */
+const RESEND_MS = 3000;
+
 const BACKOFF = { backoffMs: 20, maxBackoffMs: 500 };
 
 /** Creates the administrative calls on a route. */
@@ -88,15 +93,31 @@ export async function askLeader(
 ): Promise<unknown> {
   checkSignal(signal)?.throwIfAborted();
   const isChange = request.$cluster === 'change' || request.$cluster === 'transfer';
-  const ask = (): Promise<unknown> =>
-    route.ask(request, signal, request.$cluster === 'status' ? undefined : REQUEST_TIMEOUT_MS, true);
+  const timeoutMs = request.$cluster === 'status' ? undefined : REQUEST_TIMEOUT_MS;
+  let wasResent = false;
+  const ask = (attempts: Attempts): Promise<unknown> => {
+    let stopResending: Cancel | undefined;
+    // A change may take an hour, so a timeout cannot detect its loss.
+    if (isChange)
+      attempts.onSent = (resend) => {
+        stopResending?.();
+        stopResending = every(clock, RESEND_MS, async () => {
+          wasResent = true;
+          resend();
+        });
+      };
+    return route.ask(request, signal, timeoutMs, true, attempts).finally(() => stopResending?.());
+  };
   const deadline = clock.now() + callTimeoutMs;
   let mayBeDone = false;
   const mayRetry = (error: unknown): boolean => {
     mayBeDone ||= isChange && isQuorateError(error) && error.outcome === 'unknown';
+    mayBeDone ||= wasResent && isTransient(error); // the refusal may concern only the copy
     return isTransient(error) && clock.now() < deadline;
   };
-  return retryTemporary({ ...BACKOFF, clock, random, signal }, ask, mayRetry).catch((cause: unknown) => {
+  const retry = (attempts: Attempts): Promise<unknown> =>
+    retryTemporary({ ...BACKOFF, clock, random, signal }, () => ask(attempts), mayRetry);
+  return withAttempts(retry).catch((cause: unknown) => {
     if (!isQuorateError(cause) || cause === signal?.reason) throw cause;
     const outcome = mayBeDone ? 'unknown' : 'failed';
     if (!isTransient(cause) || cause.code === 'change-in-progress') {

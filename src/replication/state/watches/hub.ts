@@ -44,6 +44,9 @@ interface Waiter {
 /** How often a query that reads the time is rerun, since its answer can change without a write. In milliseconds. */
 const TIME_QUERY_REFRESH_MS = 1000;
 
+/** How long a client has to renew an expired request before its query is forgotten, in milliseconds. */
+const RENEWAL_MS = 10_000;
+
 /** How long to refresh watches before yielding to the event loop, in milliseconds. */
 const STEP_MS = 2;
 
@@ -51,7 +54,7 @@ const writer = /* @__PURE__ */ new ByteWriter();
 
 /**
  * Answers a member's watch requests (long polls): immediately if the query's answer differs from the client's, or else
- * when it changes. A query reruns only after data that it read has changed. No state is kept between requests, so a
+ * when it changes. A query reruns only after data that it read has changed. No state is kept after a change, so a
  * slow reader costs nothing.
  */
 export class WatchHub implements ChangeObserver {
@@ -61,6 +64,9 @@ export class WatchHub implements ChangeObserver {
   /** The groups whose queries must be rerun. */
   readonly #stale = new Set<WatchGroup>();
   readonly #deadlines: Deadlines<Waiter>;
+  /** The groups whose requests have expired unchanged. They are kept, so that a renewal need not rerun the query. */
+  readonly #renewing = new Set<WatchGroup>();
+  readonly #renewals: Deadlines<WatchGroup>;
   #count = 0;
   #isRefreshing = false;
 
@@ -70,7 +76,19 @@ export class WatchHub implements ChangeObserver {
       clock: options.clock,
       count: () => this.#count,
       isOpen: (waiting) => waiting.group.waiting.has(waiting),
-      expire: ({ group, answer }) => answer({ digest: group.digest }),
+      expire: ({ group, answer }) => {
+        if (!group.hasReadTime && group.waiting.size === 1 && !this.#renewing.has(group)) {
+          this.#renewing.add(group);
+          this.#renewals.add(group, options.clock.now() + RENEWAL_MS);
+        }
+        answer({ digest: group.digest });
+      },
+    });
+    this.#renewals = new Deadlines({
+      clock: options.clock,
+      count: () => this.#renewing.size,
+      isOpen: (group) => this.#renewing.has(group),
+      expire: (group) => this.#endRenewal(group),
     });
   }
 
@@ -80,7 +98,7 @@ export class WatchHub implements ChangeObserver {
   }
 
   get isWatching(): boolean {
-    return this.#count > 0;
+    return this.#groups.size > 0;
   }
 
   /**
@@ -139,7 +157,15 @@ export class WatchHub implements ChangeObserver {
     const { group } = waiting;
     group.waiting.delete(waiting);
     this.#count--;
-    if (group.waiting.size > 0) return;
+    this.#dropIfUnused(group);
+  }
+
+  #endRenewal(group: WatchGroup): void {
+    if (this.#renewing.delete(group)) this.#dropIfUnused(group);
+  }
+
+  #dropIfUnused(group: WatchGroup): void {
+    if (group.waiting.size > 0 || this.#renewing.has(group)) return;
     this.#groups.delete(group.id);
     if (!this.#stale.delete(group)) group.untrack();
   }
@@ -175,6 +201,8 @@ export class WatchHub implements ChangeObserver {
   }
 
   #refresh(group: WatchGroup): void {
+    this.#endRenewal(group);
+    if (group.waiting.size === 0) return;
     const reads = new ReadSet();
     let answer: WatchAnswer | null = null;
     try {
@@ -195,5 +223,6 @@ export class WatchHub implements ChangeObserver {
     for (const { waiting, digest } of [...this.#groups.values()])
       for (const { answer } of [...waiting]) answer({ digest });
     this.#deadlines.close();
+    this.#renewals.close();
   }
 }

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../base/core/errors.js';
+import { ResendError } from '../../sessions/route-errors.js';
 import type { ReadAnswer } from './protocol.js';
 
 /*
@@ -7,6 +7,16 @@ import type { ReadAnswer } from './protocol.js';
  * The member replies to a probe with its count of pending requests per round, and the client resends a round whose
  * count is too low.
  */
+
+/** The member holds no request of a round, so each of them was lost or has been answered. */
+export class RoundMissingError extends ResendError {
+  static override get name(): string {
+    return 'RoundMissingError';
+  }
+
+  /** @internal */
+  override ofQuorate?(): void {}
+}
 
 /** The open watch requests of a client. */
 export class SentRounds {
@@ -36,8 +46,9 @@ export class SentRounds {
     const held = (answer as ReadAnswer | undefined)?.rounds;
     if (held === undefined) return;
     for (const [round, { count, lost }] of this.#open) {
+      const LostError = held[round] === undefined ? RoundMissingError : ResendError;
       if (round < probed && count > (held[round] ?? 0))
-        lost.abort(new QuorateError('unavailable', 'a message of a watch was lost'));
+        lost.abort(new LostError('unavailable', 'a message of a watch was lost'));
     }
   }
 }

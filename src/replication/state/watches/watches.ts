@@ -6,10 +6,19 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkOptions } from '../../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
-import { checkSignal, onAbort, retryTemporary, holdProcessUntil, withAnySignal } from '../../../base/waiting/index.js';
+import {
+  checkSignal,
+  onAbort,
+  retryTemporary,
+  sleepInBackground,
+  holdProcessUntil,
+  withAnySignal,
+} from '../../../base/waiting/index.js';
 import { checkCallOptions } from '../../../io/requests/call-options.js';
 import type { RequestOptions } from '../../../io/requests/request.js';
+import { withAttempts, type RetriedCall } from '../../sessions/attempts.js';
 import { isWorthRepeating } from '../../sessions/retrying-call.js';
+import { ResendError } from '../../sessions/route-errors.js';
 import { valueOf } from '../call-result.js';
 import { encodeCall } from '../command.js';
 import type { AnyState, LocalQueries, PlainArguments } from '../define.js';
@@ -19,11 +28,12 @@ import {
   PROBE_MS,
   READ,
   tooManyWatches,
+  WAIT_MS,
   WATCH_TIMEOUT_MS,
   type WatchAnswer,
   type WatchRequest,
 } from './protocol.js';
-import { SentRounds } from './rounds.js';
+import { RoundMissingError, SentRounds } from './rounds.js';
 
 /** Options of a {@link WatchQuery}. */
 export interface WatchOptions {
@@ -70,7 +80,7 @@ export interface WatchesOptions {
   readonly maxWatches: number;
   readonly reporting: ReportOptions;
   /** Sends a request to a member, without retries. */
-  readonly ask: (request: WatchRequest | typeof READ, options: RequestOptions) => Promise<unknown>;
+  readonly ask: (request: WatchRequest | typeof READ, options: RequestOptions, call: RetriedCall) => Promise<unknown>;
   /** The member to which requests currently go. */
   readonly currentMember: () => string;
   /** Returns a signal that aborts when the route changes, which ends a backoff early. See `LeaderRoute`. */
@@ -78,6 +88,9 @@ export interface WatchesOptions {
   /** Retries a request until it is answered, or the call times out. */
   readonly withRetries: <Value>(name: string, ask: () => Promise<Value>, signal: AbortSignal) => Promise<Value>;
 }
+
+/** Errors that last until an operator deploys another release. A running watch treats them as an outage. */
+const RELEASE_FAILURES = ['migration-failed', 'version-differs'];
 
 const BACKOFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
@@ -93,8 +106,9 @@ export class Watches {
   readonly #rounds = new SentRounds();
   /** The answer to the last probe; `undefined` if there was none. */
   #lastProbe: unknown;
-  /** When a probe last succeeded, or an outage was last reported. */
-  #quietSince = -Infinity;
+  /** When a probe last succeeded. */
+  #healthyAt = -Infinity;
+  #reportedAt = -Infinity;
   #isClosed = false;
 
   constructor(options: WatchesOptions) {
@@ -130,33 +144,54 @@ export class Watches {
     return watch;
   }
 
-  #answer(name: string, request: WatchRequest, signal: AbortSignal): Promise<WatchAnswer> {
+  async #answer(name: string, request: WatchRequest, closed: AbortSignal): Promise<WatchAnswer> {
+    const answered = new AbortController();
+    const answer = await withAttempts((attempts) => {
+      attempts.isLongPoll = true;
+      return withAnySignal([closed, answered.signal], (signal) => this.#retry(name, request, signal, attempts));
+    });
+    answered.abort(null); // after a late answer, this cancels the newer request
+    const { digest, result } = Object(answer) as Partial<WatchAnswer>;
+    if (typeof digest === 'string') return { digest, result };
+    throw new QuorateError('malformed', 'the member does not support watches; upgrade quorate on the members first');
+  }
+
+  #retry(name: string, request: WatchRequest, signal: AbortSignal, call: RetriedCall): Promise<unknown> {
     const { clock, random, withRetries, callTimeoutMs, routeChanged } = this.#options;
-    const ask = (): Promise<WatchAnswer> => this.#ask(request, signal);
+    let missing = 0;
+    const ask = (): Promise<unknown> =>
+      this.#ask(request, signal, call).catch(async (error: unknown) => {
+        // An answer that is missing repeatedly is probably large, and overtaken by the probes. More copies would delay it.
+        missing = error instanceof RoundMissingError ? missing + 1 : 0;
+        if (missing > 1) await sleepInBackground(clock, Math.min(PROBE_MS * 3 ** (missing - 1), WAIT_MS), signal);
+        throw error;
+      });
     if (request.digest === null) return withRetries(name, ask, signal);
-    let failingSince: number | undefined;
+    let [failingSince, failedAt] = [-Infinity, -Infinity];
     return retryTemporary({ ...BACKOFF, clock, random, signal, retrySignal: routeChanged }, ask, (error) => {
-      if (!isQuorateError(error) || !isWorthRepeating(error)) return false;
+      if (!isQuorateError(error) || !(isWorthRepeating(error) || RELEASE_FAILURES.includes(error.code))) return false;
       const now = clock.now();
-      if (now - Math.max((failingSince ??= now), this.#quietSince) < callTimeoutMs) return true;
-      this.#quietSince = now;
+      // Probes end a request within seconds of an outage. A longer gap means that the process was suspended.
+      if (now - failedAt >= WATCH_TIMEOUT_MS) failingSince = now;
+      failedAt = now;
+      // Probes succeed during a failed release, so they do not show that the outage has ended.
+      if (failingSince <= this.#healthyAt && !RELEASE_FAILURES.includes(error.code)) failingSince = now;
+      if (now - Math.max(failingSince, this.#reportedAt) < callTimeoutMs) return true;
+      this.#reportedAt = now;
       this.#report(error);
       return true;
     });
   }
 
-  async #ask(request: WatchRequest, closed: AbortSignal): Promise<WatchAnswer> {
+  #ask(request: WatchRequest, closed: AbortSignal, call: RetriedCall): Promise<unknown> {
     const { ask, currentMember } = this.#options;
     if (this.#target?.member !== currentMember()) this.#dropTarget();
     const { left: targetChanged } = (this.#target ??= { member: currentMember(), left: new AbortController() });
-    const answer = await this.#rounds.track((round, lost) =>
+    return this.#rounds.track((round, lost) =>
       withAnySignal([closed, targetChanged.signal, lost], (signal) =>
-        ask({ ...request, round }, { signal, timeoutMs: WATCH_TIMEOUT_MS }),
+        ask({ ...request, round }, { signal, timeoutMs: WATCH_TIMEOUT_MS }, call),
       ),
     );
-    const { digest, result } = Object(answer) as Partial<WatchAnswer>;
-    if (typeof digest === 'string') return { digest, result };
-    throw new QuorateError('malformed', 'the member does not support watches; upgrade quorate on the members first');
   }
 
   /**
@@ -170,18 +205,22 @@ export class Watches {
     this.#isProbing = true;
     this.#rounds.next(this.#lastProbe);
     this.#lastProbe =
-      target.member === currentMember() ? await ask(READ, { timeoutMs: PROBE_MS }).catch(() => undefined) : undefined;
+      target.member === currentMember()
+        ? await withAttempts((call) => ask(READ, { timeoutMs: PROBE_MS }, call)).catch(() => undefined)
+        : undefined;
     const isHealthy = this.#lastProbe !== undefined;
     this.#isProbing = false;
-    if (isHealthy) this.#quietSince = this.#options.clock.now();
+    if (isHealthy) this.#healthyAt = this.#options.clock.now();
     if (!isHealthy && target === this.#target) this.#dropTarget();
   }
 
   #dropTarget(): void {
     const target = this.#target;
     this.#target = null;
+    // If the route has already moved, it may have redirected the requests to a healthy member.
+    const Reason = target?.member === this.#options.currentMember() ? QuorateError : ResendError;
     target?.left.abort(
-      new QuorateError('unavailable', `${target.member} cannot confirm that it is in contact with the cluster`),
+      new Reason('unavailable', `${target.member} cannot confirm that it is in contact with the cluster`),
     );
   }
 

@@ -1,0 +1,46 @@
+/** Lets a caller that retries keep listening for the reply to a request that has timed out or was aborted. */
+import type { NodeId } from '../../base/core/node-id.js';
+
+/** A request that was rejected locally, but that the peer may still answer. */
+export interface LateRequest {
+  readonly to: NodeId;
+  /** Resolves with a successful reply. It never rejects. */
+  readonly answer: Promise<unknown>;
+  /** Asks the peer to stop working on the request. A reply that is already in transit still counts. */
+  cancel(): void;
+  /** Cancels the request, and stops listening. */
+  release(): void;
+}
+
+/** Internal callbacks for one request. */
+export interface RequestHooks {
+  /** Takes over a request after a timeout or an abort, and must release it later. */
+  keep?(request: LateRequest): void;
+  /** Receives a function that sends the request again. The peer drops the copy while it serves the original. */
+  onSent?(resend: () => void): void;
+}
+
+/** The late requests of one channel, by request id. */
+export class LateRequests {
+  readonly #open = new Map<number, (from: NodeId, body: unknown) => void>();
+
+  add(to: NodeId, id: number, sendCancel: () => void): LateRequest {
+    let isServed = true;
+    const answer = new Promise((resolve) => {
+      this.#open.set(id, (from, body) => {
+        if (from !== to) return;
+        isServed = false;
+        resolve(body);
+      });
+    });
+    const cancel = (): void => {
+      if (isServed) sendCancel();
+      isServed = false;
+    };
+    return { to, answer, cancel, release: () => (this.#open.delete(id), cancel()) };
+  }
+
+  reply(from: NodeId, id: number, body: unknown): void {
+    this.#open.get(id)?.(from, body);
+  }
+}

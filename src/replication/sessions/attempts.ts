@@ -1,0 +1,93 @@
+/**
+ * The rule for slow responses. A client cannot tell a slow answer from a lost one, so it retries after a timeout, but
+ * the earlier attempts can still settle the call until the call ends.
+ */
+import type { NodeId } from '../../base/core/node-id.js';
+import type { LateRequest, RequestHooks } from '../../io/requests/late-requests.js';
+
+/** The call to which a request belongs. */
+export interface RetriedCall extends RequestHooks {
+  /** Whether the call needs no more answers. */
+  readonly isEnded: boolean;
+  keep(request: LateRequest): void;
+  /** Whether an earlier attempt is still open at this member. */
+  waitsFor(member: NodeId): boolean;
+}
+
+/** Stops the retry loop of a call that has already settled. It never reaches a caller. */
+export function callEndedError(): Error {
+  return new Error('the call ended before this attempt was sent');
+}
+
+/** How many attempts a call keeps open. Bounds the memory of a call that has no timeout. */
+const MAX_KEPT = 8;
+
+/** The earlier attempts of one call. */
+export class Attempts implements RetriedCall {
+  isEnded = false;
+  onSent?: (resend: () => void) => void;
+  /** Whether to cancel each abandoned attempt at its member, which would otherwise answer all of them on a change. */
+  isLongPoll = false;
+  readonly #onAnswer: (answer: unknown) => void;
+  readonly #kept: LateRequest[] = [];
+
+  constructor(onAnswer: (answer: unknown) => void) {
+    this.#onAnswer = onAnswer;
+  }
+
+  keep(request: LateRequest): void {
+    if (this.isEnded) return request.release();
+    if (this.isLongPoll) request.cancel();
+    // The oldest attempts are answered first on a slow link, and the newest after an outage.
+    if (this.#kept.push(request) > MAX_KEPT) this.#kept.splice(MAX_KEPT / 2, 1)[0]!.release();
+    void request.answer.then((answer) => this.isEnded || this.#onAnswer(answer));
+  }
+
+  waitsFor(member: NodeId): boolean {
+    return this.#kept.some(({ to }) => to === member);
+  }
+
+  end(): void {
+    this.isEnded = true;
+    while (this.#kept.length > 0) this.#kept.pop()!.release();
+  }
+}
+
+/** Runs a retry loop, and resolves with its result or with a late answer, whichever comes first. */
+export function withAttempts(retry: (attempts: Attempts) => Promise<unknown>): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const succeed = (answer: unknown): void => (attempts.end(), resolve(answer));
+    const attempts = new Attempts(succeed);
+    retry(attempts).then(succeed, (error: unknown) => (attempts.end(), reject(error)));
+  });
+}
+
+/** The calls that share one request, which is answered with a list. */
+export class BatchedCalls implements RetriedCall {
+  readonly #calls: readonly (RetriedCall | undefined)[];
+
+  constructor(calls: readonly (RetriedCall | undefined)[]) {
+    this.#calls = calls;
+  }
+
+  get isEnded(): boolean {
+    return this.#calls.every((call) => call?.isEnded === true);
+  }
+
+  waitsFor(member: NodeId): boolean {
+    return this.#calls.some((call) => call?.waitsFor(member) === true);
+  }
+
+  keep(request: LateRequest): void {
+    let holders = this.#calls.length;
+    const release = (): void => void (--holders === 0 && request.release());
+    // An older member refuses a batch with a single answer. The retry handles that refusal.
+    const list = new Promise<unknown[]>(
+      (resolve) => void request.answer.then((all) => Array.isArray(all) && resolve(all)),
+    );
+    for (const [at, call] of this.#calls.entries()) {
+      if (call === undefined) release();
+      else call.keep({ ...request, answer: list.then((answers) => answers[at]), release });
+    }
+  }
+}

@@ -1,0 +1,84 @@
+/** Sends a route's requests, with timeouts that allow for the measured round trip to each member. */
+import { isBytes } from '../../base/core/bytes.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { sleepInBackground } from '../../base/waiting/index.js';
+import type { RequestHooks } from '../../io/requests/late-requests.js';
+import type { ChannelRequests, RequestOptions } from '../../io/requests/request.js';
+import { Attempts, callEndedError, type RetriedCall } from './attempts.js';
+
+/** The fixed timeouts already allow for a round trip of this length, in milliseconds. */
+const FAST_MS = 250;
+
+/** The longest round trip to allow for, in milliseconds. */
+const MAX_ROUND_TRIP_MS = 15_000;
+
+/** A command above this size is expensive to send twice. */
+const LARGE_BYTES = 4096;
+
+/** How long a member that responds again gets to commit a large command before it is resent, in milliseconds. */
+const COMMIT_MS = 500;
+
+/** Only an answer extends a timeout, so a dead member is detected as quickly as with fixed timeouts. */
+export class MemberRequests {
+  readonly #requests: ChannelRequests;
+  /** The last round trip to each slow member, in milliseconds. */
+  readonly #roundTrips = new Map<NodeId, number>();
+  /** The pings that have timed out since each member's last answer. */
+  readonly #latePings = new Map<NodeId, Attempts>();
+
+  constructor(requests: ChannelRequests) {
+    this.#requests = requests;
+    requests.onPeerUp.add((id) => this.#record(id, 0));
+  }
+
+  /** Sends one attempt of a call. */
+  send(id: NodeId, body: unknown, options: RequestOptions, call: RetriedCall): Promise<unknown> {
+    const send = (): Promise<unknown> => this.#send(id, body, options, call);
+    if (!isBytes(body) || body.length <= LARGE_BYTES || !call.waitsFor(id)) return send();
+    return sleepInBackground(this.#requests.clock, COMMIT_MS, options.signal).then(send);
+  }
+
+  #send(id: NodeId, body: unknown, options: RequestOptions, call: RetriedCall): Promise<unknown> {
+    const requests = this.#requests;
+    if (call.isEnded) return Promise.reject(callEndedError());
+    if (!this.#roundTrips.has(id)) return requests.request(id, body, options, call);
+    const sentAt = requests.clock.now();
+    const timeoutMs = this.#extend(id, options.timeoutMs ?? requests.timeoutMs);
+    return requests.request(id, body, { ...options, timeoutMs }, call).then((answer) => {
+      // The duration includes the member's work, so it is only an upper bound.
+      this.#record(id, Math.min(requests.clock.now() - sentAt, this.#roundTrips.get(id) ?? 0));
+      return answer;
+    });
+  }
+
+  /** Runs a request that the member answers at once, and measures its round trip, even if it times out. */
+  async ping(
+    id: NodeId,
+    timeoutMs: number,
+    request: (timeoutMs: number, hooks: RequestHooks) => Promise<unknown>,
+  ): Promise<unknown> {
+    const { clock } = this.#requests;
+    const sentAt = clock.now();
+    const elapsedMs = (): number => clock.now() - sentAt;
+    const answer = await request(this.#extend(id, timeoutMs), {
+      keep: (late) => {
+        const pings = this.#latePings.get(id) ?? new Attempts((ms) => this.#record(id, ms as number));
+        this.#latePings.set(id, pings);
+        pings.keep({ ...late, answer: late.answer.then(elapsedMs) });
+      },
+    });
+    this.#record(id, elapsedMs());
+    return answer;
+  }
+
+  #extend(id: NodeId, timeoutMs: number): number {
+    return timeoutMs + 2 * (this.#roundTrips.get(id) ?? 0);
+  }
+
+  #record(id: NodeId, roundTripMs: number): void {
+    this.#latePings.get(id)?.end();
+    this.#latePings.delete(id);
+    if (roundTripMs <= FAST_MS) this.#roundTrips.delete(id);
+    else this.#roundTrips.set(id, Math.min(roundTripMs, MAX_ROUND_TRIP_MS));
+  }
+}

@@ -1,0 +1,31 @@
+import { meaningOf } from '../../base/core/error-meaning.js';
+import { QuorateError } from '../../base/core/errors.js';
+import { RequestError } from '../../io/requests/request.js';
+import { NotLeaderError } from '../log/log-errors.js';
+
+/** The reason with which a caller aborts a request to send it again. It is no evidence against the member. */
+export class ResendError extends QuorateError {
+  static override get name(): string {
+    return 'ResendError';
+  }
+
+  /** @internal */
+  override ofQuorate?(): void {}
+}
+
+/**
+ * Whether the error shows that the member is not the leader or does not respond, so that another member should be
+ * tried.
+ */
+export function shouldFailOver(error: QuorateError): boolean {
+  if (error instanceof ResendError) return false;
+  const { kind } = meaningOf(error);
+  return kind === 'not-taken' || kind === 'no-answer' || error.code === 'not-leader' || error.code === 'closed';
+}
+
+/** The leader that the error names, if any. */
+export function leaderIn(error: unknown): unknown {
+  if (error instanceof NotLeaderError) return error.leader;
+  const { leader } = Object(error instanceof RequestError && error.details) as { readonly leader?: unknown };
+  return leader;
+}

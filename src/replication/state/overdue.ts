@@ -1,0 +1,40 @@
+/**
+ * Queries see the state as of its last commit. After an outage that commit is old, so a linearizable query waits until
+ * the primary has committed the overdue expiries and timers.
+ */
+import type { Clock } from '../../base/core/clock.js';
+import { sleepInBackground } from '../../base/waiting/index.js';
+import type { CollectionMachine } from './machine.js';
+
+/** How late an expiry may be before queries wait for it, in milliseconds. A follower also allows for clock skew. */
+export const GRACE_MS = { leader: 100, follower: 1000 };
+
+/** Queries stop waiting after this long without a commit, so that a cluster that cannot write can still be read. */
+const STALLED_MS = 3000;
+
+const POLL_MS = 10;
+
+/** Whether the committed state still shows an entry or timer that was due `graceMs` ago, and by `limit`. */
+export function isOverdue({ contents, time }: CollectionMachine, graceMs: number, limit = Infinity): boolean {
+  contents.showCommitted();
+  const { next, nextCall } = contents.store.scheduler;
+  if (next === undefined) return false;
+  const cutoff = Math.min(time.read() - graceMs, limit);
+  return next[0] <= cutoff && (contents.time < cutoff || (nextCall?.[0] ?? Infinity) <= cutoff);
+}
+
+/** Waits for the work that is overdue now. */
+export async function waitForOverdue(
+  machine: CollectionMachine,
+  clock: Clock,
+  graceMs: number,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const limit = machine.time.read() - graceMs;
+  for (let stalledMs = 0; stalledMs < STALLED_MS && isOverdue(machine, graceMs, limit);) {
+    const { number } = machine.contents;
+    await sleepInBackground(clock, POLL_MS, signal);
+    signal?.throwIfAborted();
+    stalledMs = machine.contents.number === number ? stalledMs + POLL_MS : 0;
+  }
+}
