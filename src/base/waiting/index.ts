@@ -13,7 +13,15 @@ export { deferred, unlessAborted, waitAtMost, watchTimeout, withTimeout } from '
 export type { Deferred, WaitLimit } from './timeout.js';
 export { sleep, sleepInBackground, WakeablePause } from './sleep.js';
 export { markAsBackground, holdProcess, holdRequest, isBackgroundSignal, holdProcessUntil } from './process-hold.js';
-export { checkSignal, linkAbortToBody, linkAbort, recordLastError, onAbort, withAnySignal } from './signals.js';
+export {
+  checkSignal,
+  forwardLastError,
+  linkAbortToBody,
+  linkAbort,
+  recordLastError,
+  onAbort,
+  withAnySignal,
+} from './signals.js';
 export { expectWork, runObserved, withSkippedTime } from './simulated.js';
 export { after, onDeadline, soon } from './timers.js';
 export { WaitingCalls } from './waiting-calls.js';

@@ -151,6 +151,16 @@ export function trackLastError(signal: AbortSignal, outer: AbortSignal | undefin
   return holder;
 }
 
+/** Passes the errors that are recorded for a signal to a listener, for work that serves several callers. */
+export function forwardLastError(signal: AbortSignal, listener: (error: unknown) => void): void {
+  lastErrors.set(signal, {
+    outer: undefined,
+    set error(error: unknown) {
+      listener(error);
+    },
+  });
+}
+
 /**
  * Records an attempt's error, so that all enclosing timeouts can report it. Omit `error` to clear it after a success.
  */

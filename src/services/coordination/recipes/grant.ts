@@ -79,7 +79,7 @@ export class LockTicket implements Grant {
   readonly key: string;
   readonly token: bigint;
   readonly isShared: boolean = false;
-  readonly #owner: TicketOwner & HeldKey;
+  readonly #owner: TicketOwner & HeldKey & { report: Report };
   /** The cluster id when the token was issued. The store's may change if the servers are replaced. */
   readonly #cluster: string | undefined;
   /**
@@ -138,6 +138,11 @@ export class LockTicket implements Grant {
     this.#unlink?.();
     (this.#lost ??= new AbortController()).abort(error);
     this.#owner.report(error);
+  }
+
+  /** Sends the ticket's errors to the caller that receives it, which may not be the caller that created it. */
+  reportTo(report: Report): void {
+    this.#owner.report = report;
   }
 
   /** Returns the fields that a `Fence` checks. */

@@ -1,7 +1,8 @@
 import { LinkedMap } from '../../../base/collections/linked-map.js';
+import type { Cancel } from '../../../base/core/clock.js';
 import { sharedWeakMap } from '../../../base/core/copies.js';
 import { OverloadedError } from '../../../base/core/errors.js';
-import { deferred, recordLastError, unlessAborted } from '../../../base/waiting/index.js';
+import { forwardLastError, onAbort, recordLastError } from '../../../base/waiting/index.js';
 
 /** How many calls of a process may wait for one lock. */
 export const MAX_WAITERS = 100_000;
@@ -12,24 +13,39 @@ export const MAX_WAITERS = 100_000;
  */
 const MAX_SHARED = 16;
 
+/**
+ * After this many cancelled waits, a queue counts as overloaded, and a wait may pass to a call that is not next in
+ * line. Otherwise, alternating readers and writers would cancel every wait.
+ */
+const MAX_CANCELLED = 3;
+
+/** How many waiters an overloaded queue searches for a successor. */
+const MAX_SEARCHED = 16;
+
 interface Waiter {
   readonly isShared: boolean;
   readonly signal: AbortSignal;
-  readonly admit: () => void;
+  readonly kind: string | undefined;
+  readonly wait: (signal: AbortSignal) => Promise<unknown>;
+  resolve(result: unknown): void;
+  reject(error: unknown): void;
 }
 
 /** The local queues, by store and then by lock prefix. A queue is removed once it has no calls. */
-const queuesByStore = /* @__PURE__ */ sharedWeakMap<object, Map<string, LocalLockQueue>>('queuesByStore');
+const queuesByStore = /* @__PURE__ */ sharedWeakMap<object, Map<string, LocalLockQueue>>('localLockQueues');
 
 /**
  * Queues the calls of one process that wait for the same lock. Only the first has a key in the store, so that
  * connections, keys and requests do not grow with the number of calls. The next call creates its key once the first has
- * acquired the lock or given up.
+ * acquired the lock. If the first gives up, the next takes over its wait: under overload, each call reaches the front
+ * just before its timeout, too late to start again.
  */
 export class LocalLockQueue {
   readonly #prefix: string;
   readonly #byPrefix: Map<string, LocalLockQueue>;
   readonly #waiters = new LinkedMap<Waiter, Waiter>();
+  readonly #unwatch = new Map<Waiter, Cancel>();
+  #cancelledCount = 0;
   #admittedCount = 0;
   #admittedAreShared = false;
   #hasError = false;
@@ -51,17 +67,28 @@ export class LocalLockQueue {
   /**
    * Waits until this call is admitted from the local queue, then runs `wait`, which queues for the lock in the store.
    *
+   * @param kind - calls of the same kind accept each other's results, so they can take over each other's `wait`
    * @throws OverloadedError; the reason of the signal
    */
-  async enter<Result>(isShared: boolean, signal: AbortSignal, wait: () => Promise<Result>): Promise<Result> {
-    if (this.#waiters.size === 0 && this.#canAdmit(isShared)) this.#markAdmitted(isShared);
-    else await this.#untilAdmitted(isShared, signal);
-    try {
-      return await wait();
-    } finally {
-      this.#admittedCount--;
-      this.#admitWaiters();
-    }
+  enter<Result>(
+    isShared: boolean,
+    signal: AbortSignal,
+    wait: (signal: AbortSignal) => Promise<Result>,
+    kind?: string,
+  ): Promise<Result> {
+    return new Promise<Result>((resolve, reject) => {
+      const waiter: Waiter = { isShared, signal, kind, wait, resolve, reject };
+      if (this.#waiters.size === 0 && this.#canAdmit(isShared)) return void this.#admit(waiter);
+      if (this.#waiters.size >= MAX_WAITERS) throw new OverloadedError(`the queue for ${this.#prefix}`, MAX_WAITERS);
+      signal.throwIfAborted();
+      const leave = (): void => {
+        this.#remove(waiter);
+        waiter.reject(signal.reason);
+        this.#admitWaiters();
+      };
+      this.#waiters.set(waiter, waiter);
+      this.#unwatch.set(waiter, onAbort(signal, leave));
+    });
   }
 
   /**
@@ -73,27 +100,62 @@ export class LocalLockQueue {
     for (const { signal } of this.#waiters.values()) recordLastError(signal, error);
   }
 
-  async #untilAdmitted(isShared: boolean, signal: AbortSignal): Promise<void> {
-    if (this.#waiters.size >= MAX_WAITERS) throw new OverloadedError(`the queue for ${this.#prefix}`, MAX_WAITERS);
-    const { promise, resolve } = deferred();
-    const waiter = { isShared, signal, admit: resolve };
-    this.#waiters.set(waiter, waiter);
-    try {
-      await unlessAborted(promise, signal);
-    } catch (error) {
-      if (!this.#waiters.delete(waiter)) this.#admittedCount--; // it was admitted just as it was aborted
-      this.#admitWaiters();
-      throw error;
+  #remove(waiter: Waiter): void {
+    this.#waiters.delete(waiter);
+    this.#unwatch.get(waiter)?.();
+    this.#unwatch.delete(waiter);
+  }
+
+  /** Runs a waiter's `wait`, and gives the outcome to that waiter or to its last successor. */
+  async #admit(first: Waiter): Promise<void> {
+    this.#admittedCount++;
+    this.#admittedAreShared = first.isShared;
+    let waiter = first;
+    let { signal } = first;
+    let unwatch: Cancel | undefined;
+    if (first.kind !== undefined && !signal.aborted) {
+      const controller = new AbortController();
+      const passOn = (): void => {
+        unwatch?.();
+        const successor = this.#takeSuccessor(waiter);
+        if (successor === null) return controller.abort(waiter.signal.reason);
+        waiter.reject(waiter.signal.reason);
+        waiter = successor;
+        unwatch = onAbort(waiter.signal, passOn);
+      };
+      unwatch = onAbort(signal, passOn);
+      signal = controller.signal;
+      forwardLastError(signal, (error) => {
+        recordLastError(waiter.signal, error);
+        this.recordOutcome(error);
+      });
     }
+    try {
+      const result = await first.wait(signal);
+      waiter.resolve(result);
+    } catch (error) {
+      waiter.reject(error);
+    }
+    unwatch?.();
+    this.#admittedCount--;
+    this.#admitWaiters();
+  }
+
+  /** Removes and returns the waiter that takes over the wait of a call that has given up, if there is one. */
+  #takeSuccessor({ kind }: Waiter): Waiter | null {
+    let remaining = this.#cancelledCount < MAX_CANCELLED ? 1 : MAX_SEARCHED;
+    for (const waiter of this.#waiters.values()) {
+      if (remaining-- === 0) break;
+      if (waiter.kind !== kind || waiter.signal.aborted) continue;
+      this.#remove(waiter);
+      return waiter;
+    }
+    this.#cancelledCount++;
+    return null;
   }
 
   #canAdmit(isShared: boolean): boolean {
     return this.#admittedCount === 0 || (isShared && this.#admittedAreShared && this.#admittedCount < MAX_SHARED);
-  }
-
-  #markAdmitted(isShared: boolean): void {
-    this.#admittedCount++;
-    this.#admittedAreShared = isShared;
   }
 
   #admitWaiters(): void {
@@ -102,9 +164,9 @@ export class LocalLockQueue {
       next !== undefined && this.#canAdmit(next.isShared);
       next = this.#waiters.first
     ) {
-      this.#waiters.delete(next);
-      this.#markAdmitted(next.isShared);
-      next.admit();
+      this.#remove(next);
+      if (next.signal.aborted) next.reject(next.signal.reason);
+      else void this.#admit(next);
     }
     if (this.#admittedCount === 0) this.#byPrefix.delete(this.#prefix);
   }

@@ -1,10 +1,13 @@
-import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
+import { isInstance } from '../../../base/core/copies.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList } from '../../../base/core/options.js';
 import { linkAbort, withAnySignal } from '../../../base/waiting/index.js';
 import { logOptionsOf } from '../background.js';
 import { retryWhenLost, withLockOptions, type LockOptions } from '../waits.js';
-import type { Grant } from './grant.js';
-import type { QueueLock } from './queue-lock.js';
+import { LockTicket, type Grant } from './grant.js';
+import { LocalLockQueue } from './local-queue.js';
+import { lockInternals, type QueueLock } from './queue-lock.js';
+import { tryInRound } from './try-rounds.js';
 
 /** Several locks that are held together. */
 export class HeldLocks implements AsyncDisposable {
@@ -51,31 +54,78 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
   const ordered = requested.toSorted((a, b) => (a.prefix < b.prefix ? -1 : 1));
   const description = `the locks ${ordered.map(({ prefix }) => prefix).join(' ')}`;
   const { store } = requested[0]!;
-  const takeAll = async (signal: AbortSignal | undefined, timeoutMs = Infinity): Promise<HeldLocks> => {
+  const takeAll = async <Refusal extends null>(
+    signal: AbortSignal | undefined,
+    take: (lock: QueueLock, signal: AbortSignal) => Promise<Grant | Refusal>,
+  ): Promise<HeldLocks | Refusal> => {
     const grants = new Map<QueueLock, Grant>();
+    let held: HeldLocks | undefined;
     try {
       for (const lock of ordered) {
         // A lock that is already held may be lost while waiting for the next.
         const signals = [signal, ...Array.from(grants.values(), (grant) => grant.signal)];
-        grants.set(lock, await withAnySignal(signals, (combined) => lock.lock({ signal: combined, timeoutMs })));
+        const grant = await withAnySignal(signals, (combined) => take(lock, combined));
+        if (grant === null) return grant;
+        grants.set(lock, grant);
       }
       for (const grant of grants.values()) grant.requireHeld();
-      return new HeldLocks(requested.map((lock) => grants.get(lock)!));
-    } catch (error) {
-      for (const grant of grants.values()) void grant.release();
-      throw error;
+      held = new HeldLocks(requested.map((lock) => grants.get(lock)!));
+      return held;
+    } finally {
+      if (held === undefined) for (const grant of grants.values()) void grant.release();
     }
   };
-  const wait = (signal: AbortSignal | undefined): Promise<HeldLocks> =>
-    retryWhenLost(store, signal, () => takeAll(signal));
-  const tryTakeAll = (signal: AbortSignal | undefined): Promise<HeldLocks | null> =>
-    takeAll(signal, 0).catch((error: unknown) => {
-      if (!(error instanceof TimeoutError) || signal?.aborted === true) throw error;
-      if (error.cause === undefined) return null;
-      throw error.cause as Error;
+  const wait = (callerSignal: AbortSignal | undefined): Promise<HeldLocks> =>
+    queueLocally(requested, callerSignal, (shared) =>
+      retryWhenLost(store, shared, () => takeAll<never>(shared, (lock, signal) => lock.lock({ signal }))),
+    );
+  const tryTakeAll = (callerSignal: AbortSignal | undefined): Promise<HeldLocks | null> =>
+    tryInRound(store, kindOf(ordered), {
+      signal: callerSignal,
+      countFree: (signal) => countFree(ordered, signal),
+      take: (onRefused) =>
+        takeAll<null>(
+          callerSignal,
+          (lock, signal) => lockInternals.get(lock)?.tryTake(signal, onRefused) ?? lock.tryLock({ signal }),
+        ),
     });
   const callInfo = { call: 'lockAll', what: description, logging: logOptionsOf(store) };
   return withLockOptions(store, callInfo, options, wait, tryTakeAll);
+}
+
+/** Returns a string that is equal for calls whose grants are interchangeable. */
+function kindOf(locks: readonly QueueLock[]): string {
+  const kinds = locks.map((lock) => {
+    const internals = lockInternals.get(lock);
+    return internals?.queue.kindOf(internals.kind) ?? lock.prefix;
+  });
+  return kinds.join(' ');
+}
+
+/** Reads all locks, because taking the first while a later one is busy would refuse other callers for nothing. */
+async function countFree(locks: readonly QueueLock[], signal: AbortSignal): Promise<number> {
+  const counts = locks.map(async (lock) => lockInternals.get(lock)?.countFree(signal) ?? Infinity);
+  return Math.min(...(await Promise.all(counts)));
+}
+
+/**
+ * Queues the calls of this process for the same locks, so that a call that gives up passes the locks that it already
+ * has to the next call.
+ */
+async function queueLocally(
+  locks: readonly QueueLock[],
+  signal: AbortSignal | undefined,
+  wait: (signal: AbortSignal | undefined) => Promise<HeldLocks>,
+): Promise<HeldLocks> {
+  const internals = locks.flatMap((lock) => lockInternals.get(lock) ?? []);
+  if (signal === undefined || internals.length < locks.length) return wait(signal);
+  const name = kindOf(locks);
+  const isShared = internals.every(({ kind }) => kind.isShared === true);
+  const held = await LocalLockQueue.of(locks[0]!.store, name).enter(isShared, signal, wait, name);
+  for (const [index, grant] of held.grants.entries()) {
+    if (isInstance(grant, LockTicket)) grant.reportTo(internals[index]!.queue.report);
+  }
+  return held;
 }
 
 function checkLocks(locks: readonly QueueLock[]): readonly QueueLock[] {

@@ -3,6 +3,7 @@
  * store, and waits until no conflicting ticket is ahead of it. A call's own ticket is the `place` of its
  * `QueuePosition`.
  */
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { warnerOf } from '../../../base/core/report.js';
 import { after } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -10,9 +11,10 @@ import type { Entry } from '../entry.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
 import { runSupervised, type Grant } from './grant.js';
-import { readTicketRevision } from './queue-ticket.js';
+import { readTicketRevision, type QueueTicket } from './queue-ticket.js';
 import type { TicketKind, Queue, QueuePosition } from './queue.js';
 import { heldKeysOf } from './shared-session.js';
+import { tryInRound } from './try-rounds.js';
 
 /** The key prefix of the readers' tickets (queue entries) in a `ReadWriteLock`. */
 export const READERS = 'readers/';
@@ -25,6 +27,18 @@ export interface QueueLockOptions extends TicketKind {
   /** The key prefix of the tickets that conflict with this lock. @defaultValue `''`: all */
   readonly rivals?: string;
 }
+
+/** The private parts of a lock that `lockAll` needs. */
+export interface LockInternals {
+  readonly queue: Queue;
+  readonly kind: TicketKind;
+  readonly countFree: (signal: AbortSignal) => Promise<number>;
+  /** Like `tryLock`, for a caller that has already checked `countFree`. */
+  readonly tryTake: (signal: AbortSignal, onRefused: () => void) => Promise<Grant | null>;
+}
+
+/** The internals of each lock. Locks from an older copy of the package have no entry. */
+export const lockInternals = /* @__PURE__ */ sharedWeakMap<QueueLock, LockInternals>('lockInternals');
 
 /**
  * A lock with a queue of waiters. A waiter holds the lock when no conflicting waiter is ahead of it. Each waiter
@@ -42,6 +56,12 @@ export class QueueLock {
     this.#queue = queue;
     this.#kind = kind;
     this.#conflictPrefix = queue.prefix + rivals;
+    lockInternals.set(this, {
+      queue,
+      kind,
+      countFree: (signal) => this.#countFree(signal),
+      tryTake: (signal, onRefused) => this.#tryTake(signal, onRefused),
+    });
   }
 
   /** The key prefix of the lock's holders and waiters. */
@@ -76,12 +96,12 @@ export class QueueLock {
    * after a lost response.
    */
   async tryLock(options?: CallOptions): Promise<Grant | null> {
-    const take = async (position: QueuePosition): Promise<Grant | null> => {
-      if ((await this.#blockerOf(position)) === null) return position.place;
-      await position.place.release();
-      return null;
-    };
-    return this.#queue.join(take, signalOf('tryLock', options, this.#queue.logging), this.#kind);
+    const signal = signalOf('tryLock', options, this.#queue.logging);
+    return tryInRound(this.store, this.#queue.kindOf(this.#kind), {
+      signal,
+      countFree: (shared) => this.#countFree(shared),
+      take: (onRefused) => this.#tryTake(signal, onRefused),
+    });
   }
 
   /**
@@ -92,7 +112,24 @@ export class QueueLock {
     return runSupervised(this.store, await this.lock(options), action);
   }
 
-  async #untilFirst(position: QueuePosition): Promise<Grant> {
+  async #countFree(callerSignal: AbortSignal): Promise<number> {
+    const { entries } = await this.#queue.inSession(false, callerSignal, (signal) =>
+      this.store.list(this.#conflictPrefix, { signal, limit: 1 }),
+    );
+    if (entries.length > 0) return 0;
+    return this.#kind.isShared === true ? Infinity : 1;
+  }
+
+  #tryTake(signal: AbortSignal | undefined, onRefused: () => void): Promise<Grant | null> {
+    return this.#queue.tryJoin(
+      async (position) => (await this.#blockerOf(position)) === null,
+      signal,
+      this.#kind,
+      onRefused,
+    );
+  }
+
+  async #untilFirst(position: QueuePosition): Promise<QueueTicket> {
     const { place: ticket, signal } = position;
     const { store } = this.#queue;
     const findBlocker = (): Promise<Entry | null> => store.previous(this.#conflictPrefix, ticket.token, { signal });

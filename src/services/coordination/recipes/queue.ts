@@ -112,23 +112,58 @@ export class Queue {
   }
 
   /** Joins the end of the queue and runs `action`. Leaves the queue if `action` fails. */
-  async join<Result>(
+  join<Result>(
     action: (position: QueuePosition) => Promise<Result>,
     callerSignal?: AbortSignal,
     options: JoinOptions = {},
   ): Promise<Result> {
+    return this.inSession(options.waits ?? false, callerSignal, (signal, session) => {
+      if (options.queuesLocally !== true) return this.#runWithTicket(action, { session, signal }, options);
+      const localQueue = LocalLockQueue.of(this.store, this.prefix);
+      const run = (signal: AbortSignal): Promise<Result> =>
+        this.#runWithTicket(action, { session, signal, localQueue }, options);
+      const kind = callerSignal === undefined ? undefined : `${session.id} ${this.kindOf(options)}`;
+      return localQueue.enter(options.isShared ?? false, signal, run, kind);
+    });
+  }
+
+  /**
+   * Like `join`, for calls that do not wait: resolves with the ticket if `isGranted`, and otherwise with `null`. Call
+   * it only after a read has found room, because the ticket of a refused call makes the queue look full to others.
+   */
+  tryJoin(
+    isGranted: (position: QueuePosition) => Promise<boolean>,
+    signal: AbortSignal | undefined,
+    kind: TicketKind,
+    onRefused: () => void,
+  ): Promise<QueueTicket | null> {
+    const take = async (position: QueuePosition): Promise<QueueTicket | null> => {
+      if (await isGranted(position)) return position.place;
+      onRefused();
+      await position.place.release();
+      return null;
+    };
+    return this.join(take, signal, kind);
+  }
+
+  /** Opens the session as `join` does, and runs `action` with a signal that also aborts when the session ends. */
+  async inSession<Result>(
+    waits: boolean,
+    callerSignal: AbortSignal | undefined,
+    action: (signal: AbortSignal, session: Session) => Promise<Result>,
+  ): Promise<Result> {
     const release = holdProcess(this.store.clock);
     try {
-      const session = await this.#openSession(options.waits ?? false, callerSignal);
-      return await withAnySignal([callerSignal, session.signal], (signal) => {
-        if (options.queuesLocally !== true) return this.#runWithTicket(action, { session, signal }, options);
-        const localQueue = LocalLockQueue.of(this.store, this.prefix);
-        const run = (): Promise<Result> => this.#runWithTicket(action, { session, signal, localQueue }, options);
-        return localQueue.enter(options.isShared ?? false, signal, run);
-      });
+      const session = await this.#openSession(waits, callerSignal);
+      return await withAnySignal([callerSignal, session.signal], (signal) => action(signal, session));
     } finally {
       release();
     }
+  }
+
+  /** Returns a string that is equal for calls whose tickets are interchangeable. */
+  kindOf({ group = '' }: TicketKind): string {
+    return JSON.stringify([this.prefix, group, this.#ttlMs, this.#owner]);
   }
 
   async #runWithTicket<Result>(
@@ -171,14 +206,16 @@ export class Queue {
    *
    * @throws QuorateError with code `unavailable` or `timeout` when the store has never answered
    */
-  wait<Result>(
-    action: (position: QueuePosition) => Promise<Result>,
+  async wait(
+    action: (position: QueuePosition) => Promise<QueueTicket>,
     signal?: AbortSignal,
     kind?: TicketKind,
-  ): Promise<Result> {
-    return retryWhenLost(this.store, signal, () =>
+  ): Promise<QueueTicket> {
+    const ticket = await retryWhenLost(this.store, signal, () =>
       this.join(action, signal, { ...kind, waits: true, queuesLocally: true }),
     );
+    ticket.reportTo(this.report);
+    return ticket;
   }
 
   /** Returns the owner of the first ticket, or `null` if the queue is empty. */

@@ -3,10 +3,13 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import { checkName } from '../checks.js';
 import { SessionLostError } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
-import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
+import { retryCall, retryWhenLost, signalOf, withLockOptions, type LockOptions } from '../waits.js';
 import { runSupervised, type Grant } from './grant.js';
+import { PermitWaiters } from './permit-waiters.js';
 import { QueueLock } from './queue-lock.js';
+import type { QueueTicket } from './queue-ticket.js';
 import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from './queue.js';
+import { tryInRound } from './try-rounds.js';
 
 /**
  * Permits are shared tickets (queue entries), since several processes hold them at once. A call's own ticket is the
@@ -14,8 +17,18 @@ import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from 
  */
 const SHARED_TICKET = { isShared: true };
 
+/** How many tickets a process writes at once. */
+const MAX_BATCH = 256;
+
 /**
- * Limits how many processes hold a permit at the same time. Waiters get permits in the order in which they asked.
+ * How many free permits are kept for the processes in the turnstile. They pass it one at a time, so keeping a permit
+ * for each would leave most permits unused for as long as calls keep arriving.
+ */
+const MAX_RESERVED = 4;
+
+/**
+ * Limits how many processes hold a permit at the same time. Processes that wait get permits in the order in which they
+ * asked, and take turns if each has several waiters. A new call goes ahead only while there are permits to spare.
  *
  * Use it to limit load. Its tokens do not work as fencing tokens, so a resource cannot use them to refuse a former
  * holder. If one extra holder would do harm, use a `Mutex` for each permit.
@@ -23,10 +36,12 @@ const SHARED_TICKET = { isShared: true };
 export class Semaphore {
   readonly #store: CoordinationStore;
   readonly #maxPermits: number;
-  /** The queue of permit holders, followed by the next process to get a permit. */
+  /** The queue of permit holders, followed by the next calls to get a permit. */
   readonly #permits: Queue;
-  /** The queue of waiters. Only its head watches the permits, so a release wakes just one process. */
+  /** The queue of waiting processes. Only its head watches the permits, so a release wakes just one process. */
   readonly #turnstile: QueueLock;
+  /** Equal for the semaphores of a store whose permits are interchangeable. */
+  readonly #kind: string;
 
   /**
    * @param permits - the number of permits; use the same number in all processes
@@ -40,6 +55,7 @@ export class Semaphore {
     this.#maxPermits = checkNumber('permits', permits, { min: 1 });
     this.#permits = new Queue(store, `${prefix}permits/`, checked);
     this.#turnstile = new QueueLock(new Queue(store, `${prefix}line/`, checked));
+    this.#kind = `${this.#permits.kindOf(SHARED_TICKET)} ${permits}`;
   }
 
   /**
@@ -52,12 +68,13 @@ export class Semaphore {
   acquire(options: LockOptions = {}): Promise<Grant> {
     const what = `a permit of ${this.#permits.prefix}`;
     const wait = async (signal: AbortSignal | undefined): Promise<Grant> => {
-      const turnstileGrant = await this.#turnstile.lock({ signal });
-      try {
-        return await this.#permits.wait((position) => this.#untilFree(position), signal, SHARED_TICKET);
-      } finally {
-        void turnstileGrant.release();
-      }
+      const permit = await PermitWaiters.wait(this.#store, this.#kind, signal, (waiters) =>
+        retryWhenLost(this.#store, waiters.signal, () =>
+          this.#permits.inSession(true, waiters.signal, (shared) => this.#takeTurn(waiters, shared)),
+        ),
+      );
+      permit.reportTo(this.#permits.report);
+      return permit;
     };
     const callInfo = { call: 'acquire', what, logging: this.#permits.logging };
     return withLockOptions(this.#store, callInfo, options, wait, (signal) => this.tryAcquire({ signal }));
@@ -65,12 +82,14 @@ export class Semaphore {
 
   /** Takes a permit if one is free; otherwise resolves with null. Retries only after a lost response. */
   async tryAcquire(options?: CallOptions): Promise<Grant | null> {
-    const take = async (position: QueuePosition): Promise<Grant | null> => {
-      if (await this.#hasPermit(position)) return position.place;
-      await position.place.release();
-      return null;
-    };
-    return this.#permits.join(take, signalOf('tryAcquire', options, this.#permits.logging), SHARED_TICKET);
+    const callerSignal = signalOf('tryAcquire', options, this.#permits.logging);
+    const isGranted = async ({ place, signal }: QueuePosition): Promise<boolean> =>
+      (await this.#withPermits([place], signal)).length > 0;
+    return tryInRound(this.#store, this.#kind, {
+      signal: callerSignal,
+      countFree: (shared) => this.#permits.inSession(false, shared, (signal) => this.#countFree(signal)),
+      take: (onRefused) => this.#permits.tryJoin(isGranted, callerSignal, SHARED_TICKET, onRefused),
+    });
   }
 
   /** Waits for a permit, runs `action`, and releases the permit. */
@@ -78,22 +97,60 @@ export class Semaphore {
     return runSupervised(this.#store, await this.acquire(options), action);
   }
 
-  async #untilFree(position: QueuePosition): Promise<Grant> {
-    const { place: ticket, signal } = position;
-    const checkPermit = (): Promise<boolean> => retryCall(this.#store, signal, () => this.#hasPermit(position));
-    if (!(await checkPermit())) {
-      for await (const event of this.#store.watch(this.#permits.prefix, { signal })) {
-        if (event.type !== 'put' && (await checkPermit())) break;
-      }
+  /** Takes permits for a batch of this process's waiters. Queues at the turnstile unless there are permits to spare. */
+  async #takeTurn(waiters: PermitWaiters, signal: AbortSignal): Promise<void> {
+    const store = this.#store;
+    const [free, reserved] = await retryCall(store, signal, () =>
+      Promise.all([this.#countFree(signal), store.list(this.#turnstile.prefix, { signal, limit: MAX_RESERVED })]),
+    );
+    const spare = free - reserved.entries.length;
+    if (spare > 0) return this.#takeBatch(waiters, spare, signal);
+    const turnstileGrant = await this.#turnstile.lock({ signal });
+    try {
+      await this.#takeBatch(waiters, this.#maxPermits, signal);
+    } finally {
+      void turnstileGrant.release();
     }
-    ticket.requireHeld();
-    return ticket;
   }
 
-  /** Whether a ticket is among the first `#maxPermits` in the queue, and so holds a permit. */
-  async #hasPermit({ place: ticket, signal }: QueuePosition): Promise<boolean> {
+  /** Writes up to `limit` tickets at once, and grants each as soon as it holds a permit. */
+  async #takeBatch(waiters: PermitWaiters, limit: number, signal: AbortSignal): Promise<void> {
+    const tickets = new Set<QueueTicket>();
+    const grantFree = async (): Promise<boolean> => {
+      for (const ticket of await retryCall(this.#store, signal, () => this.#withPermits([...tickets], signal))) {
+        ticket.requireHeld();
+        tickets.delete(ticket);
+        waiters.grant(ticket);
+      }
+      return tickets.size === 0;
+    };
+    const writes = Array.from({ length: Math.min(waiters.size, limit, MAX_BATCH) }, () =>
+      this.#permits.join(async ({ place }) => tickets.add(place), signal, { ...SHARED_TICKET, waits: true }),
+    );
+    try {
+      await Promise.allSettled(writes); // so that no ticket appears after the cleanup
+      await Promise.all(writes);
+      if (await grantFree()) return;
+      for await (const event of this.#store.watch(this.#permits.prefix, { signal })) {
+        if (event.type !== 'put' && (await grantFree())) return;
+      }
+    } finally {
+      for (const ticket of tickets) void ticket.release();
+    }
+  }
+
+  async #countFree(signal: AbortSignal | undefined): Promise<number> {
     const { entries } = await this.#store.list(this.#permits.prefix, { signal });
-    if (!entries.some(({ key }) => key === ticket.key)) throw new SessionLostError('the engine has ended it');
-    return entries.filter(({ revision }) => revision <= ticket.token).length <= this.#maxPermits;
+    return Math.max(0, this.#maxPermits - entries.length);
+  }
+
+  /** Returns the tickets that are among the first `#maxPermits` in the queue, and so hold permits, oldest first. */
+  async #withPermits(tickets: readonly QueueTicket[], signal: AbortSignal): Promise<QueueTicket[]> {
+    const { entries } = await this.#store.list(this.#permits.prefix, { signal });
+    const hasPermit = (ticket: QueueTicket): boolean => {
+      if (!entries.some(({ key }) => key === ticket.key)) throw new SessionLostError('the engine has ended it');
+      return entries.filter(({ revision }) => revision <= ticket.token).length <= this.#maxPermits;
+    };
+    return tickets.filter(hasPermit).sort((a, b) => (a.token < b.token ? -1 : 1));
   }
 }

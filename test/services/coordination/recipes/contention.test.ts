@@ -1,0 +1,89 @@
+import { describe, expect, it, vi } from 'vitest';
+import {
+  lockAll,
+  Mutex,
+  ReadWriteLock,
+  Semaphore,
+  unavailableError,
+  type CoordinationStore,
+  type Grant,
+  type LockOptions,
+  type OwnerOptions,
+} from '../../../../src/entries/coordination.js';
+import { Owners } from '../owners.js';
+
+type Take = (store: CoordinationStore, options?: LockOptions, owner?: OwnerOptions) => Promise<Grant>;
+
+describe.each<[string, Take]>([
+  ['a mutex', (store, options, owner) => new Mutex(store, 'job', owner).lock(options)],
+  ['a semaphore', (store, options, owner) => new Semaphore(store, 'job', 1, owner).acquire(options)],
+  ['`lockAll`', async (store, options, owner) => (await lockAll([new Mutex(store, 'job', owner)], options)).grants[0]!],
+])('%s', (_, take) => {
+  it('refuses a burst of calls that do not wait with two reads and no write', async () => {
+    const owners = new Owners();
+    await take(owners.open());
+    const engine = owners.client();
+    const [put, list] = [vi.fn(), vi.fn((prefix: string) => engine.list(prefix))];
+    const store = owners.open({ put, list });
+    await Promise.allSettled(Array.from({ length: 20 }, () => take(store, { timeoutMs: 0 })));
+    expect([list.mock.calls.length, put.mock.calls.length]).toEqual([2, 0]);
+  });
+
+  it('is granted without waiting when the writes of earlier calls fail', async () => {
+    const owners = new Owners();
+    const engine = owners.client();
+    let puts = 0;
+    const store = owners.open({
+      put: (...args) => (puts++ < 2 ? Promise.reject(new Error('no')) : engine.put(...args)),
+    });
+    const results = await Promise.allSettled([1, 2, 3].map(() => take(store, { timeoutMs: 0 })));
+    expect(results.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'fulfilled']);
+  });
+
+  it('gives the error of a shared read to each call that does not wait', async () => {
+    const cause = unavailableError('memory', 'it is down');
+    const store = new Owners().open({ list: () => Promise.reject(cause) });
+    const results = await Promise.allSettled([1, 2, 3].map(() => take(store, { timeoutMs: 0 })));
+    for (const result of results) expect(result).toMatchObject({ reason: { cause } });
+  });
+
+  it.each([
+    ['a', true],
+    ['b', false],
+  ])('passes a timed-out ticket of owner a to owner %s: %s', async (owner, isPassed) => {
+    const owners = new Owners();
+    const store = owners.open();
+    const held = await take(owners.open());
+    take(store, { timeoutMs: 20 }, { owner: 'a' }).catch(() => {});
+    const next = take(store, { timeoutMs: 500 }, { owner });
+    await owners.run(10);
+    const keys = (await store.list('')).entries.filter(({ text }) => text === 'a').map(({ key }) => key);
+    await owners.run(30);
+    await held.release();
+    expect(keys.includes((await owners.settled(next)).key)).toBe(isPassed);
+  });
+
+  it('reports the loss of an inherited ticket to its holder', async () => {
+    const owners = new Owners();
+    const [store, onError] = [owners.open(), vi.fn()];
+    const held = await take(owners.open());
+    take(store, { timeoutMs: 20 }, { ttlMs: 1000 }).catch(() => {});
+    const next = take(store, { timeoutMs: 500 }, { ttlMs: 1000, onError });
+    await owners.run(40);
+    await held.release();
+    await store.delete((await owners.settled(next)).key);
+    await owners.run(3000, 250);
+    expect(onError).toHaveBeenCalledOnce();
+  });
+});
+
+it('a read lock admits all concurrent calls of `tryLock`', async () => {
+  const { read } = new ReadWriteLock(new Owners().open(), 'job');
+  expect(await Promise.all([1, 2, 3, 4].map(() => read.tryLock()))).not.toContain(null);
+});
+
+it('a semaphore refuses the surplus when processes see the same free permits', async () => {
+  const owners = new Owners();
+  const permits = await Promise.all([1, 2, 3].map(() => new Semaphore(owners.open(), 'job', 2).tryAcquire()));
+  expect(permits.filter((permit) => permit !== null)).toHaveLength(2);
+});

@@ -1,0 +1,99 @@
+/** Locks, semaphores and elections under load, with a store that is 5 ms away. */
+import {
+  createStore,
+  Election,
+  lockAll,
+  Mutex,
+  ReadWriteLock,
+  Semaphore,
+  type CoordinationStore,
+  type LockOptions,
+  type StoreEngine,
+} from 'quorate/coordination';
+import { unlessAborted } from '../../../src/base/waiting/index.js';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
+import { clientOf } from '../../services/coordination/owners.js';
+import { Traffic } from './harness.js';
+
+const ROUND_TRIP_MS = 5;
+const WORK_MS = 20;
+
+export interface Recipe {
+  /** How many callers may work at once. */
+  readonly permits: number;
+  readonly take: (store: CoordinationStore, options: LockOptions, call: number) => Promise<AsyncDisposable>;
+}
+
+export function semaphoreOf(permits: number): Recipe {
+  return { permits, take: (store, options) => new Semaphore(store, 'job', permits).acquire(options) };
+}
+
+export const RECIPES = {
+  Mutex: { permits: 1, take: (store, options) => new Mutex(store, 'job').lock(options) },
+  Election: { permits: 1, take: (store, options) => new Election(store, 'job').campaign(options) },
+  ReadWriteLock: {
+    permits: 1,
+    take: (store, options, call) => new ReadWriteLock(store, 'job')[call % 2 === 0 ? 'read' : 'write'].lock(options),
+  },
+  lockAll: { permits: 1, take: (store, options) => lockAll([new Mutex(store, 'a'), new Mutex(store, 'b')], options) },
+  Semaphore: semaphoreOf(3),
+} satisfies Record<string, Recipe>;
+
+function connect(traffic: Traffic, engine: StoreEngine): CoordinationStore {
+  const { clock, random } = traffic;
+  const exchange = async <Result>(request: () => Promise<Result>): Promise<Result> => {
+    await traffic.delay(ROUND_TRIP_MS / 2);
+    return request().finally(() => traffic.delay(ROUND_TRIP_MS / 2));
+  };
+  const send = <Result>(request: () => Promise<Result>, signal?: AbortSignal): Promise<Result> =>
+    unlessAborted(exchange(request), signal);
+  const client: StoreEngine = {
+    ...clientOf(engine, clock),
+    get: (key, signal) => send(() => engine.get(key), signal),
+    list: (prefix, signal) => send(() => engine.list(prefix), signal),
+    put: (key, value, conditions, signal) => send(() => engine.put(key, value, conditions), signal),
+    delete: (key, conditions) => send(() => engine.delete(key, conditions)),
+    subscribe: (prefix, push, gap) =>
+      send(() => engine.subscribe!(prefix, (change) => void clock.after(ROUND_TRIP_MS / 2, () => push(change)), gap)),
+  };
+  return createStore(client, { random });
+}
+
+interface Contention {
+  readonly processes: number;
+  /** The rate of calls, as a multiple of the capacity. */
+  readonly load: number;
+  readonly timeoutMs: number;
+  readonly durationMs: number;
+}
+
+/**
+ * Offers calls, and measures them once the first have timed out. `usedCapacity` is 1 if each permit is handed over in
+ * four round trips.
+ */
+export async function contend(
+  { permits, take }: Recipe,
+  { processes, load, timeoutMs, durationMs }: Contention,
+): Promise<{ usedCapacity: number; usefulShare: number; mostHolders: number; keysLeft: number }> {
+  const traffic = new Traffic();
+  const engine = new MemoryEngine(traffic.clock);
+  const stores = Array.from({ length: processes }, () => connect(traffic, engine));
+  const capacity = (permits * 1000) / (WORK_MS + 4 * ROUND_TRIP_MS);
+  let [calls, grants, holders, mostHolders] = [0, 0, 0, 0];
+  const call = async (): Promise<void> => {
+    const grant = await take(stores[Math.floor(traffic.random() * processes)]!, { timeoutMs }, calls++);
+    grants++;
+    mostHolders = Math.max(mostHolders, ++holders);
+    await traffic.delay(WORK_MS);
+    holders--;
+    await grant[Symbol.asyncDispose]();
+  };
+  const perSecond = load * capacity;
+  await traffic.offer({ perSecond, durationMs: timeoutMs + 2 * WORK_MS }, call);
+  grants = 0;
+  const outcomes = await traffic.offer({ perSecond, durationMs }, call);
+  const usedCapacity = (grants * 1000) / durationMs / capacity;
+  await traffic.clock.run(timeoutMs + 1000);
+  const keysLeft = (await engine.list('')).entries.length;
+  return { usedCapacity, usefulShare: outcomes.usefulShare, mostHolders, keysLeft };
+}

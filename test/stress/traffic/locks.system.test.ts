@@ -1,0 +1,27 @@
+import { describe, expect, it } from 'vitest';
+import { budget } from '../../support/budget.js';
+import { contend, RECIPES, semaphoreOf } from './lock-scenarios.js';
+
+const durationMs = budget(1000, 10_000);
+
+describe.each(budget([1, 30], [1, 4, 30, 100]))('with callers in %i processes', (processes) => {
+  describe.each(Object.entries(RECIPES))('%s', (name, recipe) => {
+    it.each([0, 300])('stays in use at ten times its capacity, with a timeout of %i ms', async (timeoutMs) => {
+      const result = await contend(recipe, { processes, load: 10, timeoutMs, durationMs });
+      expect(result.usedCapacity).toBeGreaterThan(0.7);
+      expect(result.keysLeft).toBe(0);
+      if (name !== 'ReadWriteLock') expect(result.mostHolders).toBeLessThanOrEqual(recipe.permits);
+    });
+  });
+
+  it('Semaphore grants free permits within a few round trips', async () => {
+    const load = { processes, load: 0.1, timeoutMs: 60, durationMs: durationMs / 3 };
+    expect((await contend(semaphoreOf(100), load)).usefulShare).toBe(1);
+  });
+
+  it.each(budget([1], [1, 2, 10]))('Semaphore uses most of its 20 permits at %i times its capacity', async (load) => {
+    const result = await contend(semaphoreOf(20), { processes, load, timeoutMs: 300, durationMs: durationMs / 3 });
+    expect(result.usedCapacity).toBeGreaterThan(0.6);
+    expect(result.mostHolders).toBeLessThanOrEqual(20);
+  });
+});
