@@ -67,6 +67,11 @@ export class ShardFailures {
     return new Map(recent.map(([shard, { failingUntil }]) => [shard, failingUntil - now]));
   }
 
+  /** Whether the last attempt at a failing shard lasted a minute or more. */
+  get isSlow(): boolean {
+    return [...this.failing().keys()].some((shard) => this.#lastFailures.get(shard)!.attemptMs >= MAX_GAP_MS);
+  }
+
   /** The shards that are declined, each with the time of its first failure. */
   declined(): Record<number, number> {
     return Object.fromEntries(this.#declinedStreaks().map(([shard, { since }]) => [shard, since]));

@@ -11,6 +11,8 @@ export interface Preferences {
   readonly spreads: boolean;
   /** Whether all of the member's work is failing. */
   readonly fails?: boolean;
+  /** Whether some of that work runs for a minute or more between failures, and so may be useful. */
+  readonly failsSlowly?: boolean;
   /** The member's {@link PROTOCOL_VERSION}. Release 0.4.0 writes none. */
   readonly version?: number;
 }

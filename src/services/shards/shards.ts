@@ -184,6 +184,7 @@ export class Shards implements AsyncDisposable {
   readonly #running: Promise<void>;
   /** This process's membership during its current store session. */
   #term: MemberTerm | undefined;
+  #isDraining = false;
 
   /** @param ttlMs - `null` for a process that takes no shards @internal */
   constructor(settings: Omit<TermSettings, 'changed'>, { id, address }: ShardMember, ttlMs: number | null) {
@@ -196,6 +197,7 @@ export class Shards implements AsyncDisposable {
     this.#settings = { ...settings, changed: () => this.#changed() };
     const drain = async (handlersEnded?: Promise<unknown>): Promise<void> => {
       await handlersEnded;
+      this.#isDraining = true;
       await this.#term?.drain();
     };
     const release = addWork({ kind: 'background', owner: settings.store, drain });
@@ -356,6 +358,7 @@ export class Shards implements AsyncDisposable {
     const term = `${randomLabel(store)}.${checkName(session.id)}`;
     const settings = { ...this.#settings, previousTerm: this.#term?.record.term };
     this.#term = new MemberTerm(settings, session, { id: this.id, address: this.#address, term });
+    if (this.#isDraining) await this.#term.drain();
     await this.#term.run();
   }
 }

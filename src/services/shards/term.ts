@@ -133,7 +133,8 @@ export class MemberTerm {
 
   /** A fault that all members share is no reason to move shards. Declining them would outlast the fault. */
   #resetIfAllFail(): void {
-    for (const { prefers } of this.#settings.view.members.values()) if (prefers?.fails !== true) return;
+    for (const { prefers } of this.#settings.view.members.values())
+      if (prefers?.fails !== true || (prefers.failsSlowly === true && !this.#failures.isSlow)) return;
     this.#failures.reset();
   }
 
@@ -226,11 +227,13 @@ export class MemberTerm {
     const key = `members/${this.record.term}`;
     const stored = view.members.get(this.record.term);
     if (this.#isLeaving) return stored === undefined ? [] : [this.#delete(key)];
+    const fails = this.#failsEntirely(assigned);
     const prefers = {
       declines: this.#failures.declined(),
       waits: this.#joinDelayLeftMs() > 0,
       spreads,
-      fails: this.#failsEntirely(assigned),
+      fails,
+      failsSlowly: fails && this.#failures.isSlow,
       version: PROTOCOL_VERSION,
     };
     if (JSON.stringify(prefers) === JSON.stringify(stored?.prefers)) return [];
