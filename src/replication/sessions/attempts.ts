@@ -14,6 +14,14 @@ export interface RetriedCall extends RequestHooks {
   waitsFor(member: NodeId): boolean;
 }
 
+/** The key of an internal option of `ask`. It is a symbol, so that it is not offered to users. */
+export const CALL = /* @__PURE__ */ Symbol('call');
+
+/** Marks a request as one attempt of a call. */
+export interface AttemptOptions {
+  readonly [CALL]?: RetriedCall;
+}
+
 /** Stops the retry loop of a call that has already settled. It never reaches a caller. */
 export function callEndedError(): Error {
   return new Error('the call ended before this attempt was sent');
@@ -33,6 +41,11 @@ export class Attempts implements RetriedCall {
 
   constructor(onAnswer: (answer: unknown) => void) {
     this.#onAnswer = onAnswer;
+  }
+
+  /** Whether an earlier attempt may still be answered. */
+  get isWaiting(): boolean {
+    return this.#kept.length > 0;
   }
 
   keep(request: LateRequest): void {

@@ -17,7 +17,7 @@ import {
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { openCall, type OpenCall } from '../../io/requests/open-calls.js';
 import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.js';
-import { withAttempts, type Attempts } from '../sessions/attempts.js';
+import { CALL, withAttempts, type AttemptOptions, type Attempts } from '../sessions/attempts.js';
 import { isWorthRepeating } from '../sessions/retrying-call.js';
 import type { AskOptions, LeaderRoute } from '../sessions/leader-route.js';
 import { openSession, type Session } from '../sessions/session.js';
@@ -54,7 +54,7 @@ export interface CallerOptions {
   /** Whether to keep the session alive while idle. Default: `false` */
   readonly keepAlive?: boolean;
   /** Sends a query. Default: through `route`, like commands */
-  readonly ask?: (request: QueryRequest, signal: AbortSignal | undefined) => Promise<unknown>;
+  readonly ask?: (request: QueryRequest, signal: AbortSignal | undefined, call: Attempts) => Promise<unknown>;
 }
 
 /** A query, or a read, that waits for its answer. */
@@ -145,9 +145,9 @@ export class Caller {
   }
 
   /** Sends a request to the leader's `onRequest` handler, without retries. */
-  ask(body: unknown, options: AskOptions = {}): Promise<unknown> {
+  ask(body: unknown, options: AskOptions & AttemptOptions = {}): Promise<unknown> {
     checkCallOptions('ask', options, 'signal timeoutMs idempotent', this.#options.reporting);
-    return this.#options.route.ask(body, options.signal, options.timeoutMs, options.idempotent);
+    return this.#options.route.ask(body, options.signal, options.timeoutMs, options.idempotent, options[CALL]);
   }
 
   /**
@@ -241,7 +241,8 @@ export class Caller {
     // A query is normally resent at once to each new leader. Turn that off after two leader changes: a slow query may
     // itself be blocking each leader and causing the elections.
     const attempt = (attempts: Attempts, lastFailure?: QuorateError): Promise<unknown> =>
-      ask?.(request, signal) ?? route.ask(request, signal, undefined, !leaderChangedTwice(lastFailure), attempts);
+      ask?.(request, signal, attempts) ??
+      route.ask(request, signal, undefined, !leaderChangedTwice(lastFailure), attempts);
     let result: unknown;
     try {
       result = await withAttempts((attempts) =>

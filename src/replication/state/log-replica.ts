@@ -140,13 +140,13 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       ...settings,
       definition,
       route,
-      ask: (query, signal) => service.ask(query, signal),
+      ask: (query, signal, call) => service.ask(query, signal, false, call),
       keepAlive: definition.part !== 'app', // no keep-alives, so that an idle app writes nothing
     }));
     this.#watches = new Watches({
       ...settings,
       definition,
-      ask: (request, { signal }) => service.ask(request, signal),
+      ask: (request, { signal }, call) => service.ask(request, signal, false, call),
       currentMember: () => id,
       routeChanged: route.news,
       withRetries: (name, ask, signal) => caller.withRetries(name, ask, signal),

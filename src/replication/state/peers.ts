@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';
+import type { RequestHooks } from '../../io/requests/late-requests.js';
 import type { ChannelRequests, RequestOptions } from '../../io/requests/request.js';
 import type { ReplicatedLog, ReplicatedLogStatus } from '../log/replicated-log.js';
 
@@ -57,8 +58,8 @@ export class Peers {
   }
 
   /** Sends a request to a member, without retries. The request does not keep the process alive. */
-  ask(member: NodeId, body: unknown, options?: RequestOptions): Promise<unknown> {
-    return this.#requests.inBackground(() => this.#requests.request(member, body, options));
+  ask(member: NodeId, body: unknown, options?: RequestOptions, hooks?: RequestHooks): Promise<unknown> {
+    return this.#requests.inBackground(() => this.#requests.request(member, body, options, hooks));
   }
 }
 

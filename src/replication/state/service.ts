@@ -12,6 +12,7 @@ import { applyRedirect } from '../../io/driver/member-addresses.js';
 import { ChannelRequests, type RequestsOptions } from '../../io/requests/request.js';
 import type { RequestContext } from '../../io/requests/serve.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
+import { callEndedError, type RetriedCall } from '../sessions/attempts.js';
 import { isLeaderPoll, type LeaderNotifier } from '../sessions/leader-notifier.js';
 import type { CommandAnswer } from './call-result.js';
 import { handleClusterRequest, isClusterRequest, notAnOperatorError, type ClusterParts } from './cluster/service.js';
@@ -154,8 +155,9 @@ export class StateService {
    * member whose version matches.
    *
    * @param isForwarded - whether another member sent the request, so that it must not be forwarded again
+   * @param call - this member's own call, which gets the late answer to a forwarded request
    */
-  async ask(read: ReadRequest, signal?: AbortSignal, isForwarded = false): Promise<unknown> {
+  async ask(read: ReadRequest, signal?: AbortSignal, isForwarded = false, call?: RetriedCall): Promise<unknown> {
     const { log, clock, machine, versions, peers, hub } = this.#options;
     const isLocal = read !== READ && 'query' in read && read.local;
     if (!isLocal) await log.read(signal && { signal });
@@ -171,7 +173,7 @@ export class StateService {
     }
     const candidates = isForwarded || isKindConflict(refusal) ? [] : peers.reachable(versions.serving);
     if (candidates.length === 0) throw versions.refusalOfCall()!;
-    return this.#forward(candidates[this.#forwardCount++ % candidates.length]!, read, signal);
+    return this.#forward(candidates[this.#forwardCount++ % candidates.length]!, read, signal, call);
   }
 
   /** Built-in queries do not wait for the user's timers. Only they can list the collections that they read. */
@@ -180,12 +182,18 @@ export class StateService {
     return !belongsToPart(name) && this.#options.machine.contents.store.readBy(name) === undefined;
   }
 
-  #forward(member: NodeId, read: QueryRequest | WatchRequest, signal?: AbortSignal): Promise<unknown> {
+  #forward(
+    member: NodeId,
+    read: QueryRequest | WatchRequest,
+    signal?: AbortSignal,
+    call?: RetriedCall,
+  ): Promise<unknown> {
     const { clock, peers } = this.#options;
-    if ('query' in read) return peers.ask(member, read, { signal });
+    if (call?.isEnded === true) throw callEndedError();
+    if ('query' in read) return peers.ask(member, read, { signal }, call);
     if (!this.#forwarders.has(member))
       this.#forwarders.set(member, new WatchForwarder(clock, peers.ask.bind(peers, member)));
-    return this.#forwarders.get(member)!.forward(read, signal);
+    return this.#forwarders.get(member)!.forward(read, signal, call);
   }
 
   /** The member list in the format that clients of any log expect: see `serveClients`. */

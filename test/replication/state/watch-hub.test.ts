@@ -116,3 +116,11 @@ it('a time-dependent query reruns for each request, even while an identical watc
   await clock.run(200);
   expect(hub.answer(watcher)).toMatchObject({ result: { value: true } });
 });
+
+it('a renewed watch sees a change that was made after its last request expired', async () => {
+  const { hub, clock, watch, put } = openHub();
+  const watcher = await watch('sum', 'a');
+  await clock.run(31_000);
+  await put('a', 7);
+  expect(hub.answer(watcher)).toMatchObject({ result: { value: 7 } });
+});

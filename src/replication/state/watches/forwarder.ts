@@ -4,12 +4,13 @@
  */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { withAnySignal } from '../../../base/waiting/index.js';
+import type { RequestHooks } from '../../../io/requests/late-requests.js';
 import type { RequestOptions } from '../../../io/requests/request.js';
 import { every } from '../every.js';
 import { PROBE_MS, READ, WATCH_TIMEOUT_MS, type WatchRequest } from './protocol.js';
 import { SentRounds } from './rounds.js';
 
-type Ask = (request: WatchRequest | typeof READ, options: RequestOptions) => Promise<unknown>;
+type Ask = (request: WatchRequest | typeof READ, options: RequestOptions, hooks?: RequestHooks) => Promise<unknown>;
 
 /**
  * Stands in for the answer to a failed probe. It lists no pending requests, so the open watch requests count as lost
@@ -32,12 +33,12 @@ export class WatchForwarder {
   }
 
   /** @throws QuorateError with code `unavailable` if the request or its answer was lost */
-  async forward(request: WatchRequest, callerSignal?: AbortSignal): Promise<unknown> {
+  async forward(request: WatchRequest, callerSignal?: AbortSignal, hooks?: RequestHooks): Promise<unknown> {
     if (this.#open++ === 0) this.#stopProbing = every(this.#clock, PROBE_MS, () => this.#probe());
     try {
       return await this.#rounds.track((round, lost) =>
         withAnySignal([callerSignal, lost], (signal) =>
-          this.#ask({ ...request, round }, { signal, timeoutMs: WATCH_TIMEOUT_MS }),
+          this.#ask({ ...request, round }, { signal, timeoutMs: WATCH_TIMEOUT_MS }, hooks),
         ),
       );
     } finally {

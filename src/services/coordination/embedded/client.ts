@@ -1,6 +1,9 @@
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.js';
 import type { ReportOptions } from '../../../base/core/report.js';
-import { checkClock } from '../../../base/core/system.js';
+import { checkClock, systemRandom } from '../../../base/core/system.js';
+import { retryTemporary } from '../../../base/waiting/index.js';
+import { CALL, withAttempts } from '../../../replication/sessions/attempts.js';
+import { isWorthRepeating } from '../../../replication/sessions/retrying-call.js';
 import {
   CLIENT_KEYS,
   openClient,
@@ -25,8 +28,10 @@ export type StoreClientOptions = Omit<ClientOptions<typeof storeState>, 'state'>
 /** A client of an embedded store. Made by {@link openStoreClient}. */
 export interface StoreClient extends CoordinationStore, ClusterCalls {}
 
-/** How long a watch waits beyond the member's long-poll time, in milliseconds. */
+/** How long a watch waits beyond the member's long-poll time, and for a late page, in milliseconds. */
 const GRACE_MS = 10_000;
+
+const BACKOFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
 /**
  * Opens a client of the members of an embedded store, on a custom transport, from another process or a browser. In
@@ -55,10 +60,8 @@ export function toStoreClient(
     clock: checkClock(clock),
     retrySignal: (client as WithRouteSignal).retrySignal,
     with: (settings) => client.with(settings),
-    watch: (watch, signal) => {
-      const settings = { timeoutMs: WATCH_MS + GRACE_MS, signal, idempotent: true };
-      return readChangesPaged(async (skip) => (await client.ask({ watch, skip, roomBytes }, settings)) as ChangesPage);
-    },
+    watch: (watch, signal) =>
+      readChangesPaged((skip) => fetchPage(client, { watch, skip, roomBytes }, options, signal)),
     grant: createLeaseGranter(client, random),
     renew: async (ids, signal) => (await client.ask({ renew: ids }, { signal, idempotent: true })) as readonly number[],
     remainingMs: async (ids) => (await client.ask({ left: ids }, { idempotent: true })) as readonly number[],
@@ -67,4 +70,27 @@ export function toStoreClient(
     close: () => client.close(),
   };
   return Object.assign(createEmbeddedStore(access, options), clusterCallsOf(client));
+}
+
+/**
+ * Long-polls for a page of changes. On a slow link, a large page makes its member look silent, so the page still counts
+ * while the request is retried. The caller retries other failures.
+ */
+async function fetchPage(
+  client: Pick<StateClient, 'ask'> & WithRouteSignal,
+  request: unknown,
+  options: Pick<ClientSettings, 'clock' | 'random'>,
+  signal: AbortSignal | undefined,
+): Promise<ChangesPage> {
+  const clock = checkClock(options.clock);
+  const retries = { ...BACKOFF, clock, random: options.random ?? systemRandom, retrySignal: client.retrySignal };
+  let deadline: number | undefined;
+  const page = await withAttempts((attempts) => {
+    attempts.isLongPoll = true;
+    const settings = { timeoutMs: WATCH_MS + GRACE_MS, signal, idempotent: true, [CALL]: attempts };
+    const mayRetry = (error: unknown): boolean =>
+      attempts.isWaiting && isWorthRepeating(error) && clock.now() < (deadline ??= clock.now() + GRACE_MS);
+    return retryTemporary({ ...retries, signal }, () => client.ask(request, settings), mayRetry);
+  });
+  return page as ChangesPage;
 }

@@ -5,6 +5,7 @@ import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { backOffUntilWoken, retryTemporary } from '../../../base/waiting/index.js';
 import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
+import { CALL, withAttempts, type AttemptOptions, type RetriedCall } from '../../../replication/sessions/attempts.js';
 import { isWorthRepeating } from '../../../replication/sessions/retrying-call.js';
 import type { AskOptions } from '../../../replication/sessions/leader-route.js';
 import type { ClientSettings, WithPayloadLimit } from '../../../replication/state/client.js';
@@ -34,7 +35,7 @@ export interface StreamsAccess extends WithPayloadLimit {
   /** The store for consumer groups. Closing it closes the member or the client. */
   readonly store: CoordinationStore;
   /** Sends one request to the leader. */
-  ask(request: StreamsRequest, options: AskOptions): Promise<unknown>;
+  ask(request: StreamsRequest, options: AskOptions & AttemptOptions): Promise<unknown>;
   /** Returns a signal that aborts when the leader changes. */
   readonly retrySignal: () => AbortSignal;
   /** Subscribes to a stream's changes. Only members provide this; clients poll instead. */
@@ -213,10 +214,10 @@ export class EmbeddedEngine implements Engine.StreamEngine {
     const { clock } = this.#retries;
     const deadline = clock.now() + this.#callTimeoutMs;
     let mayHaveHappened = false;
-    const attempt = (): Promise<unknown> => {
+    const attempt = (call: RetriedCall): Promise<unknown> => {
       if (this.#closing !== undefined) throw new ClosedError(this.name);
       signal?.throwIfAborted();
-      return this.#access.ask(request, { signal, timeoutMs: ATTEMPT_MS, idempotent: true });
+      return this.#access.ask(request, { signal, timeoutMs: ATTEMPT_MS, idempotent: true, [CALL]: call });
     };
     const mayRetry = (error: unknown): boolean => {
       const isRetryable = isWorthRepeating(error);
@@ -225,7 +226,9 @@ export class EmbeddedEngine implements Engine.StreamEngine {
       return isRetryable && clock.now() < deadline;
     };
     try {
-      return (await retryTemporary({ ...this.#retries, signal }, attempt, mayRetry)) as Result;
+      return (await withAttempts((call) =>
+        retryTemporary({ ...this.#retries, signal }, () => attempt(call), mayRetry),
+      )) as Result;
     } catch (error) {
       if (!isQuorateError(error) || error === signal?.reason) throw error;
       const { message, outcome } = error;
