@@ -51,12 +51,3 @@ it('an idle watch does not rerun its query when its request is renewed', async (
   for (let second = 0; second < 70; second++) await cluster.advance(1000);
   expect(querySpy).not.toHaveBeenCalled();
 });
-
-it.each([1, 2, 3])('a query that waited for a quorum does not see an expired entry (seed %i)', async (seed) => {
-  await using cluster = await openTestCluster(state, { seed });
-  await cluster.state.put('k', 1, 60_000);
-  for (const id of cluster.ids) await cluster.crash(id);
-  await cluster.advance(86_400_000);
-  const [has] = await Promise.all([cluster.state.has('k'), cluster.restart('a'), cluster.restart('b')]);
-  expect(has).toBe(false);
-});

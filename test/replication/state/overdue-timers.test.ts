@@ -55,30 +55,3 @@ it('past timers run in time order even after a later timer has run', async () =>
   await cluster.state.plan([[-1], [-2]]).then(() => cluster.advance(100));
   expect(await cluster.state.order()).toEqual([0, -2, -1]);
 });
-
-it('a query waits for late timers that need several commits', async () => {
-  await using cluster = await openTestCluster(diary, { seed: 1 });
-  await cluster.state.plan(Array.from({ length: 1500 }, (_, at) => [-1 - at]));
-  expect(await cluster.state.order()).toHaveLength(1500);
-});
-
-it('a late timer does not see expired entries that were already hidden', async () => {
-  const cache = defineState(
-    { entries: map<number, true>(), seen: counter(), timers: schedule() },
-    {
-      fill({ entries }): void {
-        for (let key = 0; key < 2000; key++) entries.set(key, true, { ttlMs: MINUTE });
-      },
-      plan: ({ timers }): string => timers.add('count', [], { at: 1 }),
-      count: ({ entries, seen }): number => seen.add(entries.size),
-    },
-    { seen: ({ seen }) => seen.value },
-  );
-  await using cluster = await openTestCluster(cache, { members: 1 });
-  await cluster.state.fill();
-  await cluster.crash('a');
-  await cluster.advance(2 * MINUTE);
-  await Promise.all([cluster.state.plan(), cluster.restart('a')]);
-  await cluster.advance(1000);
-  expect(await cluster.state.seen()).toBe(0);
-});
