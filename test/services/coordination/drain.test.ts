@@ -2,6 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { Election, memoryStore, Mutex, Semaphore } from '../../../src/entries/coordination.js';
 import { openSchedule } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import { World } from '../shards/world.js';
 
 type Store = ReturnType<typeof memoryStore>;
 
@@ -43,4 +44,19 @@ it('a lock holder can close its own store', async () => {
   const { store } = setup();
   await new Mutex(store, 'a').run(() => store.close());
   await expect(store.get('a')).rejects.toMatchObject({ code: 'closed' });
+});
+
+it('a store keeps its engine open until shards that close at the same time have ended their session', async () => {
+  const world = new World();
+  const events: string[] = [];
+  const end = () =>
+    new Promise<void>((resolve) => world.clock.after(50, resolve)).then(() => void events.push('ended'));
+  const store = world.open({
+    openSession: async (ttlMs) => ({ ...(await world.client().openSession(ttlMs)), end }),
+    close: async () => void events.push('closed'),
+  });
+  const shards = await world.join('a', {}, store);
+  await world.untilOwns(shards, 4);
+  await Promise.all([shards.close(), store.close(), world.run(100)]);
+  expect(events).toEqual(['ended', 'closed']);
 });
