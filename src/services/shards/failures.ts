@@ -34,16 +34,22 @@ export class ShardFailures {
   readonly #streaks = new Map<number, Streak>();
   /** The duration of each shard's last failed attempt, and the time by which a lasting fault would fail the next one. */
   readonly #lastFailures = new Map<number, { readonly attemptMs: number; readonly failingUntil: number }>();
+  #lastSlowFailureAt = -Infinity;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Counts the failure of an attempt that ran for `ranMs`. */
-  add(shard: number, ranMs = 0): void {
+  /**
+   * Counts the failure of an attempt that ran for `ranMs`.
+   *
+   * @param isSlowFailureUsual - whether long attempts fail on all processes. Such a failure then begins a new series
+   */
+  add(shard: number, ranMs = 0, isSlowFailureUsual = false): void {
     const now = this.#clock.now();
     const attemptMs = ranMs > MAX_ATTEMPT_MS ? 0 : ranMs;
-    const startedAt = now - attemptMs;
+    const startedAt = isSlowFailureUsual ? now : now - attemptMs;
+    if (attemptMs >= MAX_GAP_MS) this.#lastSlowFailureAt = now;
     // Use the shorter of two attempts, since the first one includes the time before the fault.
     const usualMs = Math.min(attemptMs, this.#lastFailures.get(shard)?.attemptMs ?? 0);
     this.#lastFailures.set(shard, { attemptMs, failingUntil: now + MIN_FAILING_MS + 2 * usualMs });
@@ -70,6 +76,11 @@ export class ShardFailures {
   /** Whether the last attempt at a failing shard lasted a minute or more. */
   get isSlow(): boolean {
     return [...this.failing().keys()].some((shard) => this.#lastFailures.get(shard)!.attemptMs >= MAX_GAP_MS);
+  }
+
+  /** How much longer the last failure of a long attempt counts as recent; 0 if it does not. */
+  get slowFailureLeftMs(): number {
+    return Math.max(0, this.#lastSlowFailureAt + MAX_ATTEMPT_MS - this.#clock.now());
   }
 
   /** The shards that are declined, each with the time of its first failure. */

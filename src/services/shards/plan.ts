@@ -13,6 +13,8 @@ export interface Preferences {
   readonly fails?: boolean;
   /** Whether some of that work runs for a minute or more between failures, and so may be useful. */
   readonly failsSlowly?: boolean;
+  /** Whether any of the member's work has recently failed after running for a minute or more. */
+  readonly hadSlowFailure?: boolean;
   /** The member's {@link PROTOCOL_VERSION}. Release 0.4.0 writes none. */
   readonly version?: number;
 }

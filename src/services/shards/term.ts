@@ -125,7 +125,8 @@ export class MemberTerm {
   /** Counts a failure of the work on a shard. */
   failed(shard: number): void {
     const now = this.#settings.clock.now();
-    this.#failures.add(shard, now - (this.#attemptStarts.get(shard) ?? now));
+    const isUsual = [...this.#settings.view.members.values()].every(({ prefers }) => prefers?.hadSlowFailure === true);
+    this.#failures.add(shard, now - (this.#attemptStarts.get(shard) ?? now), isUsual);
     this.#attemptStarts.set(shard, now);
     this.#resetIfAllFail();
     this.#pause.wake();
@@ -157,6 +158,7 @@ export class MemberTerm {
     for (let rounds = 1; !signal.aborted; rounds++) {
       const nextPreferenceChangeMs = Math.min(
         this.#failures.leftMs,
+        this.#failures.slowFailureLeftMs || Infinity,
         this.#joinDelayLeftMs() || Infinity,
         ...this.#failures.failing().values(),
       );
@@ -234,6 +236,7 @@ export class MemberTerm {
       spreads,
       fails,
       failsSlowly: fails && this.#failures.isSlow,
+      hadSlowFailure: this.#failures.slowFailureLeftMs > 0,
       version: PROTOCOL_VERSION,
     };
     if (JSON.stringify(prefers) === JSON.stringify(stored?.prefers)) return [];

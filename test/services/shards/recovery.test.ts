@@ -101,3 +101,15 @@ it('a process that frees the shards of its lost session leaves those that anothe
   await world.clock.run(1800);
   expect((await client.get(key))?.text).toBe('taken');
 });
+
+it('shards stay in place if some runs fail every two minutes on every process', async () => {
+  const world = new World();
+  const run = ({ shard, releasing }: OwnedShard) =>
+    shard % 2 === 0 && sleep(world.clock, 120_000, releasing).then(fail);
+  const shards = await world.join('a', { run, ttlMs: 60_000 });
+  await world.join('b', { run, ttlMs: 60_000 });
+  await world.clock.run(10_000);
+  const { owners } = shards.status();
+  await world.clock.run(370_000);
+  expect(shards.status().owners).toEqual(owners);
+});
