@@ -23,6 +23,8 @@ const MAX_CANCELLED = 3;
 const MAX_SEARCHED = 16;
 
 interface Waiter {
+  /** Numbers the calls in order of arrival. */
+  readonly index: number;
   readonly isShared: boolean;
   readonly signal: AbortSignal;
   readonly kind: string | undefined;
@@ -45,6 +47,7 @@ export class LocalLockQueue {
   readonly #byPrefix: Map<string, LocalLockQueue>;
   readonly #waiters = new LinkedMap<Waiter, Waiter>();
   readonly #unwatch = new Map<Waiter, Cancel>();
+  #enteredCount = 0;
   #cancelledCount = 0;
   #admittedCount = 0;
   #admittedAreShared = false;
@@ -77,7 +80,7 @@ export class LocalLockQueue {
     kind?: string,
   ): Promise<Result> {
     return new Promise<Result>((resolve, reject) => {
-      const waiter: Waiter = { isShared, signal, kind, wait, resolve, reject };
+      const waiter: Waiter = { index: this.#enteredCount++, isShared, signal, kind, wait, resolve, reject };
       if (this.#waiters.size === 0 && this.#canAdmit(isShared)) return void this.#admit(waiter);
       if (this.#waiters.size >= MAX_WAITERS) throw new OverloadedError(`the queue for ${this.#prefix}`, MAX_WAITERS);
       signal.throwIfAborted();
@@ -115,9 +118,12 @@ export class LocalLockQueue {
     let unwatch: Cancel | undefined;
     if (first.kind !== undefined && !signal.aborted) {
       const controller = new AbortController();
+      // Only calls that were waiting when the first gave up may take over. An endless wait would starve those that it
+      // alone blocks, such as the readers behind a writer.
+      let endIndex: number | undefined;
       const passOn = (): void => {
         unwatch?.();
-        const successor = this.#takeSuccessor(waiter);
+        const successor = this.#takeSuccessor(waiter, (endIndex ??= this.#enteredCount));
         if (successor === null) return controller.abort(waiter.signal.reason);
         waiter.reject(waiter.signal.reason);
         waiter = successor;
@@ -142,10 +148,10 @@ export class LocalLockQueue {
   }
 
   /** Removes and returns the waiter that takes over the wait of a call that has given up, if there is one. */
-  #takeSuccessor({ kind }: Waiter): Waiter | null {
+  #takeSuccessor({ kind }: Waiter, endIndex: number): Waiter | null {
     let remaining = this.#cancelledCount < MAX_CANCELLED ? 1 : MAX_SEARCHED;
     for (const waiter of this.#waiters.values()) {
-      if (remaining-- === 0) break;
+      if (remaining-- === 0 || waiter.index >= endIndex || waiter.kind === undefined) break;
       if (waiter.kind !== kind || waiter.signal.aborted) continue;
       this.#remove(waiter);
       return waiter;

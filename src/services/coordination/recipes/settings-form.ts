@@ -7,7 +7,8 @@ import { isPlain } from '../../../base/core/is-plain.js';
 type Read = (form: unknown) => unknown;
 type Path = readonly string[];
 
-const jsonOf = (value: unknown): string | undefined => tryOrUndefined(() => JSON.stringify(value));
+/** Returns a value's JSON, or `undefined` if it has none. */
+export const jsonOf = (value: unknown): string | undefined => tryOrUndefined(() => JSON.stringify(value));
 
 /**
  * Checks a value, and returns the result with the form to store. That form is the result itself if a second check

@@ -12,7 +12,7 @@ import type { Entry } from '../entry.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';
 import { signalOf } from '../waits.js';
 import { parseObject, toJson, type JsonOwner } from './json.js';
-import { checkForStorage } from './settings-form.js';
+import { checkForStorage, jsonOf } from './settings-form.js';
 import { stoppable } from './stoppable.js';
 
 /** One version of the settings. */
@@ -85,6 +85,7 @@ export class Settings<Value> {
   readonly #key: string;
   readonly #initialVersion: SettingsVersion<Value>;
   readonly #initial: Value;
+  readonly #initialJson: string | undefined;
   readonly #hasCheck: boolean;
   readonly #check: (value: unknown) => Value;
   readonly #historyLimit: number;
@@ -103,6 +104,7 @@ export class Settings<Value> {
     this.#prefix = `settings/${checkName(name)}/`;
     this.#key = `${this.#prefix}current`;
     this.#initial = options.initial;
+    this.#initialJson = jsonOf(options.initial);
     this.#hasCheck = options.check !== undefined;
     this.#check = options.check ?? ((value) => value as Value);
     this.#initialVersion = { version: 0, value: this.#check(options.initial), changedAt: 0, note: '' };
@@ -240,11 +242,17 @@ export class Settings<Value> {
     checkNumber('version', version, { min: 0 });
     const { signal } = checkOptionKeys('rollback', checkOptions('options', options), SET_OPTION_KEYS, this.#owner);
     const setOptions = { note: `rollback to version ${version}`, ...pickOptions(options, SET_OPTION_KEYS) };
-    if (version === 0) return this.set(this.#initial, setOptions);
+    if (version === 0) return this.set(this.#originalInitial(), setOptions);
     // Store the old value unchanged, since `check` may strip the fields of a newer release.
     const stored = await this.#readOldValue(version, { signal });
     const value = this.#check(structuredClone(stored));
     return { ...(await holdProcessUntil(this.#store.clock, this.#set(stored, setOptions, { signal }))), value };
+  }
+
+  /** The option `initial` as it was given. A caller of `get` may have changed that object since. */
+  #originalInitial(): Value {
+    const json = this.#initialJson;
+    return json === undefined || json === jsonOf(this.#initial) ? this.#initial : (JSON.parse(json) as Value);
   }
 
   /** Reads the unvalidated value of an earlier version. */

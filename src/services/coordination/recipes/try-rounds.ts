@@ -3,7 +3,11 @@
  * calls that fit write tickets. So refused calls neither fill the lock's queue nor overload the store.
  */
 import { sharedWeakMap } from '../../../base/core/copies.js';
-import { onAbort } from '../../../base/waiting/index.js';
+import { onAbort, waitAtMost } from '../../../base/waiting/index.js';
+import type { CoordinationStore } from '../store.js';
+
+/** How long a round may delay the next, in milliseconds, so that a hung request does not block later calls. */
+const MAX_ROUND_MS = 100;
 
 /** A call that does not wait. */
 export interface Attempt<Result> {
@@ -20,55 +24,61 @@ interface Call extends Attempt<unknown> {
   reject(error: unknown): void;
 }
 
-interface Rounds {
+interface Round {
   /** The calls that have neither an outcome nor a ticket. */
   readonly calls: Set<Call>;
-  /** The calls that share the current read, which is cancelled when all of them have left. */
-  reading?: { readonly calls: Set<Call>; readonly controller: AbortController };
+  /** Cancels the read when all calls have left. */
+  reading?: AbortController;
 }
 
-const roundsByStore = /* @__PURE__ */ sharedWeakMap<object, Map<string, Rounds>>('tryRounds');
+/** The round that new calls join, by store and then by kind. */
+const roundsByStore = /* @__PURE__ */ sharedWeakMap<object, Map<string, Round>>('tryRounds');
 
 /**
  * Runs an attempt in the next round, so that its answer never comes from a read that began before the call.
  *
  * @param kind - equal for attempts that can share `countFree`
  */
-export function tryInRound<Result>(store: object, kind: string, attempt: Attempt<Result>): Promise<Result | null> {
+export function tryInRound<Result>(
+  store: CoordinationStore,
+  kind: string,
+  attempt: Attempt<Result>,
+): Promise<Result | null> {
   return new Promise<Result | null>((resolve, reject) => {
     const { signal } = attempt;
     signal?.throwIfAborted();
-    const byKind = roundsByStore.get(store) ?? new Map<string, Rounds>();
+    const byKind = roundsByStore.get(store) ?? new Map<string, Round>();
     roundsByStore.set(store, byKind);
-    const rounds: Rounds = byKind.get(kind) ?? { calls: new Set() };
+    const round: Round = byKind.get(kind) ?? { calls: new Set() };
     const leave = (): void => {
-      remove(rounds, call).reject(signal?.reason);
-      const { reading } = rounds;
-      if (reading?.calls.delete(call) === true && reading.calls.size === 0) reading.controller.abort();
+      remove(round, call).reject(signal?.reason);
+      if (round.calls.size === 0) round.reading?.abort();
     };
     const call: Call = { ...attempt, unwatch: signal && onAbort(signal, leave), resolve, reject };
-    rounds.calls.add(call);
+    round.calls.add(call);
     if (byKind.has(kind)) return;
-    byKind.set(kind, rounds);
     void (async () => {
-      while (rounds.calls.size > 0) await runRound(rounds);
+      for (let next = round; next.calls.size > 0; next = byKind.get(kind)!) {
+        byKind.set(kind, { calls: new Set() });
+        await waitAtMost({ clock: store.clock, timeoutMs: MAX_ROUND_MS }, runRound(next));
+      }
       byKind.delete(kind);
     })();
   });
 }
 
-async function runRound(rounds: Rounds): Promise<void> {
-  const { calls, controller } = (rounds.reading = { calls: new Set(rounds.calls), controller: new AbortController() });
+async function runRound(round: Round): Promise<void> {
+  const { calls } = round;
+  round.reading = new AbortController();
   try {
     const [first] = calls;
-    const free = await first!.countFree(controller.signal);
-    const ordered = [...calls];
-    const answered = await Promise.all(ordered.slice(0, free).map((call) => take(remove(rounds, call))));
-    // After a failed write the lock may still be free, so the other calls stay for the next round.
-    if (answered.includes(false)) return;
-    for (const call of ordered.slice(free)) remove(rounds, call).resolve(null);
+    const free = await first!.countFree(round.reading.signal);
+    const answered = await Promise.all([...calls].slice(0, free).map((call) => take(remove(round, call))));
+    // After a failed write the lock may still be free. The others try together, or slow failures would add up.
+    if (answered.includes(false)) await Promise.all([...calls].map((call) => take(remove(round, call))));
+    for (const call of calls) remove(round, call).resolve(null);
   } catch (error) {
-    for (const call of calls) remove(rounds, call).reject(error);
+    for (const call of calls) remove(round, call).reject(error);
   }
 }
 
@@ -84,7 +94,7 @@ function take(call: Call): Promise<boolean> {
   });
 }
 
-function remove(rounds: Rounds, call: Call): Call {
-  if (rounds.calls.delete(call)) call.unwatch?.();
+function remove(round: Round, call: Call): Call {
+  if (round.calls.delete(call)) call.unwatch?.();
   return call;
 }

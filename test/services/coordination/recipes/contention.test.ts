@@ -87,3 +87,67 @@ it('a semaphore refuses the surplus when processes see the same free permits', a
   const permits = await Promise.all([1, 2, 3].map(() => new Semaphore(owners.open(), 'job', 2).tryAcquire()));
   expect(permits.filter((permit) => permit !== null)).toHaveLength(2);
 });
+
+describe('`tryLock`', () => {
+  it.each(['list', 'put'] as const)('is granted while the `%s` of an earlier call hangs', async (method) => {
+    const owners = new Owners();
+    const request = vi.fn(owners.client()[method]).mockReturnValueOnce(new Promise<never>(() => {}));
+    const mutex = new Mutex(owners.open({ [method]: request }), 'job');
+    const onAnswer = vi.fn();
+    void mutex.tryLock();
+    void mutex.tryLock().then(onAnswer);
+    await owners.run(200);
+    expect(onAnswer).toHaveBeenCalledWith(expect.anything());
+  });
+
+  it('fails a burst of calls together when writes fail slowly', async () => {
+    const owners = new Owners();
+    const put = (): Promise<never> => new Promise((_, fail) => owners.clock.after(50, () => fail(new Error('no'))));
+    const [mutex, onError] = [new Mutex(owners.open({ put }), 'job'), vi.fn()];
+    for (let i = 0; i < 20; i++) mutex.tryLock().catch(onError);
+    await owners.run(200);
+    expect(onError).toHaveBeenCalledTimes(20);
+  });
+});
+
+type Step = (store: CoordinationStore, options?: LockOptions) => Promise<unknown>;
+const lockForReading: Step = (store) => new ReadWriteLock(store, 'job').read.lock();
+
+it.each<[string, Step, Step, Step]>([
+  [
+    'a write lock',
+    lockForReading,
+    (store, options) => new ReadWriteLock(store, 'job').write.lock(options),
+    lockForReading,
+  ],
+  [
+    '`lockAll`',
+    (store) => new Mutex(store, 'b').lock(),
+    (store, options) => lockAll([new Mutex(store, 'a'), new Mutex(store, 'b')], options),
+    (store) => new Mutex(store, 'a').lock(),
+  ],
+])('calls of %s that keep timing out do not starve a waiter that only they block', async (_, hold, attempt, wait) => {
+  const owners = new Owners();
+  const [store, onGrant] = [owners.open(), vi.fn()];
+  await hold(owners.open());
+  for (let i = 0; i < 8; i++) {
+    attempt(store, { timeoutMs: 50 }).catch(() => {});
+    await owners.run(20);
+    if (i === 0) void wait(owners.open()).then(onGrant);
+  }
+  expect(onGrant).toHaveBeenCalled();
+});
+
+it('a writer without a timeout stays ahead of later readers after many calls have timed out', async () => {
+  const owners = new Owners();
+  const { read, write } = new ReadWriteLock(owners.open(), 'job');
+  const held = await write.lock();
+  const order: string[] = [];
+  for (const [i, lock] of [write, read, write, read].entries()) lock.lock({ timeoutMs: 20 * (i + 1) }).catch(() => {});
+  await owners.run(10);
+  const calls = [write.run(() => order.push('write')), read.run(() => order.push('read'), { timeoutMs: 500 })];
+  await owners.run(100);
+  await held.release();
+  await owners.settled(Promise.all(calls));
+  expect(order).toEqual(['write', 'read']);
+});

@@ -83,6 +83,7 @@ export class RunningTask implements Task {
   readonly #rules: TaskRules;
   readonly #worker: WorkerIdentity;
   readonly #lost = new AbortController();
+  readonly #input: unknown;
   #stored: StoredTask;
   /** Serializes checkpoint writes. */
   #writing: Promise<unknown> = Promise.resolve();
@@ -93,7 +94,10 @@ export class RunningTask implements Task {
     this.#worker = worker;
     this.#stored = claimed;
     this.token = claimed.revision;
-    this.lastCheckpoint = claimed.record.checkpoint;
+    // The handler gets copies, because it may change them, and the record is written back.
+    const { input, checkpoint } = JSON.parse(JSON.stringify(claimed.record)) as TaskRecord;
+    this.#input = input;
+    this.lastCheckpoint = checkpoint;
     const controller = new AbortController();
     this.end = linkAbort(controller, [stop, worker.session.signal, this.#lost.signal]);
     this.signal = controller.signal;
@@ -104,7 +108,7 @@ export class RunningTask implements Task {
   }
 
   get input(): unknown {
-    return this.#stored.record.input;
+    return this.#input;
   }
 
   get attempt(): number {

@@ -170,9 +170,9 @@ export class Tasks<Input = unknown, Result = unknown> {
     );
     if (typeof id !== 'string' || id === '') throw new InvalidOptionError('id', id, 'a non-empty string');
     const due = Math.ceil(checkNumber('runAt', Number(runAt), { min: 0, max: 1e15, integer: false }));
-    toJson('input', input, this.#table.owner);
+    const copy: unknown = JSON.parse(toJson('input', input, this.#table.owner));
     const signal = checkSignal(options.signal) ?? new AbortController().signal;
-    const record = { id, state: 'waiting', due, input, attempts: 0 } as const;
+    const record = { id, state: 'waiting', due, input: copy, attempts: 0 } as const;
     const writeSettled = deferred();
     const mayAdd = async (): Promise<boolean> => {
       if (await retryCall(this.#store, signal, () => this.#table.has(id, signal))) return false;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { budget } from '../../support/budget.js';
-import { contend, RECIPES, semaphoreOf } from './lock-scenarios.js';
+import { contend, RECIPES, semaphoreOf, surviveFault, type LinkFault } from './lock-scenarios.js';
 
 const durationMs = budget(1000, 10_000);
 
@@ -23,5 +23,17 @@ describe.each(budget([1, 30], [1, 4, 30, 100]))('with callers in %i processes', 
     const result = await contend(semaphoreOf(20), { processes, load, timeoutMs: 300, durationMs: durationMs / 3 });
     expect(result.usedCapacity).toBeGreaterThan(0.6);
     expect(result.mostHolders).toBeLessThanOrEqual(20);
+  });
+});
+
+describe.each<LinkFault>(['slow', 'refuses', 'hangs'])('with the fault "%s" on the link of one process', (fault) => {
+  describe.each(Object.entries(RECIPES))('%s', (_, recipe) => {
+    it.each([0, 300])('stays in use and recovers within a second, with a timeout of %i ms', async (timeoutMs) => {
+      const result = await surviveFault(recipe, fault, { timeoutMs, durationMs: 2 * durationMs });
+      // A fair lock also gives the slow process its turns. Calls that do not wait leave gaps between holders.
+      expect(result.during).toBeGreaterThan(fault === 'slow' ? 0.2 : 0.4);
+      expect(result.after).toBeGreaterThan(timeoutMs === 0 ? 0.4 : 0.7);
+      expect(result.recoveredShare).toBeGreaterThan(0.1);
+    });
   });
 });

@@ -6,6 +6,7 @@ import {
   Mutex,
   ReadWriteLock,
   Semaphore,
+  unavailableError,
   type CoordinationStore,
   type LockOptions,
   type StoreEngine,
@@ -13,7 +14,7 @@ import {
 import { unlessAborted } from '../../../src/base/waiting/index.js';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
 import { clientOf } from '../../services/coordination/owners.js';
-import { Traffic } from './harness.js';
+import { Traffic } from '../traffic/harness.js';
 
 const ROUND_TRIP_MS = 5;
 const WORK_MS = 20;
@@ -39,10 +40,15 @@ export const RECIPES = {
   Semaphore: semaphoreOf(3),
 } satisfies Record<string, Recipe>;
 
-function connect(traffic: Traffic, engine: StoreEngine): CoordinationStore {
+/** A fault of one process's link. `slow`: requests take ten times as long. `hangs`: they time out after 500 ms. */
+export type LinkFault = 'slow' | 'refuses' | 'hangs';
+
+function connect(traffic: Traffic, engine: StoreEngine, faultOf?: () => LinkFault | null): CoordinationStore {
   const { clock, random } = traffic;
   const exchange = async <Result>(request: () => Promise<Result>): Promise<Result> => {
-    await traffic.delay(ROUND_TRIP_MS / 2);
+    const fault = faultOf?.() ?? null;
+    await traffic.delay(fault === 'hangs' ? 500 : ROUND_TRIP_MS * (fault === 'slow' ? 9.5 : 0.5));
+    if (fault === 'refuses' || fault === 'hangs') throw unavailableError('memory', 'it is cut off');
     return request().finally(() => traffic.delay(ROUND_TRIP_MS / 2));
   };
   const send = <Result>(request: () => Promise<Result>, signal?: AbortSignal): Promise<Result> =>
@@ -56,7 +62,7 @@ function connect(traffic: Traffic, engine: StoreEngine): CoordinationStore {
     subscribe: (prefix, push, gap) =>
       send(() => engine.subscribe!(prefix, (change) => void clock.after(ROUND_TRIP_MS / 2, () => push(change)), gap)),
   };
-  return createStore(client, { random });
+  return createStore(client, { random, onError: () => {} });
 }
 
 interface Contention {
@@ -96,4 +102,38 @@ export async function contend(
   await traffic.clock.run(timeoutMs + 1000);
   const keysLeft = (await engine.list('')).entries.length;
   return { usedCapacity, usefulShare: outcomes.usefulShare, mostHolders, keysLeft };
+}
+
+/**
+ * Offers twice the capacity to four processes, of which the first has a faulty link for `durationMs`. Measures the used
+ * capacity during the fault and from a second after it, and the first process's share of those later grants.
+ */
+export async function surviveFault(
+  { permits, take }: Recipe,
+  fault: LinkFault,
+  { timeoutMs, durationMs }: Pick<Contention, 'timeoutMs' | 'durationMs'>,
+): Promise<{ during: number; after: number; recoveredShare: number }> {
+  const traffic = new Traffic();
+  const engine = new MemoryEngine(traffic.clock);
+  let isFaulty = true;
+  const stores = [0, 1, 2, 3].map((index) => connect(traffic, engine, () => (isFaulty && index === 0 ? fault : null)));
+  const capacity = (permits * 1000) / (WORK_MS + 4 * ROUND_TRIP_MS);
+  const winners: number[] = [];
+  let calls = 0;
+  const measure = async (ms: number): Promise<number> => {
+    winners.length = 0;
+    await traffic.offer({ perSecond: 2 * capacity, durationMs: ms }, async () => {
+      const index = Math.floor(traffic.random() * stores.length);
+      const grant = await take(stores[index]!, { timeoutMs }, calls++);
+      winners.push(index);
+      await traffic.delay(WORK_MS);
+      await grant[Symbol.asyncDispose]();
+    });
+    return (winners.length * 1000) / ms / capacity;
+  };
+  const during = await measure(durationMs);
+  isFaulty = false;
+  await measure(1000);
+  const after = await measure(durationMs);
+  return { during, after, recoveredShare: winners.filter((index) => index === 0).length / winners.length };
 }

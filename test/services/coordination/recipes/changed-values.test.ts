@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { Settings, Tasks } from '../../../../src/entries/coordination.js';
+import { Owners } from '../owners.js';
+
+it('a task is retried with its stored input and checkpoint after its handler has changed them in place', async () => {
+  const owners = new Owners();
+  const tasks = new Tasks<string[]>(owners.open(), 'mail', { maxAttempts: 3, retryMs: 1 });
+  await tasks.add('a', ['ann', 'ben']);
+  const seen: unknown[] = [];
+  void tasks.work(async (task) => {
+    seen.push([task.input.shift(), (task.lastCheckpoint as number[] | undefined)?.shift()]);
+    if (task.attempt === 1) await task.checkpoint([1, 2]);
+    throw new Error('no');
+  });
+  await owners.run(300);
+  expect(seen.flat()).toEqual(['ann', undefined, 'ann', 1, 'ann', 1]);
+});
+
+it('`Tasks.add` stores the input as it was at the call', async () => {
+  const tasks = new Tasks(new Owners().open(), 'mail');
+  const batch = ['ann'];
+  const adding = tasks.add('a', batch);
+  batch.length = 0;
+  await adding;
+  expect((await tasks.get('a'))?.input).toEqual(['ann']);
+});
+
+it('`Settings.rollback` restores version 0 after its value was changed in place', async () => {
+  const settings = new Settings(new Owners().open(), 'shop', { initial: { limit: 1 } });
+  const { value } = await settings.get();
+  value.limit = 2;
+  await settings.set(value);
+  expect((await settings.rollback(0)).value).toEqual({ limit: 1 });
+});
