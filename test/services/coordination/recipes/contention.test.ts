@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
 import {
   lockAll,
@@ -11,6 +12,7 @@ import {
   type OwnerOptions,
 } from '../../../../src/entries/coordination.js';
 import { Owners } from '../owners.js';
+import { SimulatedProcess } from '../simulated-process.js';
 
 type Take = (store: CoordinationStore, options?: LockOptions, owner?: OwnerOptions) => Promise<Grant>;
 
@@ -150,4 +152,105 @@ it('a writer without a timeout stays ahead of later readers after many calls hav
   await held.release();
   await owners.settled(Promise.all(calls));
   expect(order).toEqual(['write', 'read']);
+});
+
+it('a reader that times out does not pass its place over a waiting writer', async () => {
+  const owners = new Owners();
+  const { read, write } = new ReadWriteLock(owners.open(), 'job');
+  const held = await write.lock();
+  const order: boolean[] = [];
+  read.lock({ timeoutMs: 20 }).catch(() => {});
+  const calls = [write, read].map((lock) => lock.run(({ isShared }) => order.push(isShared), { timeoutMs: 500 }));
+  await owners.run(40);
+  await held.release();
+  await owners.settled(Promise.all(calls));
+  expect(order).toEqual([false, true]);
+});
+
+it('`tryLock` is granted when a call that shares its read is aborted', async () => {
+  const owners = new Owners();
+  const [engine, leaving] = [owners.client(), new AbortController()];
+  let reads = 0;
+  const store = owners.open({
+    async list(prefix, signal) {
+      if (++reads === 1) throw new Error('no');
+      leaving.abort();
+      signal?.throwIfAborted();
+      return engine.list(prefix);
+    },
+  });
+  const calls = [{}, { signal: leaving.signal }, {}].map((options) => new Mutex(store, 'job').tryLock(options));
+  expect((await Promise.allSettled(calls))[2]).toMatchObject({ value: { isShared: false } });
+});
+
+it('`tryLock` leaves no listener on its signal', async () => {
+  const { signal } = new AbortController();
+  await new Mutex(new Owners().open(), 'job').tryLock({ signal });
+  expect(getEventListeners(signal, 'abort')).toEqual([]);
+});
+
+it('`lockAll` returns grants in the requested order after a call with another order has timed out', async () => {
+  const owners = new Owners();
+  const store = owners.open();
+  const [a, b] = [new Mutex(store, 'a'), new Mutex(store, 'b')];
+  const held = await b.lock();
+  lockAll([a, b], { timeoutMs: 20 }).catch(() => {});
+  const next = lockAll([b, a], { timeoutMs: 500 });
+  await owners.run(40);
+  await held.release();
+  expect((await owners.settled(next)).grants[0]!.key).toContain(b.prefix);
+});
+
+describe('a semaphore', () => {
+  it('releases a permit that it took for a call that has timed out', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    const semaphore = new Semaphore(store, 'job', 2);
+    const held = [await semaphore.acquire(), await semaphore.acquire()];
+    semaphore.acquire({ timeoutMs: 20 }).catch(() => {});
+    void semaphore.run(() => {});
+    await owners.run(40);
+    await Promise.all(held.map((permit) => permit.release()));
+    await owners.run(40);
+    expect((await store.list('')).entries).toEqual([]);
+  });
+
+  it('keeps its last free permit for a process that is already waiting', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    await store.put('semaphores/job/line/other.', '');
+    const acquiring = new Semaphore(store, 'job', 1).acquire({ timeoutMs: 20 }).catch(() => null);
+    await owners.run(40);
+    expect(await acquiring).toBeNull();
+  });
+
+  it('lets processes take turns when one has many waiters', async () => {
+    const owners = new Owners();
+    const [busy, other] = [new Semaphore(owners.open(), 'job', 1), new Semaphore(owners.open(), 'job', 1)];
+    const held = await other.acquire();
+    const order: number[] = [];
+    const calls = [1, 2, 3].map((call) => busy.run(() => order.push(call)));
+    await owners.run(10);
+    calls.push(other.run(() => order.push(0)));
+    await owners.run(10);
+    await held.release();
+    await owners.settled(Promise.all(calls));
+    expect(order).toEqual([1, 0, 2, 3]);
+  });
+
+  it('grants no permit whose session expired while the process was paused', async () => {
+    const owners = new Owners();
+    const [engine, process] = [owners.client(), new SimulatedProcess(owners.clock)];
+    const list: typeof engine.list = async (prefix) => {
+      const listing = await engine.list(prefix);
+      if (listing.entries.length > 0 && ++reads === 2) {
+        process.pause();
+        owners.clock.advance(20_000);
+      }
+      return listing;
+    };
+    let reads = 0;
+    const permit = await new Semaphore(owners.open({ clock: process, list }), 'job', 1).acquire();
+    expect(() => permit.requireHeld()).not.toThrow();
+  });
 });
