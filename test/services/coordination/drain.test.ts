@@ -60,3 +60,21 @@ it('a store keeps its engine open until shards that close at the same time have 
   await Promise.all([shards.close(), store.close(), world.run(100)]);
   expect(events).toEqual(['ended', 'closed']);
 });
+
+it.each<[string, (store: Store) => Promise<unknown>]>([
+  ['lock', (store) => new Mutex(store, 'b').lock()],
+  ['tryLock', (store) => new Mutex(store, 'b').tryLock()],
+  ['acquire', (store) => new Semaphore(store, 'b', 1).acquire()],
+  ['tryAcquire', (store) => new Semaphore(store, 'b', 1).tryAcquire()],
+])('while a store closes, `%s` succeeds only inside a running holder', async (_, take) => {
+  const { clock, store } = setup();
+  const inside = new Mutex(store, 'a').run(() =>
+    new Promise<void>((resolve) => clock.after(1000, resolve)).then(() => take(store)),
+  );
+  await clock.run(1);
+  void store.close();
+  await clock.run(1);
+  await expect(take(store)).rejects.toMatchObject({ code: 'closed' });
+  await clock.run(2000);
+  expect(await inside).toHaveProperty('token');
+});

@@ -200,6 +200,13 @@ export async function deleteTicket(
   await holdProcessUntil(store.clock, deletion).catch(() => {});
 }
 
+/** Releases a grant that arrives while the store closes, since its session is about to end. @throws ClosedError */
+export function unlessClosing(store: CoordinationStore, grant: Grant): Grant {
+  if (!holdersOf(store).refusesCaller) return grant;
+  void grant.release();
+  throw new ClosedError('the store');
+}
+
 /** Like {@link runWithGrant}, but the store waits for the action when it closes. */
 export function runSupervised<Result>(
   store: CoordinationStore,

@@ -32,6 +32,11 @@ export class LockHolders {
     return this.#isDraining;
   }
 
+  /** Whether the store is closing, and would not wait for a lock that the caller takes now. */
+  get refusesCaller(): boolean {
+    return this.#isDraining && this.#callerTickets().length === 0;
+  }
+
   /**
    * Runs a lock's callback, and tracks it until it finishes.
    *
@@ -39,7 +44,7 @@ export class LockHolders {
    */
   async run<Result>(ticket: HeldLock, action: () => Result | Promise<Result>): Promise<Result> {
     const enclosingTickets = this.#callerTickets();
-    if (this.#isDraining && enclosingTickets.length === 0) throw new ClosedError('the store');
+    if (this.refusesCaller) throw new ClosedError('the store');
     const ended = deferred();
     this.#running.set(ticket, ended);
     runningCount++;

@@ -10,7 +10,7 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Entry } from '../entry.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
-import { runSupervised, type Grant } from './grant.js';
+import { runSupervised, unlessClosing, type Grant } from './grant.js';
 import { readTicketRevision, type QueueTicket } from './queue-ticket.js';
 import type { TicketKind, Queue, QueuePosition } from './queue.js';
 import { heldKeysOf } from './shared-session.js';
@@ -88,7 +88,7 @@ export class QueueLock {
       options,
       (signal) => this.#queue.wait((position) => this.#untilFirst(position), signal, this.#kind),
       (signal) => this.tryLock({ signal }),
-    );
+    ).then((grant) => unlessClosing(this.store, grant));
   }
 
   /**
@@ -101,7 +101,7 @@ export class QueueLock {
       signal,
       countFree: (shared) => this.#countFree(shared),
       take: (onRefused) => this.#tryTake(signal, onRefused),
-    });
+    }).then((grant) => grant && unlessClosing(this.store, grant));
   }
 
   /**

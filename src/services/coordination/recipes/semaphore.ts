@@ -4,7 +4,7 @@ import { checkName } from '../checks.js';
 import { SessionLostError } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, retryWhenLost, signalOf, withLockOptions, type LockOptions } from '../waits.js';
-import { runSupervised, type Grant } from './grant.js';
+import { runSupervised, unlessClosing, type Grant } from './grant.js';
 import { PermitWaiters } from './permit-waiters.js';
 import { QueueLock } from './queue-lock.js';
 import type { QueueTicket } from './queue-ticket.js';
@@ -74,7 +74,7 @@ export class Semaphore {
         ),
       );
       permit.reportTo(this.#permits.report);
-      return permit;
+      return unlessClosing(this.#store, permit);
     };
     const callInfo = { call: 'acquire', what, logging: this.#permits.logging };
     return withLockOptions(this.#store, callInfo, options, wait, (signal) => this.tryAcquire({ signal }));
@@ -89,7 +89,7 @@ export class Semaphore {
       signal: callerSignal,
       countFree: (shared) => this.#permits.inSession(false, shared, (signal) => this.#countFree(signal)),
       take: (onRefused) => this.#permits.tryJoin(isGranted, callerSignal, SHARED_TICKET, onRefused),
-    });
+    }).then((permit) => permit && unlessClosing(this.#store, permit));
   }
 
   /** Waits for a permit, runs `action`, and releases the permit. */

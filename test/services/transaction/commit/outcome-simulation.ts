@@ -21,7 +21,7 @@ const NODES = ['a', 'b', 'c', 'd', 'e'];
 const CORE = NODES.slice(0, 3);
 const TIMING = { prepareTimeoutMs: 300, retryMs: 100 };
 
-export const TRANSACTIONS_PER_RUN = 100;
+const TRANSACTIONS_PER_RUN = 100;
 
 export const CONFIGURATIONS = {
   'two-phase commit': () => twoPhaseCommit(TIMING),
