@@ -201,7 +201,7 @@ export async function deleteTicket(
 }
 
 /** Releases a grant that arrives while the store closes, since its session is about to end. @throws ClosedError */
-export function unlessClosing(store: CoordinationStore, grant: Grant): Grant {
+export function unlessClosing<Held extends Pick<Grant, 'release'>>(store: CoordinationStore, grant: Held): Held {
   if (!holdersOf(store).refusesCaller) return grant;
   void grant.release();
   throw new ClosedError('the store');

@@ -4,7 +4,7 @@ import { checkList } from '../../../base/core/options.js';
 import { linkAbort, withAnySignal } from '../../../base/waiting/index.js';
 import { logOptionsOf } from '../background.js';
 import { retryWhenLost, withLockOptions, type LockOptions } from '../waits.js';
-import { LockTicket, type Grant } from './grant.js';
+import { LockTicket, unlessClosing, type Grant } from './grant.js';
 import { LocalLockQueue } from './local-queue.js';
 import { lockInternals, type QueueLock } from './queue-lock.js';
 import { tryInRound } from './try-rounds.js';
@@ -77,7 +77,9 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
   };
   const wait = (callerSignal: AbortSignal | undefined): Promise<HeldLocks> =>
     queueLocally(requested, callerSignal, (shared) =>
-      retryWhenLost(store, shared, () => takeAll<never>(shared, (lock, signal) => lock.lock({ signal }))),
+      retryWhenLost(store, shared, () =>
+        takeAll<never>(shared, (lock, signal) => lockInternals.get(lock)?.wait(signal) ?? lock.lock({ signal })),
+      ),
     );
   const tryTakeAll = (callerSignal: AbortSignal | undefined): Promise<HeldLocks | null> =>
     tryInRound(store, kindOf(ordered), {
@@ -90,7 +92,7 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
         ),
     });
   const callInfo = { call: 'lockAll', what: description, logging: logOptionsOf(store) };
-  return withLockOptions(store, callInfo, options, wait, tryTakeAll);
+  return withLockOptions(store, callInfo, options, wait, tryTakeAll).then((held) => unlessClosing(store, held));
 }
 
 /** Returns a string that is equal for calls whose grants are interchangeable. */

@@ -28,11 +28,13 @@ export interface QueueLockOptions extends TicketKind {
   readonly rivals?: string;
 }
 
-/** The private parts of a lock that `lockAll` needs. */
+/** The private parts of a lock that `lockAll` and `Semaphore` need. */
 export interface LockInternals {
   readonly queue: Queue;
   readonly kind: TicketKind;
   readonly countFree: (signal: AbortSignal) => Promise<number>;
+  /** Like `lock`, for a wait that serves several callers. Each of them must call `unlessClosing` in its own context. */
+  readonly wait: (signal: AbortSignal) => Promise<Grant>;
   /** Like `tryLock`, for a caller that has already checked `countFree`. */
   readonly tryTake: (signal: AbortSignal, onRefused: () => void) => Promise<Grant | null>;
 }
@@ -60,6 +62,7 @@ export class QueueLock {
       queue,
       kind,
       countFree: (signal) => this.#countFree(signal),
+      wait: (signal) => this.#wait(signal),
       tryTake: (signal, onRefused) => this.#tryTake(signal, onRefused),
     });
   }
@@ -86,7 +89,7 @@ export class QueueLock {
       this.store,
       { call: 'lock', what: `the lock ${this.prefix}`, logging: this.#queue.logging },
       options,
-      (signal) => this.#queue.wait((position) => this.#untilFirst(position), signal, this.#kind),
+      (signal) => this.#wait(signal),
       (signal) => this.tryLock({ signal }),
     ).then((grant) => unlessClosing(this.store, grant));
   }
@@ -110,6 +113,10 @@ export class QueueLock {
    */
   async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
     return runSupervised(this.store, await this.lock(options), action);
+  }
+
+  #wait(signal: AbortSignal | undefined): Promise<Grant> {
+    return this.#queue.wait((position) => this.#untilFirst(position), signal, this.#kind);
   }
 
   async #countFree(callerSignal: AbortSignal): Promise<number> {

@@ -6,7 +6,7 @@ import type { CoordinationStore } from '../store.js';
 import { retryCall, retryWhenLost, signalOf, withLockOptions, type LockOptions } from '../waits.js';
 import { runSupervised, unlessClosing, type Grant } from './grant.js';
 import { PermitWaiters } from './permit-waiters.js';
-import { QueueLock } from './queue-lock.js';
+import { lockInternals, QueueLock } from './queue-lock.js';
 import type { QueueTicket } from './queue-ticket.js';
 import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from './queue.js';
 import { tryInRound } from './try-rounds.js';
@@ -104,17 +104,22 @@ export class Semaphore {
       Promise.all([this.#countFree(signal), store.list(this.#turnstile.prefix, { signal, limit: MAX_RESERVED })]),
     );
     const spare = free - reserved.entries.length;
-    if (spare > 0) return this.#takeBatch(waiters, spare, signal);
-    const turnstileGrant = await this.#turnstile.lock({ signal });
+    // Many processes may see the same spare permits. The losers must queue, or each release would wake them all.
+    if (spare > 0 && (await this.#takeBatch(waiters, { limit: spare, waits: false }, signal))) return;
+    const turnstileGrant = await lockInternals.get(this.#turnstile)!.wait(signal);
     try {
-      await this.#takeBatch(waiters, this.#maxPermits, signal);
+      await this.#takeBatch(waiters, { limit: this.#maxPermits, waits: true }, signal);
     } finally {
       void turnstileGrant.release();
     }
   }
 
-  /** Writes up to `limit` tickets at once, and grants each as soon as it holds a permit. */
-  async #takeBatch(waiters: PermitWaiters, limit: number, signal: AbortSignal): Promise<void> {
+  /** Writes up to `limit` tickets at once, and grants each as soon as it holds a permit. Returns whether all did. */
+  async #takeBatch(
+    waiters: PermitWaiters,
+    { limit, waits }: { readonly limit: number; readonly waits: boolean },
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const tickets = new Set<QueueTicket>();
     const grantFree = async (): Promise<boolean> => {
       for (const ticket of await retryCall(this.#store, signal, () => this.#withPermits([...tickets], signal))) {
@@ -130,10 +135,12 @@ export class Semaphore {
     try {
       await Promise.allSettled(writes); // so that no ticket appears after the cleanup
       await Promise.all(writes);
-      if (await grantFree()) return;
+      if (await grantFree()) return true;
+      if (!waits) return false;
       for await (const event of this.#store.watch(this.#permits.prefix, { signal })) {
-        if (event.type !== 'put' && (await grantFree())) return;
+        if (event.type !== 'put' && (await grantFree())) return true;
       }
+      return false;
     } finally {
       for (const ticket of tickets) void ticket.release();
     }

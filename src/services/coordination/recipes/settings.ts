@@ -179,8 +179,8 @@ export class Settings<Value> {
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_OPTION_KEYS, this.#owner);
     const { checked, stored } = checkForStorage(value, this.#check);
-    toJson('value', stored, this.#owner);
-    return { ...(await holdProcessUntil(this.#store.clock, this.#set(stored, options, { signal }))), value: checked };
+    const copy = JSON.parse(toJson('value', stored, this.#owner)) as Value;
+    return { ...(await holdProcessUntil(this.#store.clock, this.#set(copy, options, { signal }))), value: checked };
   }
 
   async #set(

@@ -32,3 +32,12 @@ it('`Settings.rollback` restores version 0 after its value was changed in place'
   await settings.set(value);
   expect((await settings.rollback(0)).value).toEqual({ limit: 1 });
 });
+
+it('`Settings.set` stores the value as it was checked at the call', async () => {
+  const settings = new Settings(new Owners().open(), 'shop', { initial: { limit: 1 } });
+  const draft = { limit: 2 };
+  const setting = settings.set(draft);
+  draft.limit = 3;
+  await setting;
+  expect((await settings.get()).value).toEqual({ limit: 2 });
+});

@@ -1,0 +1,45 @@
+import { expect, it, vi } from 'vitest';
+import { lockAll, Mutex, Semaphore, type CoordinationStore } from '../../../../src/entries/coordination.js';
+import { Owners } from '../owners.js';
+
+type Take = (store: CoordinationStore) => Promise<{ release(): Promise<void> }>;
+
+it.each<[string, Take]>([
+  ['a permit', (store) => new Semaphore(store, 'b', 1).acquire()],
+  ['`lockAll`', (store) => lockAll([new Mutex(store, 'b')], { timeoutMs: 5000 })],
+])('while a store closes, a holder gets %s behind a call that is refused', async (_, take) => {
+  const owners = new Owners();
+  const store = owners.open();
+  const held = await take(owners.open());
+  void take(owners.open()).then((grant) => grant.release());
+  await owners.run(10);
+  const results = Promise.allSettled([take(store), new Mutex(store, 'a').run(() => take(store))]);
+  await owners.run(10);
+  void store.close();
+  await owners.run(10);
+  await held.release();
+  expect(await owners.settled(results)).toMatchObject([{ reason: { code: 'closed' } }, { status: 'fulfilled' }]);
+});
+
+it('while a store closes, `lockAll` refuses a call that does not wait', async () => {
+  const owners = new Owners();
+  const store = owners.open();
+  void new Mutex(store, 'a').run(() => new Promise<void>((resolve) => store.clock.after(100, resolve)));
+  await owners.run(10);
+  void store.close();
+  await owners.run(10);
+  const results = Promise.allSettled([lockAll([new Mutex(store, 'b')], { timeoutMs: 0 })]);
+  await owners.run(100);
+  expect(await results).toMatchObject([{ reason: { code: 'closed' } }]);
+});
+
+it('a released permit wakes few of the processes that asked at the same moment', async () => {
+  const owners = new Owners();
+  const stores = Array.from({ length: 20 }, () => owners.open());
+  const held = await Promise.race(stores.map((store) => new Semaphore(store, 'a', 1).acquire()));
+  await owners.run(10);
+  const lists = stores.map((store) => vi.spyOn(store, 'list'));
+  await held.release();
+  await owners.run(10);
+  expect(lists.filter(({ mock }) => mock.calls.length > 0)).toHaveLength(2);
+});
