@@ -41,3 +41,17 @@ it('`Settings.set` stores the value as it was checked at the call', async () => 
   await setting;
   expect((await settings.get()).value).toEqual({ limit: 2 });
 });
+
+it('`lastCheckpoint` is a copy of the checkpoint that the running attempt saved last', async () => {
+  const owners = new Owners();
+  const tasks = new Tasks(owners.open(), 'mail', { maxAttempts: 1 });
+  await tasks.add('a', null);
+  let seen: unknown;
+  void tasks.work(async (task) => {
+    await task.checkpoint([1, 2]);
+    seen = (task.lastCheckpoint as number[]).shift();
+    throw new Error('no');
+  });
+  await owners.run(100);
+  expect([seen, (await tasks.get('a'))?.checkpoint]).toEqual([1, [1, 2]]);
+});

@@ -73,7 +73,7 @@ const PART_BATCH_SIZE = 32;
 /** The {@link Task} that is passed to a handler. */
 export class RunningTask implements Task {
   readonly token: bigint;
-  readonly lastCheckpoint: unknown;
+  lastCheckpoint: unknown;
   readonly signal: AbortSignal;
   /** Unlinks the abort signals. Call it when the attempt has ended. */
   readonly end: () => void;
@@ -146,6 +146,7 @@ export class RunningTask implements Task {
     const record = { ...this.#stored.record, checkpoint };
     const written = await this.#table.update(this.#stored, record, session.signal, guard);
     this.#stored = written ?? this.#throwLost();
+    this.lastCheckpoint = JSON.parse(JSON.stringify(checkpoint));
     this.#lost.signal.throwIfAborted();
   }
 
