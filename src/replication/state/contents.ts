@@ -19,6 +19,8 @@ export class StateContents {
   programs = new Programs({}, false);
   /** The time of the last command. */
   time = 0;
+  /** A time at which no timer was due, as far as the applied updates show. It is not stored in snapshots. */
+  caughtUpAt = -Infinity;
   /** The number of the last command, once the log may hold batches or updates. */
   number = 0;
   #chain: UpdateChain | null = null;

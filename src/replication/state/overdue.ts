@@ -20,6 +20,8 @@ export function isOverdue({ contents, time }: CollectionMachine, graceMs: number
   const { next, nextCall } = contents.store.scheduler;
   if (next === undefined) return false;
   const cutoff = Math.min(time.read() - graceMs, limit);
+  // Commands may keep adding timers for past times. Those are not late, and waiting for them might never end.
+  if (contents.caughtUpAt >= cutoff) return false;
   return next[0] <= cutoff && (contents.time < cutoff || (nextCall?.[0] ?? Infinity) <= cutoff);
 }
 

@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest';
 import { counter, defineState, map, schedule } from '../../../src/entries/state.js';
 import { openTestCluster } from '../../../src/entries/state/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { ids, StateCluster } from './cluster.js';
 
 const MINUTE = 60_000;
 const diary = defineState(
@@ -54,4 +56,32 @@ it('past timers run in time order even after a later timer has run', async () =>
   await cluster.state.plan([[0]]).then(() => cluster.advance(100));
   await cluster.state.plan([[-1], [-2]]).then(() => cluster.advance(100));
   expect(await cluster.state.order()).toEqual([0, -2, -1]);
+});
+
+const cache = defineState(
+  { values: map<number, true>(), timers: schedule() },
+  {
+    fill({ values }, expiresAt: number): void {
+      for (let key = 0; key < 1200; key++) values.set(key, true, { expiresAt });
+    },
+    planPast: ({ timers }): string => timers.add('count', [], { at: 1, id: 'past' }),
+    count: ({ values }): number => values.size,
+  },
+);
+
+/** Starts a cluster in which each commit takes 10 ms. */
+async function startWithLatency(): Promise<StateCluster<typeof cache>> {
+  const cluster = new StateCluster<typeof cache>();
+  cluster.network = new MemoryNetwork({ clock: cluster.clock, latencyMs: 5 });
+  for (const id of ids) await cluster.open(id, cache);
+  await cluster.until(() => cluster.leader !== undefined);
+  await cluster.settled(cluster.leader!.state.count());
+  return cluster;
+}
+
+it('a timer for a past time does not reveal expired entries that await deletion', async () => {
+  const cluster = await startWithLatency();
+  const { state } = cluster.leader!;
+  await Promise.all([state.fill(cluster.clock.wall() + 100), cluster.clock.run(102)]);
+  expect(await cluster.settled(Promise.all([state.planPast(), state.count()]))).toEqual(['past', 0]);
 });

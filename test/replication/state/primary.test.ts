@@ -7,6 +7,7 @@ import { VirtualClock } from '../../../src/entries/testing.js';
 import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
 import type { CommandAnswer } from '../../../src/replication/state/call-result.js';
 import { encodeCall } from '../../../src/replication/state/command.js';
+import { isOverdue } from '../../../src/replication/state/overdue.js';
 import { UPDATES } from '../../../src/replication/state/programs.js';
 import { Primary, type PrimaryOptions } from '../../../src/replication/state/updates/primary.js';
 import { StateLog } from './state-log.js';
@@ -26,6 +27,9 @@ const state = defineState(
     },
     look: ({ values }, key: string) => [values.size, values.has(key), [...values.keys()], values.delete(key)],
     countLater: ({ timers }) => void timers.add('count', [], { delayMs: 100 }),
+    countAt({ timers }, at: number, times: number) {
+      for (let left = times; left > 0; left--) timers.add('count', [], { at });
+    },
     count: ({ values, line }) => line.push(`${values.size} ${[...values].length}`),
     setInLoop({ values }, key: string) {
       const earlier = values.entries();
@@ -385,5 +389,23 @@ describe('with more expired entries than one update deletes', () => {
     expect(stored()).toBe(1801 - 512 + 700);
     await pair.run(call('add'));
     expect(stored()).toBe(1801 - 2 * 512);
+  });
+});
+
+describe('queries', () => {
+  it('do not wait for a timer that the latest command added for a past time', async () => {
+    const pair = await Pair.start();
+    void pair.submit(call('countAt', 1, 1));
+    await pair.commit(1);
+    expect(pair.members.map(({ machine }) => isOverdue(machine, 100))).toEqual([false, false]);
+  });
+
+  it('wait while only some of the overdue timers are committed', async () => {
+    const pair = await Pair.start();
+    await pair.run(call('countAt', pair.clock.wall() + 100, 600));
+    await pair.clock.run(1000);
+    void pair.submit(call('stamp'));
+    await pair.commit(1);
+    expect(pair.members.map(({ machine }) => isOverdue(machine, 100))).toEqual([true, true]);
   });
 });

@@ -92,12 +92,15 @@ export class UpdateLog {
     );
   }
 
-  #advance(contents: StateContents, { number, time, version, isLast, changes }: Update): void {
+  #advance(contents: StateContents, { number, time, version, isLast, commands, changes }: Update): void {
     const observer = this.#machine.observer();
     if (version !== contents.chain!.version) observer.changedAll();
     else if (observer.isWatching) visit(changes, observer.changed);
     contents.number = number;
     contents.time = time;
+    // The primary runs commands only after all due timers, unless those had to wait for a migration.
+    if (commands.length > 0) contents.caughtUpAt = time;
+    else if (version !== contents.chain!.version) contents.caughtUpAt = -Infinity;
     contents.chain!.version = version;
     if (!isLast) return;
     contents.programs.beginBatches(); // so that command numbers keep increasing
