@@ -54,7 +54,7 @@ export class NginxRing extends Ring {
     if (total <= MAX_TOTAL_WEIGHT) return;
     const allowed = `at most ${MAX_TOTAL_WEIGHT - total + weight}, given the other weights`;
     const remedy = 'divide all weights by the same number, here and in nginx';
-    throw new InvalidOptionError(`weight of ${node}`, weight, `${allowed}; ${remedy}`);
+    throw Object.assign(new InvalidOptionError(`weight of ${node}`, weight, `${allowed}; ${remedy}`), { isFull: true });
   }
 
   /** Enables caching of virtual nodes, since they depend only on a node's name and weight. @internal */

@@ -2,8 +2,9 @@ import type { Clock } from '../../base/core/clock.js';
 import { pickOptions } from '../../base/core/options.js';
 import type { EngineTlsOptions } from '../../io/client/tls.js';
 import type { StoreOptions } from './background.js';
-import { createStore, STORE_KEYS } from './create-store.js';
+import { createStore, engineOf, STORE_KEYS } from './create-store.js';
 import type { StoreEngine } from './engine.js';
+import { lazyEngine, type EngineOutline } from './lazy-engine.js';
 import type { CoordinationStore } from './store.js';
 
 /** Options shared by the stores that connect to an external server, such as etcd or Redis. */
@@ -18,17 +19,33 @@ export interface ServerStoreOptions extends StoreOptions {
    * @defaultValue none: the server's address decides whether TLS is used
    */
   readonly tls?: boolean | EngineTlsOptions;
+  /**
+   * Opens the store without contacting the server, so that a process can start during an outage, such as from a settings
+   * `cache`. The first call connects, and reports a wrong address or password.
+   *
+   * @defaultValue `false`
+   */
+  readonly lazyConnect?: boolean;
 }
 
 /** The keys of {@link ServerStoreOptions}. */
-export const SERVER_KEYS = 'callTimeoutMs clock tls onError log random';
+export const SERVER_KEYS = 'callTimeoutMs clock tls lazyConnect onError log random';
 
 /** Returns a store for an engine once its first request has succeeded. Closes the engine if that request fails. */
 export async function startStore(
   engine: StoreEngine,
-  options: StoreOptions,
+  options: ServerStoreOptions,
   firstRequest: () => Promise<unknown>,
 ): Promise<CoordinationStore> {
+  if (options.lazyConnect === true) {
+    const { name, caps, clock, minTtlMs } = engine;
+    const lazy = lazyEngine(
+      { name, caps, clock, minTtlMs, methods: engine },
+      () => firstRequest().then(() => engine),
+      () => engine.close(),
+    );
+    return createStore(lazy, pickOptions(options, STORE_KEYS));
+  }
   try {
     const store = createStore(engine, pickOptions(options, STORE_KEYS));
     await firstRequest();
@@ -37,4 +54,21 @@ export async function startStore(
     await engine.close();
     throw error;
   }
+}
+
+/** Like {@link startStore}, for an engine that needs the server to be created. */
+export async function openAndStartStore(
+  outline: EngineOutline,
+  options: ServerStoreOptions,
+  open: () => Promise<readonly [engine: StoreEngine, firstRequest: () => Promise<unknown>]>,
+): Promise<CoordinationStore> {
+  const start = async (): Promise<CoordinationStore> => {
+    const [engine, firstRequest] = await open();
+    return startStore(engine, pickOptions(options, STORE_KEYS), firstRequest);
+  };
+  if (options.lazyConnect !== true) return start();
+  return createStore(
+    lazyEngine(outline, async () => engineOf(await start())!),
+    pickOptions(options, STORE_KEYS),
+  );
 }

@@ -102,8 +102,7 @@ function rollBack(balancer: HasNodes, changes: readonly UndoRecord[], before: Re
  */
 function isFull(error: unknown, node: string): boolean {
   if (!isQuorateError(error, 'invalid-option')) return isQuorateError(error, 'overloaded');
-  const { option, allowed } = error as InvalidOptionError;
-  // NginxRing is an exception: its error for too much total weight also names the server, so it is recognized by its
-  // text.
-  return allowed.includes('given the other weights') || (option !== 'node' && !option.endsWith(` of ${node}`));
+  const { option } = error as InvalidOptionError;
+  // The error of `NginxRing` for too much total weight names the server too, so it has a flag.
+  return 'isFull' in error || (option !== 'node' && !option.endsWith(` of ${node}`));
 }

@@ -146,3 +146,45 @@ describe('a fleet', () => {
     expect(() => hosts.h1!.agent.deploy('2')).toThrow('deploy through the fleet');
   });
 });
+
+it('an agent keeps the deployed version when a plan without one is set in an empty store', async () => {
+  const { fleet, hosts } = await open();
+  await fleet.deploy('2');
+  const { agent, member } = hosts.h1!;
+  await expect.poll(() => member.status()?.rollout?.phase).toBe('done');
+  await member.close();
+  const next = new Fleet(memoryStore(), 'shop', RULES);
+  await using _member = next.join(agent, 'h1');
+  await next.set({ programs: { web: program, added: program } });
+  await expect.poll(() => agent.status().programs.map(({ version }) => version)).toEqual(['2', '2']);
+});
+
+it('a fleet elects a controller on a store without fencing tokens', async () => {
+  const store = memoryStore();
+  Object.defineProperty(store, 'caps', { value: { ...store.caps, fencing: 'none' } });
+  await using member = new Fleet(store, 'shop', RULES).join(await agents.open({}), 'h1');
+  await expect.poll(() => member.status()?.controller).toBe('h1');
+});
+
+it('the first deploy ignores the failed starts from before its version arrived', async () => {
+  const [versions, programs] = [agents.folder(), { web: { command: program.command } }];
+  const agent = await agents.open({ versions, version: '1', programs, rollout: { watchMs: 100 }, onError() {} });
+  await expect.poll(() => statusOf(agent, 'web').ends).toBeGreaterThan(1);
+  mkdirSync(join(versions, '1'));
+  agent.deploy('1');
+  await expect.poll(() => agent.status().rollout?.phase).toBe('done');
+});
+
+it("a deploy reports a cwd beside the agent that hides the version's folder", async () => {
+  const [versions, onError] = [agents.folder(), vi.fn()];
+  for (const version of ['1', '2']) mkdirSync(join(versions, version, 'src'), { recursive: true });
+  const agent = await agents.open({
+    versions,
+    version: '1',
+    programs: { web: { command: program.command, cwd: 'src' } },
+    onError,
+  });
+  await agent.ready();
+  agent.deploy('2');
+  await expect.poll(() => onError.mock.calls).toMatchObject([[{ code: 'invalid-option' }]]);
+});

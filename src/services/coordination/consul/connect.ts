@@ -3,9 +3,9 @@ import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../
 import { reporter } from '../../../base/core/report.js';
 import type { Fetch } from '../requests/fetch.js';
 import { checkHttpOptions } from '../requests/settings.js';
-import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
+import { openAndStartStore, SERVER_KEYS, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
-import { ConsulEngine } from './engine.js';
+import { CAPS, ConsulEngine } from './engine.js';
 import { isLiteral } from './keys.js';
 import { PROBE_KEY } from './reader.js';
 
@@ -58,12 +58,16 @@ export async function connectConsul(options: ConsulOptions = {}): Promise<Coordi
       settings.prefix,
       'a path without a leading slash, //, . or .. when encodePrefix is false',
     );
-  const engine = await ConsulEngine.open({
-    ...settings,
-    token,
-    encodePrefix,
-    warn: (error) => reporter(options, 'the token for Consul lacks a permission')(error),
-    minTtlMs: checkNumber('minTtlMs', options.minTtlMs ?? 10_000, { min: 1 }),
+  const minTtlMs = checkNumber('minTtlMs', options.minTtlMs ?? 10_000, { min: 1 });
+  const outline = { name: 'Consul', caps: CAPS, clock: settings.clock, minTtlMs, methods: ConsulEngine.prototype };
+  return openAndStartStore(outline, options, async () => {
+    const engine = await ConsulEngine.open({
+      ...settings,
+      token,
+      encodePrefix,
+      warn: (error) => reporter(options, 'the token for Consul lacks a permission')(error),
+      minTtlMs,
+    });
+    return [engine, () => engine.get(PROBE_KEY)];
   });
-  return startStore(engine, options, () => engine.get(PROBE_KEY));
 }

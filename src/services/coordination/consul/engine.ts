@@ -26,7 +26,7 @@ interface Step {
 /** Matches Consul's error messages for a failed condition. */
 const CONDITION_FAILED = /doesn't exist|" exists|current modify index/;
 
-const CAPS: StoreCapabilities = {
+export const CAPS: StoreCapabilities = {
   ...DEFAULT_CAPS,
   maxValueBytes: 375_000, // a transaction is limited to 512 KiB, with values in base64
 };

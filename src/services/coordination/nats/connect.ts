@@ -3,12 +3,12 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { warn } from '../../../base/core/report.js';
 import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.js';
-import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
+import { openAndStartStore, SERVER_KEYS, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { hasWriteRace } from './bucket.js';
 import { NatsLink, type NatsLinkOptions } from './connection.js';
 import { dial } from './dial.js';
-import { NatsEngine } from './engine.js';
+import { CAPS, NatsEngine } from './engine.js';
 import { loadNats } from './load.js';
 import { loginOf } from './login.js';
 
@@ -74,26 +74,30 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
   checkNumber('replicas', replicas, { min: 1, max: 5 });
   checkNumber('pollMs', pollMs, { min: 1 });
   const linkOptions = { purpose: 'coordination', hints: `quorate.${bucket}` };
-  const { link, headers, connection } = await openLink(options, settings, linkOptions);
-  const { max_payload: maxPayloadBytes = Infinity, tls_required, tls_available } = connection.info ?? {};
-  const warnUnsafe = (message: string): void => warn(options, 'unsafe-setting', message);
-  const engine = new NatsEngine({
-    ...settings,
-    link,
-    headers,
-    bucket,
-    replicas,
-    pollMs,
-    maxPayloadBytes,
-    hasWriteRace: hasWriteRace(connection.info),
-    warn: warnUnsafe,
-  });
-  return startStore(engine, options, async () => {
-    await engine.open();
-    if (serverUrls.some((server) => server.startsWith('tls:')) && tls_required !== true && tls_available !== true)
-      warnUnsafe(
-        'the NATS url has tls://, but the server offers no TLS, so nothing is encrypted; pass tls: true to require TLS',
-      );
+  const outline = { name: 'NATS', caps: CAPS, clock: settings.clock, methods: NatsEngine.prototype };
+  return openAndStartStore(outline, options, async () => {
+    const { link, headers, connection } = await openLink(options, settings, linkOptions);
+    const { max_payload: maxPayloadBytes = Infinity, tls_required, tls_available } = connection.info ?? {};
+    const warnUnsafe = (message: string): void => warn(options, 'unsafe-setting', message);
+    const engine = new NatsEngine({
+      ...settings,
+      link,
+      headers,
+      bucket,
+      replicas,
+      pollMs,
+      maxPayloadBytes,
+      hasWriteRace: hasWriteRace(connection.info),
+      warn: warnUnsafe,
+    });
+    const firstRequest = async (): Promise<void> => {
+      await engine.open();
+      if (serverUrls.some((server) => server.startsWith('tls:')) && tls_required !== true && tls_available !== true)
+        warnUnsafe(
+          'the NATS url has tls://, but the server offers no TLS, so nothing is encrypted; pass tls: true to require TLS',
+        );
+    };
+    return [engine, firstRequest];
   });
 }
 

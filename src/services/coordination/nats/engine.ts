@@ -44,17 +44,19 @@ interface Waiter {
   readonly wake: () => void;
 }
 
+export const CAPS: StoreCapabilities = {
+  ...DEFAULT_CAPS,
+  linearizable: false, // a leader that has just been replaced may still answer
+  guards: false,
+};
+
 /**
  * Implements the coordination store on a NATS key-value bucket. Revisions are the sequence numbers of the bucket's
  * stream. Watches poll the last sequence number, and are woken sooner by hints, which clients publish after each write.
  */
 export class NatsEngine implements StoreEngine {
   readonly name = 'NATS';
-  caps: StoreCapabilities = {
-    ...DEFAULT_CAPS,
-    linearizable: false, // a leader that has just been replaced may still answer
-    guards: false,
-  };
+  caps = CAPS;
   readonly clock: Clock;
   readonly #options: NatsEngineOptions;
   readonly #calls: EngineCalls;

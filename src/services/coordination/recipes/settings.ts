@@ -53,6 +53,7 @@ export interface SettingsOptions<Value> extends ReportOptions {
   readonly historyLimit?: number;
   /**
    * Where this process keeps the last settings that it saw, so that it can start while the store is unavailable.
+   * Open the store with `lazyConnect` for that.
    *
    * @defaultValue none
    */
@@ -94,6 +95,9 @@ export class Settings<Value> {
   readonly #report: Report;
   readonly #owner: JsonOwner;
   readonly #reportWatch: Report;
+  #lastValidText: string | undefined;
+  /** The last invalid settings that were reported, so that each read does not report them again. */
+  #reportedText: string | undefined;
 
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, name: string, options: SettingsOptions<Value>) {
@@ -116,10 +120,10 @@ export class Settings<Value> {
   }
 
   /**
-   * Returns the current settings.
+   * Returns the current settings. If `check` refuses them, reports that and returns the last valid or cached settings.
    *
-   * @throws whatever `check` throws; QuorateError with code `unavailable` or `timeout` when neither the store nor the
-   *   cache has an answer
+   * @throws whatever `check` throws, if there are no earlier valid settings; QuorateError with code `unavailable` or
+   * `timeout` when neither the store nor the cache has an answer
    */
   async get(options?: CallOptions): Promise<SettingsVersion<Value>> {
     const controller = new AbortController();
@@ -133,10 +137,24 @@ export class Settings<Value> {
       const cached = entry === undefined ? await this.#fromCache() : null;
       if (cached !== null) return cached;
       const found = await request;
-      return found === null ? this.#initialVersion : this.#parseAndCache(found.text);
+      return found === null ? this.#initialVersion : await this.#parseOrFallBack(found.text);
     } finally {
       unlink();
       if (this.#lastSeen.hasCache) controller.abort(new ClosedError('the read of the settings'));
+    }
+  }
+
+  /** Settings from a newer release may fail this release's `check`, which must not stop the process. */
+  async #parseOrFallBack(text: string): Promise<SettingsVersion<Value>> {
+    try {
+      return this.#parseAndCache(text);
+    } catch (error) {
+      const earlier =
+        this.#lastValidText === undefined ? await this.#fromCache() : this.#parseAndCache(this.#lastValidText);
+      if (earlier === null) throw error;
+      if (text !== this.#reportedText) this.#report(error);
+      this.#reportedText = text;
+      return earlier;
     }
   }
 
@@ -145,6 +163,7 @@ export class Settings<Value> {
     const { value, ...version } = parseVersion({ key: this.#key, text });
     const accepted = { ...version, value: this.#check(value) };
     if (!this.#hasCheck) this.#warnOfMissing(value);
+    this.#lastValidText = text;
     this.#lastSeen.save(text);
     return accepted;
   }
@@ -267,8 +286,8 @@ export class Settings<Value> {
    * Yields the current settings, then each change. Changes that `check` refuses are skipped, so that one mistake does
    * not stop all processes. Starts from the cache if the store is unavailable.
    *
-   * @throws the error of `check`, if `check` refuses the first settings that the watch reads. There are then no earlier
-   * settings to keep using.
+   * @throws the error of `check`, if `check` refuses the first settings that the watch reads, and there are no earlier
+   * or cached settings.
    */
   watch(options: CallOptions = {}): AsyncIterableIterator<SettingsVersion<Value>> {
     return stoppable(signalOf('watch', options, this.#owner), (signal) => this.#follow(signal));
@@ -287,7 +306,7 @@ export class Settings<Value> {
       for (; ; next = events.next()) {
         const event = await next;
         if (event.done === true) return;
-        const found = this.#versionAfterEvent(event.value, last);
+        const found: SettingsVersion<Value> | null = await this.#versionAfterEvent(event.value, last);
         if (found === null || (found.version === last?.version && found.changedAt === last.changedAt)) continue;
         last = found;
         yield found;
@@ -298,14 +317,17 @@ export class Settings<Value> {
   }
 
   /** Returns the settings after a watch event, or `null` if the current settings remain in effect. */
-  #versionAfterEvent(event: WatchEvent, last: SettingsVersion<Value> | null): SettingsVersion<Value> | null {
+  async #versionAfterEvent(
+    event: WatchEvent,
+    last: SettingsVersion<Value> | null,
+  ): Promise<SettingsVersion<Value> | null> {
     if (event.type === 'delete') return null;
     const entry = event.type === 'put' ? event.entry : event.entries[0];
     if (entry === undefined) return last ?? this.#initialVersion;
+    if (last === null) return this.#parseOrFallBack(entry.text);
     try {
       return this.#parseAndCache(entry.text);
     } catch (error) {
-      if (last === null) throw error;
       this.#report(error);
       return null;
     }

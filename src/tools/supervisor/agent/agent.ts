@@ -3,14 +3,14 @@ import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { callListeners } from '../../../base/core/call-listener.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter } from '../../../base/core/report.js';
 import { systemClock } from '../../../base/core/system.js';
 import { checkSignal, holdProcess, sleep } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { lockDirectory } from '../../../io/storage/file/lock.js';
+import { lock } from './lock.js';
 import type { PartCommand } from '../../inspect/part.js';
 import { Supervision, type Exit } from '../restarts/supervision.js';
 import type { ChangeMember } from '../rollout/changes.js';
@@ -66,16 +66,6 @@ export async function openAgent(options: AgentOptions): Promise<Agent> {
   } catch (error) {
     await (agent === null ? unlock() : agent.leave());
     throw error;
-  }
-}
-
-async function lock(directory: string): Promise<() => Promise<void>> {
-  try {
-    return await lockDirectory(directory);
-  } catch (cause) {
-    if (!isQuorateError(cause, 'journal-locked')) throw cause;
-    const message = `another agent uses ${directory}; stop it first, or give this one a folder of its own`;
-    throw new QuorateError('agent-running', message, { cause });
   }
 }
 
@@ -195,6 +185,7 @@ export class Agent implements AsyncDisposable {
 
   #checkPrograms(): void {
     for (const [name, program] of this.#programs) {
+      if (!this.#isClosing && program.takeArrivedVersion()) this.#supervision.restart(name, this.#clock.now());
       const isReady = program.poll(this.#settings.outputBytes);
       if (program.run !== null) this.#supervision.ready(name, isReady);
     }

@@ -48,6 +48,8 @@ export class SupervisedProgram {
   #lastProbe: { readonly run: Run; readonly problem: string | null } | null = null;
   #nextProbeAt = 0;
   #isAdopted = false;
+  /** The folder of the last start's version, if it did not exist. */
+  #missingFolder: string | null = null;
   #lastExit: EndedRun | null = null;
 
   constructor(program: Program, directory: string, clock: Clock) {
@@ -136,6 +138,7 @@ export class SupervisedProgram {
     this.#version = version;
     writeFileSync(join(directory, FILES.spec), `${this.#fingerprintOf(version)}\n${version ?? ''}`);
     const baseFolder = version === null || versions === null ? process.cwd() : join(versions, version);
+    this.#missingFolder = existsSync(baseFolder) ? null : baseFolder;
     const cwd = this.#cwdIn(baseFolder);
     const agentEnv = {
       QUORATE_PROGRAM: name,
@@ -154,6 +157,13 @@ export class SupervisedProgram {
     }
   }
 
+  /** Returns `true` once when a version arrives that the program has failed to start without. */
+  takeArrivedVersion(): boolean {
+    if (this.#run !== null || this.#missingFolder === null || !existsSync(this.#missingFolder)) return false;
+    this.#missingFolder = null;
+    return this.#lastExit?.code !== 0;
+  }
+
   #cwdIn(baseFolder: string): string {
     const { cwd } = this.#program;
     // Compatibility: a relative `cwd` is resolved against the agent's working directory if it exists there, and
@@ -162,13 +172,22 @@ export class SupervisedProgram {
   }
 
   /**
-   * Returns an error to report if the program is changing version, but its `cwd` or command still points into the old
-   * version.
+   * Returns an error to report if the program is changing version, but its `cwd` or command still points into the
+   * old version, or to a folder beside the agent.
    */
   stalePath(version: string | null, versions: string | null): QuorateError | null {
     if (versions === null || version === null || this.#version === null || version === this.#version) return null;
+    const { cwd } = this.#program;
+    const [used, versioned] = [resolve(this.#cwdIn(join(versions, version))), resolve(versions, version, cwd ?? '')];
+    if (used !== versioned && existsSync(versioned)) {
+      const problem = `${this.name} should run version ${version}, but its cwd is ${used}, not ${versioned}`;
+      return new QuorateError(
+        'invalid-option',
+        `${problem}; start the agent in another folder, or give an absolute cwd`,
+      );
+    }
     const oldVersionFolder = join(versions, this.#version);
-    const paths = [resolve(this.#cwdIn(join(versions, version))), ...this.#program.command];
+    const paths = [used, ...this.#program.command];
     if (!paths.some((path) => `${path}/`.startsWith(`${oldVersionFolder}/`))) return null;
     const problem = `${this.name} should run version ${version}, but its cwd or command is in ${oldVersionFolder}`;
     return new QuorateError('invalid-option', `${problem}; use a path relative to the version's folder`);

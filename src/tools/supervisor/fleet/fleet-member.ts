@@ -12,6 +12,7 @@ import { Election } from '../../../services/coordination/recipes/election.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import type { PartCommand } from '../../inspect/part.js';
 import type { Agent } from '../agent/agent.js';
+import { DEPLOYED } from '../agent/versions.js';
 import { hasFinished } from '../agent/status.js';
 import { changeNumberOf } from '../rollout/changes.js';
 import type { UpgradeRules } from '../rollout/upgrades.js';
@@ -170,9 +171,10 @@ export class FleetMember implements AsyncDisposable {
       return version === null ? [] : [[name, version]];
     });
     const programs = Object.fromEntries(hostPrograms.map(([name]) => [name, optionsIn(view, host, name)]));
-    const text = JSON.stringify([programs, versions]);
+    const deployed = view.record.deployed !== undefined && { [DEPLOYED]: view.record.deployed };
+    const text = JSON.stringify([programs, versions, view.record.deployed]);
     // Skip the call if this host's programs are unchanged, as when the event was only a host's status report.
-    if (text !== this.#applied) agent.setPrograms(programs, Object.fromEntries(versions));
+    if (text !== this.#applied) agent.setPrograms(programs, { ...Object.fromEntries(versions), ...deployed });
     this.#applied = text;
     const { change } = view.record;
     this.#changeByProgram = new Map(
@@ -222,7 +224,8 @@ export class FleetMember implements AsyncDisposable {
     const { store, name, host, ttlMs, report: onError } = this.#options;
     const { signal } = this.#closed;
     return this.#repeat(async () => {
-      const election = new Election(store, `fleet-${name}`, { owner: host, ttlMs, onError });
+      // Two controllers do no harm, because each writes only if the record is unchanged.
+      const election = new Election(store, `fleet-${name}`, { owner: host, ttlMs, onError, unsafe: true });
       await using grant = await election.campaign({ signal });
       await this.#control(true, () => !grant.signal.aborted);
     });

@@ -32,7 +32,11 @@ export interface FleetProgram extends ProgramOptions {
 /** The plan of a fleet: which programs should run on which hosts. */
 export interface FleetPlan {
   readonly programs: Readonly<Record<string, FleetProgram>>;
-  /** The version that runs until the first `deploy`. @defaultValue the `version` option of each agent */
+  /**
+   * The version that runs until the first `deploy`.
+   *
+   * @defaultValue each agent's last deployed version, or else its option `version`
+   */
   readonly version?: string;
 }
 

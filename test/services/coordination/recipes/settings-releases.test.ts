@@ -1,0 +1,23 @@
+import { expect, it, vi } from 'vitest';
+import { memoryStore, Settings } from '../../../../src/entries/coordination.js';
+
+it('settings that a newer release stores are reported once, and the last valid or cached ones stay in use', async () => {
+  const [store, onError] = [memoryStore(), vi.fn()];
+  let saved: string | null = null;
+  const cache = { load: () => saved, save: (text: string) => (saved = text) };
+  const check = (value: unknown): unknown => {
+    if (value === 'auto') throw new Error('unknown mode');
+    return value;
+  };
+  const open = (more = {}) => new Settings(store, 'shop', { initial: 'off', check, onError, ...more });
+  const running = open();
+  await running.set('on');
+  await Promise.all([running.get(), open({ cache }).get()]);
+  await new Settings(store, 'shop', { initial: 'off' }).set('auto');
+  expect([await running.get(), await running.get()]).toMatchObject([{ value: 'on' }, { value: 'on' }]);
+  expect(onError).toHaveBeenCalledOnce();
+  const watch = open({ cache }).watch();
+  expect(await watch.next()).toMatchObject({ value: { value: 'on' } });
+  await watch.return!();
+  await expect(open().get()).rejects.toThrow('unknown mode');
+});
