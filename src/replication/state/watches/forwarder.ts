@@ -38,7 +38,7 @@ export class WatchForwarder {
     try {
       return await this.#rounds.track((round, lost) =>
         withAnySignal([callerSignal, lost], (signal) =>
-          this.#ask({ ...request, round }, { signal, timeoutMs: WATCH_TIMEOUT_MS }, hooks),
+          this.#ask({ ...request, round }, { signal, timeoutMs: WATCH_TIMEOUT_MS }, ...(hooks ? [hooks] : [])),
         ),
       );
     } finally {

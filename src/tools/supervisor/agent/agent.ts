@@ -421,13 +421,16 @@ export class Agent implements AsyncDisposable {
    * changes then apply at once
    * @throws InvalidOptionError
    */
-  setPrograms(programs: Readonly<Record<string, ProgramOptions>>, versions?: Readonly<Record<string, string>>): void {
+  setPrograms(programs: Readonly<Record<string, ProgramOptions>>, versions?: Readonly<Record<string, string>>): void;
+  /** @param deployed - the version of the fleet's last completed deploy @internal */
+  setPrograms(programs: Record<string, ProgramOptions>, versions: Record<string, string>, deployed?: string): void;
+  setPrograms(programs: Record<string, ProgramOptions>, versions?: Record<string, string>, deployed?: string): void {
     const wanted = checkPrograms(programs);
     if (this.#isClosing || this.#isDetaching) return;
     if (versions === undefined) this.#assignments.set(wanted);
     else {
       writeJson(join(this.#directory, ASSIGNED_FILE), programs, PRIVATE_MODE);
-      this.#assignments.setExternal(wanted, versions);
+      this.#assignments.setExternal(wanted, versions, deployed);
     }
     this.#setWanted(wanted);
     this.#assign();

@@ -110,8 +110,8 @@ export class Assignments {
   }
 
   /** Sets programs and versions that were decided externally, such as by a fleet. They take effect immediately. */
-  setExternal(programs: readonly Program[], versions: Readonly<Record<string, string>>): void {
-    this.#versions.set(versions);
+  setExternal(programs: readonly Program[], versions: Readonly<Record<string, string>>, deployed?: string): void {
+    this.#versions.set(versions, deployed);
     const starts = programs.map((program): [string, StartSpec] => {
       const [before, start] = [this.#currentSpecOf(program), toStartSpec(program, this.#firstVersion)];
       return [program.name, keyOf(before) === keyOf(start) ? { ...before, ready: start.ready } : start];

@@ -15,9 +15,6 @@ import {
 import { checkVersion, type AgentSettings } from './options.js';
 import { readJson, writeJson } from './state-files.js';
 
-/** Beside the versions that a fleet assigns, the key of its last completed deploy. */
-export const DEPLOYED = /* @__PURE__ */ Symbol('deployed');
-
 /** Persists the version that each of an agent's programs should run, and drives upgrades. */
 export class Versions {
   readonly #path: string;
@@ -90,9 +87,8 @@ export class Versions {
   }
 
   /** Sets versions that were decided externally. The last deploy is kept, in case the fleet's store loses it. */
-  set({ [DEPLOYED]: ofFleet, ...versions }: Readonly<Record<string, string> & { [DEPLOYED]?: string }>): void {
+  set(versions: Readonly<Record<string, string>>, deployed = this.#record.deployed): void {
     this.#isExternal = true;
-    const deployed = ofFleet ?? this.#record.deployed;
     const record = { versions, rollout: null, ...(deployed !== undefined && { deployed }) };
     if (JSON.stringify(record) !== JSON.stringify(this.#record)) this.#begin(record);
   }

@@ -12,7 +12,6 @@ import { Election } from '../../../services/coordination/recipes/election.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import type { PartCommand } from '../../inspect/part.js';
 import type { Agent } from '../agent/agent.js';
-import { DEPLOYED } from '../agent/versions.js';
 import { hasFinished } from '../agent/status.js';
 import { changeNumberOf } from '../rollout/changes.js';
 import type { UpgradeRules } from '../rollout/upgrades.js';
@@ -171,10 +170,10 @@ export class FleetMember implements AsyncDisposable {
       return version === null ? [] : [[name, version]];
     });
     const programs = Object.fromEntries(hostPrograms.map(([name]) => [name, optionsIn(view, host, name)]));
-    const deployed = view.record.deployed !== undefined && { [DEPLOYED]: view.record.deployed };
-    const text = JSON.stringify([programs, versions, view.record.deployed]);
+    const { deployed } = view.record;
+    const text = JSON.stringify([programs, versions, deployed]);
     // Skip the call if this host's programs are unchanged, as when the event was only a host's status report.
-    if (text !== this.#applied) agent.setPrograms(programs, { ...Object.fromEntries(versions), ...deployed });
+    if (text !== this.#applied) agent.setPrograms(programs, Object.fromEntries(versions), deployed);
     this.#applied = text;
     const { change } = view.record;
     this.#changeByProgram = new Map(
