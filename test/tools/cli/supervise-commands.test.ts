@@ -305,3 +305,11 @@ it('`quorate deploy abort` fails if the upgrade completed and another one follow
   vi.spyOn(systemClock, 'after').mockImplementation((_, callback) => after(0, callback));
   expect(await quorate('deploy', 'abort', '--config', path)).toMatchObject({ code: 1, error: '' });
 });
+
+it("warns only of a relative cwd beside the config file that hides a version's folder", async () => {
+  const { folder, path } = configWith({ versions: 'releases', programs: { a: { cwd: 'api' }, b: { cwd: '/' } } });
+  for (const parent of ['', 'releases/1']) mkdirSync(join(folder, parent, 'api'), { recursive: true });
+  const warnings: string[] = [];
+  await readConfig(path, (text) => warnings.push(text));
+  expect(warnings).toEqual([expect.stringContaining(join(folder, 'api'))]);
+});

@@ -77,7 +77,7 @@ export async function readConfig(path: string, warn: Warn): Promise<Configuratio
   const options = {
     ...others,
     directory: typeof directory === 'string' ? resolve(folder, directory) : directory,
-    ...(programs !== undefined && { programs: resolvePrograms(programs, folder, versions) }),
+    ...(programs !== undefined && { programs: resolvePrograms(programs, folder, versions, warn) }),
     ...(versions !== undefined && { versions: typeof versions === 'string' ? resolve(folder, versions) : versions }),
     ...(gate !== undefined && { gate: commandGate(gate, folder) }),
   };
@@ -89,13 +89,18 @@ function resolvePrograms(
   programs: Readonly<Record<string, ProgramOptions>>,
   folder: string,
   versions: string | undefined,
+  warn: Warn,
 ): Readonly<Record<string, ProgramOptions>> {
   const defaultCwd = versions === undefined ? folder : null;
   const root = typeof versions === 'string' ? resolve(folder, versions) : '';
-  const isInVersion = (cwd: string): boolean =>
-    !existsSync(resolve(folder, cwd)) &&
-    existsSync(root) &&
-    readdirSync(root).some((version) => existsSync(resolve(root, version, cwd)));
+  const isInVersion = (cwd: string): boolean => {
+    const beside = resolve(folder, cwd);
+    const inVersions = existsSync(root) ? readdirSync(root).map((version) => resolve(root, version, cwd)) : [];
+    if (!inVersions.some((path) => path !== beside && existsSync(path))) return false;
+    if (!existsSync(beside)) return true;
+    warn(`the cwd ${cwd} is ${beside}, not the folder of that name in each version, so deploys do not change it`);
+    return false;
+  };
   const resolved = programsOf(programs).map(([name, program]): [string, ProgramOptions] => {
     if (!isObject(program)) return [name, program];
     const cwd =

@@ -173,7 +173,8 @@ export class FleetMember implements AsyncDisposable {
     const { deployed } = view.record;
     const text = JSON.stringify([programs, versions, deployed]);
     // Skip the call if this host's programs are unchanged, as when the event was only a host's status report.
-    if (text !== this.#applied) agent.setPrograms(programs, Object.fromEntries(versions), deployed);
+    if (text !== this.#applied)
+      agent.setPrograms(programs, Object.fromEntries(versions), ...(deployed ? [deployed] : []));
     this.#applied = text;
     const { change } = view.record;
     this.#changeByProgram = new Map(
