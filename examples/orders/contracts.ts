@@ -50,7 +50,7 @@ export const shop = defineService(
     stop: method({ idempotent: true, timeoutMs: 10_000 }),
     deleteStream: method({ idempotent: true, timeoutMs: 10_000 }),
   },
-  { exact: true },
+  { parseOutput: 'server' },
 );
 
 export type Shop = ServiceClient<typeof shop.methods>;

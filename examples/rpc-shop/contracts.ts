@@ -9,7 +9,7 @@ export const stock = defineService(
     price: method({ input: z.string(), output: z.number(), idempotent: true }),
     reserve: method({ input: z.object({ order: z.string(), item: z.string() }), output: z.number(), idempotent: true }),
   },
-  { exact: true },
+  { parseOutput: 'server' },
 );
 
 /** Processes payments. The order id makes retries safe. */
@@ -18,7 +18,7 @@ export const payment = defineService(
   {
     pay: method({ input: z.object({ order: z.string(), cents: z.number() }), output: z.string(), idempotent: true }),
   },
-  { exact: true },
+  { parseOutput: 'server' },
 );
 
 /** The public API for customers, which also works with `curl`. */
@@ -30,7 +30,7 @@ export const front = defineService(
       output: z.object({ order: z.string(), cents: z.number(), paid: z.boolean() }),
     }),
   },
-  { exact: true },
+  { parseOutput: 'server' },
 );
 
 /** Settings that all processes reload at run time. */

@@ -39,7 +39,7 @@ export const api = defineService(
     order: method({ input: type<{ user: string }>(), output: type<string>(), timeoutMs: 30_000 }),
     summary: method({ output: type<{ stock: number; sold: number }>(), idempotent: true }),
   },
-  { exact: true },
+  { parseOutput: 'server' },
 );
 
 /** The bank and the mail server. After a crash, a call may be repeated with the same key or order. */

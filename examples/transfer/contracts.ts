@@ -26,7 +26,7 @@ export const bank = defineService(
     balances: method({ output: type<Readonly<Record<string, number>>>(), idempotent: true }),
     behave: method({ input: type<BankFaults>(), idempotent: true }),
   },
-  { exact: true },
+  { parseOutput: 'server' },
 );
 
 /** A typed client for a bank. */
@@ -59,7 +59,7 @@ export const teller = defineService(
   {
     transfer: method({ input: type<Transfer>(), output: type<Receipt>(), idempotent: true, timeoutMs: 2000 }),
   },
-  { exact: true },
+  { parseOutput: 'server' },
 );
 
 /** The banks of this example. */

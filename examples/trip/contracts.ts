@@ -32,7 +32,7 @@ export const seller = defineService(
     /** Toggles a fault that loses two of every three responses, after applying the operation. */
     loseAnswers: method({ input: type<boolean>(), idempotent: true }),
   },
-  { exact: true },
+  { parseOutput: 'server' },
 );
 
 /** A typed client for a seller. */
@@ -55,5 +55,5 @@ export const agency = defineService(
   {
     book: method({ input: type<Trip>(), output: type<Booking>(), idempotent: true, timeoutMs: 2000 }),
   },
-  { exact: true },
+  { parseOutput: 'server' },
 );

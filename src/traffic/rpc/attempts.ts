@@ -47,6 +47,8 @@ export interface AttemptSender {
   request(attempt: Attempt): Promise<unknown>;
   /** A promise-free fast path for first attempts. Returns `false` if the caller must use `request` instead. */
   begin?(attempt: Attempt, waiter: Waiter): boolean;
+  /** Whether an attempt failed because the local send queue was full. No server saw it, so it is not counted. */
+  isQueueFull?(error: unknown): boolean;
 }
 
 /** The settings that all calls of a client share. */
@@ -238,7 +240,7 @@ export class Attempts implements Waiter {
   }
 
   #createTracker(maxAttempts: number): AttemptTracker<unknown> {
-    const { balancer, budget, clock } = this.#options;
+    const { balancer, budget, clock, sender } = this.#options;
     const { key, timeoutMs, signal } = this.#call;
     const deadline = timeoutMs === Infinity ? clock.now() + SERVER_WAIT_MS : this.#start + timeoutMs;
     const rules = {
@@ -249,7 +251,7 @@ export class Attempts implements Waiter {
       deadline,
       queueTime: this.#queueTime,
       isAnswer: isApplicationError,
-      wasNeverStarted: wasNotAccepted,
+      wasNeverStarted: (error: unknown) => wasNotAccepted(error) || sender.isQueueFull?.(error) === true,
     };
     return new AttemptTracker<unknown>(balancer, key, rules);
   }

@@ -1,6 +1,7 @@
 /** The context that an RPC handler receives with each call: its caller, metadata, deadline and abort signal. */
 import { callListeners } from '../../base/core/call-listener.js';
 import type { Cancel } from '../../base/core/clock.js';
+import type { Codec } from '../../base/core/codec.js';
 import { sharedSymbol } from '../../base/core/copies.js';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.js';
 import { isNativePromise } from '../../base/core/realms.js';
@@ -64,6 +65,8 @@ export interface ArrivedCall {
   readonly endedWith?: QuorateError | undefined;
   /** How the call is encoded, unless its transport encodes it. @internal */
   readonly codecs?: MethodCodecs | undefined;
+  /** Whether the request shows that its sender is not one of this library's clients. @internal */
+  readonly isForeign?: boolean;
   /** Set while HTTP or gRPC writes a large response, which the server's `close` does not wait for. @internal */
   readonly writing?: Promise<void> | undefined;
   /** Reserves memory for the answer. @internal */
@@ -113,6 +116,8 @@ export class ServedCall implements CallContext, ObservableCall {
   isRunning = true;
   /** The handler's return value, before middleware changed it. */
   returned: unknown;
+  /** Applies the method's output schema, if it has one and the service has `parseOutput: 'server'`. */
+  parseOutput: ((output: unknown) => unknown) | undefined;
   /** Whether a logging middleware records this call's error. */
   isLogged = false;
   /** Whether the deadline timer has fired. */
@@ -187,6 +192,15 @@ export class ServedCall implements CallContext, ObservableCall {
   get metadata(): Metadata {
     const { metadata } = this.#call;
     return (this.#metadata ??= typeof metadata === 'string' ? parseMetadata(metadata) : metadata);
+  }
+
+  /** The codec of the output, unless the transport encodes it. */
+  get outputCodec(): Codec | undefined {
+    return this.#call.codecs?.output;
+  }
+
+  get isForeign(): boolean {
+    return this.#call.isForeign === true;
   }
 
   get from(): string {

@@ -30,7 +30,7 @@ export interface MethodOptions<Input extends AnySchema, Output extends AnySchema
   /** The schema of the input, which the server validates. @defaultValue none: the method takes no input */
   readonly input?: Input;
   /**
-   * The schema of the output, which the client validates. The server of an `exact` service does too.
+   * The schema of the output, which the side that the service's `parseOutput` names applies.
    *
    * @defaultValue none: the method returns nothing
    */
@@ -70,8 +70,19 @@ export type Methods = Readonly<Record<string, Method>>;
 /** Options of {@link defineService}. */
 export interface ServiceOptions {
   /**
+   * Which side applies the output schemas. With `'server'`, the server parses each output and stream item once, and
+   * sends only the result, so whatever the schema removes or masks stays on the server. An invalid output fails the call
+   * with `internal`. Dates and buffers in outputs keep their types, and `undefined` arrives as `undefined`.
+   *
+   * @defaultValue `'client'`: the server sends what the handler returns
+   */
+  readonly parseOutput?: 'server' | 'client';
+  /**
    * Makes the server validate each output and stream item, and send only the fields of its schema. An invalid output
    * fails the call with `internal`. An input or output that is `undefined` arrives as `undefined`.
+   *
+   * Prefer `parseOutput: 'server'`, which overrides this option. If a schema transforms, `exact` may send the original
+   * values for the client to parse, and then warns once.
    *
    * The output schema may run several times for one value, so it must have no side effects. `type<T>()` removes no
    * fields.
@@ -143,8 +154,8 @@ export function type<T>(): StandardSchema<T> {
 }
 
 /**
- * Describes a method of a service for {@link defineService}. Each value is checked where it arrives: the input by the
- * server, the output by the client.
+ * Describes a method of a service for {@link defineService}. The server validates the input. The service's
+ * `parseOutput` says which side validates the output.
  *
  * @throws InvalidOptionError
  */
@@ -183,7 +194,10 @@ export function defineService<M extends Methods>(
   methods: M,
   options: ServiceOptions = {},
 ): ServiceDefinition<M> {
-  checkOptionKeys('defineService', options, 'exact');
+  checkOptionKeys('defineService', options, 'parseOutput exact');
+  const { parseOutput } = options;
+  if (![undefined, 'server', 'client'].includes(parseOutput))
+    throw new InvalidOptionError('parseOutput', parseOutput, 'server or client');
   const exact = checkBoolean('exact', options.exact ?? false);
   if (typeof name !== 'string' || !SERVICE_NAME.test(name)) {
     const allowed = '1 to 64 letters, digits, dots, dashes and underscores, and begin with a letter';
@@ -197,7 +211,7 @@ export function defineService<M extends Methods>(
     }
     checkSchema(`methods.${key}.input`, (Object(definition) as Method).input);
   }
-  return Object.freeze({ name, methods, ...(exact && { exact }) });
+  return Object.freeze({ name, methods, ...(exact && { exact }), ...(parseOutput && { parseOutput }) });
 }
 
 /** Whether a method name is reserved. A method named `then` would make the service client look like a promise. */

@@ -24,10 +24,11 @@ import {
   type ServiceDefinition,
   type StreamKind,
 } from './contract.js';
-import { exactOutput } from './exact-output.js';
+import { exactOutput } from './compat-exact.js';
 import { box, hasNoInput } from './exact-wire.js';
 import { exactJson, json } from './json.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
+import { formatParsed, parseOutput } from './parsed-output.js';
 import { isAnyIterable, mapItems } from './streams/send-each.js';
 
 /**
@@ -77,8 +78,8 @@ export interface Route {
   readonly stream: StreamKind;
   readonly takesInput: boolean;
   /**
-   * The input that the handler gets for a request without a body: `undefined` if the service has `exact: true`, and
-   * otherwise `null`.
+   * The input that the handler gets for a request without a body: `undefined` if the service has `exact: true` or
+   * `parseOutput: 'server'`, and otherwise `null`.
    */
   readonly noInput: null | undefined;
   /** The handler, wrapped in all middleware. */
@@ -99,10 +100,11 @@ export function routesOf(
       const path = `${service.name}/${name}`;
       if (routes.has(path)) throw new InvalidOptionError('services', path, 'listed only once');
       const bound = handlers[name]!.bind(handlers) as Handler<CallContext>;
-      const handler = service.exact
-        ? exactHandler(method, bound, middleware)
+      const steps = outputStepsOf(service, method, path);
+      const handler = steps
+        ? withOutputSteps(steps, method, bound, middleware)
         : compose(middleware, withValidation(method, bound));
-      const noInput = service.exact ? undefined : null;
+      const noInput = steps ? undefined : null;
       const methodCodecs = codecsOf([...ownCodecsOf(service), ...codecs], service.name, name);
       const [stream, takesInput] = [method.stream, method.input !== NO_INPUT];
       routes.set(path, {
@@ -149,26 +151,57 @@ function codecsOf(codecs: readonly CallCodec[], service: string, method: string)
   return byType;
 }
 
-/**
- * Wraps a handler of a service with `exact: true` in its middleware. Middleware sees outputs after `exactOutput` has
- * removed unknown fields, and before `box` wraps `undefined` for the wire.
- */
-function exactHandler(
+/** How a server that validates outputs treats each output or stream item. Both steps may return a promise. */
+interface OutputSteps {
+  /** Called before any middleware. */
+  readonly begin?: (call: ServedCall) => void;
+  /** Applies the schema. Middleware sees the result. */
+  readonly check: (output: unknown, call: ServedCall) => unknown;
+  /** Converts that result for the wire. */
+  readonly format: (output: unknown, call: ServedCall) => unknown;
+}
+
+function outputStepsOf(service: ServiceDefinition, { output: schema }: Method, path: string): OutputSteps | undefined {
+  if (service.parseOutput === 'server') {
+    const check = (output: unknown): unknown => parseOutput(schema, output);
+    return {
+      begin: (call) => void (call.parseOutput = isUnchecked(schema) ? undefined : check),
+      check,
+      format: (output, call) => formatParsed(schema, output, call),
+    };
+  }
+  if (!service.exact) return undefined;
+  const warning = `${path} sent its output without the schema's transforms, so they hide nothing; replace exact: true with parseOutput: 'server'`;
+  return {
+    check: (output, call) => exactOutput(schema, output, () => call.warnOnce(warning, 'invalid-option', () => warning)),
+    format: box,
+  };
+}
+
+/** Wraps a handler in its middleware, and in the steps that validate and send its outputs. */
+function withOutputSteps(
+  { begin, check, format }: OutputSteps,
   method: Method,
   handler: Handler<CallContext>,
   middleware: readonly Middleware<CallContext>[],
 ): Handler<CallContext> {
-  const strip = (output: unknown, context: CallContext): unknown => {
-    if (!streamsOutput(method.stream)) return exactOutput(method.output, output);
+  const isStream = streamsOutput(method.stream);
+  const checkAll = (output: unknown, call: ServedCall): unknown => {
+    if (!isStream) return check(output, call);
     if (!isAnyIterable(output)) return output; // `streamingHandler` rejects this
-    return mapItems(output, (item) => andThen(exactOutput(method.output, item), (sent) => box(sent, context)));
+    return mapItems(output, (item) => andThen(check(item, call), (checked) => format(checked, call)));
   };
-  const stripping: Handler<CallContext> = (input, context) =>
-    andThen(handler(input, context), (output) => strip(output, context));
-  const composed = compose(middleware, withValidation(method, stripping));
+  const checking: Handler<CallContext> = (input, context) =>
+    andThen(handler(input, context), (output) => checkAll(output, asServedCall(context)));
+  const composed = compose(middleware, withValidation(method, checking));
   return (input, context) => {
-    const isUndefined = input === null && (method.input === NO_INPUT || hasNoInput(context));
-    return andThen(composed(isUndefined ? undefined : input, context), (output) => box(output, context));
+    const call = asServedCall(context);
+    const isUndefined = input === null && (method.input === NO_INPUT || hasNoInput(call));
+    begin?.(call);
+    // The result of a stream is its number of items.
+    return andThen(composed(isUndefined ? undefined : input, call), (output) =>
+      (isStream ? box : format)(output, call),
+    );
   };
 }
 

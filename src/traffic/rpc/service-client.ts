@@ -2,6 +2,7 @@
  * Builds the object that `client.service(...)` returns: one function per method, which runs the middleware, sends the
  * call and validates the output.
  */
+import { unpackTypes } from '../../base/codec/value-types.js';
 import { ClosedError, InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { createWarnOnce, redirectWarnings, type WarnOnce } from '../../base/core/report.js';
@@ -15,6 +16,7 @@ import {
   NO_OUTPUT,
   streamsInput,
   streamsOutput,
+  validate,
   type AnySchema,
   type CheckedOutputOf,
   type InputOf,
@@ -23,7 +25,7 @@ import {
   type ServiceDefinition,
 } from './contract.js';
 import { markCallError } from './errors.js';
-import { announceBoxSupport, unbox } from './exact-wire.js';
+import { announceBoxSupport, announceParsedSupport, isParsedBox, unbox } from './exact-wire.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
 import { OutgoingCall, type CallOptions, type ItemReader } from './outgoing-call.js';
 import { isAnyIterable, mapItems } from './streams/send-each.js';
@@ -62,10 +64,24 @@ export function serviceClient<M extends Methods>(
 ): ServiceClient<M> {
   const { methods } = checkOptions('service', service, 'a result of defineService()');
   const calls = Object.entries(methods).map(([name, method]) => {
-    const send = service.exact ? exactSend(service, name, settings) : settings.send;
-    return [name, createMethodCaller(service.name, name, method, { ...settings, send })];
+    const isParsed = service.parseOutput === 'server';
+    const output = isParsed ? parsedOutputSchema(method.output) : method.output;
+    const send = isParsed || service.exact ? exactSend(service, name, settings) : settings.send;
+    return [name, createMethodCaller(service.name, name, { ...method, output }, { ...settings, send })];
   });
   return Object.freeze(Object.fromEntries(calls)) as ServiceClient<M>;
+}
+
+/** The schema of a response: it unwraps an output that the server has parsed, and parses any other output. */
+function parsedOutputSchema(schema: AnySchema): AnySchema {
+  const read = (response: unknown): ReturnType<typeof validate> => {
+    if (schema === NO_OUTPUT) return { value: undefined };
+    if (!isParsedBox(response)) return validate(schema, unbox(response));
+    const message = Object(unbox(response)) as { readonly output?: unknown };
+    unpackTypes(message);
+    return { value: message.output };
+  };
+  return { '~standard': { version: 1, vendor: 'quorate', validate: read } };
 }
 
 /** Sends the calls of a method so that `undefined` and `null` stay distinct. */
@@ -82,6 +98,10 @@ function exactSend(
   const read = service.methods[name]!.output === NO_OUTPUT ? (): void => {} : unbox;
   return (input, call) => {
     if (readsBoxes) announceBoxSupport(call, input);
+    if (service.parseOutput === 'server') {
+      if (readsBoxes) announceParsedSupport(call);
+      return send(input, call); // `parsedOutputSchema` opens the boxes
+    }
     const { reader } = call;
     if (reader === undefined) return send(input, call).then(read);
     call.reader = { ...reader, onItems: (items) => reader.onItems(mapItems(items, read)) };

@@ -1,5 +1,6 @@
 /** Connects an RPC client to a transport: sends each attempt of a call, and registers the addresses of the servers. */
 import type { Clock } from '../../base/core/clock.js';
+import { hasBrand, isQuorateError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { redirectWarnings, type WarnOnce } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
@@ -42,6 +43,13 @@ export class TransportSender implements AttemptSender {
       this.#endpoint.requests.begin(to, body, { timeoutMs, signal }, waiter);
     });
     return true;
+  }
+
+  /** A server's refusal is a `RequestError`, and the limit on pending requests is an `OverloadedError`. */
+  isQueueFull(error: unknown): boolean {
+    return (
+      isQuorateError(error, 'overloaded') && !hasBrand(error, 'RequestError') && !hasBrand(error, 'OverloadedError')
+    );
   }
 
   request(attempt: Attempt): Promise<unknown> {

@@ -276,4 +276,20 @@ export const ACCEPTED: readonly Accepted[] = [
       },
     ],
   },
+  {
+    reason: 'corrected wrong result',
+    change:
+      'While the store refuses writes, a retry gets `unavailable`, instead of hearing that a live server stopped.',
+    provenBy: {
+      file: 'traffic/rpc/stored-key-claims.test.ts',
+      name: 'a live call is not declared stopped while the store refuses writes',
+    },
+    tests: [
+      {
+        file: 'traffic/rpc/stored-keys.test.ts',
+        name: 'a call with a stored idempotency key is not rerun during a store outage, and its response is replayed once the store returns',
+        failsWith: "expected [ 'paid', 'unavailable' ]",
+      },
+    ],
+  },
 ];

@@ -16,4 +16,12 @@ export interface Rename {
  * @example
  * { file: 'io/sql/poller.ts', movedTo: 'io/sql/revision-poller.ts', exports: { Poller: 'RevisionPoller' } }
  */
-export const RENAMES: readonly Rename[] = [{ file: 'tools/inspect/version.ts', movedTo: 'base/core/version.ts' }];
+export const RENAMES: readonly Rename[] = [
+  { file: 'tools/inspect/version.ts', movedTo: 'base/core/version.ts' },
+  { file: 'traffic/rpc/exact-output.ts', movedTo: 'traffic/rpc/compat-exact.ts' },
+  {
+    file: 'traffic/cache/fleet/dates.ts',
+    movedTo: 'base/codec/value-types.ts',
+    exports: { packDates: 'packTypes', unpackDates: 'unpackTypes' },
+  },
+];

@@ -151,6 +151,30 @@ const CHECKS = {
     }
   },
 
+  async parsedOutputs(one, other) {
+    const outputs = { date: z.coerce.date(), euros: z.number().transform((cents) => cents / 100) };
+    for (const exact of [true, false]) {
+      const shopOf = (version) => {
+        const { defineService, method } = version.rpc;
+        const methods = { date: method({ output: outputs.date }), euros: method({ output: outputs.euros }) };
+        return defineService('shop', methods, version === next ? { parseOutput: 'server' } : { exact });
+      };
+      const services = [one.rpc.implement(shopOf(one), { date: () => 5, euros: () => 250 })];
+      const server = own(one.rpc.rpcServer({ services, log() {} }));
+      const [a, b] = await pair(one, other);
+      server.listen(a);
+      const servers = [await serve(one.httpNode.fetchListener(one.rpcHttp.httpHandler(server)))];
+      for (const client of [
+        own(other.rpc.rpcClient({ transport: b, servers: ['a'] })),
+        other.rpcHttp.httpClient({ fetch: own(other.http.balancedFetch({ servers })).fetch }),
+      ]) {
+        const call = (name) => client.service(shopOf(other))[name](undefined, { timeoutMs });
+        assert.deepEqual(await call('date'), new Date(5));
+        assert.equal(await call('euros').catch(({ code }) => code), one === next ? 'invalid-output' : 2.5);
+      }
+    }
+  },
+
   async storedKeys(one, other) {
     const members = await freeAddresses('store');
     own(await one.store.openStore({ id: 'store', members, directory: temporaryFolder() }));
@@ -375,7 +399,7 @@ const CHECKS = {
 };
 if (isFirstVersion) delete CHECKS.shards;
 if (!isAtLeast(versionIn(oldFolder), '0.4.0'))
-  for (const name of ['exact', 'storedKeys', 'registerReplies']) delete CHECKS[name];
+  for (const name of ['exact', 'parsedOutputs', 'storedKeys', 'registerReplies']) delete CHECKS[name];
 
 for (const name of names)
   if (!Object.hasOwn(CHECKS, name))

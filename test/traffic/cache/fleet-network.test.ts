@@ -61,6 +61,19 @@ it.each([new Date(5), { rows: [{ at: new Date(1) }, { at: new Date(NaN) }], byte
   },
 );
 
+it('FleetCache returns a Buffer as a Buffer on every member', async () => {
+  const { fetchAll, source } = await setUp();
+  source.value = { image: Buffer.from('a'), bytes: Uint8Array.of(1) };
+  expect(await fetchAll()).toStrictEqual(Array(3).fill(source.value));
+});
+
+it('FleetCache reports a value that it cannot share as `not-encodable`', async () => {
+  const codes = new Set<unknown>();
+  const { fetchAll, source } = await setUp(0, { onError: (error) => codes.add((error as { code: string }).code) });
+  source.value = 1n;
+  expect([await fetchAll(), [...codes]]).toEqual([[1n, 1n, 1n], ['not-encodable']]);
+});
+
 it('delete() waits the full timeout for an unresponsive member only once per outage', async () => {
   const { world, a, timeOf } = await setUp();
   for (let outage = 0; outage < 2; outage++) {

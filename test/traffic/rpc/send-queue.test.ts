@@ -67,3 +67,11 @@ it("RPC streams use less than half of the transport's send queue", async () => {
   expect(Math.max(...queued)).toBeGreaterThan(4 << 20);
   expect(Math.max(...queued)).toBeLessThan(8 << 20);
 });
+
+it("a burst of calls waits for space in the client's send queue", async () => {
+  const scene = new Scene({ maxQueuedMessages: 4 });
+  const { client } = await setUp(scene);
+  const calls = Promise.allSettled(Array.from({ length: 30 }, () => client.next()));
+  await scene.clock.run(5000);
+  expect((await calls).filter(({ status }) => status === 'rejected')).toEqual([]);
+});

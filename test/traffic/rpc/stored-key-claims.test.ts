@@ -292,3 +292,72 @@ it('a stored key is refused for a call with another input', async () => {
   await call('first');
   expect(await call('second', { inputSum: 1 })).toBe(keyReused().code);
 });
+
+it('a claim that commits after its write has failed does not block its key', async () => {
+  const { store, clock, call } = open();
+  const put = store.put.bind(store);
+  store.delaysMs.push(7000);
+  vi.spyOn(store, 'put')
+    .mockImplementationOnce(put)
+    .mockImplementationOnce((...args) => Promise.race([put(...args), Promise.reject(new Error('timed out'))]));
+  expect(await call('first')).toBe('unavailable');
+  await clock.run(8000);
+  expect(await call('second')).toBe('second');
+});
+
+/** Starts a call on another server, whose writes then fail until `link.isUp` is set. */
+async function startCutOff(store: SlowStore, ms: number) {
+  const link = { isUp: true };
+  const view: IdempotencyStore = {
+    clock: store.clock,
+    caps: store.caps,
+    get: (key) => store.get(key),
+    put: (...args) => (link.isUp ? store.put(...args) : Promise.reject(new Error('cut off'))),
+    delete: (...args) => store.delete(...args),
+    list: (...args) => store.list(...args),
+  };
+  const context = { report() {}, asSent: String } as unknown as ServedCall;
+  const run = () => sleep(store.clock, ms).then(() => 'first');
+  void new StoredKeys(view, store.clock, TTL_MS).once({ name: 'k', inputSum: 0, context, run });
+  await store.clock.run(100);
+  link.isUp = false;
+  await store.clock.run(20_100);
+  return link;
+}
+
+it.each([1000, 30_000])('a retry after a store outage waits for a live call of %i ms', async (ms) => {
+  const { store, clock, start } = open();
+  (await startCutOff(store, ms)).isUp = true;
+  const retry = start('second');
+  await clock.run(15_000);
+  expect(retry.result).toBe('first');
+});
+
+it('a retry gets `result-not-kept` within its default timeout if the first server stays silent', async () => {
+  const { store, clock, start } = open();
+  await startCutOff(store, 1000);
+  const retry = start('second');
+  await clock.run(4900);
+  expect(retry.result).toBe('result-not-kept');
+});
+
+it('a live call is not declared stopped while the store refuses writes', async () => {
+  const { store, clock, call } = open();
+  await call('first', { ms: 1000 });
+  vi.spyOn(store, 'put').mockRejectedValue(new Error('read-only'));
+  await clock.run(20_000);
+  expect(await call('second')).toBe('unavailable');
+});
+
+it('eight servers share the sweep of expired keys', async () => {
+  const { store, clock } = open();
+  const servers = Array.from({ length: 8 }, () => new StoredKeys(store, clock, TTL_MS));
+  const [deletes, context] = [vi.spyOn(store, 'delete'), { asSent: String } as unknown as ServedCall];
+  for (let i = 0; i < 100; i++) {
+    void servers[i % 8]!.once({ name: String(i), inputSum: 0, context, run: () => 1 });
+    await clock.run(2000);
+  }
+  await clock.run(2 * TTL_MS);
+  expect(store.entries.size).toBe(0);
+  expect(deletes.mock.calls.length).toBeLessThan(350);
+});

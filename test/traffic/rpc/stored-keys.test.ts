@@ -134,7 +134,7 @@ describe('a call with a stored idempotency key', () => {
     const { inTurn, store, charge } = await scene();
     const put = vi.spyOn(store, 'put');
     charge.mockImplementationOnce(() => put.mockRejectedValue(new Error('cut off')) && 'paid');
-    expect(await inTurn([1], [1])).toEqual(['paid', 'result-not-kept']);
+    expect(await inTurn([1], [1])).toEqual(['paid', 'unavailable']);
     put.mockRestore();
     expect(await inTurn([2000, { key: 'other' }], [1])).toEqual([2, 'paid']);
   });

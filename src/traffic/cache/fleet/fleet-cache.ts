@@ -2,6 +2,7 @@
  * A cache shared by several processes (members). Each key has one owner, which loads the value into its main cache.
  * Other members fetch the value from the owner, and keep a short-lived copy in their hot cache.
  */
+import { packTypes, unpackTypes } from '../../../base/codec/value-types.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
@@ -14,6 +15,7 @@ import {
   checkOptions,
   pickOptions,
 } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
 import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Transport } from '../../../base/core/transport.js';
@@ -35,7 +37,6 @@ import {
   type Loader,
 } from '../options.js';
 import { HotCache, type OwnerResponse } from './hot-cache.js';
-import { packDates, unpackDates } from './dates.js';
 import { Invalidator } from './invalidator.js';
 
 /** Options of {@link FleetCache}. The options of `Cache` apply to the keys that this member owns. */
@@ -318,25 +319,23 @@ export class FleetCache<Value> implements AsyncDisposable {
     this.#invalidator.markSeen(context.from);
     if (request.type === 'forget') return this.#deleteLocal(request.keys);
     const { signal } = context;
-    try {
-      const response = await this.#fetchLocal(request.key, signal);
-      return request.readsDates ? this.#reply(context, response) : response;
-    } catch (error) {
+    const response = await this.#fetchLocal(request.key, signal).catch((error: unknown) => {
       if (!signal.aborted) this.#onError(error);
       throw new QuorateError('load-failed', `the key's owner, ${this.#id}, could not load it; see that member's log`);
-    }
+    });
+    return this.#reply(context, request.readsDates ? packTypes(response) : response);
   }
 
-  /**
-   * Tries to send the response as is. If the codec rejects it, returns a copy with each `Date` encoded as a string.
-   * Trying first avoids scanning every value for dates.
-   */
-  #reply(context: RequestContext, response: OwnerResponse<Value>): object {
+  /** Sends a response. @throws QuorateError with code `not-encodable` if the transport's codec rejects it */
+  #reply(context: RequestContext, response: object): object {
     try {
       this.#requests.tryReply(context, response);
       return response;
-    } catch {
-      return packDates(response);
+    } catch (cause) {
+      const message = `a cached value cannot be shared, so each member loads it: ${reasonOf(cause)}`;
+      const error = new QuorateError('not-encodable', message, { cause });
+      this.#onError(error);
+      throw error;
     }
   }
 
@@ -399,7 +398,7 @@ function readMembers(
 
 /**
  * A request between members. `fetch` asks for a key's value; `readsDates` says that the sender can decode dates encoded
- * by `packDates`. `forget` deletes keys, or all keys if `keys` is `null`.
+ * by `packTypes`. `forget` deletes keys, or all keys if `keys` is `null`.
  */
 type FleetRequest =
   | { readonly type: 'fetch'; readonly key: string; readonly readsDates: boolean }
@@ -414,9 +413,9 @@ function parseRequest(body: unknown): FleetRequest {
   throw new MalformedError('the message is not a FleetCache request; give the cache its own channelName');
 }
 
-/** Validates the response of a key's owner, and restores its dates. @throws MalformedError */
+/** Validates the response of a key's owner, and restores its dates and buffers. @throws MalformedError */
 function parseResponse(body: unknown): OwnerResponse<unknown> {
-  unpackDates(Object(body) as object);
+  unpackTypes(Object(body) as object);
   const { value, leftMs: remainingMs } = Object(body) as OwnerResponse<unknown>;
   if (typeof body === 'object' && body !== null)
     return Number.isFinite(remainingMs) ? { value, leftMs: remainingMs } : { value };

@@ -56,6 +56,10 @@ export class GrpcCall extends IncomingCall {
     });
   }
 
+  get isForeign(): boolean {
+    return this.#requestHeaders['user-agent']?.includes('grpc-node-quorate') !== true;
+  }
+
   protected read(): Promise<Uint8Array> | null {
     const route = this.server.route(this.path);
     this.kind = route.stream;

@@ -114,14 +114,18 @@ export function streamOf(bytes: Uint8Array): ReadableStream<Uint8Array<ArrayBuff
   return new Blob([bytes as Uint8Array<ArrayBuffer>]).stream();
 }
 
-/** A framing that treats a request's whole body as one message. */
+/** A framing that treats a request's whole body as one message. @throws QuorateError with code `too-large` */
 export function wholeBody(request: Request, { maxBytes, remedy }: MessageLimits, flags = 0): Framing {
+  const checkLength = (length: number): void => {
+    if (length > maxBytes) throw new QuorateError('too-large', `the body has more than ${maxBytes} bytes; ${remedy}`);
+  };
+  checkLength(lengthOf(request));
   const buffer = new ByteCollector();
   const framing = {
     bufferedBytes: 0,
     push(chunk: Uint8Array): void {
       const length = buffer.length + chunk.length;
-      if (length > maxBytes) throw new QuorateError('too-large', `the body has more than ${maxBytes} bytes; ${remedy}`);
+      checkLength(length);
       buffer.add(chunk);
       framing.bufferedBytes = length;
     },

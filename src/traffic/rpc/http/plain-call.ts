@@ -1,6 +1,7 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { httpStatusOf } from '../../../base/core/error-meaning.js';
 import type { Report } from '../../../base/core/report.js';
+import { after } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { COMMON_CODECS, JSON_TYPE, unsupportedTypeError } from '../codecs.js';
 import { streamsInput, streamsOutput } from '../contract.js';
@@ -16,12 +17,21 @@ import { answerType, hasNoValue, parseTimeout, TIMEOUT_HEADER, contentTypeOf, wr
 /** The interval between keep-alive lines in a stream. Proxies often time out after a minute of silence. */
 const KEEP_ALIVE_MS = 15_000;
 
+/** The least time to wait for a body, so that a request that was sent whole reaches its handler with any timeout. */
+const MIN_BODY_MS = 1000;
+
 /** A call in the native HTTP protocol. Streams are sent as JSON lines. */
 export class PlainCall extends FetchCall {
   readonly metadata: Metadata = Object.fromEntries(this.request.headers);
   protected allowed = ['POST', 'PUT'];
   #maxItemBytes = Infinity;
   #stopKeepAlive: Cancel | undefined;
+
+  /** `httpClient` names the types that it accepts, and sends the timeout of a unary call. */
+  get isForeign(): boolean {
+    const { headers } = this.request;
+    return (headers.get('accept') ?? '*').includes('*') || (this.kind === 'none' && !headers.has(TIMEOUT_HEADER));
+  }
 
   protected async read(): Promise<Uint8Array | null> {
     const { request } = this;
@@ -39,7 +49,7 @@ export class PlainCall extends FetchCall {
     this.codecs = { input, output: codecs.get(this.type)!.output };
     this.admit();
     if (streamsInput(stream)) this.input = createLineReader(bodyOf(request), this.limits.maxBytes, this.quota);
-    const bytes = streamsInput(stream) ? null : await this.#readBody(type ?? JSON_TYPE, takesInput);
+    const bytes = streamsInput(stream) ? null : await this.#readBody(type ?? JSON_TYPE, takesInput, timeoutMs);
     // Require a content type to prevent CSRF: a cross-site page can send a body without one, with this site's cookies.
     if (bytes !== null && type === undefined) throw unsupportedTypeError('none', codecs.keys());
     if (request.signal.aborted) this.abort(cancelled(), request.signal.reason);
@@ -47,10 +57,13 @@ export class PlainCall extends FetchCall {
     return bytes;
   }
 
-  async #readBody(type: string, takesInput: boolean): Promise<Uint8Array | null> {
+  async #readBody(type: string, takesInput: boolean, timeoutMs: number): Promise<Uint8Array | null> {
     const { request, limits } = this;
     this.input = new BodyMessages(bodyOf(request), wholeBody(request, limits), limits);
-    const bytes = (await this.input.next())!;
+    const expire = (): void => this.expire(timeoutMs);
+    const cancel =
+      timeoutMs === Infinity ? undefined : after(this.server.clock, Math.max(timeoutMs, MIN_BODY_MS), expire);
+    const bytes = (await this.input.next().finally(cancel))!;
     if (bytes.length > 0) return bytes;
     if (hasNoValue(request)) return null;
     if (!COMMON_CODECS.has(type)) return bytes; // an empty Protobuf message is valid

@@ -33,7 +33,7 @@ export interface IdempotencyKeysOptions {
   readonly maxKeys?: number;
   /**
    * Returns the owner of a key, such as the user's id. Calls of different owners never share a response. It must be the
-   * same in every retry.
+   * same in every retry. With a `store`, leaving it out causes a warning.
    *
    * @defaultValue the identity from `authentication` (for an object, its `id` or `sub`), or else the `authorization`
    *   metadata. Without a store, calls must also have the same `from` and `authorization`, so a retry with a renewed
@@ -46,6 +46,9 @@ export interface IdempotencyKeysOptions {
 
 /** How long a handler keeps running after its caller has stopped waiting, so that a retry can get its response. */
 const GRACE_MS = 60_000;
+
+const NO_OWNER_WARNING =
+  'idempotencyKeys has a store but no owner, so a retry with a renewed token may run again, or users may share an answer; set its option owner';
 
 /**
  * Returns the caller's user id, which scopes idempotency keys by default. Other identity fields are ignored: if one
@@ -126,6 +129,7 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
       const inputChecksum = crc32(codec.encode(canonicalize((store ? context.withoutDefaults(input) : input) ?? null)));
       return keys.once({ name, inputSum: inputChecksum, context, run });
     };
+    if (store && owner === undefined) warnerOf(context)('owner', 'invalid-option', () => NO_OWNER_WARNING);
     if (owner === undefined)
       return once(store ? userOf(context) || [hashKey128(authorization)] : ownerInMemory(context));
     const result: unknown = owner(context);

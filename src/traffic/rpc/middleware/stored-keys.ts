@@ -6,7 +6,7 @@
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { systemRandomId } from '../../../base/core/system.js';
+import { systemRandom, systemRandomId } from '../../../base/core/system.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
 import { backOffMs, sleep, sleepInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import { RequestError, UNSTATED_OUTCOME } from '../../../io/requests/request.js';
@@ -55,6 +55,8 @@ interface KeyRecord extends Pick<KeyedCall, 'name' | 'inputSum'> {
   readonly expiresAt: number;
   /** A heartbeat deadline, which the claiming server extends while the handler runs. */
   readonly aliveUntil: number;
+  /** When a retry found the heartbeat overdue. That write shows that the store works; a heartbeat removes it. */
+  readonly suspectedAt?: number;
   readonly response?: StoredResponse;
 }
 
@@ -63,6 +65,12 @@ const KEY_PREFIX = 'idempotency/keys/';
 const EXPIRY_PREFIX = 'idempotency/expiry/';
 
 const CLAIM_HEARTBEAT_TTL_MS = 15_000;
+const HEARTBEAT_MS = CLAIM_HEARTBEAT_TTL_MS / 3;
+const HEARTBEAT_RETRY_MS = 500;
+/** How long a suspected server has to write again. It is below the default timeout of the retry that waits. */
+const SUSPICION_MS = 4000;
+/** The times of a tombstone: an expired record whose revision stops a delayed claim from being written. */
+const TOMBSTONE = { expiresAt: 0, aliveUntil: 0 };
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
 /** How long a caller waits for its response to be stored. */
@@ -101,6 +109,8 @@ export class StoredKeys {
   readonly #ttlMs: number;
   readonly #codec = messagePackCodec({ maxDepth: 256 });
   #isSweeping = false;
+  /** When the store last failed or was slow. */
+  #troubleAt = -Infinity;
 
   constructor(store: IdempotencyStore, clock: Clock, ttlMs: number) {
     this.#store = store;
@@ -113,7 +123,7 @@ export class StoredKeys {
     const { name, inputSum, context } = call;
     const [hash, claim] = [hashKey128(name), systemRandomId()];
     for (let polls = 1; ; polls++) {
-      const record = await this.#claim(hash, claim, call).catch((cause: unknown) => {
+      const record = await this.#observe(this.#claim(hash, claim, call)).catch((cause: unknown) => {
         context.report(cause);
         throw new RequestError('unavailable', 'the store of idempotency keys has failed; retry with the same key', {
           cause,
@@ -124,9 +134,9 @@ export class StoredKeys {
       if (record.name !== name || record.inputSum !== inputSum) throw keyReused();
       if (record.response !== undefined) {
         context.hasBegun = true;
-        return replay(record.response);
+        return replay(record.response, context.parseOutput);
       }
-      if (!this.#isRunning(record))
+      if (this.#hasStopped(record))
         throw resultNotKept(`by a call whose server stopped before it ended; ${CHECK_EFFECT_HINT}`);
       await sleep(this.#clock, backOffMs(BACK_OFF, polls), context.signal).catch(() => {
         throw isQuorateError(context.signal.reason) ? context.signal.reason : context.abandonedError();
@@ -134,11 +144,40 @@ export class StoredKeys {
     }
   }
 
+  /** Awaits requests to the store, and records whether they failed or were slow. */
+  async #observe<T>(requests: Promise<T>): Promise<T> {
+    const start = this.#clock.now();
+    try {
+      return await requests;
+    } catch (error) {
+      if (!isQuorateError(error, 'conflict')) this.#troubleAt = this.#clock.now();
+      throw error;
+    } finally {
+      if (this.#clock.now() - start > SUSPICION_MS / 2) this.#troubleAt = this.#clock.now();
+    }
+  }
+
+  /** Whether a claim's server has stayed silent although it could have written to the store. */
+  #hasStopped({ suspectedAt = Infinity }: KeyRecord): boolean {
+    const isStoreHealthy = this.#clock.now() - this.#troubleAt >= CLAIM_HEARTBEAT_TTL_MS;
+    return this.#clock.wall() - suspectedAt >= (isStoreHealthy ? SUSPICION_MS : MAX_SAVE_MS);
+  }
+
+  /** Marks a claim whose heartbeat is overdue, unless its server writes first. */
+  async #suspectIfOverdue(hash: string, record: KeyRecord, ifRevision: bigint): Promise<void> {
+    if (record.response !== undefined || record.suspectedAt !== undefined || this.#isRunning(record)) return;
+    const bytes = this.#codec.encode({ ...record, suspectedAt: this.#clock.wall() });
+    await this.#store.put(KEY_PREFIX + hash, bytes, { ifRevision }).catch(ignoreConflict);
+  }
+
   /** Returns a key's record. If there is none or it has expired, writes a new claim first. */
   async #claim(hash: string, claim: string, { name, inputSum, context }: KeyedCall): Promise<KeyRecord> {
     for (;;) {
       const existing = await this.#read(hash);
-      if (existing !== null && !this.#hasExpired(existing.record)) return existing.record;
+      if (existing !== null && !this.#hasExpired(existing.record)) {
+        await this.#suspectIfOverdue(hash, existing.record, existing.revision);
+        return existing.record;
+      }
       const now = this.#clock.wall();
       const times = { expiresAt: Math.ceil(now + this.#ttlMs), aliveUntil: now + CLAIM_HEARTBEAT_TTL_MS };
       const record: KeyRecord = { format: 1, name, inputSum, claim, ...times };
@@ -148,10 +187,17 @@ export class StoredKeys {
         return record;
       } catch (error) {
         if (isQuorateError(error, 'conflict')) continue;
-        void this.#finish(hash, claim, null, context); // release the claim, in case the write succeeded
+        void this.#finish(context, () => this.#withdraw(hash, record, existing?.revision ?? 0n));
         throw error;
       }
     }
+  }
+
+  /** Undoes a claim whose write has an unknown outcome. A read cannot settle that, since the write may commit later. */
+  async #withdraw(hash: string, record: KeyRecord, ifRevision: bigint): Promise<void> {
+    const tombstone = this.#codec.encode({ ...record, ...TOMBSTONE, claim: '' });
+    const written = await this.#store.put(KEY_PREFIX + hash, tombstone, { ifRevision }).catch(ignoreConflict);
+    if (written === null) await this.#replace(hash, record.claim, null);
   }
 
   async #run(hash: string, record: KeyRecord, { context, run }: KeyedCall): Promise<unknown> {
@@ -163,7 +209,7 @@ export class StoredKeys {
       bytes = this.#encode(record, () =>
         streamsOutput(context.stream)
           ? storedError(resultNotKept(STREAM_REPLAY_HINT))
-          : storedOutput(context.asSent(output)),
+          : storedOutput(context.asSent(output), context.parseOutput !== undefined),
       );
       return output;
     } catch (error) {
@@ -173,7 +219,8 @@ export class StoredKeys {
       throw error;
     } finally {
       ended.abort();
-      await waitAtMost({ clock: this.#clock, timeoutMs: SAVE_MS }, this.#finish(hash, record.claim, bytes, context));
+      const saved = this.#finish(context, () => this.#replace(hash, record.claim, bytes));
+      await waitAtMost({ clock: this.#clock, timeoutMs: SAVE_MS }, saved);
     }
   }
 
@@ -191,21 +238,23 @@ export class StoredKeys {
   }
 
   async #keepAlive(hash: string, record: KeyRecord, ended: AbortSignal): Promise<void> {
-    for (;;) {
-      await sleepInBackground(this.#clock, CLAIM_HEARTBEAT_TTL_MS / 3, ended);
+    for (let renewedAt = record.aliveUntil - CLAIM_HEARTBEAT_TTL_MS; ;) {
+      const dueInMs = Math.min(renewedAt + HEARTBEAT_MS - this.#clock.wall(), HEARTBEAT_MS);
+      await sleepInBackground(this.#clock, Math.max(dueInMs, HEARTBEAT_RETRY_MS), ended);
       if (ended.aborted) return;
-      const bytes = this.#codec.encode({ ...record, aliveUntil: this.#clock.wall() + CLAIM_HEARTBEAT_TTL_MS });
-      // Ignore errors. At worst, a waiting retry concludes too early that this server has stopped.
-      await this.#replace(hash, record.claim, bytes).catch(() => {});
+      const now = this.#clock.wall();
+      const bytes = this.#codec.encode({ ...record, aliveUntil: now + CLAIM_HEARTBEAT_TTL_MS });
+      const [{ status }] = await Promise.allSettled([this.#observe(this.#replace(hash, record.claim, bytes))]);
+      if (status === 'fulfilled') renewedAt = now; // otherwise the heartbeat is still due
     }
   }
 
-  /** Stores the response, or frees the key if `bytes` is `null`. Retries during a store outage, and never rejects. */
-  async #finish(hash: string, claim: string, bytes: Uint8Array | null, context: ServedCall): Promise<void> {
+  /** Makes the write that ends a claim. Retries during a store outage, and never rejects. */
+  async #finish(context: ServedCall, write: () => Promise<void>): Promise<void> {
     const deadline = this.#clock.now() + MAX_SAVE_MS;
     for (let failures = 1; ; failures++) {
       try {
-        return await this.#replace(hash, claim, bytes);
+        return await this.#observe(write());
       } catch (error) {
         if (isQuorateError(error, 'closed') || this.#clock.now() > deadline) return context.report(error);
         await sleepInBackground(this.#clock, backOffMs(BACK_OFF, failures));
@@ -227,14 +276,17 @@ export class StoredKeys {
   async #sweep(context: ServedCall): Promise<void> {
     this.#isSweeping = true;
     try {
-      for (;;) {
+      for (let offsetMs = 0; ;) {
         const { entries } = await this.#store.list(EXPIRY_PREFIX, { limit: SWEEP_BATCH_SIZE });
         if (entries.length === 0) return;
-        const deleted = await Promise.all(entries.map(({ key }) => this.#deleteIfExpired(key)));
-        const next = entries[deleted.lastIndexOf(true) + 1];
-        if (next === undefined) continue;
-        const dueInMs = parseInt(next.key.slice(EXPIRY_PREFIX.length)) - this.#clock.wall();
-        await sleepInBackground(this.#clock, Math.min(Math.max(dueInMs, SWEEP_MS), this.#ttlMs));
+        const results = await Promise.all(entries.map(({ key }) => this.#deleteIfExpired(key)));
+        // Servers that sweep in step repeat each other's deletes, so one that lost a race pauses for a random time.
+        const jitterMs = results.includes('lost') ? systemRandom() * SWEEP_MS : 0;
+        const next = entries[results.map((result) => result === 'kept').lastIndexOf(false) + 1];
+        const dueInMs = next && parseInt(next.key.slice(EXPIRY_PREFIX.length)) - this.#clock.wall();
+        const pauseMs = dueInMs === undefined ? 0 : Math.min(Math.max(dueInMs, SWEEP_MS), this.#ttlMs);
+        if (jitterMs > 0) offsetMs = jitterMs;
+        if (pauseMs + jitterMs > 0) await sleepInBackground(this.#clock, pauseMs + offsetMs);
       }
     } catch (error) {
       if (!isQuorateError(error, 'closed')) context.report(error);
@@ -243,21 +295,21 @@ export class StoredKeys {
     }
   }
 
-  async #deleteIfExpired(index: string): Promise<boolean> {
+  /** Deletes an index entry and its record if they are due. Returns `lost` if another server changed them first. */
+  async #deleteIfExpired(index: string): Promise<'deleted' | 'kept' | 'lost'> {
     const [time, hash = ''] = index.slice(EXPIRY_PREFIX.length).split('-');
-    if (Number(time) > this.#clock.wall()) return false;
+    if (Number(time) > this.#clock.wall()) return 'kept';
     const existing = await this.#read(hash);
     // Delete the record only if it belongs to this index entry. If the key was claimed again, the new record has
     // another expiry time and its own entry.
-    if (existing?.record.expiresAt === Number(time)) {
-      if (this.#isRunning(existing.record)) return false;
+    if (existing !== null && [Number(time), TOMBSTONE.expiresAt].includes(existing.record.expiresAt)) {
+      if (this.#isRunning(existing.record)) return 'kept';
       if (
         (await this.#store.delete(KEY_PREFIX + hash, { ifRevision: existing.revision }).catch(ignoreConflict)) === null
       )
-        return false;
+        return 'lost';
     }
-    await this.#store.delete(index);
-    return true;
+    return (await this.#store.delete(index)) ? 'deleted' : 'lost';
   }
 
   async #read(hash: string): Promise<{ readonly record: KeyRecord; readonly revision: bigint } | null> {

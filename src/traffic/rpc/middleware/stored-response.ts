@@ -3,6 +3,7 @@
  * replayed to a retry.
  */
 import { NotEncodableError } from '../../../base/codec/encode-error.js';
+import { packTypes, unpackTypes } from '../../../base/codec/value-types.js';
 import { isBytes } from '../../../base/core/bytes.js';
 import { isDate } from '../../../base/core/date.js';
 import type { Outcome, QuorateError } from '../../../base/core/errors.js';
@@ -12,11 +13,35 @@ import { typeOf } from '../json.js';
 
 /** A response in a form that MessagePack can hold, whatever codec the call or its retry uses. */
 export type StoredResponse =
-  | { readonly output: unknown }
-  | { readonly code: string; readonly message: string; readonly outcome: Outcome; readonly details: unknown };
+  | StoredOutput
+  | {
+      readonly code: string;
+      readonly message: string;
+      readonly outcome: Outcome;
+      readonly details: unknown;
+      readonly parsed?: StoredOutput;
+    };
 
-/** Converts a handler's output for storage. @throws NotEncodableError */
-export const storedOutput = (output: unknown): StoredResponse => ({ output: pack(output) });
+interface StoredOutput {
+  readonly output: unknown;
+  /** The paths of the bytes that were `Buffer`s. */
+  readonly buffers?: unknown;
+}
+
+/**
+ * Converts a handler's output for storage. A parsed output is stored inside an error, which is what a server without
+ * `parseOutput: 'server'` replays: its client would parse the output a second time.
+ *
+ * @throws NotEncodableError
+ */
+export function storedOutput(output: unknown, isParsed = false): StoredResponse {
+  const packed = pack(output);
+  const { buffers } = packTypes({ output: unpack(packed) });
+  const stored = { output: packed, ...(buffers && { buffers }) };
+  if (!isParsed) return stored;
+  const message = "only a server with parseOutput: 'server' can replay this response; retry with the same key";
+  return { code: 'unavailable', message, outcome: 'unknown', details: pack(undefined), parsed: stored };
+}
 
 /** Converts a handler's error for storage. @throws NotEncodableError */
 export function storedError({
@@ -28,9 +53,16 @@ export function storedError({
   return { code, message, outcome, details: pack(details) };
 }
 
-/** Returns the output, or throws the error. */
-export function replay(response: StoredResponse): unknown {
-  if ('output' in response) return unpack(response.output);
+function restoreOutput({ output, buffers }: StoredOutput): unknown {
+  const message = { output: unpack(output), buffers };
+  unpackTypes(message);
+  return message.output;
+}
+
+/** Returns the output, or throws the error. @param parse - set if this server sends parsed outputs */
+export function replay(response: StoredResponse, parse?: (output: unknown) => unknown): unknown {
+  if ('output' in response) return parse ? parse(restoreOutput(response)) : restoreOutput(response);
+  if (parse && response.parsed) return restoreOutput(response.parsed);
   const { code, message, outcome, details } = response;
   throw new RequestError(code, message, { outcome, details: unpack(details) });
 }

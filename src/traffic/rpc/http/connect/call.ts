@@ -40,6 +40,7 @@ const PROTOCOL_ERRORS: Readonly<Record<string, readonly [status: number, code: s
 
 /** One Connect call. A streaming response always has status 200, and its last message carries the call's result. */
 export class ConnectCall extends FetchCall {
+  readonly isForeign = true;
   readonly metadata = Object.assign(metadataOf(Object.fromEntries(this.request.headers)), {
     host: this.request.headers.get('host') ?? new URL(this.request.url).host,
   });

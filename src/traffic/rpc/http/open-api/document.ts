@@ -60,20 +60,24 @@ export function openApiOf(
   const { info, servers, prefix, toJsonSchema } = checkOpenApiOptions(options);
   const components = new Components(errorSchemas());
   const problems = new Map<string, string>();
-  const describe = (schema: AnySchema, name: string): OpenApiObject => {
+  const describe = (schema: AnySchema, name: string, isParsed = false): OpenApiObject => {
     try {
-      return components.add(name, cloneJson(toJsonSchema?.(schema, name) ?? jsonSchemaOf(schema)));
+      return components.add(name, cloneJson(toJsonSchema?.(schema, name) ?? jsonSchemaOf(schema, isParsed)));
     } catch (error) {
       problems.set(name, reasonOf(error));
       return {};
     }
   };
   const paths: OpenApiObject = {};
-  for (const { name: service, methods, codec } of checkList('services', services, 'services').map(definitionOf)) {
+  for (const { name: service, methods, codec, parseOutput } of checkList('services', services, 'services').map(
+    definitionOf,
+  )) {
     for (const [name, method] of Object.entries(methods)) {
       const input = method.input === NO_INPUT ? undefined : describe(method.input, `${service}.${name}.input`);
       const output =
-        method.output === NO_OUTPUT ? { type: 'null' } : describe(method.output, `${service}.${name}.output`);
+        method.output === NO_OUTPUT
+          ? { type: 'null' }
+          : describe(method.output, `${service}.${name}.output`, parseOutput === 'server');
       const described = { service, name, method, input, output };
       const protobuf = codec?.of(service, name);
       const path = `${prefix}/${protobuf?.path ?? `${service}/${name}`}`;
@@ -123,16 +127,16 @@ function definitionOf(entry: ServiceDefinition | Implementation): ServiceDefinit
 
 /** The Standard JSON Schema extension of a schema. */
 interface Convertible {
-  readonly jsonSchema?: { readonly input: (options: { readonly target: string }) => object };
+  readonly jsonSchema?: Readonly<Record<'input' | 'output', (options: { readonly target: string }) => object>>;
 }
 
 /**
- * Converts a schema to JSON Schema. It always describes what the schema accepts, even for a method's output, because
- * the output is sent unparsed and the client applies the schema.
+ * Converts a schema to JSON Schema. It describes the value on the wire: the schema's result if the sender has parsed
+ * the value, and otherwise what the schema accepts.
  */
-function jsonSchemaOf(schema: AnySchema): object {
+function jsonSchemaOf(schema: AnySchema, isParsed: boolean): object {
   const { jsonSchema, vendor } = schema['~standard'] as AnySchema['~standard'] & Convertible;
-  if (jsonSchema !== undefined) return jsonSchema.input({ target: 'draft-2020-12' });
+  if (jsonSchema !== undefined) return jsonSchema[isParsed ? 'output' : 'input']({ target: 'draft-2020-12' });
   throw new TypeError(
     isUnchecked(schema)
       ? 'type<T>() is known only to the compiler'

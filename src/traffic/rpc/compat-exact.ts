@@ -1,7 +1,7 @@
 /**
  * Strips the fields that are not in the output schema from a handler's result, for services with `exact: true`. A
  * Standard Schema does not list its fields, so they are found by watching which fields it reads, and by parsing again
- * with fields removed.
+ * with fields removed. Frozen for compatibility: `parseOutput: 'server'` replaces it.
  */
 import { isBytes } from '../../base/core/bytes.js';
 import { isDate } from '../../base/core/date.js';
@@ -27,17 +27,24 @@ const UNKNOWN_FIELDS_MESSAGE =
 /**
  * Validates a handler's output, and returns it without the fields that are outside the schema. May return a promise.
  *
+ * @param onUnparsed - called if the result holds the handler's original values, without the schema's transforms
  * @throws TypeError, which callers see as `internal`: the issues may quote private data
  */
-export function exactOutput(schema: AnySchema, output: unknown): unknown {
+export function exactOutput(schema: AnySchema, output: unknown, onUnparsed?: () => void): unknown {
   if (isUnchecked(schema)) return schema === NO_OUTPUT ? undefined : output;
   return andThen(validate(schema, output), (result) => {
     const parsed = valueOf(result);
-    return isEqual(parsed, output) ? parsed : strip(schema, output, parsed);
+    return isEqual(parsed, output)
+      ? parsed
+      : strip(schema, output, parsed).then((sent) => {
+          if (!isEqual(sent, parsed)) onUnparsed?.();
+          return sent;
+        });
   });
 }
 
-function valueOf(result: SchemaResult<unknown>): unknown {
+/** Returns the parsed output. @throws TypeError */
+export function valueOf(result: SchemaResult<unknown>): unknown {
   if (result.issues === undefined) return result.value;
   throw new TypeError(`the handler's output does not match its schema: ${describeIssues(result.issues)}`);
 }
@@ -163,7 +170,7 @@ function withKeysOf(model: unknown, value: unknown): unknown {
 /**
  * Deep equality for plain data and dates. Class instances are compared by identity, since they may have private state.
  */
-function isEqual(a: unknown, b: unknown): boolean {
+export function isEqual(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true;
   if (isDate(a) && isDate(b)) return Number(a) === Number(b);
   if (!isArrayOrPlainObject(a) || !isArrayOrPlainObject(b) || Array.isArray(a) !== Array.isArray(b)) return false;

@@ -1,0 +1,109 @@
+/**
+ * Carries dates and buffers through codecs that lack them. The message lists their paths beside its other fields, so no
+ * user data can be mistaken for a type tag, and a reader that ignores a list still gets plain data.
+ */
+import { fromBase64, toBase64 } from '../core/binary-text.js';
+import { isBytes } from '../core/bytes.js';
+import { isDate } from '../core/date.js';
+import { MalformedError } from '../core/errors.js';
+import { isPlain } from '../core/is-plain.js';
+import { dateAt, systemGlobals } from '../core/system.js';
+import { NotEncodableError, pathTo } from './encode-error.js';
+
+/** The property names and array indexes that lead to a nested value. */
+type Path = readonly (string | number)[];
+type Fields = Record<string | number, unknown>;
+
+/** The paths of the values whose types the receiver restores. */
+export type TypePaths = Partial<Record<'dates' | 'base64' | 'buffers', Path[]>>;
+
+/** Node.js's `Buffer`. Where it is missing, as in browsers, buffers arrive as `Uint8Array`s. */
+const bufferClass = (): { isBuffer(value: unknown): boolean; from(bytes: Uint8Array): Uint8Array } | undefined =>
+  Reflect.get(systemGlobals, 'Buffer') as ReturnType<typeof bufferClass>;
+
+/**
+ * Replaces the objects in a value that are neither arrays nor plain, and copies only the containers that change. A
+ * circular value is left for the codec to handle: the result is then `undefined`.
+ */
+export function mapInstances<T extends object>(root: T, map: (value: object, path: Path) => unknown): T | undefined {
+  const [path, parents]: [(string | number)[], object[]] = [[], []];
+  const walk = { isCircular: false };
+  function visit(value: object): unknown {
+    const isArray = Array.isArray(value);
+    if (!isArray && (!isPlain(value) || typeof (value as Fields)['toJSON'] === 'function')) return map(value, path);
+    if ((walk.isCircular ||= parents.includes(value))) return value;
+    let copy: object | undefined;
+    parents.push(value);
+    for (const key of isArray ? value.keys() : Object.keys(value)) {
+      const child = (value as Fields)[key];
+      if (typeof child !== 'object' || child === null) continue;
+      path.push(key);
+      const mapped = visit(child);
+      path.pop();
+      if (mapped !== child) ((copy ??= isArray ? value.slice() : { ...value }) as Fields)[key] = mapped;
+    }
+    parents.pop();
+    return copy ?? value;
+  }
+  const mapped = visit(root) as T;
+  return walk.isCircular ? undefined : mapped;
+}
+
+/**
+ * Replaces each `Date` in a message by its timestamp as a string, and adds the {@link TypePaths}.
+ *
+ * @param isJson - also replaces bytes by base64, and refuses other class instances, whose types JSON would change
+ * @throws NotEncodableError
+ */
+export function packTypes(message: object, isJson = false): object & TypePaths {
+  const paths: TypePaths = {};
+  const packed = mapInstances(message, (value, path) => {
+    if (isDate(value)) {
+      (paths.dates ??= []).push([...path]);
+      return String(value.getTime());
+    }
+    if (bufferClass()?.isBuffer(value)) (paths.buffers ??= []).push([...path]);
+    if (!isJson) return value;
+    if (!isBytes(value))
+      throw new NotEncodableError(path.reduce<string>(pathTo, ''), 'is not plain data, a date or bytes; convert it');
+    (paths.base64 ??= []).push([...path]);
+    return toBase64(value);
+  });
+  return packed === undefined ? message : { ...packed, ...paths };
+}
+
+/** Restores the dates and bytes of a received message, in place. @throws MalformedError */
+export function unpackTypes(message: object): void {
+  const buffers = bufferClass();
+  restore(message, 'dates', (time) => dateAt(Number(time)));
+  restore(message, 'base64', (text) => (typeof text === 'string' ? decodeBase64(text) : text));
+  restore(message, 'buffers', (bytes) =>
+    isBytes(bytes) && buffers?.isBuffer(bytes) === false ? buffers.from(bytes) : bytes,
+  );
+}
+
+function restore(message: object, list: keyof TypePaths, convert: (value: unknown) => unknown): void {
+  const paths = (message as Fields)[list];
+  if (!Array.isArray(paths)) return;
+  for (const path of paths as unknown[]) {
+    const keys = Array.isArray(path) ? path.map(String) : [];
+    const lastKey = keys.pop() ?? '';
+    const parent = keys.reduce<unknown>(fieldOf, message) as Fields;
+    const received = fieldOf(parent, lastKey);
+    const restored = convert(received);
+    if (restored !== received) parent[lastKey] = restored;
+  }
+}
+
+function decodeBase64(text: string): Uint8Array {
+  try {
+    return fromBase64(text);
+  } catch (cause) {
+    throw new MalformedError('the peer sent bytes that are not base64', { cause, outcome: 'unknown' });
+  }
+}
+
+function fieldOf(parent: unknown, key: string): unknown {
+  if (typeof parent === 'object' && parent !== null && Object.hasOwn(parent, key)) return Reflect.get(parent, key);
+  throw new MalformedError('the peer listed a date or buffer that is not in its value', { outcome: 'unknown' });
+}

@@ -1,0 +1,46 @@
+/** The server's side of `parseOutput: 'server'`: it parses each output, and sends only the result. */
+import { mapInstances, packTypes } from '../../base/codec/value-types.js';
+import { isDate } from '../../base/core/date.js';
+import { RequestError } from '../../io/requests/request.js';
+import type { ServedCall } from './call-context.js';
+import { isEqual, valueOf } from './compat-exact.js';
+import { andThen, isUnchecked, NO_OUTPUT, validate, type AnySchema } from './contract.js';
+import { notEncodable } from './errors.js';
+import { box, PARSED_KEY, parsedBox, readsBoxes, readsParsed } from './exact-wire.js';
+import { exactJson, json } from './json.js';
+import { messagePack } from './lone-surrogates.js';
+
+/** Parses a handler's output. May return a promise. @throws TypeError, which callers see as `internal` */
+export function parseOutput(schema: AnySchema, output: unknown): unknown {
+  return schema === NO_OUTPUT ? undefined : andThen(validate(schema, output), valueOf);
+}
+
+/** Converts a parsed output to the form that its caller reads. May return a promise. @throws RequestError */
+export function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCall): unknown {
+  const codec = call.outputCodec ?? messagePack;
+  const isJson = codec === json || codec === exactJson;
+  const isSchemaless = isJson || codec === messagePack;
+  if (isSchemaless && readsParsed(call)) {
+    try {
+      return parsedBox(packTypes(parsed === undefined ? {} : { output: parsed }, isJson));
+    } catch (cause) {
+      throw notEncodable('the codec', cause);
+    }
+  }
+  if (isUnchecked(schema)) return box(parsed, call);
+  const sent = isSchemaless ? withIsoDates(parsed) : parsed;
+  if (call.metadata[PARSED_KEY] === 'plain' || (call.isForeign && !readsBoxes(call))) return box(sent, call);
+  // This client parses the output again. If that fails, it throws `invalid-output` itself, but it could not notice a
+  // transform that is applied twice.
+  return andThen(validate(schema, sent), (again) => {
+    if (again.issues !== undefined || isEqual(again.value, parsed)) return box(sent, call);
+    const remedy = `give its contract parseOutput: 'server', or send ${PARSED_KEY}: plain if it does not parse outputs`;
+    throw new RequestError('invalid-output', `the client would transform the output a second time; ${remedy}`, {
+      outcome: 'unknown',
+    });
+  });
+}
+
+function withIsoDates(value: unknown): unknown {
+  return (mapInstances([value], (instance) => (isDate(instance) ? instance.toJSON() : instance)) ?? [value])[0];
+}

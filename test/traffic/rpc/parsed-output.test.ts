@@ -1,0 +1,134 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { z } from 'zod';
+import { memoryStore } from '../../../src/entries/coordination.js';
+import {
+  defineService,
+  idempotencyKeys,
+  implement,
+  method,
+  rpcServer,
+  type,
+  type RpcServer,
+  type RpcServerOptions,
+  type ServiceOptions,
+} from '../../../src/entries/rpc.js';
+import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
+import { httpHandler } from '../../../src/entries/rpc/http.js';
+import { TRANSPORTS } from './promises/transports.js';
+
+const PARSED = { parseOutput: 'server' } as const;
+const Card = z.object({
+  number: z.string().transform((all) => `*${all.slice(-2)}`),
+  amount: z.number().transform((cents) => cents / 100),
+});
+const [row, card] = [
+  { number: '1234', amount: 250, secret: 'x' },
+  { number: '*34', amount: 2.5 },
+];
+const typed = { at: [new Date(5)], image: Buffer.from('a'), bytes: Uint8Array.of(1) };
+const values = [undefined, null, new Date(1), typed, { 'quorate-exact': [{ output: 1 }, 'parsed'] }];
+const methods = {
+  card: method({ output: Card }),
+  cards: method({ output: Card, stream: 'server' }),
+  date: method({ output: z.coerce.date() }),
+  value: method({ input: type<number>(), output: z.unknown() }),
+  invalid: method({ output: z.number().positive() }),
+  url: method({ output: z.string().transform((text) => new URL(text)) }),
+};
+
+function serve(contract: ServiceOptions, options: Partial<RpcServerOptions> = {}): RpcServer {
+  const shop = implement(defineService('s', methods, contract), {
+    card: () => row,
+    cards: () => [row, row],
+    date: () => 5,
+    value: (index) => values[index],
+    invalid: () => -1,
+    url: () => 'a:b',
+  });
+  return rpcServer({ services: [shop], log() {}, ...options });
+}
+
+async function connect(way: string, server: RpcServer, contract: ServiceOptions = PARSED) {
+  const service = defineService('s', methods, contract);
+  if (way !== 'gRPC') return (await TRANSPORTS[way]!.connect([server], {})).client.service(service);
+  const grpc = await openGrpcServer(server, { listen: { host: '127.0.0.1', port: 0 } });
+  const client = grpcClient({ servers: [grpc.address] });
+  onTestFinished(async () => void (await client.close().then(() => grpc.close())));
+  return client.service(service);
+}
+
+async function post(server: RpcServer, name: string, headers: Record<string, string> = {}): Promise<unknown> {
+  return (await httpHandler(server)(new Request(`http://localhost/s/${name}`, { method: 'POST', headers }))).json();
+}
+
+describe.each(['TCP', 'fetch', 'gRPC'])("`parseOutput: 'server'` over %s", (way) => {
+  it.each<ServiceOptions>([PARSED, { exact: true }, {}])('transforms once if the server has %j', async (contract) => {
+    const client = await connect(way, serve(contract));
+    const cards = [await client.card()];
+    for await (const item of client.cards()) cards.push(item);
+    expect(cards).toEqual([card, card, card]);
+  });
+
+  it('keeps the types of outputs', async () => {
+    const client = await connect(way, serve(PARSED));
+    expect(await Promise.all(values.map((_, index) => client.value(index)))).toStrictEqual(values);
+  });
+
+  it('refuses an invalid output, and a class instance', async () => {
+    const client = await connect(way, serve(PARSED));
+    for (const call of [client.invalid, client.url])
+      await expect(call()).rejects.toMatchObject({ code: 'internal', outcome: 'unknown' });
+  });
+
+  it.each([true, false])('gives a client that parses the right value or an error (exact: %s)', async (exact) => {
+    const client = await connect(way, serve(PARSED), { exact });
+    expect(await client.date()).toEqual(new Date(5));
+    await expect(client.card()).rejects.toMatchObject({ code: 'invalid-output', outcome: 'unknown' });
+    await expect(client.cards().next()).rejects.toMatchObject({ code: 'invalid-output' });
+  });
+});
+
+it('a plain HTTP request gets the parsed output alone', async () => {
+  const headers = { accept: 'application/json', 'timeout-ms': '5000', 'quorate-parsed': 'plain' };
+  expect([await post(serve(PARSED), 'card'), await post(serve(PARSED), 'card', headers)]).toEqual([card, card]);
+});
+
+it('an exact service warns once when it sends an unparsed output', async () => {
+  const log = vi.fn();
+  const server = serve({ exact: true }, { log });
+  for (const name of ['value', 'card', 'card']) await post(server, name);
+  expect(log).toHaveBeenCalledOnce();
+});
+
+describe('a stored idempotency key', () => {
+  const keyed = { metadata: { 'idempotency-key': 'k' } };
+  function openStore() {
+    const store = memoryStore();
+    onTestFinished(() => store.close());
+    return store;
+  }
+
+  it.each<[ServiceOptions, ServiceOptions, unknown]>([
+    [PARSED, PARSED, card],
+    [{}, PARSED, card],
+    [PARSED, {}, 'unavailable'],
+  ])('from a server with %j is replayed by one with %j as %j', async (first, second, expected) => {
+    const middleware = [idempotencyKeys({ store: openStore(), owner: () => 'ann' })];
+    await post(serve(first, { middleware }), 'card', keyed.metadata);
+    const client = await connect('fetch', serve(second, { middleware }));
+    expect(await client.card(undefined, keyed).catch(({ code }: { code: string }) => code)).toEqual(expected);
+  });
+
+  it('keeps the types of its output', async () => {
+    const middleware = [idempotencyKeys({ store: openStore(), owner: () => 'ann' })];
+    const client = await connect('fetch', serve(PARSED, { middleware }));
+    expect([await client.value(3, keyed), await client.value(3, keyed)]).toStrictEqual([typed, typed]);
+  });
+
+  it('causes one warning without `owner`', async () => {
+    const log = vi.fn();
+    const server = serve(PARSED, { log, middleware: [idempotencyKeys({ store: openStore() })] });
+    for (const name of ['card', 'date']) await post(server, name, keyed.metadata);
+    expect(log).toHaveBeenCalledOnce();
+  });
+});
