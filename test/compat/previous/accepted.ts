@@ -292,4 +292,34 @@ export const ACCEPTED: readonly Accepted[] = [
       },
     ],
   },
+  {
+    reason: 'corrected wrong result',
+    change: '`exact: true` warns when it sends values that the schema would hide.',
+    provenBy: {
+      file: 'traffic/rpc/parsed-output.test.ts',
+      name: 'an exact service warns once when it sends an unparsed output',
+    },
+    tests: [
+      {
+        file: 'traffic/rpc/exact.test.ts',
+        name: 'the response of an exact service contains only the declared fields when the schema changes a number',
+        failsWith: 'sent its output without',
+      },
+    ],
+  },
+  {
+    reason: 'corrected wrong result',
+    change: 'Stored idempotency keys warn without `owner`, since a retry may then run twice.',
+    provenBy: {
+      file: 'traffic/rpc/parsed-output.test.ts',
+      name: 'a stored idempotency key causes one warning without `owner`',
+    },
+    tests: [
+      {
+        file: 'traffic/rpc/stored-keys.test.ts',
+        name: "a retry with a renewed token (with a store: true) gets the first call's response even if that call timed out on the client",
+        failsWith: 'has a store but no owner',
+      },
+    ],
+  },
 ];

@@ -82,7 +82,11 @@ describe('the response of an exact service', () => {
       { get: method<AnySchema, AnySchema>({ input: type(), ...(output && { output }) }) },
       { exact: true },
     );
-    const server = rpcServer({ services: [implement(service, { get })], onError: (error) => errors.push(error) });
+    const server = rpcServer({
+      services: [implement(service, { get })],
+      onError: (error) => errors.push(error),
+      log() {},
+    });
     return (
       await httpHandler(server)(new Request('http://localhost/s/get', { method: 'POST' }))
     ).json() as Promise<unknown>;

@@ -127,7 +127,7 @@ describe('a stored idempotency key', () => {
 
   it('causes one warning without `owner`', async () => {
     const log = vi.fn();
-    const server = serve(PARSED, { log, middleware: [idempotencyKeys({ store: openStore() })] });
+    const server = serve({}, { log, middleware: [idempotencyKeys({ store: openStore() })] });
     for (const name of ['card', 'date']) await post(server, name, keyed.metadata);
     expect(log).toHaveBeenCalledOnce();
   });

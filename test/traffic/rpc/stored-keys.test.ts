@@ -33,7 +33,7 @@ async function scene(hasStore = true, inMemory: object = { owner }) {
     sleep(time.clock, ms, signal).then(() => charge(metadata['idempotency-key']));
   const serve = (id: string) => {
     const keys = idempotencyKeys({ clock: time.clock, ttlMs: 600_000, ...(hasStore ? { store } : inMemory) });
-    return time.server(id, implement(bank, { pay: handler }), { middleware: [users, keys], onError() {} });
+    return time.server(id, implement(bank, { pay: handler }), { middleware: [users, keys], onError() {}, log() {} });
   };
   const ids = hasStore ? ['a', 'b'] : ['a'];
   const servers: RpcServer[] = [];
