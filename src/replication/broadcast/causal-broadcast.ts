@@ -9,21 +9,32 @@ import type { Transport } from '../../base/core/transport.js';
 import { ChannelDriver } from '../../io/driver/channel-driver.js';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.js';
 import { emitFailure } from '../../io/driver/node-events.js';
-import { CausalBroadcastMachine, type BroadcastOptions } from './machine.js';
+import type { Member } from '../../io/driver/members.js';
+import { isMemberSource, MemberList } from '../../traffic/balancer/members/member-list.js';
+import { PeerWaits } from '../../traffic/balancer/members/peer-waits.js';
+import type { Endpoint } from '../../traffic/health/endpoint.js';
+import { ChangingGroupMachine, type GroupCommand } from './changing-group.js';
+import { MAX_KEPT, type BroadcastOptions } from './machine.js';
 import { parseMessage, type BroadcastMessage } from './messages.js';
-import { initialState, type BroadcastCommand, type BroadcastOutput, type BroadcastState } from './state.js';
+import { initialState, type BroadcastOutput, type BroadcastState } from './state.js';
 
 /** Options of a {@link CausalBroadcast}. */
 export interface CausalBroadcastOptions extends BroadcastOptions, ReportOptions {
   /** Carries the messages. Stays open when the broadcast is closed. */
   readonly transport: Pick<Transport, 'channel' | 'id'>;
-  /** The ids of all members. The list may include this member. See {@link CausalBroadcast.setMembers}. */
-  readonly members: Iterable<NodeId>;
+  /**
+   * The ids of all members, with or without this member; or a source, such as a registry, that yields them on each
+   * change. A source's id of the form `host:port` or a URL is dialed. See also {@link CausalBroadcast.setMembers}.
+   */
+  readonly members: Iterable<NodeId> | AsyncIterable<readonly NodeId[] | readonly Endpoint[]>;
   /** The channel of the transport, the same on all members. @defaultValue `'causal-broadcast'` */
   readonly channelName?: string;
   /** @defaultValue `systemClock`: the clock of the platform */
   readonly clock?: Clock;
 }
+
+/** How long `close` waits for all peers. After that one confirmation is enough, since peers relay values. */
+const CONFIRM_ALL_MS = 500;
 
 const OPTION_KEYS = 'transport members channelName clock exchangeEveryMs giveUpAfterMs maxKept onError log';
 
@@ -47,15 +58,24 @@ export interface CausalBroadcastEvents {
 
 /**
  * Sends values to all members of a group in causal order: no member gets a reply before the value that it replies to.
- * Runs a {@link CausalBroadcastMachine} on a transport.
+ * Runs a `CausalBroadcastMachine` on a transport.
  *
  * Concurrent values may arrive in a different order at each member; for one total order, use `quorate/raft`. Suits
  * groups of a few dozen members: each value goes directly to every member, and carries one number per member. Nothing
  * is stored.
  */
 export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
-  readonly #driver: ChannelDriver<BroadcastMessage, BroadcastCommand, BroadcastOutput, never, BroadcastState>;
+  readonly #driver: ChannelDriver<BroadcastMessage, GroupCommand, BroadcastOutput, never, BroadcastState>;
   readonly #report: Report;
+  readonly #machine: ChangingGroupMachine;
+  readonly #members: MemberList;
+  readonly #waits: PeerWaits;
+  readonly #clock: Clock;
+  /** The values that wait for the first member list. */
+  readonly #unsent: unknown[] = [];
+  readonly #maxUnsent: number;
+  #sentCount = 0;
+  #closed: Promise<void> | undefined;
   /** The sequence number of the last local value that was reported as too large. */
   #lastTooLarge = 0;
 
@@ -71,12 +91,16 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     const checkedClock = checkClock(clock ?? systemClock);
-    const ids = checkMembers(members);
+    const listed = isMemberSource(members) ? [] : checkMembers(members);
     // Sequence numbers start at the current time in microseconds, which also serves as the incarnation number. So a
     // restarted process never reuses a sequence number, unless it sent a million values a second.
     const state = initialState(transport.id, Math.max(0, Math.floor(checkedClock.wall() * 1000)));
+    this.#clock = checkedClock;
+    this.#waits = new PeerWaits(checkedClock);
+    this.#machine = new ChangingGroupMachine(options, state, () => this.#waits.wake());
+    this.#maxUnsent = options.maxKept ?? MAX_KEPT;
     this.#driver = new ChannelDriver({
-      machine: new CausalBroadcastMachine(options, state),
+      machine: this.#machine,
       clock: checkedClock,
       channel: transport.channel(channelName),
       parse: parseMessage,
@@ -86,10 +110,22 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
         if (reason === 'too-large' && message.type === 'value' && message.sender === transport.id)
           this.#reportTooLarge(to, message.number);
       },
-      ended: () => {},
+      ended: () => {
+        this.#waits.end();
+        this.#members.close();
+      },
       failed: () => this.#fail(resolveOnError(options)),
     });
-    this.#driver.command({ type: 'members', members: ids });
+    this.#members = new MemberList({
+      id: transport.id,
+      transport: isMemberSource(members) && 'setAddress' in transport ? (transport as Transport) : null,
+      onChange: (peers) => {
+        this.#driver.command({ type: 'members', members: peers });
+        for (const value of this.#unsent.splice(0)) this.#driver.command({ type: 'send', value });
+      },
+    });
+    if (isMemberSource(members)) this.#members.follow(members, options);
+    else this.#members.set(listed);
   }
 
   /**
@@ -97,29 +133,56 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
    * afterwards. Returns at once. A value that does not fit into a message is lost, and reported as `too-large`.
    *
    * @throws ClosedError once closed
+   * @throws QuorateError with code `overloaded` if `maxKept` values already wait for the first list of a source
    */
   send(value: unknown): void {
     this.#driver.requireOpen();
-    this.#driver.command({ type: 'send', value });
+    if (this.#unsent.length >= this.#maxUnsent)
+      throw new QuorateError(
+        'overloaded',
+        'members has yielded no list yet; check service discovery, or raise maxKept',
+      );
+    this.#sentCount++;
+    if (this.#members.isKnown) this.#driver.command({ type: 'send', value });
+    else this.#unsent.push(value);
   }
 
   /**
-   * Replaces the list of members. New members get the values sent after this call. Make the same change on all members:
-   * a member that is removed only here still waits for this member's values.
+   * Replaces the list of members. New members get the values sent after this call. Make the same change on all members.
+   * A removed member still takes part while it sends values, so that it can drain.
    *
    * @throws InvalidOptionError for an invalid member id; ClosedError once the broadcast is closed
    */
   setMembers(members: Iterable<NodeId>): void {
     this.#driver.requireOpen();
-    this.#driver.command({ type: 'members', members: checkMembers(members) });
+    this.#members.set(checkMembers(members));
   }
 
   /**
-   * Closes the broadcast once all values have been sent. If a value is lost in transit, another member that has it
-   * passes it on. Closing twice is harmless.
+   * Closes the broadcast once another member has confirmed all values sent here. It waits up to three seconds for that,
+   * and then reports `unreachable`. Closing twice is harmless.
    */
   async close(): Promise<void> {
+    await (this.#closed ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    const startedAt = this.#clock.now();
+    const exchange = (): void => this.#driver.command({ type: 'exchange' });
+    const isConfirmed = (): boolean => {
+      const { confirmations } = this.#machine;
+      if (this.#machine.sentCount < this.#sentCount) return false;
+      if (!confirmations.includes(false)) return true;
+      return confirmations.includes(true) && this.#clock.now() - startedAt >= CONFIRM_ALL_MS;
+    };
+    exchange(); // confirms the values of peers, which may be closing too
     await this.#driver.taken();
+    if (!isConfirmed()) {
+      const hasWaited = await this.#waits.briefly(isConfirmed, exchange);
+      if (hasWaited && !isConfirmed() && this.#driver.over === null) this.#report(unconfirmedError());
+      exchange();
+      await this.#driver.taken();
+    }
     this.#driver.close();
   }
 
@@ -155,9 +218,17 @@ function lostError(sender: NodeId, count: number): QuorateError {
   return new QuorateError('values-lost', `${count} values of ${sender} will not arrive; ${remedy}`);
 }
 
-function checkMembers(members: Iterable<NodeId>): readonly NodeId[] {
+function unconfirmedError(): QuorateError {
+  const problem = 'the broadcast closed with values that no other member has confirmed, so they may be lost';
+  return new QuorateError(
+    'unreachable',
+    `${problem}; check that the others list this member, and close its transport last`,
+  );
+}
+
+function checkMembers(members: Iterable<NodeId>): readonly Member[] {
   const ids = checkList('members', members, 'ids of nodes');
-  return ids.map((id) => checkNodeId('members', id));
+  return ids.map((id) => ({ id: checkNodeId('members', id), address: null }));
 }
 
 /** Further methods inherited from `Emitter`. */

@@ -11,6 +11,11 @@ import { checkNumber, checkOptions } from '../../base/core/options.js';
 import type { BroadcastMessage, BroadcastMissing, BroadcastSeen, BroadcastValue } from './messages.js';
 import type { BroadcastCommand, BroadcastOutput, BroadcastState } from './state.js';
 
+/** The default of `giveUpAfterMs`. */
+export const GIVE_UP_AFTER_MS = 10_000;
+/** The default of `maxKept`. */
+export const MAX_KEPT = 1000;
+
 /** The maximum number of values resent per request. A member that lacks more asks again. */
 const MAX_RESENT = 100;
 
@@ -69,7 +74,11 @@ export class CausalBroadcastMachine extends BaseMachine<
   /** @throws InvalidOptionError */
   constructor(options: BroadcastOptions, state: BroadcastState) {
     super(state);
-    const { exchangeEveryMs = 200, giveUpAfterMs = 10_000, maxKept = 1000 } = checkOptions('options', options);
+    const {
+      exchangeEveryMs = 200,
+      giveUpAfterMs = GIVE_UP_AFTER_MS,
+      maxKept = MAX_KEPT,
+    } = checkOptions('options', options);
     this.#options = {
       exchangeEveryMs: checkNumber('exchangeEveryMs', exchangeEveryMs, { min: 1, integer: false }),
       giveUpAfterMs: checkNumber('giveUpAfterMs', giveUpAfterMs, { min: exchangeEveryMs, integer: false }),

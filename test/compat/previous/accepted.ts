@@ -31,6 +31,17 @@ export type Accepted = { readonly change: string; readonly tests: readonly Accep
 /** A failure that fits none of the reasons is a break: fix the source. */
 export const ACCEPTED: readonly Accepted[] = [
   {
+    reason: 'accepts more',
+    change: 'A CRDT replica becomes ready before its peers list it.',
+    tests: [
+      {
+        file: 'replication/merge/garbage-collection.test.ts',
+        name: 'new replicas are not ready until the existing replica lists them as members',
+        failsWith: 'expected undefined to match object',
+      },
+    ],
+  },
+  {
     reason: 'corrected wrong result',
     change: 'A record with the same given id, key and data is dropped even after two minutes.',
     provenBy: {

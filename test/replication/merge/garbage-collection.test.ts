@@ -89,13 +89,12 @@ it('a deleted counter leaves no entries from running or closed writers', async (
   expect(group.all.map((replica) => replica.status().entries)).toEqual([0, 0]);
 });
 
-it('new replicas are not ready until the existing replica lists them as members', async () => {
+it('new replicas get the values and are ready before the existing replica lists them', async () => {
   const group = new DurableGroup();
-  await (await group.start('a', ['a'])).ready();
+  (await group.start('a', ['a'])).data.tags.add('old');
   const [x] = [await group.start('x', [...'axy']), await group.start('y', [...'axy'])];
-  expect(await group.settled(x.ready().catch((error: unknown) => error))).toMatchObject({ code: 'timeout' });
-  group.setMembers([...'axy']);
   await group.settled(x.ready());
+  expect(x.data.tags.has('old')).toBe(true);
 });
 
 describe('a session', () => {

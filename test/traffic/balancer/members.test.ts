@@ -1,49 +1,99 @@
-import { describe, expect, it } from 'vitest';
-import type { Lease } from 'quorate/balancer';
-import { Members, UncountedMember, type Member } from '../../../src/traffic/balancer/members.js';
+import { expect, it } from 'vitest';
+import { FleetCache } from 'quorate/cache/fleet';
+import { CausalBroadcast } from 'quorate/clock/broadcast';
+import { set } from 'quorate/merge';
+import { openMergeReplica } from 'quorate/merge/replica';
+import { VirtualClock } from 'quorate/testing';
+import { MemoryNetwork } from 'quorate/transport/memory';
 
-/** Always picks the first node, and counts the calls to the `changed` hook. */
-class Counting extends Members<UncountedMember> {
-  changes = 0;
+const shape = { tags: set<string>() };
 
-  pick(): Lease {
-    return this.active()[0]!.lease();
+function setUp() {
+  const [clock, network] = [new VirtualClock(0, 1.8e12), new MemoryNetwork()];
+  const errors: unknown[] = [];
+  const optionsOf = (id: string) => ({
+    transport: network.transport(id),
+    clock,
+    onError: (error: unknown) => void errors.push(error),
+  });
+  async function* listAfter(ms: number, ids: string): AsyncGenerator<string[]> {
+    await new Promise<void>((resolve) => clock.after(ms, resolve));
+    yield [...ids];
   }
-
-  protected member(node: string, order: number): UncountedMember {
-    return new UncountedMember(node, order);
-  }
-
-  protected override changed(_active: readonly Member[]): void {
-    this.changes++;
-  }
+  const settle = async <T>(promise: Promise<T>) => (await Promise.all([promise, clock.run(6000)]))[0];
+  const join = (id: string, members: string | AsyncIterable<string[]>) => {
+    const got: unknown[] = [];
+    const node = new CausalBroadcast({
+      ...optionsOf(id),
+      members: typeof members === 'string' ? [...members] : members,
+    });
+    return Object.assign(
+      node.on('value', (value) => void got.push(value)),
+      { got },
+    );
+  };
+  return { clock, network, errors, optionsOf, listAfter, settle, join };
 }
 
-describe('the base class of strategies', () => {
-  it('calls `changed` once on the next pick, and only if the nodes really changed', () => {
-    const balancer = new Counting();
-    balancer.add('a');
-    balancer.add('b', 2);
-    expect(balancer.changes).toBe(0);
-    balancer.pick();
-    balancer.pick();
-    expect(balancer.changes).toBe(1);
-    balancer.add('a');
-    balancer.add('b', 2);
-    balancer.setAvailable('a', true);
-    balancer.setAvailable('nobody', false);
-    balancer.remove('nobody');
-    balancer.pick();
-    expect(balancer.changes).toBe(1);
-    for (const change of [
-      () => balancer.add('b', 3),
-      () => balancer.setAvailable('b', false),
-      () => balancer.remove('b'),
-    ]) {
-      change();
-      const { changes } = balancer;
-      balancer.pick();
-      expect(balancer.changes).toBe(changes + 1);
-    }
-  });
+it.each(['a', ''])('a replica is ready after its first list "%s", with the values of those members', async (ids) => {
+  const { optionsOf, listAfter, settle, errors } = setUp();
+  (await openMergeReplica({ ...optionsOf('a'), shape, members: {} })).data.tags.add('x');
+  const b = await openMergeReplica({ ...optionsOf('b'), shape, members: listAfter(1000, ids) });
+  expect([await settle(b.ready().then(() => b.data.tags.has('x'))), errors]).toEqual([ids === 'a', []]);
+});
+
+it.each([500, 2500, 60_000])('a job whose list takes %i ms delivers its changes, or reports the loss', async (ms) => {
+  const { optionsOf, listAfter, settle, errors, join } = setUp();
+  const [a, b, listener] = [optionsOf('a'), optionsOf('b'), join('x', 'xy')];
+  const cache = new FleetCache({ ...a, members: ['a'], load: () => 1 });
+  const replica = await openMergeReplica({ ...a, shape, members: { b: null } });
+  await cache.fetch('key');
+  const deleter = new FleetCache({ ...b, members: listAfter(ms, 'a'), load: () => 1 });
+  const writer = await openMergeReplica({ ...b, shape, members: listAfter(ms, 'a') });
+  const sender = join('y', listAfter(ms, 'xy'));
+  writer.data.tags.add('x');
+  sender.send('x');
+  await settle(Promise.all([deleter.delete('key'), deleter.close(), writer.close(), sender.close()]));
+  const arrived = [cache.status().own.entries === 0, replica.data.tags.has('x'), listener.got.includes('x')];
+  expect(arrived).toEqual(Array(3).fill(ms < 3000));
+  expect(errors).toMatchObject(Array(ms < 3000 ? 0 : 3).fill({ code: 'unreachable' }));
+});
+
+it('a broadcast holds at most `maxKept` values for its first list', () => {
+  const { listAfter, join } = setUp();
+  const a = join('a', listAfter(1, 'ab'));
+  for (let n = 0; n < 1000; n++) a.send(n);
+  expect(() => a.send(0)).toThrow(expect.objectContaining({ code: 'overloaded' }));
+});
+
+it('a broadcast delivers the question of a member that it does not list yet before the reply', async () => {
+  const { clock, join } = setUp();
+  const [a, b] = [join('a', 'abc'), join('b', 'ab')];
+  a.on('value', () => a.send('reply'));
+  await clock.run(1000);
+  join('c', 'abc').send('question');
+  await clock.run(1000);
+  expect(b.got).toEqual(['question', 'reply']);
+});
+
+it("a broadcast relays a draining member's question before the reply, and drops the member once it is idle", async () => {
+  const { clock, network, join } = setUp();
+  const [a, b, c] = [join('a', 'abc'), join('b', 'abc'), join('c', 'abc')];
+  a.on('value', () => a.send('reply'));
+  await clock.run(1000);
+  for (const node of [a, b]) node.setMembers(['a', 'b']);
+  network.disconnect('b', 'c');
+  c.send('question');
+  await clock.run(21_000);
+  a.send('later');
+  await clock.run(1000);
+  expect([b.got, c.got]).toEqual([['question', 'reply', 'later'], ['reply']]);
+});
+
+it('a broadcast ignores a process that no member has listed', async () => {
+  const { settle, join, errors } = setUp();
+  const [a, x] = [join('a', 'a'), join('x', 'ax')];
+  x.send(1);
+  await settle(x.close());
+  expect([a.got, errors]).toMatchObject([[], [{ code: 'unreachable' }]]);
 });

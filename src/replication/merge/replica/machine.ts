@@ -158,19 +158,30 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   }
 
   protected override onMessage(from: NodeId, message: MergeMessage, now: number): void {
-    if (!this.#state.peers.includes(from) && !this.#formerPeers.has(from)) {
-      // The sender is not in the peer list. If it is starting, send it an empty request as a sign of life, so that it
-      // waits to be listed instead of assuming that it is alone.
-      if (message.type === 'compare' && message.phase === 'starting')
-        this.#sendStatement(from, { type: 'ask', events: encodeContext(emptyContext()) });
-      return;
-    }
     try {
-      if (this.#isCurrent(from, message)) this.#handle(from, message, now);
+      if (!this.#state.peers.includes(from) && !this.#formerPeers.has(from)) this.#answerUnlisted(from, message);
+      else if (this.#isCurrent(from, message)) this.#handle(from, message, now);
     } catch (error) {
       if (!isQuorateError(error, 'malformed')) throw error;
       this.outputAtOnce({ type: 'malformed' });
     }
+  }
+
+  /**
+   * Lets a starting replica read the values, since discovery may list it only once it is ready. Its own changes are
+   * accepted once it is listed.
+   */
+  #answerUnlisted(from: NodeId, message: MergeMessage): void {
+    if (message.phase !== 'starting') return;
+    if (message.type === 'fetch') return this.#sendPart(from, message);
+    if (message.type !== 'compare') return;
+    if (message.wantsReply) return this.#comparisons.begin(from);
+    // An empty request is a sign of life, so that the sender does not assume that it is alone.
+    this.#sendStatement(from, { type: 'ask', events: encodeContext(emptyContext()) });
+  }
+
+  #sendPart(to: NodeId, { context, next }: MergeMessage & { readonly type: 'fetch' }): void {
+    this.#sendStatement(to, { type: 'part', ...this.#outgoing.partFor(to, decodeContext(context), next) });
   }
 
   /**
@@ -226,10 +237,8 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
         return this.#comparisons.answerRanges(from, message.ranges);
       case 'ask':
         return this.#deltas.answer(from, decodeContext(message.events));
-      case 'fetch': {
-        const part = this.#outgoing.partFor(from, decodeContext(message.context), message.next);
-        return this.#sendStatement(from, { type: 'part', ...part });
-      }
+      case 'fetch':
+        return this.#sendPart(from, message);
       case 'part':
         return this.#catchUp.onPart(from, message, now);
     }

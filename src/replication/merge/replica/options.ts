@@ -9,6 +9,8 @@ import { checkMethods } from '../../../io/driver/check-methods.js';
 import { checkGroup, maxPayloadBytes } from '../../../io/driver/group.js';
 import type { Member } from '../../../io/driver/members.js';
 import type { NodeOptions } from '../../../io/driver/node-options.js';
+import { isMemberSource, type MemberSource } from '../../../traffic/balancer/members/member-list.js';
+import type { Endpoint } from '../../../traffic/health/endpoint.js';
 import type { MergeShape } from '../state.js';
 
 /**
@@ -20,8 +22,11 @@ export type MergePeers = Readonly<Record<NodeId, string | null>>;
 export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<NodeOptions, 'transport'>, ReportOptions {
   /** The type of each value, by name. A replica whose shape has more values can join running replicas. */
   readonly shape: Shape;
-  /** All replicas that share the values. The list may include this replica. */
-  readonly members: MergePeers;
+  /**
+   * All replicas that share the values, with or without this replica: their addresses by id, or a source, such as a
+   * registry, that yields all ids on each change. A source's id of the form `host:port` or a URL is dialed.
+   */
+  readonly members: MergePeers | AsyncIterable<readonly NodeId[] | readonly Endpoint[]>;
   /**
    * A journal that stores the values across restarts. It stays open when the replica closes.
    * @defaultValue none: after a restart, the replica gets the values from the other replicas
@@ -55,7 +60,7 @@ export interface ResolvedMergeOptions<Shape extends MergeShape> extends ReportOp
   readonly shape: Shape;
   readonly transport: Transport;
   readonly channel: Channel;
-  readonly peers: readonly Member[];
+  readonly peers: readonly Member[] | MemberSource;
   readonly journal: Journal | null;
   readonly group: string;
   readonly clock: Clock;
@@ -84,7 +89,7 @@ export function resolveMergeOptions<Shape extends MergeShape>(
     shape: options.shape,
     transport,
     channel,
-    peers: checkPeers(members, transport.id),
+    peers: isMemberSource(members) ? members : checkPeers(members, transport.id),
     journal: journal ?? null,
     group,
     clock: checkClock(options.clock),

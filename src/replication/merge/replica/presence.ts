@@ -5,8 +5,7 @@
 import { copyContext, newestCount, type CausalContext } from '../../../base/clock/context.js';
 import type { Clock } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import { systemClock } from '../../../base/core/system.js';
-import { deferred, waitAtMost } from '../../../base/waiting/index.js';
+import { PeerWaits } from '../../../traffic/balancer/members/peer-waits.js';
 import { isEmpty, without } from '../events.js';
 import type { MergeStore } from '../store.js';
 import type { MergePhase } from './messages.js';
@@ -16,18 +15,6 @@ import type { MergePhase } from './messages.js';
  * other starting peers.
  */
 const COLD_START_MS = 5000;
-
-/** How long `close` waits for a peer to confirm that it has this replica's changes. */
-const HAND_OVER_MS = 3000;
-
-/** How often a waiting replica asks its peers again. */
-const ASK_EVERY_MS = 250;
-
-/**
- * If the injected clock does not advance for this much real time, it is taken for a paused test clock, and `close`
- * stops waiting.
- */
-const PAUSED_CLOCK_MS = 50;
 
 /** Decides when a starting replica has the group's values, and when a closing one has handed over its own. */
 export class JoinLeaveTracker {
@@ -39,8 +26,9 @@ export class JoinLeaveTracker {
   readonly #startingPeers = new Set<NodeId>();
   /** Peers that are closing or unreachable. */
   readonly #unavailablePeers = new Set<NodeId>();
-  readonly #waiting = new Set<() => void>();
-  #peers: readonly NodeId[] = [];
+  readonly #waits: PeerWaits;
+  /** `null` until the first list arrives. */
+  #peers: readonly NodeId[] | null = null;
   /**
    * The start of the cold-start timeout. Reset by each message from a peer whose values this replica has not received
    * yet.
@@ -48,7 +36,6 @@ export class JoinLeaveTracker {
   #quietSince = 0;
   #askedAt = -Infinity;
   #isReady = false;
-  #isEnded = false;
   /** The newest event of this incarnation that a peer has confirmed. */
   #confirmedCount = 0;
   /** The latest range of this incarnation's events that changed no value. */
@@ -60,6 +47,7 @@ export class JoinLeaveTracker {
     this.#store = store;
     this.#incarnation = incarnation;
     this.#clock = clock;
+    this.#waits = new PeerWaits(clock);
     this.#isRestored = !isEmpty(store.context);
   }
 
@@ -79,10 +67,11 @@ export class JoinLeaveTracker {
   }
 
   setPeers(peers: readonly NodeId[]): void {
+    if (this.#peers === null) this.#quietSince = this.#clock.now();
     this.#peers = peers;
     for (const ids of [this.#startingPeers, this.#unavailablePeers])
       for (const id of ids) if (!peers.includes(id)) ids.delete(id);
-    this.#wake();
+    this.#waits.wake();
   }
 
   onMessage(peer: NodeId, phase: MergePhase | undefined): void {
@@ -93,7 +82,7 @@ export class JoinLeaveTracker {
 
   onPeerLost(peer: NodeId): void {
     this.#unavailablePeers.add(peer);
-    this.#wake();
+    this.#waits.wake();
   }
 
   /** Records that a peer has these events. @param isCaughtUp - whether this replica has all of the peer's events */
@@ -102,7 +91,7 @@ export class JoinLeaveTracker {
     if (this.#unconfirmed !== null && phase !== 'closing') this.#unconfirmed = without(this.#unconfirmed, events);
     if (isCaughtUp && phase === 'starting') this.#startingPeers.add(peer);
     else if (isCaughtUp) this.#isReady = true;
-    this.#wake();
+    this.#waits.wake();
   }
 
   /**
@@ -117,55 +106,33 @@ export class JoinLeaveTracker {
 
   /** Ends all waits. */
   end(): void {
-    this.#isEnded = true;
-    this.#wake();
+    this.#waits.end();
   }
 
   ready(askPeers: () => void, signal: AbortSignal): Promise<void> {
     // Restart the cold-start timeout if no request was sent recently: peers that were not asked had no reason to
     // answer.
     if (this.#clock.now() - this.#askedAt > COLD_START_MS / 2) this.#quietSince = this.#clock.now();
-    return this.#pollUntil(() => (this.#isReady ||= this.#checkReady() || this.#isColdStart()), askPeers, signal);
+    const ask = (): void => {
+      this.#askedAt = this.#clock.now();
+      askPeers();
+    };
+    return this.#waits.until(() => (this.#isReady ||= this.#checkReady() || this.#isColdStart()), ask, signal);
   }
 
   /** Waits for a peer to confirm all values. Returns `false` if it could not wait. */
-  async handOver(askPeers: () => void): Promise<boolean> {
-    const clock = this.#clock;
-    const deadline = clock.now() + HAND_OVER_MS;
+  handOver(askPeers: () => void): Promise<boolean> {
     this.#unconfirmed = copyContext(this.#store.context);
-    const isAlone = (): boolean => this.#peers.every((peer) => this.#unavailablePeers.has(peer));
-    const isDone = (): boolean =>
-      isEmpty(this.#unconfirmed!) || (this.isShared && isAlone()) || clock.now() >= deadline;
-    const done = this.#pollUntil(isDone, askPeers).then(() => true);
-    // Compatibility: tests await `close()` without advancing their virtual clock.
-    for (let before = -Infinity; clock.now() > before;) {
-      before = clock.now();
-      if (await waitAtMost({ clock: systemClock, timeoutMs: PAUSED_CLOCK_MS }, done)) return true;
-    }
-    return false;
+    const isAlone = (): boolean => (this.#peers ?? []).every((peer) => this.#unavailablePeers.has(peer));
+    return this.#waits.briefly(() => isEmpty(this.#unconfirmed!) || (this.isShared && isAlone()), askPeers);
   }
 
   #checkReady(): boolean {
-    return (this.#isReady ||= this.#peers.every((peer) => this.#startingPeers.has(peer)));
+    return (this.#isReady ||= this.#peers !== null && this.#peers.every((peer) => this.#startingPeers.has(peer)));
   }
 
   #isColdStart(): boolean {
+    if (this.#peers === null) return false;
     return (this.#isRestored || this.#startingPeers.size > 0) && this.#clock.now() - this.#quietSince >= COLD_START_MS;
-  }
-
-  async #pollUntil(isDone: () => boolean, askPeers: () => void, signal?: AbortSignal): Promise<void> {
-    while (!this.#isEnded && !isDone()) {
-      const done = deferred();
-      const check = (): void => void ((this.#isEnded || isDone()) && done.resolve());
-      this.#waiting.add(check);
-      this.#askedAt = this.#clock.now();
-      askPeers();
-      const limit = { clock: this.#clock, timeoutMs: ASK_EVERY_MS, signal };
-      await waitAtMost(limit, done.promise).finally(() => this.#waiting.delete(check));
-    }
-  }
-
-  #wake(): void {
-    for (const check of this.#waiting) check();
   }
 }

@@ -11,10 +11,10 @@ import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-drive
 import { reporter, createWarnOnce, type Report } from '../../../base/core/report.js';
 import { inMicrotask } from '../../../base/core/microtask.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
-import { MemberAddresses } from '../../../io/driver/member-addresses.js';
 import { emitFailure } from '../../../io/driver/node-events.js';
 import { RecordCheckpoints, recordChunks } from '../../../io/driver/record-checkpoints.js';
 import { replayGroup } from '../../../io/driver/replay-group.js';
+import { isMemberSource, MemberList } from '../../../traffic/balancer/members/member-list.js';
 import { isEmpty } from '../events.js';
 import { MergeState, type MergedData, type MergeShape } from '../state.js';
 import type { MergeStore } from '../store.js';
@@ -113,7 +113,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #reportError: Report;
   readonly #store: MergeStore;
   readonly #driver: ChannelDriver<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState>;
-  readonly #addresses: MemberAddresses;
+  readonly #members: MemberList;
   readonly #state: MergeMachineState;
   readonly #counterTombstones: CounterMarks;
   readonly #joinLeave: JoinLeaveTracker;
@@ -121,7 +121,6 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #forgottenRuns: ForgottenRuns;
   readonly #checkClock: (() => unknown) | undefined;
   readonly #listeners = new Set<() => void>();
-  #peers: readonly NodeId[] = [];
   #flushes: Deferred[] = [];
   /** Peers to which a change could not be sent, and which have not fetched changes since. */
   readonly #laggingPeers = new Set<NodeId>();
@@ -180,15 +179,18 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
         for (const { reject } of this.#flushes) reject(reason);
         this.#flushes = [];
         this.#joinLeave.end();
+        this.#members.close();
       },
       failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError),
     });
-    this.#addresses = new MemberAddresses(transport);
-    this.#setPeers(options);
+    this.#members = new MemberList({ id: transport.id, transport, onChange: (peers) => this.#setPeers(peers) });
+    if (isMemberSource(options.peers)) this.#members.follow(options.peers, options);
+    else this.#members.set(options.peers);
   }
 
   /**
    * Resolves once this replica has all values of one running peer. Await it before serving requests.
+   * If `members` is a source, it first waits for a list. The peers need not list this replica yet.
    *
    * If the whole group is starting, it resolves once it has the values of all peers. If some stay silent for five
    * seconds, its journal's values or those of one starting peer are enough.
@@ -210,25 +212,22 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   }
 
   /**
-   * Replaces the list of replicas, for example from service discovery. A removed replica's writes are kept, its later
+   * Replaces the list of replicas, until a source yields its next list. A removed replica's writes are kept, its later
    * changes are still accepted, and it may return at any time.
    *
    * @throws InvalidOptionError
    */
   setMembers(members: MergePeers): void {
     this.#driver.requireOpen();
-    this.#setPeers({ peers: checkPeers(members, this.#options.transport.id) });
+    this.#members.set(checkPeers(members, this.#options.transport.id));
   }
 
-  #setPeers({ peers }: Pick<ResolvedMergeOptions<Shape>, 'peers'>): void {
-    this.#peers = peers.map(({ id }) => id);
-    for (const id of this.#laggingPeers) if (!this.#peers.includes(id)) this.#laggingPeers.delete(id);
-    this.#addresses.keep(this.#peers);
-    this.#addresses.add(peers);
-    for (const id of this.#peers) this.#unlisted.delete(id);
-    this.#joinLeave.setPeers(this.#peers);
-    this.#forgottenRuns.setPeers(this.#peers);
-    this.#driver.command({ type: 'peers', peers: this.#peers });
+  #setPeers(peers: readonly NodeId[]): void {
+    for (const id of this.#laggingPeers) if (!peers.includes(id)) this.#laggingPeers.delete(id);
+    for (const id of peers) this.#unlisted.delete(id);
+    this.#joinLeave.setPeers(peers);
+    this.#forgottenRuns.setPeers(peers);
+    this.#driver.command({ type: 'peers', peers });
   }
 
   /**
@@ -240,7 +239,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly positions: (shards?: readonly string[]) => Record<string, { epoch: number; index: number }> = (
     shards = [],
     needed = {},
-  ) => this.#positions.positionsFor(shards, needed, this.#isOpen);
+  ) => this.#positions.positionsFor(shards, this.#members.isKnown ? needed : {}, this.#isOpen);
 
   /**
    * Whether sessions can drop a shard from their tokens; used by `SessionReplica`. Each shard of `positions` stands for
@@ -262,7 +261,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     const { status } = this.#driver;
     return {
       id: this.#options.transport.id,
-      peers: this.#peers,
+      peers: this.#members.peers,
       entries: this.#store.size,
       droppedTransfers: this.#droppedTransfers,
       ...status,
@@ -298,18 +297,19 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     // Ignore a failed flush: either the replica is already closed, or the error was emitted as a `failed` event.
     const flush = (): Promise<void> => this.flush().catch(() => {});
     await flush();
-    const hasPeers = this.#peers.length > 0;
+    const hasPeers = !this.#members.isKnown || this.#members.peers.length > 0;
     const hasWaited = hasPeers && (await this.#joinLeave.handOver(() => this.#driver.command({ type: 'leave' })));
     if (hasWaited) {
       this.#driver.command({ type: 'leave' }); // confirms what peers have sent meanwhile
       await flush();
     }
     const isUnshared =
-      hasPeers && !this.#joinLeave.isShared && (hasWaited || this.#peers.every((id) => this.#laggingPeers.has(id)));
+      hasPeers &&
+      !this.#joinLeave.isShared &&
+      (hasWaited || this.#members.peers.every((id) => this.#laggingPeers.has(id)));
     if (isUnshared && this.#options.journal === null) this.#report(unsharedError(this.#options.transport.id));
     this.#laggingPeers.clear();
     this.#driver.close();
-    this.#addresses.close();
   }
 
   /** Calls {@link close}, for `await using`. */
@@ -357,7 +357,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   #onReceived(from: NodeId, message: MergeMessage): void {
     if (message.type === 'fetch' || message.type === 'ask') this.#laggingPeers.delete(from);
-    if (this.#peers.includes(from)) this.#joinLeave.onMessage(from, message.phase);
+    if (this.#members.peers.includes(from)) this.#joinLeave.onMessage(from, message.phase);
     else if (message.type === 'compare') this.#trackUnlisted(from, message.run);
   }
 
@@ -389,7 +389,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       case 'flushed':
         return this.#flushes.shift()!.resolve();
       case 'reported':
-        if (this.#forgottenRuns.recordReport(output.peer, output.answered, this.#peers)) this.#notifyListeners();
+        if (this.#forgottenRuns.recordReport(output.peer, output.answered, this.#members.peers))
+          this.#notifyListeners();
         return;
       case 'compared':
         return this.#joinLeave.onCompared(output.peer, output.phase, output.events, output.isCaughtUp);

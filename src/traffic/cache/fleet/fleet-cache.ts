@@ -16,16 +16,16 @@ import {
   pickOptions,
 } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { resolveOnError, reporter, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { HashRing } from '../../../base/hashing/ring.js';
 import { deferred, onAbort } from '../../../base/waiting/index.js';
-import { MemberAddresses } from '../../../io/driver/member-addresses.js';
 import { checkMember, type Member } from '../../../io/driver/members.js';
 import { ChannelRequests } from '../../../io/requests/request.js';
 import type { RequestContext } from '../../../io/requests/serve.js';
-import { followEndpoints, sourceReporter } from '../../balancer/endpoints/follow-endpoints.js';
+import { isMemberSource, MemberList } from '../../balancer/members/member-list.js';
+import { PeerWaits } from '../../balancer/members/peer-waits.js';
 import type { Endpoint } from '../../health/endpoint.js';
 import { Cache } from '../cache.js';
 import {
@@ -94,8 +94,6 @@ export interface FleetCacheStatus {
 
 /** How long a member may be unreachable before a process warning is emitted. */
 const RESTART_GRACE_MS = 10_000;
-/** Matches a member id that is also an address: `host:port`, or a URL. */
-const ADDRESS = /:\d+$|:\/\//;
 /** A request to delete (`forget`) no keys. It serves as a ping, since members of all versions answer it. */
 const PING = { type: 'forget', keys: [] };
 
@@ -115,20 +113,26 @@ export class FleetCache<Value> implements AsyncDisposable {
   readonly #hot: HotCache<Value>;
   readonly #options: CacheOptions<string, Value>;
   readonly #requests: ChannelRequests;
-  readonly #transport: Transport;
-  readonly #addresses: MemberAddresses;
+  readonly #members: MemberList;
+  readonly #waits: PeerWaits;
+  readonly #ownerTimeoutMs: number;
   /** How often a slow owner is pinged; `null` if `ownerTimeoutMs` limits the whole wait. */
   readonly #pingMs: number | null;
   /** Whether a message can be lost while its peer stays connected. */
   readonly #mayLoseMessages: boolean;
   readonly #invalidator: Invalidator;
-  readonly #shutdown = new AbortController();
   readonly #clock: Clock;
   readonly #reportsAsWarning: boolean;
   /** When each unreachable owner first failed to respond. */
   readonly #unreachableSince = new Map<NodeId, number>();
   readonly #onError: (error: unknown) => void;
+  readonly #report: (error: unknown) => void;
   #ownerFailures = 0;
+  /** The number of running calls of `delete` and `clear`. */
+  #invalidations = 0;
+  /** Shared by all deletes, so that an outage of discovery delays them only once. */
+  #firstList: Promise<void> | undefined;
+  #closed: Promise<void> | undefined;
 
   /**
    * @throws InvalidOptionError
@@ -137,9 +141,9 @@ export class FleetCache<Value> implements AsyncDisposable {
   constructor(options: FleetCacheOptions<Value>) {
     const { transport, members, load, channelName = 'cache' } = checkOptions('options', options);
     checkOptionKeys('FleetCache', options, `${CACHE_KEYS} transport members channelName hotTtlMs ownerTimeoutMs`);
-    const report = reporter(options, 'a fleet cache could not load a value or reach a member');
+    this.#report = reporter(options, 'a fleet cache could not load a value or reach a member');
     const onError = (error: unknown): void => {
-      if (!this.#shutdown.signal.aborted) report(error); // after `close`, all requests fail
+      if (this.#closed === undefined) this.#report(error); // after `close`, all requests fail
     };
     checkFunction('load', load, 'a function that loads the value of a key');
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
@@ -149,6 +153,8 @@ export class FleetCache<Value> implements AsyncDisposable {
     this.#id = transport.id;
     this.#onError = onError;
     this.#clock = clock;
+    this.#waits = new PeerWaits(clock);
+    this.#ownerTimeoutMs = timeoutMs;
     this.#reportsAsWarning = !resolveOnError(options) && options.log === undefined;
     this.#options = { ...pickOptions(options, CACHE_KEYS), onError };
     this.#main = new Cache(this.#options);
@@ -159,7 +165,7 @@ export class FleetCache<Value> implements AsyncDisposable {
       ownerTimeoutMs: timeoutMs,
       fetchFromOwner,
     });
-    const listed = isSource(members) ? [] : readMembers(members, transport);
+    const listed = isMemberSource(members) ? [] : readMembers(members, transport);
     for (const { id } of listed) this.#ring.add(id);
     const channel = transport.channel(channelName);
     this.#pingMs = options.ownerTimeoutMs === undefined ? timeoutMs / 2 : null;
@@ -174,14 +180,17 @@ export class FleetCache<Value> implements AsyncDisposable {
       clock,
       random: options.random,
       onError,
+      onSettled: () => this.#waits.wake(),
       sendDelete: (member, keys, maxMs = Infinity) =>
         this.#requests.request(member, { type: 'forget', keys }, { timeoutMs: Math.min(timeoutMs, maxMs) }),
     });
-    this.#transport = transport;
-    this.#addresses = new MemberAddresses(transport);
-    this.#addresses.add(listed);
-    this.#setMembers(this.#ring.nodes);
-    if (isSource(members)) void this.#watchMembers(members, sourceReporter(options, members));
+    const onChange = (peers: readonly NodeId[]): void => {
+      this.#invalidator.setMembers(peers);
+      this.#waits.wake();
+    };
+    this.#members = new MemberList({ id: this.#id, transport, onChange });
+    if (isMemberSource(members)) this.#members.follow(members, options, this.#ring);
+    else this.#members.setAndDial(listed);
   }
 
   /**
@@ -200,8 +209,13 @@ export class FleetCache<Value> implements AsyncDisposable {
    * delete when it is listed again.
    *
    * A silent member delays a delete by `ownerTimeoutMs`, and later ones by 50 ms until it responds again.
+   * If `members` is a source, deletes wait up to `ownerTimeoutMs` for its first list.
    */
   async delete(key: string): Promise<void> {
+    await this.#invalidate([String(key)], () => this.#deleteEverywhere(key));
+  }
+
+  async #deleteEverywhere(key: string): Promise<void> {
     const owner = this.#ownerOf(key);
     const stringKey = String(key); // members reject a whole request if one of its keys is a number
     const keys = new Set([stringKey]);
@@ -215,6 +229,10 @@ export class FleetCache<Value> implements AsyncDisposable {
 
   /** Removes all keys from every member. Members that are unreachable are treated as by {@link FleetCache.delete}. */
   async clear(): Promise<void> {
+    await this.#invalidate(null, () => this.#clearEverywhere());
+  }
+
+  async #clearEverywhere(): Promise<void> {
     // Twice: during the first round, a member may copy an old value from an owner that has not cleared yet.
     for (let round = 0; round < 2; round++) {
       this.#deleteLocal(null);
@@ -222,6 +240,28 @@ export class FleetCache<Value> implements AsyncDisposable {
       const others = this.#ring.nodes.filter((id) => id !== this.#id);
       await Promise.all(others.map((id) => this.#invalidator.sendDelete(id, null)));
     }
+  }
+
+  /** Runs `send` once the members are known, and makes `close` wait for it. */
+  async #invalidate(keys: readonly string[] | null, send: () => Promise<void>): Promise<void> {
+    this.#invalidations++;
+    try {
+      if (!this.#members.isKnown) {
+        this.#deleteLocal(keys);
+        await (this.#firstList ??= this.#awaitFirstList());
+      }
+      await send();
+    } finally {
+      this.#invalidations--;
+      this.#waits.wake();
+    }
+  }
+
+  async #awaitFirstList(): Promise<void> {
+    const isKnown = (): boolean => this.#members.isKnown;
+    const hasWaited = await this.#waits.briefly(isKnown, () => {}, this.#ownerTimeoutMs);
+    const problem = 'members has yielded no list yet, so deletes are delayed; check service discovery';
+    if (hasWaited && !isKnown()) this.#onError(new QuorateError('unreachable', problem));
   }
 
   /** Returns the current size and the counters. */
@@ -235,11 +275,23 @@ export class FleetCache<Value> implements AsyncDisposable {
     };
   }
 
-  /** Stops serving other members, which then load this member's keys themselves. Safe to call twice. */
+  /**
+   * Stops serving other members, which then load this member's keys themselves. First waits up to three seconds for
+   * unconfirmed deletes, and reports `unreachable` if any remain. Safe to call twice.
+   */
   async close(): Promise<void> {
-    this.#shutdown.abort();
+    await (this.#closed ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    const isConfirmed = (): boolean => this.#invalidations === 0 && this.#invalidator.isConfirmed;
+    const hasWaited = !isConfirmed() && (await this.#waits.briefly(isConfirmed, () => {}));
+    const problem =
+      'the cache closed with unconfirmed deletes, so members may serve old values; set ttlMs to limit that';
+    if (hasWaited && !isConfirmed()) this.#report(new QuorateError('unreachable', problem));
+    this.#waits.end();
     this.#invalidator.close();
-    this.#addresses.close();
+    this.#members.close();
     await this.#requests.close();
   }
 
@@ -361,29 +413,6 @@ export class FleetCache<Value> implements AsyncDisposable {
       else for (const key of keys.flatMap(keyVariantsOf)) cache.delete(key as string);
     }
   }
-
-  #setMembers(members: readonly NodeId[]): void {
-    const withAddress = new Set(this.#transport.status().peers.flatMap(({ id, address }) => (address ? [id] : [])));
-    this.#addresses.add(
-      members.filter((id) => ADDRESS.test(id) && !withAddress.has(id)).map((id) => ({ id, address: id })),
-    );
-    this.#addresses.keep(members);
-    this.#invalidator.setMembers(members.filter((id) => id !== this.#id));
-  }
-
-  async #watchMembers(members: Parameters<typeof followEndpoints>[1], onError: Report): Promise<void> {
-    const { signal } = this.#shutdown;
-    const onEndpoints = (endpoints: readonly Endpoint[]): void => this.#setMembers(endpoints.map(({ node }) => node));
-    try {
-      await followEndpoints(this.#ring, members, { signal, onError, onEndpoints });
-    } catch (error) {
-      if (!signal.aborted) onError(error);
-    }
-  }
-}
-
-function isSource(members: unknown): members is Parameters<typeof followEndpoints>[1] {
-  return typeof (Object(members) as Partial<AsyncIterable<unknown>>)[Symbol.asyncIterator] === 'function';
 }
 
 /** Validates a static `members` option, and converts it to a list. @throws InvalidOptionError */

@@ -30,6 +30,8 @@ interface InvalidatorOptions {
   /** Asks a member to delete keys (`null` for all), and resolves when the member confirms. */
   readonly sendDelete: (member: NodeId, keys: readonly string[] | null, timeoutMs?: number) => Promise<unknown>;
   readonly onError: (error: unknown) => void;
+  /** Called when an attempt has ended. */
+  readonly onSettled?: () => void;
 }
 
 /** Propagates deletes to every member. An unconfirmed delete is retried within a second. */
@@ -51,6 +53,8 @@ export class Invalidator {
    */
   readonly #deleteCountAtLeave = new Map<NodeId, number>();
   #cancelRetry: Cancel | null = null;
+  #inFlight = 0;
+  #hasMembers = false;
   #closed = false;
 
   constructor(options: InvalidatorOptions) {
@@ -62,8 +66,14 @@ export class Invalidator {
     return [...new Set([...this.#unconfirmedKeys.keys(), ...this.#unresponsive])];
   }
 
+  /** Whether all members have confirmed all deletes. */
+  get isConfirmed(): boolean {
+    return this.#hasMembers ? this.#inFlight === 0 && this.#unconfirmedKeys.size === 0 : this.#deleteCount === 0;
+  }
+
   /** Sets the list of other members. New and returning members are sent the deletes that they missed. */
   setMembers(members: readonly NodeId[]): void {
+    this.#hasMembers = true;
     const before = this.#members;
     this.#members = new Set(members);
     for (const id of before)
@@ -101,6 +111,7 @@ export class Invalidator {
   }
 
   async #send(member: NodeId, keys: ReadonlySet<string> | null, timeoutMs?: number): Promise<void> {
+    this.#inFlight++;
     try {
       await this.#options.sendDelete(member, keys && [...keys], timeoutMs);
       this.#unresponsive.delete(member);
@@ -110,6 +121,9 @@ export class Invalidator {
       if (this.#members.has(member)) this.#queueRetry(member, keys);
       else this.#deleteCountAtLeave.delete(member);
       this.#options.onError(error);
+    } finally {
+      this.#inFlight--;
+      this.#options.onSettled?.();
     }
   }
 

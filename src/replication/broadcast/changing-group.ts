@@ -1,0 +1,119 @@
+import type { VersionVector } from '../../base/clock/vector.js';
+import type { Input } from '../../base/core/machine.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { CausalBroadcastMachine, GIVE_UP_AFTER_MS, type BroadcastOptions } from './machine.js';
+import type { BroadcastMessage, BroadcastValue } from './messages.js';
+import type { BroadcastCommand, BroadcastState } from './state.js';
+
+/** The maximum number of unlisted peers. */
+const MAX_UNLISTED = 100;
+
+/** `exchange` sends this member's version vector to all peers, and asks for theirs. */
+export type GroupCommand = BroadcastCommand | { readonly type: 'exchange' };
+
+/**
+ * Causal broadcast among members whose lists differ, as they do during a deploy. An unlisted process counts as a peer
+ * while its values are in transit: either it is a former member, or a peer's value depends on its values.
+ */
+export class ChangingGroupMachine extends CausalBroadcastMachine {
+  /** How many `send` commands have run. */
+  sentCount = 0;
+  readonly #giveUpAfterMs: number;
+  readonly #onStep: () => void;
+  #listed: readonly NodeId[] = [];
+  /** When each unlisted peer last had a value in transit. */
+  readonly #unlisted = new Map<NodeId, number>();
+  /** The first version vector from a peer. Its values precede this member's start. */
+  #startCut: VersionVector | undefined;
+
+  constructor(options: BroadcastOptions, state: BroadcastState, onStep: () => void) {
+    super(options, state);
+    this.#giveUpAfterMs = options.giveUpAfterMs ?? GIVE_UP_AFTER_MS;
+    this.#onStep = onStep;
+  }
+
+  /** For each peer that should get this member's last value, whether it has confirmed that value. */
+  get confirmations(): boolean[] {
+    const { id, peers, seen } = this.state();
+    const receivers = Object.values(peers).filter(({ first }) => first <= seen[id]!);
+    return receivers.map(({ known }) => (known[id] ?? 0) >= seen[id]!);
+  }
+
+  override step(input: Input<BroadcastMessage, GroupCommand>, now: number): void {
+    for (const [id, activeAt] of this.#unlisted) {
+      // A missing handshake and then a missing value can each take `giveUpAfterMs`.
+      if (now - activeAt <= 2 * this.#giveUpAfterMs) continue;
+      this.#unlisted.delete(id);
+      this.#applyMembers(now);
+    }
+    super.step(input as Input<BroadcastMessage, BroadcastCommand>, now);
+    this.#onStep();
+  }
+
+  protected override onCommand(command: GroupCommand, now: number): void {
+    if (command.type === 'send') {
+      this.sentCount++;
+      return super.onCommand(command, now);
+    }
+    const { peers, run, seen } = this.state();
+    if (command.type === 'exchange') {
+      for (const [to, { run: knows, first }] of Object.entries(peers))
+        this.send(to, { type: 'seen', seen: { ...seen }, run, knows, first, asks: true });
+      return;
+    }
+    for (const id of this.#listed) if (this.#hasValuesInTransit(id)) this.#unlisted.set(id, now);
+    this.#listed = command.members;
+    for (const id of this.#listed) this.#unlisted.delete(id);
+    this.#applyMembers(now);
+  }
+
+  protected override onMessage(from: NodeId, message: BroadcastMessage, now: number): void {
+    const { peers, seen } = this.state();
+    if (lastSentBy(from, message) > (seen[from] ?? Infinity)) this.#admit(from, now);
+    if (peers[from] === undefined) return;
+    if (message.type === 'seen') this.#startCut ??= message.seen;
+    if (message.type === 'value') this.#admitCauses(message, now);
+    super.onMessage(from, message, now);
+  }
+
+  #hasValuesInTransit(id: NodeId): boolean {
+    const { peers, seen, kept, early } = this.state();
+    if (id in kept || id in early) return true;
+    const causes = Object.values(early).flatMap((values) => values.map(({ after }) => after));
+    const reports = Object.values(peers).map(({ known }) => known);
+    return [...causes, ...reports].some((vector) => (vector[id] ?? 0) > (seen[id] ?? Infinity));
+  }
+
+  #admitCauses({ after }: BroadcastValue, now: number): void {
+    const { peers, seen } = this.state();
+    for (const sender in after) {
+      const atStart = (this.#startCut ?? after)[sender];
+      if (after[sender]! <= (seen[sender] ?? atStart ?? 0)) continue;
+      if (!this.#admit(sender, now) || seen[sender] !== undefined) continue;
+      // A sender that is older than this member may be gone, so its handshake is not awaited: peers relay its values.
+      const since = atStart === undefined ? now : now - this.#giveUpAfterMs;
+      peers[sender]!.start = { after: atStart ?? after[sender]!, since };
+    }
+  }
+
+  /** Makes an unlisted process a peer, or extends its time as a peer. Returns whether it is new. */
+  #admit(id: NodeId, now: number): boolean {
+    const state = this.state();
+    const isNew = id !== state.id && state.peers[id] === undefined && this.#unlisted.size < MAX_UNLISTED;
+    if (isNew || this.#unlisted.has(id)) this.#unlisted.set(id, now);
+    if (isNew) this.#applyMembers(now);
+    return isNew;
+  }
+
+  #applyMembers(now: number): void {
+    super.onCommand({ type: 'members', members: [...this.#listed, ...this.#unlisted.keys()] }, now);
+  }
+}
+
+/** The number of a value that `from` has sent to this member, according to its message; 0 if there is none. */
+function lastSentBy(from: NodeId, message: BroadcastMessage): number {
+  if (message.type === 'missing') return 0;
+  if (message.type === 'value') return message.sender === from ? message.number : 0;
+  const last = message.seen[from] ?? 0;
+  return last >= message.first ? last : 0;
+}

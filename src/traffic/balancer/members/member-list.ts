@@ -1,0 +1,90 @@
+/** The member list of a group without consensus: CRDT replicas, a fleet cache or a causal broadcast. */
+import { checkNodeId, isNodeId, type NodeId } from '../../../base/core/node-id.js';
+import type { ReportOptions } from '../../../base/core/report.js';
+import type { Transport } from '../../../base/core/transport.js';
+import type { HashRing } from '../../../base/hashing/ring.js';
+import { MemberAddresses } from '../../../io/driver/member-addresses.js';
+import type { Member } from '../../../io/driver/members.js';
+import type { Endpoint } from '../../health/endpoint.js';
+import { followEndpoints, noServersReason, sourceReporter } from '../endpoints/follow-endpoints.js';
+
+/** Service discovery: yields the whole list on each change. */
+export type MemberSource = AsyncIterable<readonly NodeId[] | readonly Endpoint[]>;
+
+interface MemberListOptions {
+  readonly id: NodeId;
+  /** Gets the members' addresses; `null` if the user manages them. */
+  readonly transport: Transport | null;
+  /** Called with the other members of each list. */
+  readonly onChange: (peers: readonly NodeId[]) => void;
+}
+
+/** Matches a member id that is also an address: `host:port`, or a URL. */
+const ADDRESS = /:\d+$|:\/\//;
+
+/** Stands in for the ring of a group that has none, so that invalid ids are still reported. */
+const ID_CHECKER = { nodes: [], add: (id: string): void => void checkNodeId('members', id), remove(): void {} };
+
+export function isMemberSource(members: unknown): members is MemberSource {
+  return typeof (Object(members) as Partial<MemberSource>)[Symbol.asyncIterator] === 'function';
+}
+
+/** Tracks the members from lists or from a source, and keeps the transport's addresses up to date. */
+export class MemberList {
+  /** The other members. */
+  peers: readonly NodeId[] = [];
+  /** Whether a list has arrived. Until then, an empty `peers` does not mean that this member is alone. */
+  isKnown = false;
+  readonly #options: MemberListOptions;
+  readonly #addresses: MemberAddresses | null;
+  readonly #shutdown = new AbortController();
+
+  constructor(options: MemberListOptions) {
+    this.#options = options;
+    this.#addresses = options.transport && new MemberAddresses(options.transport);
+  }
+
+  /** Replaces the list. */
+  set(members: readonly Member[]): void {
+    const ids = members.map(({ id }) => id);
+    this.#addresses?.keep(ids);
+    this.#addresses?.add(members);
+    this.peers = [...new Set(ids)].filter((id) => id !== this.#options.id);
+    this.isKnown = true;
+    this.#options.onChange(this.peers);
+  }
+
+  /** Replaces the list, and dials each id that is an address, unless the member has another address. */
+  setAndDial(members: readonly Member[]): void {
+    const dialed = new Set(this.#options.transport?.status().peers.flatMap(({ id, address }) => (address ? [id] : [])));
+    const addressOf = (id: NodeId): string | null => (ADDRESS.test(id) && !dialed.has(id) ? id : null);
+    this.set(members.map(({ id, address }) => ({ id, address: address ?? addressOf(id) })));
+  }
+
+  /**
+   * Follows a source until `close`. An empty first list means that no member has registered yet. A later empty list
+   * more likely means that discovery failed, so the last list stays.
+   *
+   * @param ring - gets the members with their weights. It needs a member, so an empty first list is reported too
+   */
+  follow(source: MemberSource, options: ReportOptions, ring?: HashRing): void {
+    const { signal } = this.#shutdown;
+    const report = sourceReporter(options, source);
+    const onEndpoints = (endpoints: readonly Endpoint[]): void =>
+      this.setAndDial(endpoints.flatMap(({ node: id }) => (isNodeId(id) ? [{ id, address: null }] : [])));
+    const onError = (error: unknown): void => {
+      const isEmptyStart = !this.isKnown && noServersReason(error) === undefined;
+      if (isEmptyStart) this.set([]);
+      if (!isEmptyStart || ring !== undefined) report(error);
+    };
+    followEndpoints(ring ?? ID_CHECKER, source, { signal, onError, onEndpoints }).catch((error: unknown) => {
+      if (!signal.aborted) report(error);
+    });
+  }
+
+  /** Ends the source. */
+  close(): void {
+    this.#shutdown.abort();
+    this.#addresses?.close();
+  }
+}

@@ -1,0 +1,59 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { systemClock } from '../../../base/core/system.js';
+import { deferred, waitAtMost } from '../../../base/waiting/index.js';
+
+/** How long a closing member waits for its peers to confirm its changes. */
+const HAND_OVER_MS = 3000;
+
+/** How often a waiting member asks its peers again. */
+const ASK_EVERY_MS = 250;
+
+/** If the injected clock does not advance for this much real time, it is taken for a paused test clock. */
+const PAUSED_CLOCK_MS = 50;
+
+/** The waits of a member that joins or leaves a group: for the first list, for data, and for confirmations. */
+export class PeerWaits {
+  readonly #clock: Clock;
+  readonly #waiting = new Set<() => void>();
+  #isEnded = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Asks the peers repeatedly until the condition holds. */
+  async until(isDone: () => boolean, askPeers: () => void, signal?: AbortSignal): Promise<void> {
+    while (!this.#isEnded && !isDone()) {
+      const done = deferred();
+      const check = (): void => void ((this.#isEnded || isDone()) && done.resolve());
+      this.#waiting.add(check);
+      askPeers();
+      const limit = { clock: this.#clock, timeoutMs: ASK_EVERY_MS, signal };
+      await waitAtMost(limit, done.promise).finally(() => this.#waiting.delete(check));
+    }
+  }
+
+  /** Like `until`, with a timeout. Returns `false` if it could not wait, because the clock is paused. */
+  async briefly(isDone: () => boolean, askPeers: () => void, timeoutMs = HAND_OVER_MS): Promise<boolean> {
+    const clock = this.#clock;
+    const deadline = clock.now() + timeoutMs;
+    const done = this.until(() => isDone() || clock.now() >= deadline, askPeers).then(() => true);
+    // Compatibility: tests await `close()` without advancing their virtual clock.
+    for (let before = -Infinity; clock.now() > before;) {
+      before = clock.now();
+      if (await waitAtMost({ clock: systemClock, timeoutMs: PAUSED_CLOCK_MS }, done)) return true;
+    }
+    return false;
+  }
+
+  /** Checks the conditions of all waits again. */
+  wake(): void {
+    for (const check of this.#waiting) check();
+  }
+
+  /** Ends all waits, including future waits. */
+  end(): void {
+    this.#isEnded = true;
+    this.wake();
+  }
+}
