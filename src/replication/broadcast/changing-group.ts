@@ -1,4 +1,5 @@
-import type { VersionVector } from '../../base/clock/vector.js';
+import { mergeVectors, type VersionVector } from '../../base/clock/vector.js';
+import { evictOldest } from '../../base/collections/evict.js';
 import type { Input } from '../../base/core/machine.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { CausalBroadcastMachine, GIVE_UP_AFTER_MS, type BroadcastOptions } from './machine.js';
@@ -23,8 +24,11 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
   #listed: readonly NodeId[] = [];
   /** When each unlisted peer last had a value in transit. */
   readonly #unlisted = new Map<NodeId, number>();
-  /** The first version vector from a peer. Its values precede this member's start. */
-  #startCut: VersionVector | undefined;
+  /** Processes whose values were ignored, because no peer had named them yet. */
+  readonly #ignored = new Set<NodeId>();
+  /** The values that peers had when they first met this starting member. They keep only later values for it. */
+  #startCut: VersionVector = {};
+  #firstContactAt: number | undefined;
 
   constructor(options: BroadcastOptions, state: BroadcastState, onStep: () => void) {
     super(options, state);
@@ -69,9 +73,16 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
 
   protected override onMessage(from: NodeId, message: BroadcastMessage, now: number): void {
     const { peers, seen } = this.state();
-    if (lastSentBy(from, message) > (seen[from] ?? Infinity)) this.#admit(from, now);
-    if (peers[from] === undefined) return;
-    if (message.type === 'seen') this.#startCut ??= message.seen;
+    const hasNewValues = lastSentBy(from, message) > (seen[from] ?? 0);
+    if (hasNewValues && (from in seen || from in this.#startCut)) this.#admit(from, now);
+    const peer = peers[from];
+    if (peer === undefined) {
+      if (hasNewValues) evictOldest(this.#ignored.add(from), MAX_UNLISTED);
+      return;
+    }
+    const isStarting = now - (this.#firstContactAt ??= now) < this.#giveUpAfterMs;
+    if (isStarting && peer.run === null && message.type !== 'missing')
+      this.#startCut = mergeVectors(this.#startCut, message.type === 'seen' ? message.seen : message.after);
     if (message.type === 'value') this.#admitCauses(message, now);
     super.onMessage(from, message, now);
   }
@@ -87,12 +98,11 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
   #admitCauses({ after }: BroadcastValue, now: number): void {
     const { peers, seen } = this.state();
     for (const sender in after) {
-      const atStart = (this.#startCut ?? after)[sender];
-      if (after[sender]! <= (seen[sender] ?? atStart ?? 0)) continue;
-      if (!this.#admit(sender, now) || seen[sender] !== undefined) continue;
-      // A sender that is older than this member may be gone, so its handshake is not awaited: peers relay its values.
-      const since = atStart === undefined ? now : now - this.#giveUpAfterMs;
-      peers[sender]!.start = { after: atStart ?? after[sender]!, since };
+      const atStart = this.#startCut[sender];
+      // A silent sender that is older than this member may be gone, so its handshake is not awaited.
+      if (atStart !== undefined && !(sender in peers) && !this.#ignored.has(sender)) seen[sender] ??= atStart;
+      const isAdmitted = after[sender]! > (seen[sender] ?? 0) && this.#admit(sender, now);
+      if (isAdmitted && !(sender in seen)) peers[sender]!.start = { after: after[sender]!, since: now };
     }
   }
 

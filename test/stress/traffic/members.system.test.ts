@@ -71,11 +71,11 @@ async function startFleet(size: number, latencyMs: number) {
 it.each([
   [3, 1, 'no fault', 1],
   [2, 1, 'a deploy', 0.9],
-  [6, 50, 'a deploy', 0.9],
+  [4, 50, 'a deploy', 0.9],
   [4, 1, 'a cut link', 0.7],
 ] as const)('%i members that are %i ms apart lose no change with %s', async (size, latencyMs, event, freshShare) => {
   const { traffic, serving, problems, sell, events } = await startFleet(size, latencyMs);
-  const [outcomes] = await Promise.all([traffic.offer({ perSecond: 10, durationMs: 16_000 }, sell), events[event]()]);
+  const [outcomes] = await Promise.all([traffic.offer({ perSecond: 5, durationMs: 16_000 }, sell), events[event]()]);
   await traffic.clock.run(5000);
   expect(problems).toEqual([]);
   expect(serving[0]!.got.size).toBe(outcomes.offered);

@@ -97,3 +97,25 @@ it('a broadcast ignores a process that no member has listed', async () => {
   await settle(x.close());
   expect([a.got, errors]).toMatchObject([[], [{ code: 'unreachable' }]]);
 });
+
+it('a replica does not get ready from an empty peer that started alone, while another peer has values', async () => {
+  const { optionsOf, settle, network, clock } = setUp();
+  const open = (id: string, members = {}) => openMergeReplica({ ...optionsOf(id), shape, members });
+  (await open('a')).data.tags.add('x');
+  await (await open('b')).ready();
+  const c = await open('c', { a: null, b: null });
+  network.disconnect('a', 'c');
+  clock.after(1000, () => network.connect('a', 'c'));
+  expect(await settle(c.ready().then(() => c.data.tags.has('x')))).toBe(true);
+});
+
+it('a new broadcast member waits for a cause that an unlisted member sent to it before its first contact', async () => {
+  const { clock, join } = setUp();
+  const [a, b, c] = [join('a', 'ac'), join('b', 'ab'), join('c', 'abc')];
+  c.send('question');
+  await clock.run(1050);
+  a.setMembers([...'abc']);
+  a.send('reply');
+  await clock.run(1000);
+  expect(b.got).toEqual(['question', 'reply']);
+});

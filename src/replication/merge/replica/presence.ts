@@ -36,6 +36,8 @@ export class JoinLeaveTracker {
   #quietSince = 0;
   #askedAt = -Infinity;
   #isReady = false;
+  /** Whether this replica became ready with an empty list, and has not caught up with a ready peer since. */
+  #startedAlone = false;
   /** The newest event of this incarnation that a peer has confirmed. */
   #confirmedCount = 0;
   /** The latest range of this incarnation's events that changed no value. */
@@ -53,6 +55,8 @@ export class JoinLeaveTracker {
 
   get phase(): MergePhase | undefined {
     if (!this.#checkReady()) return 'starting';
+    // Peers must not take the empty state of a replica that started alone for the group's values.
+    if (this.#startedAlone && isEmpty(this.#store.context)) return 'starting';
     return this.#unconfirmed === null ? undefined : 'closing';
   }
 
@@ -90,7 +94,7 @@ export class JoinLeaveTracker {
     this.#confirmedCount = Math.max(this.#confirmedCount, events.vector[this.#incarnation] ?? 0);
     if (this.#unconfirmed !== null && phase !== 'closing') this.#unconfirmed = without(this.#unconfirmed, events);
     if (isCaughtUp && phase === 'starting') this.#startingPeers.add(peer);
-    else if (isCaughtUp) this.#isReady = true;
+    else if (isCaughtUp) [this.#isReady, this.#startedAlone] = [true, false];
     this.#waits.wake();
   }
 
@@ -128,6 +132,7 @@ export class JoinLeaveTracker {
   }
 
   #checkReady(): boolean {
+    if (!this.#isReady) this.#startedAlone = this.#peers?.length === 0;
     return (this.#isReady ||= this.#peers !== null && this.#peers.every((peer) => this.#startingPeers.has(peer)));
   }
 
