@@ -172,6 +172,8 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     const isConfirmed = (): boolean => {
       const { confirmations } = this.#machine;
       if (this.#machine.sentCount < this.#sentCount) return false;
+      const { id, seen } = this.#machine.state();
+      if (seen[id] === this.#lastTooLarge) return true; // no peer can confirm it, and the loss was reported
       if (!confirmations.includes(false)) return true;
       return confirmations.includes(true) && this.#clock.now() - startedAt >= CONFIRM_ALL_MS;
     };

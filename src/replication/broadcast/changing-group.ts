@@ -115,9 +115,9 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
     return isNew;
   }
 
-  #applyMembers(now: number): void {
+  readonly #applyMembers = (now: number): void => {
     super.onCommand({ type: 'members', members: [...this.#listed, ...this.#unlisted.keys()] }, now);
-  }
+  };
 }
 
 /** The number of a value that `from` has sent to this member, according to its message; 0 if there is none. */
