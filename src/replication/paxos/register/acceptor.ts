@@ -6,17 +6,18 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { compareBallots, type Ballot } from '../ballot.js';
 import { isDiskBehind, send, write, type Context } from './context.js';
 import { contentOf, NOTHING_ACCEPTED, type OfRegister, type Proposal } from './messages.js';
+import { fromPatch, hasLargeTable } from './patches.js';
 import { fail } from './round.js';
 import { observe, promisedFor } from './state.js';
 import { getOwn, sizeOf } from './value.js';
 
 /** Reports the accepted value without making a promise. */
-export function handleRead(context: Context, from: NodeId, { key, ballot }: OfRegister): void {
-  sendReport(context, from, key, ballot);
+export function handleRead(context: Context, from: NodeId, { key, ballot, known }: OfRegister): void {
+  sendReport(context, from, key, ballot, known);
 }
 
 /** Phase 1: promises the ballot, unless a higher ballot was promised, and reports the accepted value. */
-export function handlePrepare(context: Context, from: NodeId, { key, ballot }: OfRegister): void {
+export function handlePrepare(context: Context, from: NodeId, { key, ballot, known }: OfRegister): void {
   const { state } = context;
   observe(state, ballot);
   const promised = promisedFor(state, key);
@@ -27,7 +28,7 @@ export function handlePrepare(context: Context, from: NodeId, { key, ballot }: O
     if (isDiskBehind(context)) return;
     write(context, { type: 'promised', key, ballot });
   }
-  sendReport(context, from, key, ballot); // also for a repeated request: the first reply may have been lost
+  sendReport(context, from, key, ballot, known); // also for a repeated request: the first reply may have been lost
 }
 
 /**
@@ -42,7 +43,9 @@ export function handleAccept(context: Context, from: NodeId, proposal: Proposal)
   if (compareBallots(accepted, ballot) !== 0) {
     if (compareBallots(ballot, promisedFor(state, key)) < 0) return refuse(context, from, key, ballot);
     if (!hasCapacity(context, key) || sizeOf(value) > options.maxValueBytes || isDiskBehind(context)) return;
-    write(context, { type: 'accepted', key, accepted: ballot, ...contentOf(proposal), next });
+    const whole = fromPatch(proposal, getOwn(state.registers, key) ?? NOTHING_ACCEPTED);
+    if (whole === undefined) return send(context, from, 'refused', { key, ballot, promised: ballot, patches: false });
+    write(context, { type: 'accepted', key, accepted: ballot, ...contentOf(whole), next });
   } else if (next !== null && compareBallots(next, promisedFor(state, key)) > 0) {
     // This node already has the value, copied from another member during recovery, but has not promised the `next`
     // ballot. The proposer counts the reply as that promise, so store it now.
@@ -50,11 +53,14 @@ export function handleAccept(context: Context, from: NodeId, proposal: Proposal)
     write(context, { type: 'promised', key, ballot: next });
   }
   const undecided = from !== options.id && (getOwn(state.rounds, key)?.attempts.length ?? 0) > 0;
-  send(context, from, 'accepted', { key, ballot, undecided });
+  const patches = hasLargeTable(state.registers[key]!);
+  send(context, from, 'accepted', { key, ballot, undecided, ...(patches && { patches }) });
 }
 
-function sendReport(context: Context, to: NodeId, key: string, ballot: Ballot): void {
+function sendReport(context: Context, to: NodeId, key: string, ballot: Ballot, known?: Ballot): void {
   const register = getOwn(context.state.registers, key) ?? NOTHING_ACCEPTED;
+  if (known !== undefined && compareBallots(known, register.accepted) === 0)
+    return send(context, to, 'report', { key, ballot, ...NOTHING_ACCEPTED, accepted: known, known, patches: true });
   send(context, to, 'report', { key, ballot, accepted: register.accepted, ...contentOf(register) });
 }
 

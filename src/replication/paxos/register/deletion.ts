@@ -1,7 +1,8 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { compareBallots } from '../ballot.js';
-import { send, write, type Context } from './context.js';
-import type { OfRegister } from './messages.js';
+import { scheduleCollection, send, write, type Context } from './context.js';
+import type { Content, OfRegister } from './messages.js';
+import { CLIENT_PREFIX } from './once.js';
 import { submit, type FastPath } from './round.js';
 import { getOwn } from './value.js';
 
@@ -17,6 +18,19 @@ import { getOwn } from './value.js';
 
 /** The maximum number of tombstones that one sweep proposes again. */
 const MAX_REPROPOSALS = 1000;
+
+/** For how many times `changeTimeoutMs` a tombstone keeps its client records. A retry may follow several timeouts. */
+const RETAINED_TIMEOUTS = 6;
+
+/** Whether a deleted register has records of changes made with `once`, which their clients may still retry. */
+export function isTombstoneWithClients({ value, applied }: Content): boolean {
+  return value === null && Object.keys(applied).some((name) => name.startsWith(CLIENT_PREFIX));
+}
+
+/** Whether tombstones may be retained. They must not take the capacity that new registers need. */
+export function canRetain({ state, options }: Context): boolean {
+  return 2 * state.registerCount <= options.maxRegisters;
+}
 
 /**
  * Asks all members to remove a tombstone, once every member has accepted it and no member still needs it. `fastPath`
@@ -49,11 +63,21 @@ function removeRegister(context: Context, key: string): void {
 export function sweep(context: Context): void {
   const { state, options, now } = context;
   const deadline = now + options.changeTimeoutMs;
+  const { retained = {} } = state;
+  delete state.retained;
   let reproposed = 0;
   state.timers.collect = Infinity;
   for (const key of Object.keys(state.registers)) {
     const { accepted, value } = state.registers[key]!;
     if (value !== null) continue;
+    if (accepted !== null && canRetain(context) && isTombstoneWithClients(state.registers[key]!)) {
+      let retention = getOwn(retained, key);
+      if (retention === undefined || compareBallots(retention.accepted, accepted) !== 0)
+        retention = { accepted, until: now + RETAINED_TIMEOUTS * options.changeTimeoutMs };
+      (state.retained ??= {})[key] = retention;
+      scheduleCollection(context);
+      if (now < retention.until) continue;
+    }
     if (accepted === null) removeRegister(context, key);
     else if (reproposed < MAX_REPROPOSALS && getOwn(state.rounds, key) === undefined) {
       submit(context, key, { id: 0, kind: 'spread', name: '', argument: null, once: null, deadline });

@@ -42,6 +42,10 @@ export const NOTHING_ACCEPTED: Accepted = { accepted: null, value: null, applied
 export interface OfRegister {
   readonly key: string;
   readonly ballot: Ballot;
+  /** In a read or prepare: a ballot whose content the sender has. A report that echoes it omits the content. */
+  readonly known?: Ballot;
+  /** In an answer: `true` if the sender accepts patches, and `false` if it could not apply this ballot's patch. */
+  readonly patches?: boolean;
 }
 
 /** Phase 2: asks an acceptor to accept this value. @group Machine */
@@ -50,6 +54,12 @@ export interface Proposal extends OfRegister, Omit<Accepted, 'accepted'> {
    * A ballot to promise at the same time, so that the proposer can skip phase 1 for its next change (section 2.2.1).
    */
   readonly next: Ballot | null;
+  /** Replaces `applied` and `replies`. A pair of indexes stands for a slice of the records accepted in `base`. */
+  readonly patch?: {
+    readonly base: Ballot;
+    readonly applied: readonly ({ readonly client: string; readonly value: number } | [number, number])[];
+    readonly replies: readonly ({ readonly client: string; readonly value?: unknown } | [number, number])[];
+  };
 }
 
 /** Phase 2: an acceptor confirms that it has accepted the value. @group Machine */

@@ -15,7 +15,7 @@ import { sizeOf } from './value.js';
 export const CLIENT_PREFIX = 'client ';
 
 /**
- * The maximum bytes of results that a register caches to answer retries. Kept small, because the cache is sent and
+ * The maximum bytes of results that a register caches to answer retries. Kept small, because the cache is
  * stored with every change.
  */
 const MAX_REPLY_BYTES = 64 * 1024;

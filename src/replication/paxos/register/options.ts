@@ -61,7 +61,7 @@ export interface RegisterOptions {
    */
   readonly maxValueBytes?: number;
   /**
-   * The number of clients for which a register remembers the last change made with `once`. These records are sent with
+   * The number of clients for which a register remembers the last change made with `once`. These records are stored with
    * each change.
    * @defaultValue 1000, or as many as fit beside the value in `maxMessageBytes`, but at least 100
    */

@@ -3,6 +3,7 @@
  * it checks, and returns `undefined` for an invalid value.
  */
 import { isNodeId } from '../../../base/core/node-id.js';
+import { isCount } from '../../../base/core/parsing.js';
 import {
   parseFields,
   parseKind,
@@ -22,7 +23,7 @@ import { sizeOf } from './value.js';
 const MAX_KEY_LENGTH = 256;
 
 /** The most proposers and clients whose last changes a register remembers. */
-const MAX_APPLIED = 2048;
+export const MAX_APPLIED = 2048;
 
 /**
  * Whether a value can name a register: 1 to 256 well-formed characters, and not `__proto__`, which objects cannot hold.
@@ -64,6 +65,42 @@ function withReplies<Item extends object>(item: Item | undefined, raw: unknown):
   return replies !== undefined && replies.length <= MAX_APPLIED ? { ...item, replies } : undefined;
 }
 
+function appliedRow(raw: unknown): { client: string; value: number } | undefined {
+  const { client, value: last } = Object(raw) as Record<string, unknown>;
+  return typeof client === 'string' && applied({ [client]: last }) ? { client, value: last as number } : undefined;
+}
+
+function parseEdits<Row>(raw: unknown, row: Parse<Row>): (Row | [number, number])[] | undefined {
+  const edits = parseList(raw, (edit): Row | [number, number] | undefined => {
+    if (!Array.isArray(edit)) return row(edit);
+    const [start, end] = edit as unknown[];
+    return isCount(start) && isCount(end) ? [start, end] : undefined;
+  });
+  return edits !== undefined && edits.length <= MAX_APPLIED ? edits : undefined;
+}
+
+function proposal(raw: unknown): RegisterItems['accept'] | undefined {
+  const fields = Object(raw) as Record<string, unknown>;
+  if (fields['patch'] === undefined) return withReplies(parseFields(raw, PROPOSAL), raw);
+  const item = parseFields({ ...fields, applied: {} }, PROPOSAL);
+  const patch = parseFields<NonNullable<RegisterItems['accept']['patch']>>(fields['patch'], {
+    base: parseBallot,
+    applied: (list) => parseEdits(list, appliedRow),
+    replies: (list) => parseEdits(list, reply),
+  });
+  return item && patch && { ...item, patch };
+}
+
+/** Adds the optional fields `known` and `patches` to an item. */
+function withHints<Item extends object>(item: Item | undefined, raw: unknown): Item | undefined {
+  if (item === undefined) return undefined;
+  const { known, patches } = raw as Record<string, unknown>;
+  const hinted = typeof patches === 'boolean' ? { ...item, patches } : item;
+  if (known === undefined) return hinted;
+  const ballot = parseBallot(known);
+  return ballot && { ...hinted, known: ballot };
+}
+
 // The parsers below repeat their shared fields instead of using spread syntax. Bundlers cannot tree-shake an object
 // that uses a spread, so programs without registers would include these parsers.
 const REQUEST: FieldParsers<OfRegister> = { key, ballot: parseBallot };
@@ -86,13 +123,13 @@ const REFUSAL: FieldParsers<RegisterItems['refused']> = { key, ballot: parseBall
 const REGISTER: FieldParsers<Registers['registers'][number]> = { accepted: parseBallot, value, applied, key };
 
 function listOf<Item extends object>(fields: FieldParsers<Item>): Parse<Item[]> {
-  return (raw) => parseList(raw, (item) => withReplies(parseFields(item, fields), item));
+  return (raw) => parseList(raw, (item) => withHints(withReplies(parseFields(item, fields), item), item));
 }
 
 const MESSAGES: ParsersByType<RegisterMessage> = {
   read: { items: /* @__PURE__ */ listOf(REQUEST) },
   prepare: { items: /* @__PURE__ */ listOf(REQUEST) },
-  accept: { items: /* @__PURE__ */ listOf(PROPOSAL) },
+  accept: { items: (raw) => parseList(raw, proposal) },
   collect: { items: /* @__PURE__ */ listOf(REQUEST) },
   report: { items: /* @__PURE__ */ listOf(REPORT) },
   accepted: { items: /* @__PURE__ */ listOf(ACCEPTANCE) },

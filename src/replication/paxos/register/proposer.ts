@@ -9,8 +9,9 @@ import { tally } from '../../../base/quorum/decide.js';
 import { compareBallots } from '../ballot.js';
 import { applyChanges } from './changes.js';
 import { bytesOf, newBallot, send, type Context } from './context.js';
-import { collectIfAllAccepted } from './deletion.js';
+import { canRetain, collectIfAllAccepted, isTombstoneWithClients } from './deletion.js';
 import { contentOf, NOTHING_ACCEPTED, type Acceptance, type OfRegister, type Report } from './messages.js';
+import { hasLargeTable, toPatch } from './patches.js';
 import { fail, finish, retryTimer, type FastPath, type Question, type Round } from './round.js';
 import { promisedFor } from './state.js';
 import { getOwn } from './value.js';
@@ -47,7 +48,10 @@ function queryAcceptors(context: Context, key: string, round: Round, type: 'read
   if (ballot === null) return fail(context, key, round, 'exhausted');
   round.found = NOTHING_ACCEPTED;
   round.holders = {};
-  broadcast(context, round, { type, item: { key, ballot } });
+  const local = getOwn(context.state.registers, key);
+  if (local !== undefined && hasLargeTable(local)) round.known = local;
+  const known = round.known?.accepted;
+  broadcast(context, round, { type, item: known ? { key, ballot, known } : { key, ballot } });
 }
 
 /** Sends a new request to all members, and resets the votes. */
@@ -58,7 +62,13 @@ function broadcast(context: Context, round: Round, request: Question): void {
   round.mustStay = false;
   if (round.refusals > 0) delete context.state.timers[retryTimer(request.item.key)];
   const bytes = bytesOf(request.item);
-  for (const member of context.options.members) send(context, member, request.type, request.item, bytes);
+  const { patchCredit = {} } = context.state;
+  const patch = request.type === 'accept' ? toPatch(request.item, round.found) : undefined;
+  for (const member of context.options.members) {
+    const credit = patch === undefined ? 0 : (getOwn(patchCredit, member) ?? 0);
+    if (credit > 0) patchCredit[member] = credit - 1;
+    send(context, member, request.type, credit > 0 ? patch! : request.item, bytes);
+  }
 }
 
 /** The round whose current request has this reply's ballot, if any. A reply counts only for its own ballot. */
@@ -72,6 +82,10 @@ export function handleReport(context: Context, from: NodeId, report: Report): vo
   const { key, accepted } = report;
   const round = roundOf(context, report);
   if (round === undefined || round.question!.type === 'accept') return;
+  if (report.known !== undefined) {
+    if (round.known === undefined || compareBallots(round.known.accepted, accepted) !== 0) return;
+    report = { ...report, ...contentOf(round.known) };
+  }
   round.votes[from] = true;
   const order = compareBallots(accepted, round.found.accepted);
   if (order > 0) round.holders = {};
@@ -110,15 +124,20 @@ function propose(context: Context, key: string, round: Round, { ballot }: OfRegi
   const applied = isNew ? { ...changed.applied, [options.id]: ballot.round } : found.applied;
   const next = content.value === null ? null : newBallot(context);
   broadcast(context, round, { type: 'accept', item: { key, ballot, ...content, applied, next } });
+  const last = batch.findLast(({ kind }) => kind === 'change' || kind === 'delete') ?? batch[0];
+  round.mustStay =
+    last?.kind !== 'delete' && last?.kind !== 'spread' && isTombstoneWithClients(content) && canRetain(context);
 }
 
 /**
- * Whether phase 2 is needed although the value is chosen and unchanged. There are two cases:
+ * Whether phase 2 is needed although the value is chosen and unchanged. There are three cases:
+ * - a `delete` ends the retention of a tombstone's client records;
  * - a `spread`, which proposes a tombstone again, needs every member to accept the value;
  * - an earlier attempt is not part of the value, and another proposer could still adopt that attempt unless a higher
  *   ballot is accepted.
  */
-function needsPhase2({ batch, attempts }: Round, includesAttempt: boolean): boolean {
+function needsPhase2({ batch, attempts, found }: Round, includesAttempt: boolean): boolean {
+  if (isTombstoneWithClients(found) && batch.some(({ kind }) => kind === 'delete')) return true;
   return batch.some(({ kind }) => kind === 'spread') || (attempts.length > 0 && !includesAttempt);
 }
 

@@ -8,10 +8,11 @@ import { backOffMs, exponentialMs } from '../../../base/waiting/index.js';
 import { compareBallots } from '../ballot.js';
 import type { Change } from './changes.js';
 import { send, type Context } from './context.js';
-import type { Refusal } from './messages.js';
+import { contentOf, type Refusal } from './messages.js';
 import { prepare, roundOf } from './proposer.js';
 import { endRound, abandon, isProposed, RETRY_PREFIX, retryTimer, type Round } from './round.js';
 import { observe } from './state.js';
+import { getOwn } from './value.js';
 
 /** The maximum number of times that the back-off doubles. */
 const MAX_DOUBLINGS = 6;
@@ -21,7 +22,8 @@ const MAX_DOUBLINGS = 6;
  * that ballot. It restarts with phase 1, because another proposer may have changed the value. A random back-off keeps
  * two proposers from preempting each other forever.
  */
-export function handleRefused(context: Context, _from: NodeId, refusal: Refusal): void {
+export function handleRefused(context: Context, from: NodeId, refusal: Refusal): void {
+  if (refusal.patches === false) return resendWhole(context, from, refusal);
   const { state, options, now } = context;
   const round = roundOf(context, refusal);
   observe(state, refusal.promised);
@@ -32,6 +34,15 @@ export function handleRefused(context: Context, _from: NodeId, refusal: Refusal)
   const delayMs = backOffMs(backOff, ++round.refusals, () => nextRandom(state.random));
   // Round up to whole milliseconds, so that rounds that were refused together are retried in batches.
   state.timers[timer] = Math.ceil(now + delayMs);
+}
+
+/** Sends the latest proposal whole, to a member that lacks the base of a patch. */
+function resendWhole(context: Context, to: NodeId, { key }: Refusal): void {
+  const request = getOwn(context.state.rounds, key)?.question;
+  if (request?.type === 'accept') return send(context, to, 'accept', request.item);
+  const last = getOwn(context.state.fastPaths, key);
+  if (last !== undefined)
+    send(context, to, 'accept', { key, ballot: last.found.accepted!, ...contentOf(last.found), next: last.ballot });
 }
 
 /**
@@ -72,7 +83,9 @@ export function resendPending(context: Context): void {
 function resendRequest(context: Context, { question: request, votes }: Round): void {
   if (request === null) return;
   for (const member of context.options.members) {
-    if (votes[member] === undefined) send(context, member, request.type, request.item);
+    if (votes[member] !== undefined) continue;
+    delete context.state.patchCredit?.[member];
+    send(context, member, request.type, request.item);
   }
 }
 

@@ -33,6 +33,8 @@ export interface Round {
   votes: Record<NodeId, boolean>;
   /** The value with the highest ballot among the acceptors' reports. */
   found: Accepted;
+  /** The local content whose ballot the request names as `known`. */
+  known?: Accepted;
   /** The members that reported `found`. */
   holders: Record<NodeId, boolean>;
   /** Whether an acceptor replied with `undecided`, so that the register must not be garbage-collected yet. */

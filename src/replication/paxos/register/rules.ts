@@ -8,6 +8,7 @@ import type { RegisterCommand } from './commands.js';
 import { scheduleCollection, isReply, output, type Context, type LoopbackItem } from './context.js';
 import { handleCollect, sweep } from './deletion.js';
 import type { ItemType, RegisterItems, RegisterMessage } from './messages.js';
+import { PATCH_CREDIT } from './patches.js';
 import { startRound, handleAccepted, handleReport } from './proposer.js';
 import { requestPages, handleRecover, handleRegisters, recover } from './recovery.js';
 import { handleRefused, resendPending, retry } from './retries.js';
@@ -44,6 +45,7 @@ export function receive(context: Context, from: NodeId, message: RegisterMessage
 /** Dispatches an item. A request must carry a ballot of its sender, and a reply a ballot of this node. */
 function handle(context: Context, from: NodeId, type: ItemType, item: RegisterItems[ItemType]): void {
   if (item.ballot.proposer !== (isReply(type) ? context.options.id : from)) return;
+  if (item.patches === true && from !== context.options.id) (context.state.patchCredit ??= {})[from] = PATCH_CREDIT;
   const handler = HANDLERS[type] as (context: Context, from: NodeId, item: RegisterItems[ItemType]) => void;
   handler(context, from, item);
 }

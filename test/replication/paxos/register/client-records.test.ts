@@ -1,0 +1,59 @@
+import { expect, it } from 'vitest';
+import { parseRegisterMessage } from '../../../../src/entries/paxos/core.js';
+import { toPatch } from '../../../../src/replication/paxos/register/patches.js';
+import { newCluster } from './node-cluster.js';
+import { ballot, ScriptedNode } from './script.js';
+
+const by = (client: string) => ({ once: { client, sequence: 1 } });
+
+it('a change that returned `null` is deduplicated for a minute, and its register is forgotten later', async () => {
+  const cluster = newCluster();
+  const [a, b] = await cluster.startAll();
+  await cluster.settled(a.change('k', 'set', null, by('x')));
+  await cluster.clock.run(59_000);
+  expect(await cluster.settled(b.change('k', 'set', 1, by('x')))).toBeNull();
+  await cluster.clock.run(120_000);
+  expect(a.status().registers).toBe(0);
+});
+
+it('`delete` forgets the client records of a register that a change set to `null`', async () => {
+  const cluster = newCluster();
+  const [a] = await cluster.startAll();
+  await cluster.settled(a.change('k', 'set', null, by('x')));
+  await cluster.settled(a.delete('k'));
+  await cluster.clock.run(100);
+  expect(a.status().registers).toBe(0);
+});
+
+it('retries of many clients get their results from a member that missed some changes', async () => {
+  const cluster = newCluster();
+  const [a, b] = await cluster.startAll();
+  const add = (node: typeof a, n: number) => cluster.settled(node.change('k', 'add', 1, by(`c${n}`)));
+  for (let n = 1; n <= 25; n++) await add(n % 3 === 0 ? b : a, n);
+  await cluster.stop('c');
+  await add(a, 26);
+  const c = await cluster.start('c');
+  await cluster.stop('b');
+  await add(a, 27);
+  for (let n = 1; n <= 28; n++) expect(await add(c, n)).toBe(n);
+});
+
+it('a patch omits unchanged client records, and only an acceptor with its base accepts it', () => {
+  const content = (length: number) => {
+    const replies = Array.from({ length }, (_, value) => ({ client: `c${value}`, value }));
+    const applied = Object.fromEntries(replies.map(({ client }) => [`client ${client}`, 1]));
+    return { key: 'k', ballot: ballot(length, 'b'), next: null, value: length, applied, replies };
+  };
+  const patch = toPatch(content(101), { ...content(100), accepted: ballot(100, 'b') })!;
+  expect(JSON.stringify(patch).length).toBeLessThan(400);
+  expect(parseRegisterMessage({ type: 'accept', items: [{ ...patch, patch: undefined }] })).toBeUndefined();
+  const node = new ScriptedNode();
+  for (const [base, result] of [
+    [99, 99],
+    [100, 101],
+  ] as const) {
+    node.receive('b', 'accept', content(base));
+    node.receive('b', 'accept', patch);
+    expect(node.register('k')!.replies).toEqual(content(result).replies);
+  }
+});
