@@ -22,3 +22,15 @@ it('document compaction keeps the larger updates that it does not merge', () => 
 it('document compaction merges only as many updates as fit in `maxValueBytes`', () => {
   expect(write(repeat(17, 100)).compactions).toEqual([repeat(10, 100)]);
 });
+
+it('each reader of a document gets only the updates since its last call', () => {
+  const shape = { text: document((updates) => Uint8Array.from(updates.flatMap((update) => [...update]))) };
+  const [a, b] = [new MergeState(shape, { id: 'a' }), new MergeState(shape, { id: 'b' })];
+  const read = b.data.text.reader();
+  for (const byte of [1, 2]) {
+    a.data.text.update(Uint8Array.of(byte));
+    b.merge(a.encode());
+    expect([read(), read()]).toEqual([Uint8Array.of(byte), undefined]);
+  }
+  expect(b.data.text.reader()()).toEqual(Uint8Array.of(1, 2));
+});

@@ -31,7 +31,26 @@ export class MergedDocument {
 
   /** Returns all updates combined into one; apply it to an empty document. `undefined` if there are none. */
   get(): Uint8Array | undefined {
-    const updates = this.#site.entries.map(({ value }) => copyBytes(value));
+    return this.#combine(this.#site.entries);
+  }
+
+  /**
+   * Creates a function that returns the updates stored since its last call, combined into one; `undefined` if there are
+   * none. Its first call returns the whole document. Results include local updates, and repeat earlier updates that
+   * were compacted with new ones.
+   */
+  reader(): () => Uint8Array | undefined {
+    const seen = new WeakSet<Entry>();
+    return () => {
+      const entries = this.#site.entries.filter((entry) => !seen.has(entry));
+      const update = this.#combine(entries);
+      for (const entry of entries) seen.add(entry);
+      return update;
+    };
+  }
+
+  #combine(entries: readonly Entry[]): Uint8Array | undefined {
+    const updates = entries.map(({ value }) => copyBytes(value));
     return updates.length > 1 ? this.#merge(updates) : updates[0];
   }
 
