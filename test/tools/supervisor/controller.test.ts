@@ -45,3 +45,13 @@ it('a fallback controller, which handles only option changes, does not advance u
   await next(5n);
   expect(put).not.toHaveBeenCalled();
 });
+
+it('a controller continues from an older record after the store has lost a write', async () => {
+  const put = vi.fn(() => Promise.resolve(9n));
+  const store = { put, clock: new VirtualClock() } as never;
+  const rules = { rollout: checkRollout(), gate: null, gateMs: 1 };
+  const controller = new Controller({ store, rules, prefix: 'shop/', report() {} }, true);
+  const written = { ...BEGUN, record: { ...BEGUN.record, versions: { 'a/web': '2' }, rollout: null }, revision: 9n };
+  for (const view of [BEGUN, written, BEGUN]) await controller.next(view, signal);
+  expect(put).toHaveBeenCalledTimes(2);
+});

@@ -221,6 +221,7 @@ export class Settings<Value> {
       const next = { version: version + 1, value, changedAt: Math.max(Math.floor(store.clock.wall()), 0), note };
       const put = store.put(this.#key, JSON.stringify(next), { ...callOptions, ifRevision: entry?.revision ?? 0n });
       if ((await nullOnError('conflict', put)) === null) continue; // another process was faster
+      this.#lastValidText = JSON.stringify(next);
       await this.#pruneHistory(next.version - this.#historyLimit).catch(this.#report); // the next change retries this
       return next;
     }

@@ -27,11 +27,8 @@ export class Controller {
   readonly #doesUpgrades: boolean;
   readonly #changes: Changes;
   #upgrades: Upgrades | null = null;
-  /**
-   * The current record, stored at `#revision`. A snapshot of the store (`FleetView`) with an older revision lacks this
-   * controller's last write, and is ignored.
-   */
   #record: FleetRecord | null = null;
+  /** The revision of this controller's last write, until a snapshot (`FleetView`) has it. Older ones are ignored. */
   #revision = -1n;
 
   /**
@@ -48,7 +45,7 @@ export class Controller {
   async next(view: FleetView, signal: AbortSignal): Promise<Record<'upgrade' | 'change', Progress>> {
     if (view.revision >= this.#revision || view.revision === 0n) {
       this.#record = this.#step(view);
-      this.#revision = view.revision;
+      this.#revision = -1n; // from now on, an older snapshot means that the store has lost writes
       if (this.#record !== view.record) await this.#store(this.#record, view, signal);
     }
     const change = this.#record?.change;

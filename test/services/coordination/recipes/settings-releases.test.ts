@@ -21,3 +21,17 @@ it('settings that a newer release stores are reported once, and the last valid o
   await watch.return!();
   await expect(open().get()).rejects.toThrow('unknown mode');
 });
+
+it('settings that a process has stored count as its last valid ones', async () => {
+  const store = memoryStore();
+  const check = (value: unknown): unknown => {
+    if (value === 'auto') throw new Error('unknown mode');
+    return value;
+  };
+  const settings = new Settings(store, 'shop', { initial: 'off', check, onError() {} });
+  await settings.set('on');
+  await settings.get();
+  await settings.set('off');
+  await new Settings(store, 'shop', { initial: 'off' }).set('auto');
+  expect(await settings.get()).toMatchObject({ version: 2, value: 'off' });
+});
