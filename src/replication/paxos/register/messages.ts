@@ -57,6 +57,8 @@ export interface Proposal extends OfRegister, Omit<Accepted, 'accepted'> {
   /** Replaces `applied` and `replies`. A pair of indexes stands for a slice of the records accepted in `base`. */
   readonly patch?: {
     readonly base: Ballot;
+    /** A checksum of the keys of the base's `applied`, in the sender's order. */
+    readonly order: number;
     readonly applied: readonly ({ readonly client: string; readonly value: number } | [number, number])[];
     readonly replies: readonly ({ readonly client: string; readonly value?: unknown } | [number, number])[];
   };

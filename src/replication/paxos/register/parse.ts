@@ -85,6 +85,7 @@ function proposal(raw: unknown): RegisterItems['accept'] | undefined {
   const item = parseFields({ ...fields, applied: {} }, PROPOSAL);
   const patch = parseFields<NonNullable<RegisterItems['accept']['patch']>>(fields['patch'], {
     base: parseBallot,
+    order: (checksum) => (isCount(checksum) ? checksum : undefined),
     applied: (list) => parseEdits(list, appliedRow),
     replies: (list) => parseEdits(list, reply),
   });

@@ -2,6 +2,8 @@
  * Keeps a register's large client table out of messages. A ballot identifies one content, so a node that has accepted a
  * ballot needs only the difference from it. Journals and repeated proposals always hold the whole content.
  */
+import { crc32 } from '../../../base/core/crc32.js';
+import { encoder } from '../../../base/core/utf8.js';
 import { compareBallots } from '../ballot.js';
 import type { Accepted, Content, Proposal } from './messages.js';
 import { MAX_APPLIED } from './parse.js';
@@ -29,7 +31,8 @@ export function toPatch(proposal: Proposal, base: Accepted): Proposal | undefine
   if (base.accepted === null || replies === undefined || !hasLargeTable(base)) return undefined;
   const applied = diff(rowsOf(base), rowsOf(proposal));
   if (2 * applied.length > Object.keys(proposal.applied).length) return undefined;
-  return { ...rest, applied: PATCHED, patch: { base: base.accepted, applied, replies: diff(base.replies!, replies) } };
+  const patch = { base: base.accepted, order: orderOf(base), applied, replies: diff(base.replies!, replies) };
+  return { ...rest, applied: PATCHED, patch };
 }
 
 /** Restores the whole proposal; `undefined` if it is a patch of another content than `base`. */
@@ -37,11 +40,17 @@ export function fromPatch(proposal: Proposal, base: Accepted): Proposal | undefi
   if (proposal.patch === undefined) return proposal;
   const { patch, ...rest } = proposal;
   if (base.replies === undefined || compareBallots(base.accepted, patch.base) !== 0) return undefined;
+  if (orderOf(base) !== patch.order) return undefined;
   const applied = Object.fromEntries(expand(rowsOf(base), patch.applied).map(({ client, value }) => [client, value]));
   const replies = expand(base.replies, patch.replies);
   return Math.max(Object.keys(applied).length, replies.length) > MAX_APPLIED
     ? undefined
     : { ...rest, applied, replies };
+}
+
+/** Slices rely on the order of the keys, which differs between nodes if their codec sorts keys. */
+function orderOf({ applied }: Content): number {
+  return crc32(encoder.encode(Object.keys(applied).join('\n')));
 }
 
 function rowsOf({ applied }: Content): { client: string; value: number }[] {

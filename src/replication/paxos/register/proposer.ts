@@ -125,8 +125,10 @@ function propose(context: Context, key: string, round: Round, { ballot }: OfRegi
   const next = content.value === null ? null : newBallot(context);
   broadcast(context, round, { type: 'accept', item: { key, ballot, ...content, applied, next } });
   const last = batch.findLast(({ kind }) => kind === 'change' || kind === 'delete') ?? batch[0];
-  round.mustStay =
-    last?.kind !== 'delete' && last?.kind !== 'spread' && isTombstoneWithClients(content) && canRetain(context);
+  // A `spread` may find a newer tombstone than the one whose retention has ended.
+  const retained = getOwn(context.state.retained ?? {}, key)?.accepted ?? null;
+  const isExpired = last?.kind === 'spread' && compareBallots(retained, found.accepted) === 0;
+  round.mustStay = last?.kind !== 'delete' && !isExpired && isTombstoneWithClients(content) && canRetain(context);
 }
 
 /**

@@ -57,3 +57,30 @@ it('a patch omits unchanged client records, and only an acceptor with its base a
     expect(node.register('k')!.replies).toEqual(content(result).replies);
   }
 });
+
+it('a patch is refused if the codec has reordered the keys of its base', () => {
+  const entries = Array.from({ length: 20 }, (_, n) => [`client c${n}`, 1] as const);
+  const base = { key: 'k', ballot: ballot(100, 'b'), next: null, value: 1, replies: [] };
+  const applied = Object.fromEntries(entries);
+  const proposal = { ...base, ballot: ballot(101, 'b'), applied: { ...applied, 'client c5': 2 } };
+  const node = new ScriptedNode();
+  node.receive('b', 'accept', { ...base, applied: Object.fromEntries([...entries].reverse()) });
+  node.receive('b', 'accept', toPatch(proposal, { ...base, applied, accepted: base.ballot })!);
+  node.receive('b', 'accept', proposal);
+  expect(node.register('k')!.applied).toEqual(proposal.applied);
+});
+
+it('a member with an older tombstone does not end the retention of a newer one', async () => {
+  const cluster = newCluster({ collectEveryMs: 1000 });
+  const [a] = await cluster.startAll();
+  await cluster.settled(a.change('k', 'set', 1));
+  await cluster.stop('b');
+  await cluster.settled(a.delete('k'));
+  await cluster.stop('c');
+  await cluster.start('b');
+  await cluster.settled(a.change('k', 'set', null, by('x')));
+  await cluster.clock.run(100);
+  await cluster.start('c');
+  await cluster.clock.run(5000);
+  expect(await cluster.settled(a.change('k', 'set', 1, by('x')))).toBeNull();
+});
