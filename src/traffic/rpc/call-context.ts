@@ -67,6 +67,8 @@ export interface ArrivedCall {
   readonly codecs?: MethodCodecs | undefined;
   /** Whether the request shows that its sender is not one of this library's clients. @internal */
   readonly isForeign?: boolean;
+  /** If the sender may be foreign, labels the response so that only this library's clients refuse it. @internal */
+  tryLabelAsParsed?(): boolean;
   /** Set while HTTP or gRPC writes a large response, which the server's `close` does not wait for. @internal */
   readonly writing?: Promise<void> | undefined;
   /** Reserves memory for the answer. @internal */
@@ -201,6 +203,10 @@ export class ServedCall implements CallContext, ObservableCall {
 
   get isForeign(): boolean {
     return this.#call.isForeign === true;
+  }
+
+  tryLabelAsParsed(): boolean {
+    return this.#call.tryLabelAsParsed?.() === true;
   }
 
   get from(): string {

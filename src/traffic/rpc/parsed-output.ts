@@ -1,5 +1,6 @@
 /** The server's side of `parseOutput: 'server'`: it parses each output, and sends only the result. */
 import { mapInstances, packTypes } from '../../base/codec/value-types.js';
+import { isBytes } from '../../base/core/bytes.js';
 import { isDate } from '../../base/core/date.js';
 import { RequestError } from '../../io/requests/request.js';
 import type { ServedCall } from './call-context.js';
@@ -28,12 +29,11 @@ export function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCal
     }
   }
   if (isUnchecked(schema)) return box(parsed, call);
-  const sent = isSchemaless ? withIsoDates(parsed) : parsed;
+  const sent = isSchemaless ? asReceived(parsed, isJson) : parsed;
   if (call.metadata[PARSED_KEY] === 'plain' || (call.isForeign && !readsBoxes(call))) return box(sent, call);
-  // This client parses the output again. If that fails, it throws `invalid-output` itself, but it could not notice a
-  // transform that is applied twice.
-  return andThen(validate(schema, sent), (again) => {
-    if (again.issues !== undefined || isEqual(again.value, parsed)) return box(sent, call);
+  return Promise.allSettled([isSafeToParseAgain(schema, sent, parsed)]).then(([check]) => {
+    const isSafe = check.status === 'fulfilled' && check.value; // a transform may throw on its own result
+    if (isSafe || (!readsBoxes(call) && call.tryLabelAsParsed())) return box(sent, call);
     const remedy = `give its contract parseOutput: 'server', or send ${PARSED_KEY}: plain if it does not parse outputs`;
     throw new RequestError('invalid-output', `the client would transform the output a second time; ${remedy}`, {
       outcome: 'unknown',
@@ -41,6 +41,18 @@ export function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCal
   });
 }
 
-function withIsoDates(value: unknown): unknown {
-  return (mapInstances([value], (instance) => (isDate(instance) ? instance.toJSON() : instance)) ?? [value])[0];
+/** Whether a client that parses `sent` either gets `parsed`, or throws `invalid-output` itself. */
+async function isSafeToParseAgain(schema: AnySchema, sent: unknown, parsed: unknown): Promise<boolean> {
+  const again = await validate(schema, sent);
+  return again.issues !== undefined || isEqual(again.value, parsed);
+}
+
+/** Returns a value as it arrives without type paths: `toJSON` converts dates, and in JSON other instances too. */
+function asReceived(value: unknown, isJson: boolean): unknown {
+  const convert = (instance: object): unknown => {
+    const { toJSON } = instance as { readonly toJSON?: unknown };
+    const isConverted = isJson ? !isBytes(instance) : isDate(instance);
+    return isConverted && typeof toJSON === 'function' ? toJSON.call(instance) : instance;
+  };
+  return (mapInstances([value], convert) ?? [value])[0];
 }

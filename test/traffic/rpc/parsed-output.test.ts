@@ -13,7 +13,7 @@ import {
   type ServiceOptions,
 } from '../../../src/entries/rpc.js';
 import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
-import { httpHandler } from '../../../src/entries/rpc/http.js';
+import { httpClient, httpHandler, openApiOf } from '../../../src/entries/rpc/http.js';
 import { TRANSPORTS } from './promises/transports.js';
 
 const PARSED = { parseOutput: 'server' } as const;
@@ -131,4 +131,54 @@ describe('a stored idempotency key', () => {
     for (const name of ['card', 'date']) await post(server, name, keyed.metadata);
     expect(log).toHaveBeenCalledOnce();
   });
+});
+
+describe('an output that changes when it is parsed again', () => {
+  function open(output: z.ZodType<unknown, string>, value: string) {
+    const get = method({ output });
+    const services = [implement(defineService('s', { get }, PARSED), { get: () => value })];
+    const server = rpcServer({ services });
+    const fetch = (path: unknown, init?: RequestInit) =>
+      httpHandler(server)(new Request(`http://localhost${String(path)}`, init));
+    return { server, client: httpClient({ fetch }).service(defineService('s', { get })) };
+  }
+  const Decoded = z.string().transform(decodeURIComponent);
+
+  it('is refused by a client that parses and has no timeout', async () => {
+    const call = open(Decoded, '%2541').client.get(undefined, { timeoutMs: Infinity });
+    await expect(call).rejects.toMatchObject({ code: 'not-rpc', outcome: 'unknown' });
+  });
+
+  it.each(['%41', '%'])('reaches a plain request that accepts only JSON: %j', async (text) => {
+    const { server } = open(Decoded, encodeURIComponent(text));
+    expect(await post(server, 'get', { accept: 'application/json' })).toBe(text);
+  });
+
+  it('is refused if its `toJSON` gives a valid input of the schema', async () => {
+    const Link = z.string().transform((path) => new URL(`https://cdn.example/${path}`));
+    await expect(open(Link, 'a').client.get()).rejects.toMatchObject({ code: 'invalid-output' });
+  });
+});
+
+it('a gRPC client with its own user agent does not transform an output twice', async () => {
+  const client = await connect('gRPC', serve(PARSED), {});
+  const call = client.card(undefined, { metadata: { 'user-agent': 'shop/1' } });
+  await expect(call).rejects.toMatchObject({ code: 'invalid-output' });
+});
+
+it('an exact client does not forward a request for parsed outputs', async () => {
+  const client = await connect('fetch', serve(PARSED), { exact: true });
+  expect(await client.value(1, { metadata: { 'quorate-parsed': 's/value' } })).toBeNull();
+});
+
+it('a server that parses outputs does not send the result of a method without an output', async () => {
+  const service = implement(defineService('s', { save: method() }, PARSED), { save: () => row as never });
+  expect(await post(rpcServer({ services: [service] }), 'save')).toBeNull();
+});
+
+it('OpenAPI describes the result of an output schema that the server applies', () => {
+  const service = defineService('s', { get: method({ output: z.stringbool() }) }, PARSED);
+  const parsed = defineService('s', { get: method({ output: z.boolean() }) });
+  const info = { title: 'Shop', version: '1' };
+  expect(openApiOf([service], info)).toEqual(openApiOf([parsed], info));
 });

@@ -361,3 +361,26 @@ it('eight servers share the sweep of expired keys', async () => {
   expect(store.entries.size).toBe(0);
   expect(deletes.mock.calls.length).toBeLessThan(350);
 });
+
+it.each(['failed', 'slow'])('a retry keeps waiting for a silent server after a %s store request', async (fault) => {
+  const { store, clock, start, call } = open();
+  const link = await startCutOff(store, 1000);
+  if (fault === 'slow') store.delaysMs.push(3000);
+  else vi.spyOn(store, 'put').mockRejectedValueOnce(new Error('cut off'));
+  await call('other', { name: 'other' });
+  const retry = start('second');
+  await clock.run(8000);
+  link.isUp = true;
+  await clock.run(4000);
+  expect(retry.result).toBe('first');
+});
+
+it('the sweep deletes a withdrawn claim', async () => {
+  const { store, clock, call } = open();
+  const put = store.put.bind(store);
+  vi.spyOn(store, 'put').mockImplementationOnce(put).mockRejectedValueOnce(new Error('cut off'));
+  await call('first');
+  await call('other', { name: 'other' });
+  await clock.run(2 * TTL_MS);
+  expect(store.entries.size).toBe(0);
+});

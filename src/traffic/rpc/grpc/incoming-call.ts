@@ -56,8 +56,10 @@ export class GrpcCall extends IncomingCall {
     });
   }
 
+  /** Metadata can replace the user agent of `grpcClient`, but not its list of encodings, which .NET may also send. */
   get isForeign(): boolean {
-    return this.#requestHeaders['user-agent']?.includes('grpc-node-quorate') !== true;
+    const { 'user-agent': agent = '', 'grpc-accept-encoding': encodings } = this.#requestHeaders;
+    return !agent.includes('grpc-node-quorate') && (encodings !== ENCODINGS || agent.includes('grpc-dotnet'));
   }
 
   protected read(): Promise<Uint8Array> | null {

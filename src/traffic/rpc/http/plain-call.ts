@@ -20,17 +20,26 @@ const KEEP_ALIVE_MS = 15_000;
 /** The least time to wait for a body, so that a request that was sent whole reaches its handler with any timeout. */
 const MIN_BODY_MS = 1000;
 
+/** A content type that other HTTP clients read as JSON, but that `httpClient` refuses. */
+const PARSED_JSON_TYPE = 'application/vnd.quorate.parsed+json';
+
 /** A call in the native HTTP protocol. Streams are sent as JSON lines. */
 export class PlainCall extends FetchCall {
   readonly metadata: Metadata = Object.fromEntries(this.request.headers);
   protected allowed = ['POST', 'PUT'];
   #maxItemBytes = Infinity;
+  #isLabelled = false;
   #stopKeepAlive: Cancel | undefined;
 
-  /** `httpClient` names the types that it accepts, and sends the timeout of a unary call. */
+  /** `httpClient` names the types that it accepts. */
   get isForeign(): boolean {
-    const { headers } = this.request;
-    return (headers.get('accept') ?? '*').includes('*') || (this.kind === 'none' && !headers.has(TIMEOUT_HEADER));
+    return (this.request.headers.get('accept') ?? '*').includes('*');
+  }
+
+  /** Without a timeout, a unary call from `httpClient` looks like any other JSON request. */
+  tryLabelAsParsed(): boolean {
+    this.#isLabelled = this.kind === 'none' && this.type === JSON_TYPE && !this.request.headers.has(TIMEOUT_HEADER);
+    return this.#isLabelled;
   }
 
   protected async read(): Promise<Uint8Array | null> {
@@ -118,7 +127,7 @@ export class PlainCall extends FetchCall {
   }
 
   protected succeed(output: Uint8Array | undefined): void {
-    if (output !== undefined) return this.respond(200, output, this.type);
+    if (output !== undefined) return this.respond(200, output, this.#isLabelled ? PARSED_JSON_TYPE : this.type);
     if (this.output === undefined) this.respondStream(LINES_TYPE); // middleware responded instead of the handler
     this.finish(encodeLine({ end: this.sent }));
   }
