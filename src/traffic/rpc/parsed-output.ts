@@ -23,7 +23,10 @@ export function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCal
   const isSchemaless = isJson || codec === messagePack;
   if (isSchemaless && readsParsed(call)) {
     try {
-      return parsedBox(packTypes(parsed === undefined ? {} : { output: parsed }, isJson));
+      const message = packTypes(parsed === undefined ? {} : { output: parsed }, isJson);
+      // Mark the output only if needed: a gateway may forward the announcement without understanding it.
+      const needsMark = !isUnchecked(schema) || (message.dates ?? message.base64 ?? message.buffers) !== undefined;
+      return needsMark ? parsedBox(message) : box(parsed, call);
     } catch (cause) {
       throw notEncodable('the codec', cause);
     }

@@ -182,3 +182,19 @@ it('OpenAPI describes the result of an output schema that the server applies', (
   const info = { title: 'Shop', version: '1' };
   expect(openApiOf([service], info)).toEqual(openApiOf([parsed], info));
 });
+
+it('a gateway that forwards a request for parsed outputs gets plain data of `type<T>()` unwrapped', async () => {
+  const service = implement(defineService('s', { get: method({ output: type<object>() }) }, PARSED), {
+    get: () => card,
+  });
+  const forwarded = { 'quorate-exact': 's/get', 'quorate-parsed': 's/get' };
+  expect(await post(rpcServer({ services: [service] }), 'get', forwarded)).toEqual(card);
+});
+
+it.each(['TCP', 'fetch'])('outputs of `type<T>()` keep their types over %s', async (way) => {
+  const outputs = [...values, typed.image, typed.bytes];
+  const service = defineService('s', { get: method({ input: type<number>(), output: type<unknown>() }) }, PARSED);
+  const server = rpcServer({ services: [implement(service, { get: (index) => outputs[index] })] });
+  const client = (await TRANSPORTS[way]!.connect([server], {})).client.service(service);
+  expect(await Promise.all(outputs.map((_, index) => client.get(index)))).toStrictEqual(outputs);
+});
