@@ -28,8 +28,8 @@ export interface ServerStoreOptions extends StoreOptions {
   readonly lazyConnect?: boolean;
 }
 
-/** The keys of {@link ServerStoreOptions}. */
-export const SERVER_KEYS = 'callTimeoutMs clock tls lazyConnect onError log random';
+/** The keys of {@link ServerStoreOptions} that streams on a server take too. */
+export const SERVER_KEYS = 'callTimeoutMs clock tls onError log random';
 
 /** Returns a store for an engine once its first request has succeeded. Closes the engine if that request fails. */
 export async function startStore(

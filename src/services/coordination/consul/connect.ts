@@ -48,7 +48,11 @@ export interface ConsulOptions extends ServerStoreOptions {
  */
 export async function connectConsul(options: ConsulOptions = {}): Promise<CoordinationStore> {
   const { token = '', encodePrefix } = checkOptions('options', options);
-  checkOptionKeys('connectConsul', options, `endpoints token prefix encodePrefix minTtlMs fetch ${SERVER_KEYS}`);
+  checkOptionKeys(
+    'connectConsul',
+    options,
+    `endpoints token prefix encodePrefix minTtlMs fetch lazyConnect ${SERVER_KEYS}`,
+  );
   if (typeof token !== 'string') throw new InvalidOptionError('token', typeof token, 'a string with an ACL token');
   if (/[^ -~]/.test(token.trim())) throw new InvalidOptionError('token', 'not printable ASCII', 'one line of ASCII');
   const settings = checkHttpOptions(options, '127.0.0.1:8500');

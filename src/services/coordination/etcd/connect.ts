@@ -35,7 +35,7 @@ export interface EtcdOptions extends ServerStoreOptions {
  */
 export async function connectEtcd(options: EtcdOptions = {}): Promise<CoordinationStore> {
   checkOptions('options', options);
-  checkOptionKeys('connectEtcd', options, `endpoints username password prefix fetch ${SERVER_KEYS}`);
+  checkOptionKeys('connectEtcd', options, `endpoints username password prefix fetch lazyConnect ${SERVER_KEYS}`);
   const engine = new EtcdEngine({
     ...checkHttpOptions(options, '127.0.0.1:2379'),
     user: checkUser(options),

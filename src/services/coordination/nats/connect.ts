@@ -67,7 +67,7 @@ export const ACCESS_KEYS = 'servers username password token credentials nkey';
  */
 export async function connectNats(options: NatsOptions): Promise<CoordinationStore> {
   const { servers, bucket = 'quorate', replicas = 1, pollMs = 1000 } = checkOptions('options', options);
-  checkOptionKeys('connectNats', options, `${ACCESS_KEYS} user pass bucket replicas pollMs ${SERVER_KEYS}`);
+  checkOptionKeys('connectNats', options, `${ACCESS_KEYS} user pass bucket replicas pollMs lazyConnect ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
   const serverUrls = checkServers(servers);
   if (!/^[\w-]+$/.test(bucket)) throw new InvalidOptionError('bucket', bucket, 'letters, digits, - and _');

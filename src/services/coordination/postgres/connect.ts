@@ -75,7 +75,11 @@ async function openWithPool(
   openPool: (settings: Omit<PoolOptions, 'url'>) => Promise<Pool>,
 ): Promise<CoordinationStore> {
   const { schema = 'quorate', maxConnections = 4 } = checkOptions('options', options);
-  checkOptionKeys('connectPostgres', options, `url database query schema pollMs maxConnections ${SERVER_KEYS}`);
+  checkOptionKeys(
+    'connectPostgres',
+    options,
+    `url database query schema pollMs maxConnections lazyConnect ${SERVER_KEYS}`,
+  );
   const settings = checkServerOptions(options);
   const pollMs = checkNumber('pollMs', options.pollMs ?? 1000, { min: 1 });
   checkSchema(schema);

@@ -222,9 +222,16 @@ export class Settings<Value> {
       const put = store.put(this.#key, JSON.stringify(next), { ...callOptions, ifRevision: entry?.revision ?? 0n });
       if ((await nullOnError('conflict', put)) === null) continue; // another process was faster
       this.#lastValidText = JSON.stringify(next);
+      if (entry !== null && entry.text === this.#reportedText && ifVersion === undefined)
+        this.#warnOfOverwrite(version);
       await this.#pruneHistory(next.version - this.#historyLimit).catch(this.#report); // the next change retries this
       return next;
     }
+  }
+
+  #warnOfOverwrite(version: number): void {
+    const message = `version ${version} of ${this.#owner.what}, which check refuses, was replaced; if a newer release set it, roll back to it there`;
+    warnerOf(this.#owner)(message, 'conflict', () => message);
   }
 
   /** Versions are zero-padded, so that the oldest are listed first. */

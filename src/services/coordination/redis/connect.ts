@@ -38,7 +38,7 @@ export interface RedisOptions extends RedisAccess, ServerStoreOptions {
  */
 export async function connectRedis(options: RedisOptions): Promise<CoordinationStore> {
   const { url, keyPrefix = 'quorate:', pollMs = 1000 } = checkOptions('options', options);
-  checkOptionKeys('connectRedis', options, `${ACCESS_KEYS} keyPrefix pollMs ${SERVER_KEYS}`);
+  checkOptionKeys('connectRedis', options, `${ACCESS_KEYS} keyPrefix pollMs lazyConnect ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
   if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');
   const address = parseRedisAddress(url, options);

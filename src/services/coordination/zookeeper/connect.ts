@@ -31,7 +31,7 @@ export interface ZooKeeperOptions extends ServerStoreOptions {
  */
 export async function connectZooKeeper(options: ZooKeeperOptions = {}): Promise<CoordinationStore> {
   const { servers = '127.0.0.1:2181', root = '/quorate' } = checkOptions('options', options);
-  checkOptionKeys('connectZooKeeper', options, `servers root username password ${SERVER_KEYS}`);
+  checkOptionKeys('connectZooKeeper', options, `servers root username password lazyConnect ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
   const engine = new ZooKeeperEngine({
     ...settings,

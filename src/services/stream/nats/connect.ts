@@ -47,7 +47,7 @@ export async function connectNatsStreams(options: NatsStreamsOptions): Promise<S
   checkOptionKeys('connectNatsStreams', options, `${ACCESS_KEYS} prefix replicas ${SERVER_KEYS} ${LINK_KEYS}`);
   if (typeof prefix !== 'string' || !/^[\w-]{1,32}$/.test(prefix))
     throw new InvalidOptionError('prefix', prefix, '1 to 32 letters, digits, - and _');
-  const access = { ...pickOptions(options, `${ACCESS_KEYS} ${SERVER_KEYS}`), servers, lazyConnect: false };
+  const access = { ...pickOptions(options, `${ACCESS_KEYS} ${SERVER_KEYS}`), servers };
   const settings = checkServerOptions(access);
   // The store has its own connection, so that record traffic cannot delay the lease renewals of groups.
   const store = await connectNats({ ...access, bucket: `${prefix}_streams`, replicas });

@@ -35,3 +35,13 @@ it('settings that a process has stored count as its last valid ones', async () =
   await new Settings(store, 'shop', { initial: 'off' }).set('auto');
   expect(await settings.get()).toMatchObject({ version: 2, value: 'off' });
 });
+
+it('`set` warns when it replaces settings that `get` has skipped', async () => {
+  const [store, log] = [memoryStore(), vi.fn()];
+  const check = (value: unknown): string => (value as string).trim();
+  const old = new Settings(store, 'shop', { initial: 'off', check, log, onError() {} });
+  await old.set('on');
+  await new Settings(store, 'shop', { initial: 0 }).set(1);
+  await old.set((await old.get()).value);
+  expect(log).toHaveBeenCalledOnce();
+});

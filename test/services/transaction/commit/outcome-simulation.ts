@@ -156,7 +156,7 @@ export class OutcomeSimulation {
       participant: this.#participant(id, latency),
       protocol: CONFIGURATIONS[this.#configuration](id, this.#decisionLog(id, latency)),
       onError: (error) => void this.#violations.push(String(error)),
-      log: { info() {}, warn() {}, error() {} },
+      log() {},
     });
     const crash = async (): Promise<void> => {
       isUp = false;
