@@ -333,4 +333,15 @@ export const ACCEPTED: readonly Accepted[] = [
       },
     ],
   },
+  {
+    reason: 'internal or wording',
+    change: "The site's playground, which is not in the package, bundles more code for logs, sessions and locks.",
+    tests: [
+      {
+        file: 'e2e/playground/size.system.test.ts',
+        name: 'the playground is smaller than 165 kB when gzipped',
+        failsWith: 'to be less than 165000',
+      },
+    ],
+  },
 ];
