@@ -38,3 +38,15 @@ it('a signal or `close` ends a call that waits for the connection', async () => 
   await store.close();
   expect(await calls).toMatchObject([{ reason: 'stop' }, { reason: { code: 'closed' } }]);
 });
+
+it('closing a lazy store also closes an engine that is still connecting', async () => {
+  const [clock, close] = [new VirtualClock(), vi.fn(async () => {})];
+  const engine = Object.assign(new MemoryEngine(clock), { close });
+  const outline = { name: engine.name, caps: engine.caps, clock, methods: engine };
+  const store = await openAndStartStore(outline, options, async () => {
+    await new Promise<void>((resolve) => clock.after(100, resolve));
+    return [engine, async () => {}];
+  });
+  await Promise.allSettled([store.get('a'), store.close(), clock.run(200)]);
+  expect(close).toHaveBeenCalledOnce();
+});

@@ -84,3 +84,37 @@ it('a member with an older tombstone does not end the retention of a newer one',
   await cluster.clock.run(5000);
   expect(await cluster.settled(a.change('k', 'set', 1, by('x')))).toBeNull();
 });
+
+it('a member with a large, outdated client table reads the newest value', async () => {
+  const cluster = newCluster();
+  const [a] = await cluster.startAll();
+  for (let n = 1; n <= 20; n++) await cluster.settled(a.change('k', 'add', 1, by(`c${n}`)));
+  await cluster.clock.run(100);
+  await cluster.stop('c');
+  await cluster.settled(a.change('k', 'add', 1));
+  await cluster.clock.run(100);
+  const c = await cluster.start('c');
+  expect(await cluster.settled(c.change('k', 'add', 1))).toBe(22);
+});
+
+it('a patch is refused by an acceptor that has the same clients in another ballot', () => {
+  const contentAt = (round: number) => {
+    const applied = Object.fromEntries(Array.from({ length: 20 }, (_, n) => [`client c${n}`, round]));
+    return { key: 'k', ballot: ballot(round, 'b'), next: null, value: round, applied, replies: [] };
+  };
+  const node = new ScriptedNode();
+  node.receive('b', 'accept', contentAt(99));
+  const base = { ...contentAt(100), accepted: ballot(100, 'b') };
+  node.receive('b', 'accept', toPatch({ ...contentAt(100), ballot: ballot(101, 'b') }, base)!);
+  expect(node.register('k')!.value).toBe(99);
+});
+
+it('retained tombstones leave capacity for new registers', async () => {
+  const cluster = newCluster({ maxRegisters: 4 });
+  const [a] = await cluster.startAll();
+  for (let n = 0; n < 4; n++) {
+    await cluster.settled(a.change(`k${n}`, 'set', null, by('x')));
+    await cluster.clock.run(100);
+  }
+  expect(await cluster.settled(a.change('new', 'set', 1))).toBe(1);
+});

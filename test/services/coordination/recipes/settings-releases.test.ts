@@ -45,3 +45,14 @@ it('`set` warns when it replaces settings that `get` has skipped', async () => {
   await old.set((await old.get()).value);
   expect(log).toHaveBeenCalledOnce();
 });
+
+it('settings that a process has only read count as its last valid ones', async () => {
+  const store = memoryStore();
+  const writer = new Settings(store, 'shop', { initial: 0 });
+  const check = (value: unknown) => 'x'.repeat(value as number).length; // throws for a negative number
+  const reader = new Settings(store, 'shop', { initial: 0, check, onError() {} });
+  await writer.set(3);
+  await reader.get();
+  await writer.set(-1);
+  expect((await reader.get()).value).toBe(3);
+});
