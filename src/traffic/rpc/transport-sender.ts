@@ -1,4 +1,5 @@
 /** Connects an RPC client to a transport: sends each attempt of a call, and registers the addresses of the servers. */
+import { evictOldest } from '../../base/collections/evict.js';
 import type { Clock } from '../../base/core/clock.js';
 import { hasBrand, isQuorateError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
@@ -16,6 +17,11 @@ import type { ServerAddresses } from './servers.js';
 import { checkSurrogates } from './lone-surrogates.js';
 import type { CallBody } from './wire.js';
 
+/** After a full send queue refuses an attempt, retries pause for this multiple of the time spent on encoding it. */
+const PAUSE_FACTOR = 10;
+const MAX_PAUSE_MS = 100;
+const MAX_PAUSES = 256;
+
 /** Sends attempts as requests on a transport. */
 export class TransportSender implements AttemptSender {
   readonly #endpoint: Endpoint;
@@ -23,6 +29,9 @@ export class TransportSender implements AttemptSender {
   readonly #warnOnce: WarnOnce;
   /** Chooses each call's codec; `undefined` if all calls use MessagePack. */
   readonly #negotiation: Negotiation | undefined;
+  /** The calls that a full send queue has refused. */
+  readonly #refused = new WeakSet<object>();
+  readonly #pauses = new Map<NodeId, { readonly until: number; readonly error: unknown }>();
 
   constructor(
     endpoint: Endpoint,
@@ -52,8 +61,21 @@ export class TransportSender implements AttemptSender {
     );
   }
 
+  /** Each retry encodes its input again. Without pauses, a burst of large calls leaves no time to empty the queue. */
   request(attempt: Attempt): Promise<unknown> {
-    return redirectWarnings(this.#warnOnce, () => this.#request(attempt));
+    const { to, call } = attempt;
+    const start = this.#clock.now();
+    const pause = this.#pauses.get(to);
+    if (pause !== undefined && start < pause.until && this.#refused.has(call)) return Promise.reject(pause.error);
+    const response = redirectWarnings(this.#warnOnce, () => this.#request(attempt));
+    const end = this.#clock.now();
+    response.catch((error: unknown) => {
+      if (!this.isQueueFull(error)) return;
+      this.#refused.add(call);
+      this.#pauses.set(to, { until: end + Math.min(PAUSE_FACTOR * (end - start), MAX_PAUSE_MS), error });
+      evictOldest(this.#pauses, MAX_PAUSES);
+    });
+    return response;
   }
 
   /** Sends the call with the preferred codec, and falls back to the next if the server rejects it. */
