@@ -98,7 +98,7 @@ export class Endpoint {
   async removeClient(client: Client): Promise<void> {
     this.#clients.delete(client);
     if (this.#clients.size > 0 || this.#server !== null) return;
-    endpoints.delete(this.#transport);
+    if (endpoints.get(this.#transport) === this) endpoints.delete(this.#transport);
     this.#streams?.stop();
     await this.requests.close();
   }

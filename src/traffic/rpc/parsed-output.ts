@@ -1,9 +1,11 @@
 /** The server's side of `parseOutput: 'server'`: it parses each output, and sends only the result. */
 import { mapInstances, packTypes } from '../../base/codec/value-types.js';
 import { isBytes } from '../../base/core/bytes.js';
+import type { Codec } from '../../base/core/codec.js';
 import { isDate } from '../../base/core/date.js';
 import { RequestError } from '../../io/requests/request.js';
 import type { ServedCall } from './call-context.js';
+import { decodeValue, encodeValue } from './codecs.js';
 import { isEqual, valueOf } from './compat-exact.js';
 import { andThen, isUnchecked, NO_OUTPUT, validate, type AnySchema } from './contract.js';
 import { notEncodable } from './errors.js';
@@ -34,20 +36,24 @@ export function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCal
   if (isUnchecked(schema)) return box(parsed, call);
   const sent = isSchemaless ? asReceived(parsed, isJson) : parsed;
   if (call.metadata[PARSED_KEY] === 'plain' || (call.isForeign && !readsBoxes(call))) return box(sent, call);
-  return Promise.allSettled([isSafeToParseAgain(schema, sent, parsed)]).then(([check]) => {
-    const isSafe = check.status === 'fulfilled' && check.value; // a transform may throw on its own result
-    if (isSafe || (!readsBoxes(call) && call.tryLabelAsParsed())) return box(sent, call);
-    const remedy = `give its contract parseOutput: 'server', or send ${PARSED_KEY}: plain if it does not parse outputs`;
-    throw new RequestError('invalid-output', `the client would transform the output a second time; ${remedy}`, {
-      outcome: 'unknown',
-    });
-  });
+  return Promise.allSettled([isSafeToParseAgain(schema, sent, parsed, isSchemaless ? undefined : codec)]).then(
+    ([check]) => {
+      const isSafe = check.status === 'fulfilled' && check.value; // a transform may throw on its own result
+      if (isSafe || (!readsBoxes(call) && call.tryLabelAsParsed())) return box(sent, call);
+      const remedy = `give its contract parseOutput: 'server', or send ${PARSED_KEY}: plain if it does not parse outputs`;
+      throw new RequestError('invalid-output', `the client would transform the output a second time; ${remedy}`, {
+        outcome: 'unknown',
+      });
+    },
+  );
 }
 
-/** Whether a client that parses `sent` either gets `parsed`, or throws `invalid-output` itself. */
-async function isSafeToParseAgain(schema: AnySchema, sent: unknown, parsed: unknown): Promise<boolean> {
+/** Whether a client that parses `sent` either gets `parsed` or `sent`, or throws `invalid-output` itself. */
+async function isSafeToParseAgain(schema: AnySchema, sent: unknown, parsed: unknown, codec?: Codec): Promise<boolean> {
   const again = await validate(schema, sent);
-  return again.issues !== undefined || isEqual(again.value, parsed);
+  if (again.issues === undefined) return isEqual(again.value, parsed) || isEqual(again.value, sent);
+  // Protobuf fills in missing fields and converts types, which can make the value a valid input again.
+  return codec === undefined || isSafeToParseAgain(schema, decodeValue(codec, encodeValue(codec, sent)), parsed);
 }
 
 /** Returns a value as it arrives without type paths: `toJSON` converts dates, and in JSON other instances too. */

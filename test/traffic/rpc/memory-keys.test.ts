@@ -61,3 +61,16 @@ describe('in-memory idempotency keys', () => {
     expect([warnOnce.mock.calls.length, await call('b')]).toEqual([warnings, second]);
   });
 });
+
+it('an in-memory key replays an output as it was when its call ended', async () => {
+  const [{ call }, cart] = [open(), { items: [{ count: 1 }] }];
+  await call('k', () => cart);
+  cart.items[0]!.count++;
+  expect(await call('k')).toEqual({ items: [{ count: 1 }] });
+});
+
+it('an in-memory key does not copy a large output', async () => {
+  const [{ call }, rows] = [open(), Array.from({ length: 2000 }, () => 0)];
+  await call('k', () => rows);
+  expect(await call('k')).toBe(rows);
+});

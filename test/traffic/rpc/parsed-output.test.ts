@@ -1,3 +1,4 @@
+import protobuf from 'protobufjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { memoryStore } from '../../../src/entries/coordination.js';
@@ -6,6 +7,7 @@ import {
   idempotencyKeys,
   implement,
   method,
+  protobufCodec,
   rpcServer,
   type,
   type RpcServer,
@@ -197,4 +199,20 @@ it.each(['TCP', 'fetch'])('outputs of `type<T>()` keep their types over %s', asy
   const server = rpcServer({ services: [implement(service, { get: (index) => outputs[index] })] });
   const client = (await TRANSPORTS[way]!.connect([server], {})).client.service(service);
   expect(await Promise.all(outputs.map((_, index) => client.get(index)))).toStrictEqual(outputs);
+});
+
+it('a Protobuf client does not transform the default of a field that the server removed', async () => {
+  const { root } = protobuf.parse(`syntax = "proto3";
+    message User { string hash = 1; bool hasPassword = 2; }
+    service S { rpc Get(User) returns (User); }`);
+  const output = z.object({ hash: z.string() }).transform(({ hash }) => ({ hasPassword: hash !== '' }));
+  const [service, codecs] = [defineService('s', { get: method({ output }) }, PARSED), [protobufCodec(root)]];
+  const handle = httpHandler(rpcServer({ services: [implement(service, { get: () => ({ hash: 'x' }) })], codecs }));
+  const fetch = (path: unknown, init?: RequestInit) => handle(new Request(`http://localhost${String(path)}`, init));
+  await expect(httpClient({ fetch, codecs }).service(service).get()).rejects.toMatchObject({ code: 'invalid-output' });
+});
+
+it('a client that parses gets a date as a string if its schema passes it through', async () => {
+  const client = await connect('fetch', serve(PARSED), {});
+  expect(await client.value(2)).toBe(new Date(1).toJSON());
 });

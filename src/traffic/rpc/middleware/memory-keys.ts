@@ -1,6 +1,8 @@
 import { LinkedMap } from '../../../base/collections/linked-map.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
+import { isPlain } from '../../../base/core/is-plain.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import type { WarnOnce } from '../../../base/core/report.js';
 import { warnerOf, type ServedCall } from '../call-context.js';
 import { streamsOutput } from '../contract.js';
@@ -13,12 +15,30 @@ interface KeyEntry {
   /** A checksum of the input, to detect a key that is reused with different input. */
   readonly inputSum: number;
   readonly expiresAt: number;
-  readonly answer: Promise<unknown>;
+  answer: Promise<unknown>;
   isSettled: boolean;
   /** Whether the handler was called. Accurate only once the call has ended. */
   hasBegun: boolean;
   /** The error to replay to retries: the handler's error, or the reason if it was aborted. */
   error?: unknown;
+}
+
+/** Larger outputs are not copied, because many keys may share one, such as a cached list. */
+const MAX_COPIED_FIELDS = 256;
+
+/** Copies the arrays and plain objects of a small output, which the application may change before a retry arrives. */
+function snapshotOf(output: unknown): unknown {
+  let fieldsLeft = MAX_COPIED_FIELDS;
+  function copy(value: unknown): unknown {
+    if (fieldsLeft < 0 || typeof value !== 'object' || value === null || 'toJSON' in value) return value;
+    if (Array.isArray(value)) return (fieldsLeft -= value.length) < 0 ? value : value.map(copy);
+    if (!isPlain(value) || (fieldsLeft -= Object.keys(value).length) < 0) return value;
+    const fields: Record<string, unknown> = { ...value };
+    for (const name of Object.keys(fields)) fields[name] = copy(fields[name]);
+    return fields;
+  }
+  const copied = copy(output);
+  return fieldsLeft < 0 ? output : copied;
 }
 
 /** Idempotency keys in the memory of one server. */
@@ -50,7 +70,11 @@ export class MemoryKeys {
     const entry: KeyEntry = { name, inputSum, expiresAt: now + this.#ttlMs, answer, isSettled: false, hasBegun: true };
     this.#calls.set(name, entry);
     answer.then(
-      () => (entry.isSettled = true),
+      (output) => {
+        entry.isSettled = true;
+        // If a getter throws, the codec reports it.
+        entry.answer = Promise.resolve(tryOrUndefined(() => snapshotOf(output)) ?? output);
+      },
       (error: unknown) => {
         // A context that is not from a server lacks `hasBegun`, so assume that a plain error came from the handler.
         const call: Partial<ServedCall> = context;

@@ -28,7 +28,7 @@ export interface OpenApiOptions {
   /**
    * Converts a schema to the JSON Schema (draft 2020-12) of the values that it accepts. Return `undefined` to use the
    * default conversion, or `{}` to allow any value. The argument `name` identifies the schema, for example
-   * `stock.reserve.input`.
+   * `stock.reserve.input`. For an output with `parseOutput: 'server'`, describe the schema's result instead.
    *
    * @defaultValue a conversion through the Standard JSON Schema interface, which zod 4 supports
    */
