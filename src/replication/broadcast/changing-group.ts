@@ -3,7 +3,7 @@ import { evictOldest } from '../../base/collections/evict.js';
 import type { Input } from '../../base/core/machine.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { CausalBroadcastMachine, GIVE_UP_AFTER_MS, type BroadcastOptions } from './machine.js';
-import type { BroadcastMessage, BroadcastValue } from './messages.js';
+import type { BroadcastMessage } from './messages.js';
 import type { BroadcastCommand, BroadcastState } from './state.js';
 
 /** The maximum number of unlisted peers. */
@@ -14,7 +14,7 @@ export type GroupCommand = BroadcastCommand | { readonly type: 'exchange' };
 
 /**
  * Causal broadcast among members whose lists differ, as they do during a deploy. An unlisted process counts as a peer
- * while its values are in transit: either it is a former member, or a peer's value depends on its values.
+ * while its values are in transit: either it is a former member, or a peer has received its values.
  */
 export class ChangingGroupMachine extends CausalBroadcastMachine {
   /** How many `send` commands have run. */
@@ -26,6 +26,8 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
   readonly #unlisted = new Map<NodeId, number>();
   /** Processes whose values were ignored, because no peer had named them yet. */
   readonly #ignored = new Set<NodeId>();
+  /** The `first` of each unanswered handshake. Its sender may be gone by the time that a peer names it. */
+  readonly #offers = new Map<NodeId, number>();
   /** The values that peers had when they first met this starting member. They keep only later values for it. */
   #startCut: VersionVector = {};
   #firstContactAt: number | undefined;
@@ -78,12 +80,15 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
     const peer = peers[from];
     if (peer === undefined) {
       if (hasNewValues) evictOldest(this.#ignored.add(from), MAX_UNLISTED);
+      if (message.type === 'seen' && message.knows === null)
+        evictOldest(this.#offers.set(from, message.first), MAX_UNLISTED);
       return;
     }
     const isStarting = now - (this.#firstContactAt ??= now) < this.#giveUpAfterMs;
     if (isStarting && peer.run === null && message.type !== 'missing')
       this.#startCut = mergeVectors(this.#startCut, message.type === 'seen' ? message.seen : message.after);
-    if (message.type === 'value') this.#admitCauses(message, now);
+    if (message.type === 'value') this.#admitSenders(message.after, now);
+    if (message.type === 'seen') this.#admitOffers(message.seen, now);
     super.onMessage(from, message, now);
   }
 
@@ -95,14 +100,25 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
     return [...causes, ...reports].some((vector) => (vector[id] ?? 0) > (seen[id] ?? Infinity));
   }
 
-  #admitCauses({ after }: BroadcastValue, now: number): void {
+  /** Admits the unknown processes whose values for this member a peer has accepted. */
+  #admitOffers(reported: VersionVector, now: number): void {
+    for (const [id, first] of this.#offers) {
+      if (id in this.state().seen) this.#offers.delete(id);
+      else if ((reported[id] ?? 0) >= first) this.#admitSenders({ [id]: reported[id]! }, now);
+    }
+  }
+
+  #admitSenders(after: VersionVector, now: number): void {
     const { peers, seen } = this.state();
     for (const sender in after) {
       const atStart = this.#startCut[sender];
       // A silent sender that is older than this member may be gone, so its handshake is not awaited.
       if (atStart !== undefined && !(sender in peers) && !this.#ignored.has(sender)) seen[sender] ??= atStart;
       const isAdmitted = after[sender]! > (seen[sender] ?? 0) && this.#admit(sender, now);
-      if (isAdmitted && !(sender in seen)) peers[sender]!.start = { after: after[sender]!, since: now };
+      if (!isAdmitted || sender in seen) continue;
+      const first = this.#offers.get(sender);
+      if (first !== undefined) seen[sender] = Math.min(first - 1, after[sender]!);
+      peers[sender]!.start = { after: seen[sender] ?? after[sender]!, since: now };
     }
   }
 
