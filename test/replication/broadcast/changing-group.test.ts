@@ -37,3 +37,36 @@ it("a short-lived member's value reaches a member that never listed it", async (
   await Promise.all([job.close(), clock.run(2000)]);
   expect([a.got, b.got, job.got]).toEqual([['done'], ['done'], []]);
 });
+
+it('the last value of a crashed member is relayed after that member was removed', async () => {
+  const { clock, network, join } = setUp();
+  const [a, b, c] = [join('a', 'abc'), join('b', 'abc'), join('c', 'abc')];
+  await clock.run(1000);
+  network.disconnect('b', 'c');
+  c.send('question');
+  await clock.run(10);
+  await c.transport.close();
+  for (const node of [a, b]) node.setMembers(['a', 'b']);
+  a.send('reply');
+  await clock.run(2000);
+  expect(b.got).toEqual(['question', 'reply']);
+});
+
+it('a new member does not wait for a crashed member that only its peer lists', async () => {
+  const { clock, join } = setUp();
+  const [a, c] = [join('a', 'abc'), join('c', 'ac')];
+  await clock.run(1000);
+  await c.transport.close();
+  const b = join('b', 'ab');
+  await clock.run(1000);
+  a.send('hello');
+  await clock.run(100);
+  expect(b.got).toEqual(['hello']);
+});
+
+it('a member that sent nothing closes without an error while its peer is down', async () => {
+  const { clock, join } = setUp();
+  const a = join('a', 'ab');
+  await Promise.all([a.close(), clock.run(4000)]);
+  expect(a.got).toEqual([]);
+});
