@@ -1,7 +1,5 @@
 /** Connects an RPC client to a transport: sends each attempt of a call, and registers the addresses of the servers. */
-import { evictOldest } from '../../base/collections/evict.js';
 import type { Clock } from '../../base/core/clock.js';
-import { hasBrand, isQuorateError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { redirectWarnings, type WarnOnce } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
@@ -13,25 +11,20 @@ import { decodeOutput, encodeValue, withWarnings, type CallCodec } from './codec
 import { streamsInput, streamsOutput } from './contract.js';
 import type { Endpoint } from './endpoint.js';
 import { Negotiation } from './negotiation.js';
+import { isQueueFull, QueueRetries } from './queue-retries.js';
 import type { ServerAddresses } from './servers.js';
 import { checkSurrogates } from './lone-surrogates.js';
 import type { CallBody } from './wire.js';
 
-/** After a full send queue refuses an attempt, retries pause for this multiple of the time spent on encoding it. */
-const PAUSE_FACTOR = 10;
-const MAX_PAUSE_MS = 100;
-const MAX_PAUSES = 256;
-
 /** Sends attempts as requests on a transport. */
 export class TransportSender implements AttemptSender {
+  readonly isQueueFull = isQueueFull;
+  readonly #retries: QueueRetries;
   readonly #endpoint: Endpoint;
   readonly #clock: Clock;
   readonly #warnOnce: WarnOnce;
   /** Chooses each call's codec; `undefined` if all calls use MessagePack. */
   readonly #negotiation: Negotiation | undefined;
-  /** The calls that a full send queue has refused. */
-  readonly #refused = new WeakSet<object>();
-  readonly #pauses = new Map<NodeId, { readonly until: number; readonly error: unknown }>();
 
   constructor(
     endpoint: Endpoint,
@@ -41,6 +34,7 @@ export class TransportSender implements AttemptSender {
     this.#endpoint = endpoint;
     this.#clock = clock;
     this.#warnOnce = warnOnce;
+    this.#retries = new QueueRetries(clock, (attempt) => redirectWarnings(warnOnce, () => this.#request(attempt)));
     this.#negotiation = codecs.length === 0 ? undefined : new Negotiation(codecs, clock);
   }
 
@@ -54,28 +48,8 @@ export class TransportSender implements AttemptSender {
     return true;
   }
 
-  /** A server's refusal is a `RequestError`, and the limit on pending requests is an `OverloadedError`. */
-  isQueueFull(error: unknown): boolean {
-    return (
-      isQuorateError(error, 'overloaded') && !hasBrand(error, 'RequestError') && !hasBrand(error, 'OverloadedError')
-    );
-  }
-
-  /** Each retry encodes its input again. Without pauses, a burst of large calls leaves no time to empty the queue. */
   request(attempt: Attempt): Promise<unknown> {
-    const { to, call } = attempt;
-    const start = this.#clock.now();
-    const pause = this.#pauses.get(to);
-    if (pause !== undefined && start < pause.until && this.#refused.has(call)) return Promise.reject(pause.error);
-    const response = redirectWarnings(this.#warnOnce, () => this.#request(attempt));
-    const end = this.#clock.now();
-    response.catch((error: unknown) => {
-      if (!this.isQueueFull(error)) return;
-      this.#refused.add(call);
-      this.#pauses.set(to, { until: end + Math.min(PAUSE_FACTOR * (end - start), MAX_PAUSE_MS), error });
-      evictOldest(this.#pauses, MAX_PAUSES);
-    });
-    return response;
+    return this.#retries.request(attempt);
   }
 
   /** Sends the call with the preferred codec, and falls back to the next if the server rejects it. */

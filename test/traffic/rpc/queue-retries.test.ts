@@ -1,0 +1,17 @@
+import { expect, it, vi } from 'vitest';
+import { QuorateError } from '../../../src/base/core/errors.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import type { Attempt } from '../../../src/traffic/rpc/attempts.js';
+import { QueueRetries } from '../../../src/traffic/rpc/queue-retries.js';
+
+it('refused calls retry one at a time, and keep their refusal if their turn does not come', async () => {
+  const [clock, refusal] = [new VirtualClock(), new QuorateError('overloaded', 'full')];
+  const send = vi.fn(() => Promise.reject(refusal));
+  const retries = new QueueRetries(clock, send);
+  const attempts = Array.from({ length: 100 }, () => ({ to: 'a', call: {}, leftMs: 90 }) as Attempt);
+  const sendAll = () => Promise.all(attempts.map((attempt) => retries.request(attempt).catch((error) => error)));
+  await sendAll();
+  const [errors] = await Promise.all([sendAll(), clock.run(100)]);
+  expect(send).toHaveBeenCalledTimes(105);
+  expect(new Set(errors)).toEqual(new Set([refusal]));
+});
