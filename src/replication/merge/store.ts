@@ -75,7 +75,9 @@ export interface DeltaChunk {
  * The path at which each run records that it has ended. It cannot collide with user values,
  * whose paths start with a string.
  */
-const ENDED_RUNS: Path = [0, 'ended'];
+export const ENDED_RUNS: Path = [0, 'ended'];
+/** The path at which a run claims the counter shares of ended runs: see `replica/counter-takeover.ts`. */
+export const CLAIMS: Path = [0, 'claims'];
 
 const NO_ENTRIES: readonly Entry[] = [];
 
@@ -121,7 +123,8 @@ export class MergeStore {
 
   /** How many values there are. */
   get size(): number {
-    return this.#size - this.retirements.length - (this.find(ENDED_RUNS)?.entries.length ?? 0);
+    const sizeAt = (path: Path): number => this.find(path)?.entries.length ?? 0;
+    return this.#size - this.retirements.length - sizeAt(ENDED_RUNS) - sizeAt(CLAIMS);
   }
 
   /** The retirements in progress. Decode them with {@link retiredRuns}. */

@@ -39,13 +39,14 @@ export class CounterMarks {
 
   /**
    * Removes the marks that are no longer needed. A mark whose run still contributes to the counter stays until the next
-   * deletion replaces it.
+   * deletion replaces it. The `inherited` runs, whose shares this run absorbs, count as this run.
    */
-  sweep(): void {
+  sweep(inherited?: ReadonlySet<NodeId>): void {
     const store = this.#store;
     const contributors = new Map<StoreNode, Set<NodeId>>();
     for (const [run, marks] of this.#byRun) {
-      if (marks.size > 0 && run !== this.#run && store.isKnown(run) && !store.hasEnded(run)) continue;
+      const isOwn = run === this.#run || inherited?.has(run);
+      if (marks.size > 0 && !isOwn && store.isKnown(run) && !store.hasEnded(run)) continue;
       for (const mark of marks) {
         if (!contributors.has(mark.place)) contributors.set(mark.place, actorsCountedIn(mark.place.entries));
         if (!contributors.get(mark.place)!.has(run)) store.remove(mark);

@@ -115,6 +115,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     if (command.type === 'written') return;
     if (command.type === 'flush') return this.output({ type: 'flushed' });
     if (command.type === 'question') return void (state.question = command.number);
+    if (command.type === 'compare') return this.#comparisons.begin(command.peer, true);
     if (command.type === 'too-large') return this.#outgoing.drop(command.peer);
     if (command.type !== 'peers') return this.#askPeers(command.type);
     const before = state.peers;

@@ -10,6 +10,8 @@ import type { MergeStatement, MergePhase, Question } from './messages.js';
 
 /** A command from the local host to a `MergeMachine`. */
 export type MergeCommand =
+  /** Asks a peer which events it has. */
+  | { readonly type: 'compare'; readonly peer: NodeId }
   /** The program changed values. */
   | { readonly type: 'written' }
   /** Requests a `flushed` output once all earlier changes are durable. */

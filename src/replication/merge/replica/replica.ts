@@ -19,6 +19,7 @@ import { isEmpty } from '../events.js';
 import { MergeState, type MergedData, type MergeShape } from '../state.js';
 import type { MergeStore } from '../store.js';
 import { CounterMarks } from './counter-marks.js';
+import { CounterTakeover } from './counter-takeover.js';
 import { ForgottenRuns } from './forgotten-runs.js';
 import {
   initialMergeState,
@@ -75,7 +76,7 @@ export interface MergeReplicaEvents {
 export interface MergeReplicaStatus extends Omit<NodeStatus, 'admitted'> {
   /** The other replicas. */
   readonly peers: readonly NodeId[];
-  /** How many entries the state holds. A counter has one entry for each process run that added to it. */
+  /** How many entries the state holds. A counter has one for each replica that added, or each run without a journal. */
   readonly entries: number;
   /** How many transfers from peers the replica dropped because they exceeded `maxIncomingBytes`. */
   readonly droppedTransfers: number;
@@ -115,6 +116,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #driver: ChannelDriver<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState>;
   readonly #members: MemberList;
   readonly #state: MergeMachineState;
+  readonly #takeover: CounterTakeover;
   readonly #counterTombstones: CounterMarks;
   readonly #joinLeave: JoinLeaveTracker;
   readonly #positions: Positions;
@@ -143,12 +145,20 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#forgottenRuns = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
     const { actor } = replica;
     this.#state = { ...initialMergeState(actor, seedRandom(Math.floor(random() * 0x1_0000_0000))), isFresh };
+    this.#takeover = new CounterTakeover(replica, options.shape, (peer) =>
+      this.#driver.command({ type: 'compare', peer }),
+    );
     this.#counterTombstones = new CounterMarks(store, options.shape, actor);
     this.#joinLeave = new JoinLeaveTracker(store, actor, options.clock);
     this.#positions = new Positions(store, options.group, this.#forgottenRuns, () =>
       this.#runHousekeeping(() => store.addEvent(actor)),
     );
-    const sweep = (): void => this.#runHousekeeping(() => this.#counterTombstones.sweep());
+    const sweep = (): void =>
+      this.#runHousekeeping(() => {
+        this.#counterTombstones.sweep(this.#takeover.inherited);
+        this.#takeover.advance();
+        this.#takeover.askPeers();
+      });
     const machine = new MergeMachine({ ...options, store, sweep }, this.#state);
     // Deferred, so that listeners do not run inside a write.
     replica.clockWentBack = (ms) => inMicrotask(() => this.#report(clockWentBackError(transport.id, ms)));
@@ -228,6 +238,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#joinLeave.setPeers(peers);
     this.#forgottenRuns.setPeers(peers);
     this.#driver.command({ type: 'peers', peers });
+    if (this.#options.journal !== null) this.#runHousekeeping(() => this.#takeover.setPeers(peers));
   }
 
   /**
@@ -292,7 +303,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   }
 
   async #close(): Promise<void> {
-    if (this.#counterTombstones.hasWrittenCounter) this.#runHousekeeping(() => this.#store.end(this.#state.run));
+    if (this.#counterTombstones.hasWrittenCounter || this.#takeover.hasClaim)
+      this.#runHousekeeping(() => this.#store.end(this.#state.run));
     this.#isClosing = true;
     // Ignore a failed flush: either the replica is already closed, or the error was emitted as a `failed` event.
     const flush = (): Promise<void> => this.flush().catch(() => {});
@@ -393,6 +405,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
           this.#notifyListeners();
         return;
       case 'compared':
+        this.#runHousekeeping(() => this.#takeover.onCompared(output.peer, output.events));
         return this.#joinLeave.onCompared(output.peer, output.phase, output.events, output.isCaughtUp);
       case 'rejoined':
         return this.#report(rejoinedError(this.#options.transport.id));

@@ -13,8 +13,8 @@ import { valueOf, type MergeType, type Site } from './type.js';
  * with the amount that it removed, which is subtracted from later totals with the same `run`. An owner removes the
  * marks on its share when it starts a new sum; `replica/counter-marks.ts` removes the rest.
  *
- * Compatibility: versions up to 0.3.0 absorb the shares of earlier processes, and list them in `taken`. This version
- * only reads such shares, because after a long partition both sides may have absorbed the same share.
+ * A share may absorb the shares of ended processes. It lists them in `taken`, so that a concurrent deletion still
+ * applies. `replica/counter-takeover.ts` ensures that a share is absorbed only once; versions up to 0.3.0 do not.
  */
 
 /** A decoded counter entry: a replica's share, or a deletion mark on a share. */
@@ -30,12 +30,14 @@ interface CounterPart {
   readonly count: number;
   /** The absorbed shares that are included in `total`. */
   readonly taken: readonly AbsorbedShare[];
+  /** If this write only absorbed shares: the number of the owner's last addition to the sum, or 0. */
+  readonly lastAdded?: number | undefined;
 }
 
 type Share = CounterPart & { readonly run: number };
 
 /**
- * Legacy format: an earlier process's subtotal that was folded into another actor's subtotal. Holds that process's id,
+ * An earlier process's subtotal that was folded into another actor's subtotal. Holds that process's id,
  * its last write number, the amount, and the number of the write that folded it in.
  */
 type AbsorbedShare = readonly [owner: NodeId, count: number, total: number, at: number];
@@ -53,7 +55,7 @@ export class MergedCounter {
     this.#min = min;
   }
 
-  /** The sum of what all replicas added, as far as this replica knows. O(process runs that added). */
+  /** The sum of what all replicas added, as far as this replica knows. O(shares). */
   get value(): number {
     const parts = new CounterParts(this.#site.entries);
     let value = 0;
@@ -80,8 +82,32 @@ export class MergedCounter {
     const total = continuesSum ? share.total + amount : amount;
     if (!Number.isSafeInteger(total))
       throw new QuorateError('overflow', 'the counter would exceed the safe integers; use another key');
-    this.#site.write([total, run], replaced);
+    this.#site.write(continuesSum && share.taken.length > 0 ? [total, run, share.taken] : [total, run], replaced);
   }
+}
+
+/** Moves the shares of `runs` into this run's share, without changing the value. Call it once for each counter. */
+export function absorbShares(site: Site, runs: ReadonlySet<NodeId>): void {
+  const { store, actor } = site.replica;
+  const parts = new CounterParts(site.entries);
+  const shares = Array.from(parts.shares.values()).filter((share) => runs.has(share.owner) && parts.isDisjoint(share));
+  const owners = shares.flatMap(({ owner, taken }) => [owner, ...taken.map(([other]) => other)]);
+  const replaced = owners.flatMap((owner) => parts.entriesOf(owner));
+  const next = newestCount(store.context, actor) + 1;
+  const taken = shares
+    .filter((share) => parts.hasAdditions(share))
+    .map((share): AbsorbedShare => [share.owner, share.count, parts.remaining(share), next]);
+  if (taken.length === 0) return replaced.forEach((entry) => store.remove(entry));
+  const own = parts.shares.get(actor);
+  const sum = own !== undefined && !parts.isRemoved(own) ? own : { total: 0, run: next, count: 0 };
+  let { total } = sum;
+  for (const [, , amount] of taken) {
+    total += amount;
+    // Leave at least half of the safe range for this run's additions.
+    if (!Number.isSafeInteger(amount) || !Number.isSafeInteger(2 * total)) return;
+  }
+  replaced.push(...parts.entriesOf(actor, (part) => part.run !== null || part.count < sum.run));
+  site.write([total, sum.run, taken, sum.count], replaced);
 }
 
 /**
@@ -123,6 +149,7 @@ class CounterParts {
   readonly shares = new Map<NodeId, Share>();
   readonly marks = new Map<NodeId, CounterPart>();
   readonly #all: readonly CounterPart[];
+  #absorbers: Map<NodeId, NodeId[]> | undefined;
 
   constructor(entries: readonly Entry[]) {
     this.#all = entries.map(entries.length > MANY_ENTRIES ? parseCached : parse).filter((part) => part !== null);
@@ -152,6 +179,22 @@ class CounterParts {
     return (this.marks.get(owner)?.count ?? 0) >= count;
   }
 
+  /** Whether a share holds an addition that was not deleted. Absorbing a share is not an addition. */
+  hasAdditions(share: Share): boolean {
+    if (this.isRemoved(share)) return false;
+    const { owner, lastAdded, taken } = share;
+    if (lastAdded === undefined || !this.isRemoved({ owner, count: lastAdded })) return true;
+    return taken.some((other) => !this.isExcluded(other, share));
+  }
+
+  /** Whether no other share includes any part of this share. */
+  isDisjoint({ owner, taken }: Share): boolean {
+    return (
+      this.#absorbersOf(owner).length === 0 &&
+      taken.every(([other]) => !this.shares.has(other) && this.#absorbersOf(other).length === 1)
+    );
+  }
+
   /** Whether an absorbed share must be subtracted, because it was deleted concurrently or is counted elsewhere. */
   isExcluded([owner, count]: AbsorbedShare, by: Share): boolean {
     return (
@@ -162,22 +205,35 @@ class CounterParts {
   }
 
   #absorbersOf(owner: NodeId): NodeId[] {
-    const all = Array.from(this.shares.values());
-    return all.filter(({ taken }) => taken.some((other) => other[0] === owner)).map((share) => share.owner);
+    if (this.#absorbers === undefined) {
+      this.#absorbers = new Map();
+      for (const share of this.shares.values()) {
+        for (const [other] of share.taken) this.#absorbers.set(other, [...this.#absorbersOf(other), share.owner]);
+      }
+    }
+    return this.#absorbers.get(owner) ?? [];
   }
 }
 
-/** Decodes a share, `[total, run, taken?]`, or a mark, `[total, owner, count]`. Returns `null` for anything else. */
+/** Decodes a share, `[total, run, taken?, lastAdded?]`, or a mark, `[total, owner, count]`; otherwise `null`. */
 function parse(entry: Entry): CounterPart | null {
   const parts = valueOf(entry);
   if (!Array.isArray(parts)) return null;
-  const [total, run, last] = parts as unknown[];
+  const [total, run, last, added] = parts as unknown[];
   if (typeof total !== 'number' || !Number.isSafeInteger(total)) return null;
   if (isCount(run)) {
     const taken = Array.isArray(last) ? last.filter(isAbsorbedShare) : [];
     // Not a counter entry: this is the layout of a register.
     if (run === 0 || (last !== undefined && !Array.isArray(last))) return null;
-    return { entry, owner: entry.actor, total, run, count: entry.count, taken };
+    return {
+      entry,
+      owner: entry.actor,
+      total,
+      run,
+      count: entry.count,
+      taken,
+      lastAdded: isCount(added) ? added : undefined,
+    };
   }
   return isNodeId(run) && isCount(last) ? { entry, owner: run, total, run: null, count: last, taken: [] } : null;
 }
@@ -207,7 +263,7 @@ function clear(site: Site): void {
 
 function exists(site: Site): boolean {
   const parts = new CounterParts(site.entries);
-  return Array.from(parts.shares.values()).some((share) => !parts.isRemoved(share));
+  return Array.from(parts.shares.values()).some((share) => parts.hasAdditions(share));
 }
 
 function counterType(min: number): MergeType<MergedCounter> {

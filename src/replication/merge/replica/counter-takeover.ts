@@ -1,0 +1,150 @@
+import { hasDot, type CausalContext } from '../../../base/clock/context.js';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { isEmpty } from '../events.js';
+import { replicaOf, type MergeShape } from '../state.js';
+import { CLAIMS, ENDED_RUNS, type Entry } from '../store.js';
+import { absorbShares, actorsCountedIn, markedActorOf } from '../types/counter.js';
+import { Site, valueOf, type Replica } from '../types/type.js';
+
+/** How many counters are rewritten in one change, which is one journal record. */
+const BATCH_SIZE = 2000;
+/** The most bytes that a run takes in a claim or a share, without its name. */
+const RUN_BYTES = 64;
+
+/**
+ * Moves the counter shares of a replica's ended runs into its current run, so that counters do not grow with restarts.
+ * The journal alone cannot permit that: it may be a backup whose shares another run has already absorbed.
+ *
+ * 1. The run writes a claim that lists the ended runs. The claim replaces their end markers, so that other replicas,
+ *    including those of 0.4.0, keep the marks of deletions that race with step 3.
+ * 2. It waits until every peer has the claim, and it has all events of that peer. Of two runs that claim the same run,
+ *    at least one then sees the other's claim. Also, all deletions of part of a share have arrived.
+ * 3. It absorbs the shares of the runs that no other claim lists.
+ *
+ * A run that crashed is never claimed, because it cannot be told from a run that is still adding.
+ */
+export class CounterTakeover {
+  readonly #replica: Replica;
+  readonly #shape: MergeShape;
+  /** The runs whose shares only this run may absorb. */
+  readonly inherited = new Set<NodeId>();
+  readonly #requestEvents: (peer: NodeId) => void;
+  /** For each peer that has the claim: the events that it had by then, and this replica did not. */
+  readonly #confirmed = new Map<NodeId, CausalContext>();
+  /** How many reports without the claim may still be followed by an immediate request. */
+  #quickRetries = 0;
+  #peers: readonly NodeId[] = [];
+  /** The runs that had counter entries at the time of the claim; `undefined` before then. */
+  #writers: NodeId[] | undefined;
+  #claim: Entry | undefined;
+  /** The counters that are left to rewrite; `undefined` until the claim is confirmed. */
+  #remaining: Site[] | undefined;
+
+  constructor(replica: Replica, shape: MergeShape, requestEvents: (peer: NodeId) => void) {
+    this.#requestEvents = requestEvents;
+    this.#replica = replica;
+    this.#shape = shape;
+  }
+
+  /** Whether this run holds a claim. If so, it must announce its end, so that the next run can take the claim. */
+  get hasClaim(): boolean {
+    return this.#claim !== undefined;
+  }
+
+  /** Sets the peers that must confirm the claim. The first list with a peer starts the takeover. */
+  setPeers(peers: readonly NodeId[]): void {
+    this.#peers = peers;
+    if (peers.length === 0 || this.#writers !== undefined) return;
+    this.#writeClaim();
+    this.#quickRetries = 4 * peers.length;
+    this.askPeers();
+  }
+
+  /** Asks the peers that have not confirmed the claim, or whose events have not arrived. */
+  askPeers(): void {
+    if (this.#claim === undefined || this.#remaining !== undefined) return;
+    for (const peer of this.#peers) if (!this.#hasConfirmed(peer)) this.#requestEvents(peer);
+  }
+
+  /** Records the events that a peer has. */
+  onCompared(peer: NodeId, events: CausalContext): void {
+    const claim = this.#claim;
+    if (claim !== undefined && this.#remaining === undefined && !this.#hasConfirmed(peer)) {
+      if (hasDot(events, claim.actor, claim.count)) this.#confirmed.set(peer, this.#replica.store.lackingOf(events));
+      else if (this.#quickRetries-- > 0) this.#requestEvents(peer);
+    }
+    this.advance();
+  }
+
+  /** Rewrites the next batch of counters, if the claim is confirmed. */
+  advance(): void {
+    const claim = this.#claim;
+    if (claim === undefined) return;
+    if (this.#remaining === undefined) {
+      if (!this.#isConfirmed()) return;
+      const contested = new Set(this.#claims.entries.filter((other) => other !== claim).flatMap(claimedRuns));
+      for (const run of claimedRuns(claim)) if (!contested.has(run)) this.inherited.add(run);
+      this.#remaining = this.#counters();
+    }
+    for (const site of this.#remaining.splice(-BATCH_SIZE)) absorbShares(site, this.inherited);
+  }
+
+  /** A writer that is unlisted and has not ended may be cut off and deleting counters, so it must confirm too. */
+  #isConfirmed(): boolean {
+    const { store, actor } = this.#replica;
+    if (this.#peers.length === 0 || !this.#peers.every((peer) => this.#hasConfirmed(peer))) return false;
+    return this.#writers!.every(
+      (run) => replicaOf(run) === replicaOf(actor) || this.#hasConfirmed(replicaOf(run)) || store.hasEnded(run),
+    );
+  }
+
+  #hasConfirmed(peer: NodeId): boolean {
+    const events = this.#confirmed.get(peer);
+    return events !== undefined && isEmpty(this.#replica.store.lackingOf(events));
+  }
+
+  #writeClaim(): void {
+    const { store, actor, maxValueBytes } = this.#replica;
+    const [writers, referenced] = [new Set<NodeId>(), new Set<NodeId>()];
+    const markers = new Site(this.#replica, ENDED_RUNS).entries.filter(
+      (marker) => replicaOf(marker.actor) === replicaOf(actor) && store.hasEnded(marker.actor),
+    );
+    for (const { entries } of markers.length > 0 ? this.#counters() : []) {
+      for (const run of actorsCountedIn(entries)) referenced.add(run);
+      for (const entry of entries) {
+        writers.add(entry.actor);
+        referenced.add(markedActorOf(entry) ?? entry.actor);
+      }
+    }
+    this.#writers = [...writers];
+    const runs: NodeId[] = [];
+    const replaced: Entry[] = [];
+    for (const marker of markers) {
+      const claims = this.#claims.entries.filter((claim) => claim.actor === marker.actor);
+      const more = [marker.actor, ...claims.flatMap(claimedRuns).filter((run) => referenced.has(run))];
+      if ((runs.length + more.length) * (actor.length + RUN_BYTES) > maxValueBytes) continue;
+      runs.push(...more);
+      replaced.push(marker, ...claims);
+    }
+    if (runs.some((run) => referenced.has(run))) this.#claim = store.entryOf(actor, this.#claims.write(runs, replaced));
+  }
+
+  get #claims(): Site {
+    return new Site(this.#replica, CLAIMS);
+  }
+
+  #counters(): Site[] {
+    return Object.entries(this.#shape).flatMap(([name, { counterDepth }]) =>
+      counterDepth === undefined ? [] : sitesBelow(new Site(this.#replica, [name]), counterDepth),
+    );
+  }
+}
+
+function sitesBelow(site: Site, depth: number): Site[] {
+  return depth === 0 ? [site] : site.keys.flatMap((key) => sitesBelow(site.at(key), depth - 1));
+}
+
+function claimedRuns(claim: Entry): NodeId[] {
+  const runs = valueOf(claim);
+  return Array.isArray(runs) ? runs.filter(isNodeId) : [];
+}
