@@ -41,3 +41,49 @@ it('a counter is exact in every order of three steps on a journal that was resto
 it('a counter is exact through restarts, crashes, restores, deletions and partitions', async () => {
   await expect(checkHistory(1)).resolves.toBeUndefined();
 });
+
+it('a replica that is listed again deletes the shares that it saw, and later shares are taken over', async () => {
+  const group = new RestartingGroup('abc');
+  await group.restartAll();
+  await deploy(group, ['a']);
+  await group.stop('c');
+  group.ids = ['a', 'b'];
+  for (let n = 0; n < 3; n++) expect(await deploy(group, ['a'])).toBe(2);
+  group.ids = ['a', 'b', 'c'];
+  await group.restart('c');
+  group.counts('c').delete('n');
+  await group.heal();
+  expect(group.counts('a').get('n').value).toBe(3);
+});
+
+it('shares are taken over once a partial list is complete', async () => {
+  const group = new RestartingGroup('abc');
+  await deploy(group);
+  group.ids = ['a', 'b'];
+  expect(await deploy(group, ['a'])).toBe(4);
+  group.replicas.get('a')!.setMembers({ a: 'a', b: 'b', c: 'c' });
+  expect(await deploy(group, [])).toBe(3);
+});
+
+it('a replica that was restored from a backup deletes an idle counter before it has caught up', async () => {
+  const group = new RestartingGroup('ab');
+  await deploy(group);
+  const backup = [...group.records.get('b')!];
+  for (let n = 0; n < 3; n++) {
+    await group.restartAll();
+    await group.heal();
+  }
+  await group.restart('b', backup);
+  group.counts('b').delete('n');
+  await group.heal();
+  expect(group.counts('a').has('n')).toBe(false);
+});
+
+it('the first addition to a counter takes over a share that was idle for several runs', async () => {
+  const group = new RestartingGroup('ab');
+  await deploy(group);
+  for (let n = 0; n < 2; n++) await group.restart('a');
+  await group.heal();
+  group.counts('a').get('n').add(1);
+  expect([await deploy(group, []), group.counts('b').get('n').value]).toEqual([2, 3]);
+});

@@ -15,7 +15,7 @@ export class RestartingGroup {
   readonly records = new Map<string, JournalRecord[]>();
   readonly isolated = new Set<string>();
   readonly #transports = new Map<string, ReturnType<typeof createTransport>>();
-  readonly ids: readonly string[];
+  ids: readonly string[];
   readonly random: () => number;
 
   constructor(ids: string, seed = 1) {

@@ -16,7 +16,7 @@ export function startRun(id: string, number: number, peers: readonly string[], j
   const takeover = new CounterTakeover(state.replica, shape, () => {});
   takeover.setPeers(peers);
   function close(): Uint8Array {
-    store.end(actor);
+    takeover.end();
     return state.encode();
   }
   return { state, takeover, counts: data.counts, close, sweep: () => marks.sweep(takeover.inherited) };

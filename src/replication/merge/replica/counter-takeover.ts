@@ -1,6 +1,7 @@
 import { hasDot, type CausalContext } from '../../../base/clock/context.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { isEmpty } from '../events.js';
+import { RETIREMENTS } from '../retired.js';
 import { replicaOf, type MergeShape } from '../state.js';
 import { CLAIMS, ENDED_RUNS, type Entry } from '../store.js';
 import { absorbShares, actorsCountedIn, markedActorOf } from '../types/counter.js';
@@ -10,6 +11,8 @@ import { Site, valueOf, type Replica } from '../types/type.js';
 const BATCH_SIZE = 2000;
 /** The most bytes that a run takes in a claim or a share, without its name. */
 const RUN_BYTES = 64;
+/** A run that has listed more peers than this keeps its shares. */
+const MAX_WITNESSES = 1000;
 
 /**
  * Moves the counter shares of a replica's ended runs into its current run, so that counters do not grow with restarts.
@@ -20,6 +23,9 @@ const RUN_BYTES = 64;
  * 2. It waits until every peer has the claim, and it has all events of that peer. Of two runs that claim the same run,
  *    at least one then sees the other's claim. Also, all deletions of part of a share have arrived.
  * 3. It absorbs the shares of the runs that no other claim lists.
+ *
+ * A replica that is missing from the list may return with an old view of a share, and delete it. So a run's end marker
+ * names all peers that it ever listed, its witnesses, and the run is claimed only once they are all listed again.
  *
  * A run that crashed is never claimed, because it cannot be told from a run that is still adding.
  */
@@ -34,8 +40,8 @@ export class CounterTakeover {
   /** How many reports without the claim may still be followed by an immediate request. */
   #quickRetries = 0;
   #peers: readonly NodeId[] = [];
-  /** The runs that had counter entries at the time of the claim; `undefined` before then. */
-  #writers: NodeId[] | undefined;
+  /** All peers that this run has listed; `null` if they are too many to record. */
+  #witnesses: Set<NodeId> | null = new Set();
   #claim: Entry | undefined;
   /** The counters that are left to rewrite; `undefined` until the claim is confirmed. */
   #remaining: Site[] | undefined;
@@ -44,6 +50,7 @@ export class CounterTakeover {
     this.#requestEvents = requestEvents;
     this.#replica = replica;
     this.#shape = shape;
+    replica.inherited = this.inherited;
   }
 
   /** Whether this run holds a claim. If so, it must announce its end, so that the next run can take the claim. */
@@ -51,10 +58,19 @@ export class CounterTakeover {
     return this.#claim !== undefined;
   }
 
-  /** Sets the peers that must confirm the claim. The first list with a peer starts the takeover. */
+  /** Writes this run's end marker. */
+  end(): void {
+    new Site(this.#replica, ENDED_RUNS).write(this.#witnesses && [...this.#witnesses], []);
+  }
+
+  /** Sets the current peers. The first list that completes the witnesses of an ended run starts the takeover. */
   setPeers(peers: readonly NodeId[]): void {
     this.#peers = peers;
-    if (peers.length === 0 || this.#writers !== undefined) return;
+    if (this.#witnesses === null || this.#hasListed(peers)) return;
+    for (const peer of peers) this.#witnesses.add(peer);
+    const bytes = JSON.stringify([...this.#witnesses]).length;
+    if (this.#witnesses.size > MAX_WITNESSES || bytes > this.#replica.maxValueBytes) this.#witnesses = null;
+    if (this.#claim !== undefined) return;
     this.#writeClaim();
     this.#quickRetries = 4 * peers.length;
     this.askPeers();
@@ -66,12 +82,14 @@ export class CounterTakeover {
     for (const peer of this.#peers) if (!this.#hasConfirmed(peer)) this.#requestEvents(peer);
   }
 
-  /** Records the events that a peer has. */
-  onCompared(peer: NodeId, events: CausalContext): void {
+  /** Records the events that a peer has. A dropped transfer lists only shared events, and is not `isCaughtUp`. */
+  onCompared(peer: NodeId, events: CausalContext, isCaughtUp = true): void {
     const claim = this.#claim;
     if (claim !== undefined && this.#remaining === undefined && !this.#hasConfirmed(peer)) {
-      if (hasDot(events, claim.actor, claim.count)) this.#confirmed.set(peer, this.#replica.store.lackingOf(events));
-      else if (this.#quickRetries-- > 0) this.#requestEvents(peer);
+      if (hasDot(events, claim.actor, claim.count)) {
+        const lacking = this.#replica.store.lackingOf(events);
+        if (isCaughtUp || !isEmpty(lacking)) this.#confirmed.set(peer, lacking);
+      } else if (this.#quickRetries-- > 0) this.#requestEvents(peer);
     }
     this.advance();
   }
@@ -89,13 +107,22 @@ export class CounterTakeover {
     for (const site of this.#remaining.splice(-BATCH_SIZE)) absorbShares(site, this.inherited);
   }
 
-  /** A writer that is unlisted and has not ended may be cut off and deleting counters, so it must confirm too. */
   #isConfirmed(): boolean {
+    return this.#witnesses !== null && [...this.#witnesses].every((peer) => this.#hasConfirmed(peer));
+  }
+
+  #hasListed(peers: unknown): boolean {
+    return Array.isArray(peers) && peers.every((peer: NodeId) => this.#witnesses?.has(peer));
+  }
+
+  /** The end markers of the runs that may be claimed. Those of 0.4.0 are empty, so all writers count as witnesses. */
+  #claimableMarkers(): Entry[] {
     const { store, actor } = this.#replica;
-    if (this.#peers.length === 0 || !this.#peers.every((peer) => this.#hasConfirmed(peer))) return false;
-    return this.#writers!.every(
-      (run) => replicaOf(run) === replicaOf(actor) || this.#hasConfirmed(replicaOf(run)) || store.hasEnded(run),
-    );
+    const runs = Object.keys(store.context.vector).filter((run) => run !== RETIREMENTS);
+    const hasListedWriters = this.#hasListed(runs.map(replicaOf).filter((id) => id !== replicaOf(actor)));
+    return new Site(this.#replica, ENDED_RUNS).entries
+      .filter((marker) => replicaOf(marker.actor) === replicaOf(actor) && store.hasEnded(marker.actor))
+      .filter((marker) => (marker.value.length === 0 ? hasListedWriters : this.#hasListed(valueOf(marker))));
   }
 
   #hasConfirmed(peer: NodeId): boolean {
@@ -105,18 +132,12 @@ export class CounterTakeover {
 
   #writeClaim(): void {
     const { store, actor, maxValueBytes } = this.#replica;
-    const [writers, referenced] = [new Set<NodeId>(), new Set<NodeId>()];
-    const markers = new Site(this.#replica, ENDED_RUNS).entries.filter(
-      (marker) => replicaOf(marker.actor) === replicaOf(actor) && store.hasEnded(marker.actor),
-    );
+    const referenced = new Set<NodeId>();
+    const markers = this.#claimableMarkers();
     for (const { entries } of markers.length > 0 ? this.#counters() : []) {
       for (const run of actorsCountedIn(entries)) referenced.add(run);
-      for (const entry of entries) {
-        writers.add(entry.actor);
-        referenced.add(markedActorOf(entry) ?? entry.actor);
-      }
+      for (const entry of entries) referenced.add(markedActorOf(entry) ?? entry.actor);
     }
-    this.#writers = [...writers];
     const runs: NodeId[] = [];
     const replaced: Entry[] = [];
     for (const marker of markers) {

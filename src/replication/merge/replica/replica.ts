@@ -304,7 +304,9 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   async #close(): Promise<void> {
     if (this.#counterTombstones.hasWrittenCounter || this.#takeover.hasClaim)
-      this.#runHousekeeping(() => this.#store.end(this.#state.run));
+      this.#runHousekeeping(() =>
+        this.#options.journal === null ? this.#store.end(this.#state.run) : this.#takeover.end(),
+      );
     this.#isClosing = true;
     // Ignore a failed flush: either the replica is already closed, or the error was emitted as a `failed` event.
     const flush = (): Promise<void> => this.flush().catch(() => {});
@@ -405,7 +407,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
           this.#notifyListeners();
         return;
       case 'compared':
-        this.#runHousekeeping(() => this.#takeover.onCompared(output.peer, output.events));
+        this.#runHousekeeping(() => this.#takeover.onCompared(output.peer, output.events, output.isCaughtUp));
         return this.#joinLeave.onCompared(output.peer, output.phase, output.events, output.isCaughtUp);
       case 'rejoined':
         return this.#report(rejoinedError(this.#options.transport.id));

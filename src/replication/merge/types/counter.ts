@@ -73,7 +73,7 @@ export class MergedCounter {
    */
   add(amount = 1): void {
     checkNumber('amount', amount, { min: this.#min });
-    const { store, actor } = this.#site.replica;
+    const { store, actor, inherited } = this.#site.replica;
     const parts = new CounterParts(entriesFromShareOf(actor, this.#site.entries));
     const share = parts.shares.get(actor);
     const continuesSum = share !== undefined && !parts.isRemoved(share);
@@ -83,13 +83,19 @@ export class MergedCounter {
     if (!Number.isSafeInteger(total))
       throw new QuorateError('overflow', 'the counter would exceed the safe integers; use another key');
     this.#site.write(continuesSum && share.taken.length > 0 ? [total, run, share.taken] : [total, run], replaced);
+    if (!continuesSum && inherited?.size) absorbShares(this.#site, inherited);
   }
 }
 
-/** Moves the shares of `runs` into this run's share, without changing the value. Call it once for each counter. */
+/**
+ * Moves the shares of `runs` into this run's share, without changing the value. A single share stays until this run
+ * adds: moving it would save nothing, and would hide it from a replica that deletes the counter from an old backup.
+ */
 export function absorbShares(site: Site, runs: ReadonlySet<NodeId>): void {
   const { store, actor } = site.replica;
   const parts = new CounterParts(site.entries);
+  const own = parts.shares.get(actor);
+  if (own !== undefined && own.taken.length > 0) return;
   const shares = Array.from(parts.shares.values()).filter((share) => runs.has(share.owner) && parts.isDisjoint(share));
   const owners = shares.flatMap(({ owner, taken }) => [owner, ...taken.map(([other]) => other)]);
   const replaced = owners.flatMap((owner) => parts.entriesOf(owner));
@@ -98,8 +104,8 @@ export function absorbShares(site: Site, runs: ReadonlySet<NodeId>): void {
     .filter((share) => parts.hasAdditions(share))
     .map((share): AbsorbedShare => [share.owner, share.count, parts.remaining(share), next]);
   if (taken.length === 0) return replaced.forEach((entry) => store.remove(entry));
-  const own = parts.shares.get(actor);
   const sum = own !== undefined && !parts.isRemoved(own) ? own : { total: 0, run: next, count: 0 };
+  if (sum !== own && taken.length === 1) return;
   let { total } = sum;
   for (const [, , amount] of taken) {
     total += amount;

@@ -21,13 +21,15 @@ export interface Replica {
   readonly maxValueBytes: number;
   /**
    * Compatibility: queries about earlier incarnations, kept for custom types. The results are constant, because this
-   * version neither garbage-collects incarnations nor takes over their data.
+   * version neither garbage-collects incarnations nor lets custom types take over their data.
    */
   past: {
     readonly inherits: (run: NodeId, share?: Entry) => boolean;
     readonly isKnown: (run: NodeId) => boolean;
     readonly allHave: (entry: Entry) => boolean;
   };
+  /** The ended runs whose counter shares this run may absorb. @internal */
+  inherited?: ReadonlySet<NodeId>;
   /** Called when the wall clock is far behind the last write to a register, with the difference in milliseconds. */
   clockWentBack?: (ms: number) => void;
   /** Compares the wall clock with the last write to a register. */
