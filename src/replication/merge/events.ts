@@ -21,6 +21,7 @@ export function* eventRangesOf(context: CausalContext): Generator<[NodeId, numbe
 export function without(context: CausalContext, other: CausalContext): CausalContext {
   const rest = emptyContext();
   for (const actor of actorsOf(context)) {
+    if (context.beyond[actor] === undefined && context.vector[actor]! <= (other.vector[actor] ?? 0)) continue;
     const excluded = rangesOfActor(other, actor);
     const ranges = rangesOfActor(context, actor);
     let at = 0;

@@ -6,6 +6,7 @@
 import {
   addDots,
   emptyContext,
+  encodeContext,
   hasDot,
   mergeContext,
   newestCount,
@@ -113,12 +114,18 @@ export class MergeStore {
   remover: NodeId | null = null;
   /** Emits warnings. A replica replaces it with a function that writes to its `log`. */
   warnOnce: WarnOnce = warnProcessOnce;
+  #encodedContext: Uint8Array | undefined;
   #size = 0;
   #listener: StoreListener | null = null;
 
   /** The events that this replica has seen, except retired events. Callers must not modify it. */
   get context(): CausalContext {
     return this.#context;
+  }
+
+  /** The encoded context, cached until it changes. @internal */
+  get encodedContext(): Uint8Array {
+    return (this.#encodedContext ??= encodeContext(this.#context));
   }
 
   /** How many values there are. */
@@ -234,6 +241,7 @@ export class MergeStore {
   }
 
   #recordChange(actor: NodeId, first: number, last = first): void {
+    this.#encodedContext = undefined;
     const isFirst = isEmpty(this.#pending.context);
     addDots(this.#pending.context, actor, first, last);
     if (isFirst) this.#listener?.written();
@@ -274,7 +282,8 @@ export class MergeStore {
     for (const entry of added) this.#add(entry.path, entry);
     const newEvents = this.lackingOf(context);
     const hasNewEvents = !isEmpty(newEvents);
-    if (hasNewEvents) mergeContext(this.#context, newEvents);
+    if (hasNewEvents) this.#encodedContext = undefined;
+    mergeContext(this.#context, newEvents);
     if (this.retirements.length !== before.length || this.retirements.some((entry, i) => entry !== before[i]))
       this.#updateRetired();
     return hasNewEvents || changes + added.length > 0;
@@ -290,6 +299,7 @@ export class MergeStore {
     this.#retired = { vector: { ...retiredRuns(this.retirements) }, beyond: {} };
     for (const entry of Array.from(this.#entriesOf(this.#retired))) this.#drop(entry);
     this.#context = without(this.#context, this.#retired);
+    this.#encodedContext = undefined;
     for (const run in before) if (!(run in this.#retired.vector)) this.forget(run);
   }
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { checkHistory, RestartingGroup } from './restarting-group.js';
-import { checkAllOrders } from './takeover-model.js';
+import { checkAllOrders, startRun } from './takeover-model.js';
 
 async function deploy(group: RestartingGroup, ids = group.ids): Promise<number> {
   for (const id of ids) {
@@ -86,4 +86,19 @@ it('the first addition to a counter takes over a share that was idle for several
   await group.heal();
   group.counts('a').get('n').add(1);
   expect([await deploy(group, []), group.counts('b').get('n').value]).toEqual([2, 3]);
+});
+
+it('a replica that was cut off catches up in a group with many past runs', async () => {
+  const group = new RestartingGroup('ab');
+  const records = Array.from({ length: 100 }, (_, n) => {
+    const { counts, close } = startRun('past', n, []);
+    counts.get('n').add(1);
+    return { group: 'merge', index: 0, data: close() };
+  });
+  for (const id of group.ids) await group.restart(id, records);
+  await group.heal();
+  group.isolated.add('b');
+  await deploy(group, ['a']);
+  await group.heal();
+  expect(group.counts('b').get('n').value).toBe(101);
 });

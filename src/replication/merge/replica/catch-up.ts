@@ -5,6 +5,7 @@ import { isEmpty } from '../events.js';
 import type { Delta } from '../store.js';
 import { EarlyDeltas, MAX_EARLY_BYTES } from './early-deltas.js';
 import type { MergeMessage, MergeStatement, TransferPart } from './messages.js';
+import { decodePeerContext } from './peer-context.js';
 import type { MergeNode } from './protocol.js';
 import { IncomingTransfers } from './transfers.js';
 
@@ -28,7 +29,7 @@ export class DeltaCatchUp {
 
   /** Handles a received delta. Older versions send no dependencies, so their deltas are merged immediately. */
   onDelta(from: NodeId, { delta, rest, after }: MergeStatement & { readonly type: 'delta' }, now: number): void {
-    if (after !== undefined) return this.#mergeOrBuffer(from, decodeContext(after), delta, now);
+    if (after !== undefined) return this.#mergeOrBuffer(from, decodePeerContext(after), delta, now);
     this.#mergeAndRelease([decodeDelta(delta)]);
     this.askLegacyPeer(from, rest === null ? emptyContext() : decodeContext(rest), now, true);
   }
@@ -36,7 +37,7 @@ export class DeltaCatchUp {
   /** Handles a received part of a transfer. */
   onPart(from: NodeId, part: TransferPart & Pick<MergeMessage, 'phase'>, now: number): void {
     const state = this.#node.state;
-    const after = decodeContext(part.after);
+    const after = decodePeerContext(part.after);
     const deltas = this.#incoming.add(from, part);
     if (deltas === null) return;
     const dropped = this.#incoming.dropIfFull();
@@ -91,8 +92,9 @@ export class DeltaCatchUp {
   /** Merges a delta if its dependencies are met. Otherwise buffers it and fetches them. */
   #mergeOrBuffer(from: NodeId, after: CausalContext, bytes: Uint8Array, now: number): void {
     const delta = decodeDelta(bytes);
-    if (isEmpty(this.#node.store.lackingOf(after))) return this.#mergeAndRelease([delta]);
-    this.#earlyDeltas.add(from, after, bytes.length <= MAX_EARLY_BYTES ? delta : null);
+    const lacking = this.#node.store.lackingOf(after);
+    if (isEmpty(lacking)) return this.#mergeAndRelease([delta]);
+    this.#earlyDeltas.add(from, lacking, bytes.length <= MAX_EARLY_BYTES ? delta : null);
     this.#fetchDependencies(now);
   }
 
@@ -110,7 +112,7 @@ export class DeltaCatchUp {
   /** Asks a peer for all missing events. The answer also shows which of this replica's events the peer has. */
   fetch(from: NodeId): void {
     const next = this.#incoming.nextOf(from);
-    this.#node.send(from, { type: 'fetch', context: encodeContext(this.#node.store.context), ...(next && { next }) });
+    this.#node.send(from, { type: 'fetch', context: this.#node.store.encodedContext, ...(next && { next }) });
   }
 
   #mergeAndRelease(deltas: readonly Delta[]): void {

@@ -2,7 +2,8 @@
  * Anti-entropy between CRDT replicas. Two replicas first compare their causal contexts (the sets of writes, or events,
  * that they have seen) to find missed writes. Then they compare range hashes of their entries to find missed deletions.
  */
-import { addDots, decodeContext, emptyContext, encodeContext } from '../../../base/clock/context.js';
+import { addDots, emptyContext, encodeContext } from '../../../base/clock/context.js';
+import { compareBytes } from '../../../base/core/bytes.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { isEmpty, sizeOf, without } from '../events.js';
 import { answerComparison, beginComparison } from '../ranges/compare.js';
@@ -12,6 +13,7 @@ import type { Entry } from '../store.js';
 import type { DeltaCatchUp } from './catch-up.js';
 import type { MergeMessage } from './messages.js';
 import type { OutgoingDeltas } from './outgoing-deltas.js';
+import { decodePeerContext } from './peer-context.js';
 import type { MergeNode } from './protocol.js';
 import { YoungRuns } from './young-runs.js';
 
@@ -63,7 +65,7 @@ export class Comparisons {
 
   /** Sends this replica's causal context to a peer, and starts a range comparison of the entries. */
   begin(peer: NodeId, wantsReply = false): void {
-    const context = encodeContext(this.#node.store.context);
+    const context = this.#node.store.encodedContext;
     const ranges = beginComparison(this.#ranges, this.#limits);
     const { run, question, questions } = this.#node.state;
     const answers = questions[peer];
@@ -93,10 +95,11 @@ export class Comparisons {
   answer(from: NodeId, message: MergeMessage & { readonly type: 'compare' }, now: number): void {
     const { store, state, send, outputAtOnce } = this.#node;
     const { context, ranges, run, members, fetches, question, answers } = message;
-    const theirs = decodeContext(context);
+    const theirs = decodePeerContext(context);
     this.hasReplicatedWrite ||= state.run in theirs.vector;
     if (run !== undefined && message.isYoung) this.youngRuns.add(from, run);
-    const lacking = store.lackingOf(theirs);
+    const isEqual = compareBytes(context, store.encodedContext) === 0;
+    const lacking = isEqual ? emptyContext() : store.lackingOf(theirs);
     if (run !== undefined && members === this.members && isEmpty(lacking)) {
       const answered = answers?.[0] === state.run ? answers[1] : 0;
       outputAtOnce({ type: 'reported', peer: from, answered: fetches ? answered : null });
@@ -104,12 +107,17 @@ export class Comparisons {
     if (run !== undefined && question !== undefined) state.questions[from] = [run, question];
     outputAtOnce({ type: 'compared', peer: from, phase: message.phase, events: theirs, isCaughtUp: isEmpty(lacking) });
     if (message.wantsReply) this.begin(from);
-    const missingAtPeer = without(store.context, theirs);
+    const missingAtPeer = isEqual ? emptyContext() : without(store.context, theirs);
     if (!fetches) this.#catchUp.askLegacyPeer(from, lacking, now, false);
     else if (!isEmpty(lacking)) this.#catchUp.fetchMissing(from, lacking, now);
     // A peer that supports `fetch` gets an empty delta, which prompts it to fetch the events.
     if (!isEmpty(missingAtPeer))
-      send(from, this.#deltas.messageOf(fetches ? emptyContext() : missingAtPeer, store.context));
+      send(
+        from,
+        fetches
+          ? this.#deltas.messageOf(emptyContext(), missingAtPeer)
+          : this.#deltas.messageOf(missingAtPeer, store.context),
+      );
     if (sizeOf(lacking) + sizeOf(missingAtPeer) <= MAX_LAG_EVENTS) this.answerRanges(from, ranges);
   }
 

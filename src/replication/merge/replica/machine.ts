@@ -18,6 +18,7 @@ import { DeltaCatchUp } from './catch-up.js';
 import { Comparisons } from './comparisons.js';
 import type { MergeMessage, MergeStatement } from './messages.js';
 import { OutgoingDeltas } from './outgoing-deltas.js';
+import { decodePeerContext } from './peer-context.js';
 import type { MergeCommand, MergeMachineOptions, MergeMachineState, MergeNode, MergeOutput } from './protocol.js';
 import { recordsOf } from './records.js';
 import { Removals } from './removals.js';
@@ -182,7 +183,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   }
 
   #sendPart(to: NodeId, { context, next }: MergeMessage & { readonly type: 'fetch' }): void {
-    this.#sendStatement(to, { type: 'part', ...this.#outgoing.partFor(to, decodeContext(context), next) });
+    this.#sendStatement(to, { type: 'part', ...this.#outgoing.partFor(to, decodePeerContext(context), next) });
   }
 
   /**

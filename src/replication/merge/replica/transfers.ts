@@ -1,9 +1,10 @@
 import { copyContext, encodeContext, mergeContext, type CausalContext } from '../../../base/clock/context.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { decodeDelta, encodeDelta } from '../delta-codec.js';
-import { intersection, isEmpty, without } from '../events.js';
+import { isEmpty, without } from '../events.js';
 import type { MergeStore } from '../store.js';
 import type { TransferPart, PartId } from './messages.js';
+import { decodePeerContext } from './peer-context.js';
 import type { Removals } from './removals.js';
 
 /*
@@ -24,8 +25,8 @@ export const MAX_RESUME_POINTS = 8;
 
 interface OutgoingTransfer {
   readonly name: string;
-  /** The events that the peer must already have. */
-  readonly after: CausalContext;
+  /** The encoded events that the peer must already have. */
+  readonly after: Uint8Array;
   readonly newEvents: CausalContext;
   readonly snapshot: MergeStore;
   /** The events that remain to be sent, by part number. Kept for the first part and the latest parts. */
@@ -54,12 +55,12 @@ export class OutgoingTransfers {
     const existing = this.#byPeer.get(peer);
     const isReusable =
       existing !== undefined &&
-      isEmpty(without(existing.after, peerContext)) &&
+      isEmpty(without(decodePeerContext(existing.after), peerContext)) &&
       !isEmpty(without(existing.newEvents, peerContext));
     const transfer = isReusable ? existing : this.#begin(peerContext);
     const partNumber =
       requested?.transfer === transfer.name && transfer.resumePoints.has(requested.number) ? requested.number : 0;
-    const after = encodeContext(transfer.after);
+    const { after } = transfer;
     const { delta, rest } = transfer.snapshot.pieceOf(
       transfer.resumePoints.get(partNumber)!,
       this.#maxBytes - after.length,
@@ -81,12 +82,12 @@ export class OutgoingTransfers {
     const { context } = this.#store;
     const newEvents = without(context, peerContext);
     const events = copyContext(newEvents);
-    mergeContext(events, this.#removals.unknownTo(peerContext));
+    if (!isEmpty(newEvents)) mergeContext(events, this.#removals.unknownTo(peerContext));
     const snapshot = this.#store.snapshotOf(events);
     const name = `${this.#incarnation} ${++this.#count}`;
     return {
       name,
-      after: intersection(context, peerContext),
+      after: isEmpty(newEvents) ? this.#store.encodedContext : encodeContext(without(context, newEvents)),
       newEvents,
       snapshot,
       resumePoints: new Map([[0, events]]),
