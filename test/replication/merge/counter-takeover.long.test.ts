@@ -10,7 +10,7 @@ const DEPLOYS = Number(process.env['DEPLOYS'] ?? 30);
 
 it('a counter is exact in every order of six steps on a journal that was restored twice', () => {
   expect(checkAllOrders(6)).toBe(6 ** 6);
-}, 600_000);
+}, 1_200_000);
 
 it('a counter is exact in 300 random histories', async () => {
   for (let seed = 1; seed <= 300; seed++) await expect(checkHistory(seed)).resolves.toBeUndefined();

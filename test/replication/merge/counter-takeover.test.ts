@@ -1,4 +1,8 @@
 import { expect, it } from 'vitest';
+import { encodeContext } from '../../../src/base/clock/context.js';
+import { decodePeerContext } from '../../../src/replication/merge/replica/peer-context.js';
+import { absorbShares } from '../../../src/replication/merge/types/counter.js';
+import { Site } from '../../../src/replication/merge/types/type.js';
 import { checkHistory, RestartingGroup } from './restarting-group.js';
 import { checkAllOrders, startRun } from './takeover-model.js';
 
@@ -101,4 +105,65 @@ it('a replica that was cut off catches up in a group with many past runs', async
   await deploy(group, ['a']);
   await group.heal();
   expect(group.counts('b').get('n').value).toBe(101);
+});
+
+it('large contexts of equal length decode to their own events', () => {
+  for (const count of [1, 2]) {
+    const vector = Object.fromEntries(Array.from({ length: 200 }, (_, n) => [`run-${n}`, count]));
+    expect(decodePeerContext(encodeContext({ vector, beyond: {} })).vector).toEqual(vector);
+  }
+});
+
+/** A run that has claimed an earlier share of 1, and a peer that has the claim. */
+function claimShare() {
+  const first = startRun('a', 1, ['b']);
+  first.counts.get('n').add(1);
+  const journal = first.close();
+  const run = startRun('a', 2, ['b'], journal);
+  return { first, journal, run, peer: startRun('b', 1, [], run.state.encode()) };
+}
+
+it.each(['lacks the claim', 'has further events', 'sent a transfer that was dropped', 'knows a rival claim'])(
+  'a run inherits nothing if its peer %s',
+  (reason) => {
+    const { first, journal, run, peer } = claimShare();
+    if (reason === 'has further events') peer.counts.delete('n');
+    if (reason === 'knows a rival claim')
+      for (const { state } of [run, peer]) state.merge(startRun('a', 3, ['b'], journal).state.encode());
+    const { context } = (reason === 'lacks the claim' ? first : peer).state.store;
+    run.takeover.onCompared('b', context, reason === 'lacks the claim' || reason === 'knows a rival claim');
+    expect(run.takeover.inherited.size).toBe(0);
+  },
+);
+
+it('a deletion applies to a share that was concurrently taken over and added to', () => {
+  const { run, peer } = claimShare();
+  run.takeover.onCompared('b', peer.state.store.context);
+  for (const amount of [2, 4]) run.counts.get('n').add(amount);
+  peer.counts.delete('n');
+  run.state.merge(peer.state.encode());
+  expect(run.counts.get('n').value).toBe(6);
+});
+
+it('a second takeover in one run does not hide the first share from a deletion', () => {
+  const { first, run, peer } = claimShare();
+  const other = startRun('a', 3, []);
+  for (const { counts } of [run, other]) counts.get('n').add(2);
+  run.state.merge(other.close());
+  for (const { state } of [first, other])
+    absorbShares(new Site(run.state.replica, ['counts', 'n']), new Set([state.actor]));
+  peer.counts.delete('n');
+  run.state.merge(peer.state.encode());
+  expect(run.counts.get('n').value).toBe(4);
+});
+
+it('a run of 0.4.0 is claimed only once all writers are listed', () => {
+  const [old, writer] = [startRun('a', 1, []), startRun('c', 1, [])];
+  for (const { counts } of [old, writer]) counts.get('n').add(1);
+  old.state.merge(writer.close());
+  old.state.store.end(old.state.actor);
+  const { takeover } = startRun('a', 2, ['b'], old.state.encode());
+  expect(takeover.hasClaim).toBe(false);
+  takeover.setPeers(['b', 'c']);
+  expect(takeover.hasClaim).toBe(true);
 });

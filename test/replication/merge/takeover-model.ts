@@ -25,14 +25,16 @@ export function startRun(id: string, number: number, peers: readonly string[], j
 const STEPS = ['sync', 'restart', 'add', 'delete', 'peer deletes', 'switch copy'] as const;
 
 /** Runs two copies of one journal beside a peer, which has seen only part of the journal's share. */
-function check(steps: readonly (typeof STEPS)[number][]): void {
-  const [first, peer] = [startRun('a', 1, ['b']), startRun('b', 1, [])];
+function check(steps: readonly (typeof STEPS)[number][], olderShare: number): void {
+  const older = startRun('a', 0, ['b']);
+  if (olderShare > 0) older.counts.get('n').add(olderShare);
+  const [first, peer] = [startRun('a', 1, ['b'], older.close()), startRun('b', 1, [])];
   first.counts.get('n').add(1);
   peer.state.merge(first.state.encode());
   first.counts.get('n').add(2);
   const journal = first.close();
   let [run, copy] = [startRun('a', 2, ['b'], journal), startRun('a', 3, ['b'], journal)];
-  let expected = 3;
+  let expected = 3 + olderShare;
   const ending = ['sync', 'switch copy', 'sync', 'sync', 'switch copy', 'sync', 'sync'] as const;
   for (const [n, step] of [...steps, ...ending].entries()) {
     if (step === 'sync') {
@@ -58,6 +60,6 @@ function check(steps: readonly (typeof STEPS)[number][]): void {
 /** Checks every sequence of `depth` steps, and returns their number. */
 export function checkAllOrders(depth: number, steps: readonly (typeof STEPS)[number][] = []): number {
   if (steps.length < depth) return STEPS.reduce((sum, step) => sum + checkAllOrders(depth, [...steps, step]), 0);
-  check(steps);
+  for (const olderShare of [0, 1 << 20]) check(steps, olderShare);
   return 1;
 }
