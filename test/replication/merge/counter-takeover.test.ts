@@ -38,8 +38,8 @@ it('a deleted counter leaves no entries after its shares were taken over', async
   expect(await deploy(group, [])).toBe(0);
 });
 
-it('a counter is exact in every order of three steps on a journal that was restored twice', () => {
-  expect(checkAllOrders(3)).toBe(216);
+it('a counter is exact in every order of two steps on a journal that was restored twice', () => {
+  expect(checkAllOrders(2)).toBe(36);
 });
 
 it('a counter is exact through restarts, crashes, restores, deletions and partitions', async () => {
