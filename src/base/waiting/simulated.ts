@@ -26,6 +26,17 @@ export interface SimulatedClock extends Clock {
   expectWork?(dueInMs: number, pollMs: number): void;
   /** Runs the user's code with fault injection. */
   observe?<Result>(activity: Activity, work: () => Result): Promise<Awaited<Result>>;
+  /** Sends a write with fault injection, if the user's code caused it. */
+  observeWrite?<Result>(name: string, send: () => Promise<Result>): Promise<Result>;
+}
+
+/** Sends a write to an engine. A simulation may inject faults before and after it. */
+export function writeObserved<Result>(
+  clock: SimulatedClock,
+  name: string,
+  send: () => Promise<Result>,
+): Promise<Result> {
+  return clock.observeWrite?.(name, send) ?? send();
 }
 
 /** Calls the user's code. A simulation may inject faults into the call. */

@@ -5,6 +5,7 @@
  * @module app/testing
  */
 export { exploreFaults, type ExploreFaultsOptions, type FaultCoverage } from '../../tools/testing/app/explore.js';
+export { fake } from '../../tools/testing/app/fake.js';
 export { openTestApp } from '../../tools/testing/app/open.js';
 export type {
   AppFaultOptions,

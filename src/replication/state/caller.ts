@@ -12,6 +12,7 @@ import {
   backOffUntilWoken,
   unlessAborted,
   waitAtMost,
+  writeObserved,
   type Deferred,
 } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
@@ -130,11 +131,12 @@ export class Caller {
       throw new InvalidOptionError('reads', reads, "'linearizable' or 'local'");
     }
     const { commands, queries } = this.#options.definition as Readonly<Record<'commands' | 'queries', object>>;
-    const { prefix = '' } = this.#options;
+    const { prefix = '', clock } = this.#options;
     const calls: Record<string, (...args: readonly unknown[]) => Promise<unknown>> = {};
     for (const key of Object.keys(commands)) {
       const name = prefix + key;
-      calls[key] = (...args) => trace(callChannel, { name }, () => this.#command({ name, args }, signal));
+      calls[key] = (...args) =>
+        trace(callChannel, { name }, () => writeObserved(clock, name, () => this.#command({ name, args }, signal)));
     }
     for (const key of Object.keys(queries)) {
       const name = prefix + key;

@@ -1,4 +1,5 @@
 import { QuorateError } from '../../base/core/errors.js';
+import { writeObserved } from '../../base/waiting/index.js';
 import { Attempt } from '../../base/waiting/runner.js';
 import { MAX_TEXT_BYTES, type CancelMode, type ChildOutcome, type Settlement, type StoredJob } from './engine.js';
 import type { JobsLink } from './link.js';
@@ -162,8 +163,13 @@ export class JobRun extends Attempt {
         if (needsWrite) void write(this);
       },
       checkpoint: async (value: unknown) => {
-        const text = (this.#unsent.checkpoint = encode('the checkpoint', value, MAX_TEXT_BYTES));
-        if (!(await write(this))) throw this.signal.reason ?? leaseLost(id, 'this attempt has ended');
+        const text = encode('the checkpoint', value, MAX_TEXT_BYTES);
+        // The worker's loop sends this write, so the engine cannot attribute it to the handler.
+        const wasStored = await writeObserved(link.clock, 'job.checkpoint', () => {
+          this.#unsent.checkpoint = text;
+          return write(this);
+        });
+        if (!wasStored) throw this.signal.reason ?? leaseLost(id, 'this attempt has ended');
         job.lastCheckpoint = decode(text);
         if (this.cancelled !== undefined) this.signal.throwIfAborted();
       },

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
-import { backOffUntilWoken, retryTemporary } from '../../../base/waiting/index.js';
+import { backOffUntilWoken, retryTemporary, writeObserved } from '../../../base/waiting/index.js';
 import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { CALL, withAttempts, type AttemptOptions, type RetriedCall } from '../../../replication/sessions/attempts.js';
@@ -209,8 +209,14 @@ export class EmbeddedEngine implements Engine.StreamEngine {
     return (this.#closing ??= this.#access.close());
   }
 
+  #request<Result>(request: StreamsRequest, options?: CallOptions): Promise<Result> {
+    const send = (): Promise<Result> => this.#send(request, options);
+    const isWrite = WRITE_REQUESTS.includes(request.$stream);
+    return isWrite ? writeObserved(this.#retries.clock, `streams.${request.$stream}`, send) : send();
+  }
+
   /** Retries until a leader responds. Every request is idempotent; appends are deduplicated by record id. */
-  async #request<Result>(request: StreamsRequest, { signal }: CallOptions = {}): Promise<Result> {
+  async #send<Result>(request: StreamsRequest, { signal }: CallOptions = {}): Promise<Result> {
     const { clock } = this.#retries;
     const deadline = clock.now() + this.#callTimeoutMs;
     let mayHaveHappened = false;

@@ -4,15 +4,13 @@
  */
 import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { sleepInBackground } from '../../../base/waiting/index.js';
+import type { AnyState } from '../../../replication/state/define.js';
 import { RandomFaults, type Fault } from '../state/faults.js';
 import type { Members } from '../state/members.js';
-import { callersIn, type FaultPoint } from './fault-points.js';
+import { callersIn, faultsAt, isCallPhase, type FaultPoint, type PointFault } from './fault-points.js';
 import type { SimulatedMember } from './member.js';
 import type { AppFaultOptions } from './test-app.js';
 import type { AppWorld } from './world.js';
-
-/** A fault that can be injected into a simulated process at a {@link FaultPoint}. */
-export type PointFault = 'crash' | 'freeze';
 
 /** Chooses the fault to inject when a process reaches a point in the user's code; `undefined` for no fault. */
 export type FaultPlan = (point: FaultPoint) => PointFault | undefined;
@@ -23,6 +21,7 @@ export type FaultPlan = (point: FaultPoint) => PointFault | undefined;
  */
 const LONGEST_FAULT_MS = 25_000;
 const RESTART_DELAY_MS = 1000;
+const POLL_MS = 100;
 const WORKLOAD_TIMEOUT_MS = 30 * 60_000;
 
 /**
@@ -43,6 +42,17 @@ const [MAX_BURST, BURST_MS] = [2, 180_000];
  */
 const DISTURBANCES = { maxDelayMs: 10, maxWriteMs: 10 };
 
+/** What each fault does to a process, for error messages. */
+const EFFECTS: Readonly<Record<PointFault, string>> = {
+  crash: 'crashed',
+  freeze: `froze for ${LONGEST_FAULT_MS / 1000} s`,
+  rejection: 'got a rejection',
+  'lost response': 'lost the response',
+};
+
+/** The codes with which Node.js reports a request that was not sent, and one whose response was lost. */
+const ERROR_CODES = { rejection: 'ECONNREFUSED', 'lost response': 'ECONNRESET' };
+
 /** Implements a test app's `withFaults`: injects faults at points in the user's code, until the app is idle. */
 export class EventFaults {
   readonly #world: AppWorld;
@@ -54,6 +64,8 @@ export class EventFaults {
   #activeFault: Promise<void> | undefined;
   /** The time by which other processes will have taken over the work that the last fault interrupted. */
   #recoveredAt = 0;
+  /** Whether a workload runs under faults. */
+  #isActive = false;
 
   /** @param plan - decides which faults to inject. If given, no random faults are injected */
   constructor(world: AppWorld, members: Members<SimulatedMember>, plan: FaultPlan | undefined) {
@@ -76,10 +88,12 @@ export class EventFaults {
     };
     const run = (): Promise<Value> => {
       const plan = this.#plan ?? this.#randomPlan();
+      this.#isActive = true;
       world.faultPoints.inject = (point) => this.#inject(point, plan);
       return world.driver.run(async () => workload(), { timeoutMs });
     };
     const beforeRepair = async (hasFailed: boolean): Promise<void> => {
+      this.#isActive = false;
       if (!hasFailed) await this.#untilIdle();
       world.faultPoints.inject = undefined;
       await this.#activeFault;
@@ -90,6 +104,20 @@ export class EventFaults {
     );
   }
 
+  /** Stops, crashes or freezes a member for the test. If a fault has taken it down, first waits for its restart. */
+  async interrupt(member: SimulatedMember, action: () => Promise<void>): Promise<void> {
+    const { clock } = this.#world.timeline;
+    const giveUpAt = clock.now() + MAX_IDLE_WAIT_MS;
+    while (this.#isActive && !member.isRunning && clock.now() < giveUpAt) await sleepInBackground(clock, POLL_MS);
+    await action();
+  }
+
+  /** Restarts a member for the test. The end of a random fault may have started it already, with the old release. */
+  async restart(member: SimulatedMember, definition: AnyState): Promise<void> {
+    while (this.#isActive && !member.isDown) await this.interrupt(member, () => this.#members.stop(member));
+    await this.#members.restart(member, definition);
+  }
+
   /**
    * Creates a plan that injects faults at random points. The probability depends on the seed, so that some runs get
    * their faults early in the workload and others late.
@@ -97,27 +125,35 @@ export class EventFaults {
   #randomPlan(): FaultPlan {
     const rate = 0.03 + 0.4 * this.#random() ** 2;
     const faultTimes: number[] = [];
-    return () => {
+    return (point) => {
+      const faults = faultsAt(point);
+      if (faults.length === 0) return undefined;
       const now = this.#world.timeline.clock.now();
       if (now - (faultTimes.at(-MAX_BURST) ?? -Infinity) < BURST_MS || this.#random() >= rate) return undefined;
       faultTimes.push(now);
+      const error = faults.find((fault) => fault in ERROR_CODES);
+      if (error !== undefined && this.#random() < 0.4) return error;
       const isHealthy = this.#members.all.every(({ isRunning, isFrozen }) => isRunning && !isFrozen);
-      return isHealthy && this.#random() < 0.3 ? 'freeze' : 'crash';
+      return isHealthy && faults.includes('freeze') && this.#random() < 0.3 ? 'freeze' : 'crash';
     };
   }
 
-  #inject(point: FaultPoint, plan: FaultPlan): boolean {
+  #inject(point: FaultPoint, plan: FaultPlan): boolean | Error {
     const { owner: simProcess, phase, description } = point;
     const world = this.#world;
     const member = this.#members.running.find(({ id }) => id === simProcess.id);
     if (member === undefined || !simProcess.isAlive || this.#members.isClosed) return false;
-    if (phase !== 'timer') world.expectWork(QUIET_MS); // timers alone must not keep the app busy
+    if (phase !== 'timer' && !isCallPhase(phase)) world.expectWork(QUIET_MS); // polling must not keep the app busy
     const fault = this.#activeFault === undefined ? plan(point) : undefined;
     if (fault === undefined) return false;
-    world.history.addFault(
-      `process ${simProcess.id} ${fault === 'crash' ? 'crashed' : `froze for ${LONGEST_FAULT_MS / 1000} s`} ${description}`,
-      callersIn(point.origin),
-    );
+    const event = `process ${simProcess.id} ${EFFECTS[fault]} ${description}`;
+    world.history.addFault(event, callersIn(point.origin));
+    this.#recoveredAt = world.timeline.clock.now() + LONGEST_FAULT_MS + (fault === 'freeze' ? QUIET_MS : 0);
+    if (fault === 'rejection' || fault === 'lost response') {
+      world.record(event);
+      world.failOnUnhandledRejection();
+      return Object.assign(new Error(`injected fault: ${event}`), { code: ERROR_CODES[fault] });
+    }
     this.#activeFault = world.test
       .enter(() => this.#applyFault(member, fault))
       .catch((error: unknown) => void (this.#members.isClosed || world.fail(simProcess.id, error)))
@@ -127,7 +163,6 @@ export class EventFaults {
 
   async #applyFault(member: SimulatedMember, fault: PointFault): Promise<void> {
     const { clock } = this.#world.timeline;
-    this.#recoveredAt = clock.now() + LONGEST_FAULT_MS + (fault === 'freeze' ? QUIET_MS : 0);
     if (fault === 'freeze') return member.freeze(LONGEST_FAULT_MS);
     await member.crash();
     await sleepInBackground(clock, RESTART_DELAY_MS);

@@ -1,22 +1,23 @@
 /**
  * Systematic fault injection. Runs a scenario once to record its fault points, the places in the user's code that a
- * fault can interrupt, and then reruns it with one crash or freeze at each.
+ * fault can interrupt, and then reruns it with one fault at each.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkSignal } from '../../../base/waiting/index.js';
-import type { FaultPlan, PointFault } from './event-faults.js';
-import type { FaultPhase } from './fault-points.js';
+import type { FaultPlan } from './event-faults.js';
+import { faultsAt, isCallPhase, type FaultPhase, type FaultPoint, type PointFault } from './fault-points.js';
 import type { History } from './history.js';
 import { onTestTimeout } from './test-timeout.js';
 
 /** Options of {@link exploreFaults}. */
 export interface ExploreFaultsOptions {
   /**
-   * The maximum number of runs with a fault. Each point takes two: one with a crash, and one with a freeze.
+   * The maximum number of runs with a fault. A point takes one with a crash and one with a freeze. A fake's points take
+   * a third, with an error.
    *
-   * @defaultValue 60
+   * @defaultValue 60, plus the runs for the points of fakes, statements and checkpoints
    */
   readonly maxRuns?: number;
   /** Runs only this fault. Copy it from the message of a failure. @defaultValue none: all are tried */
@@ -29,16 +30,23 @@ export interface ExploreFaultsOptions {
 export interface FaultCoverage {
   /** The distinct fault points that the scenario reaches. A handler's points count once, however many jobs it runs. */
   readonly points: number;
-  /** How many of them got both a crash and a freeze. If it is lower than `points`, raise `maxRuns`. */
+  /** How many of them got all their faults. If it is lower than `points`, raise `maxRuns`. */
   readonly covered: number;
   /** The number of runs with a fault. */
   readonly runs: number;
+  /**
+   * Each point, in the order reached, with the faults that were injected at its first visit. Print it with
+   * `console.table`. The property is not enumerable, so a test can compare the three counts alone.
+   */
+  readonly list?: readonly {
+    readonly point: string;
+    readonly faults: readonly string[];
+    readonly isCovered: boolean;
+  }[];
 }
 
 /** One occurrence of a fault point in a run. */
-interface Visit {
-  readonly label: string;
-  readonly phase: FaultPhase;
+interface Visit extends Pick<FaultPoint, 'label' | 'phase' | 'faults'> {
   /** How many times the run has reached this point, including this visit. */
   readonly pass: number;
 }
@@ -55,24 +63,27 @@ interface ExplorationRun {
 /** Holds the current run while a scenario's code executes. */
 export const exploration = new AsyncLocalStorage<ExplorationRun>();
 
-const FAULTS = ['crash', 'freeze'] as const;
+const FAULTS = ['crash', 'freeze', 'rejection', 'lost response'] as const;
+const BASE_RUNS = 60;
 
 /**
  * The priority of each fault, by the phase of the user's code that it interrupts. A lower rank is more likely to find a
  * bug, and is tried first.
  */
-const RANKS: Readonly<Record<PointFault, Record<FaultPhase, number>>> = {
-  crash: { end: 0, timer: 1, write: 1, committed: 3, start: 4 },
-  freeze: { timer: 2, write: 2, start: 4, committed: 5, end: 5 },
+const RANKS: Readonly<Record<PointFault, Partial<Record<FaultPhase, number>>>> = {
+  crash: { after: 0, end: 0, timer: 1, write: 1, before: 1, committed: 3, start: 4 },
+  freeze: { timer: 2, write: 2, before: 2, start: 4, committed: 5, end: 5, after: 5 },
+  rejection: { before: 1 },
+  'lost response': { after: 1 },
 };
 
 const nameOf = (fault: PointFault, { label, pass }: Visit): string => `${fault} at ${label} #${pass}`;
 
 /**
- * Finds the bugs that one crash or freeze can cause. It runs a scenario without faults, records its fault points, and
+ * Finds the bugs that one fault can cause. It runs a scenario without faults, records its fault points, and
  * runs it again with a fault at each. The points are the start and the end of each handler, step, request and function
- * under a lock, each timer, and both sides of each write to the app. Any remaining runs inject faults at later
- * occurrences of the same points.
+ * under a lock, each timer, and both sides of each write to the app, SQL statement and call of a {@link fake}. Any
+ * remaining runs inject faults at later occurrences of the same points.
  *
  * @param scenario - creates its fakes, calls `openTestApp`, does its work in `withFaults`, and throws if the result is
  *   wrong
@@ -83,18 +94,18 @@ const nameOf = (fault: PointFault, { label, pass }: Visit): string => `${fault} 
 export async function exploreFaults(
   scenario: () => unknown,
   options: ExploreFaultsOptions = {},
-): Promise<FaultCoverage> {
+): Promise<Required<FaultCoverage>> {
   checkFunction('scenario', scenario);
   const { replay } = checkOptionKeys('exploreFaults', checkOptions('options', options), 'maxRuns replay signal');
-  const maxRuns = checkNumber('maxRuns', options.maxRuns ?? 60, { min: 1 });
+  checkNumber('maxRuns', options.maxRuns ?? BASE_RUNS, { min: 1 });
   const signal = checkSignal(options.signal);
   signal?.throwIfAborted();
   const timeout = new AbortController();
   onTestTimeout(() => timeout.abort());
   const { visits, hasFired: wasInjected } = await runWith(scenario, replay, timeout.signal);
-  const points = visits.filter(({ pass }) => pass === 1);
+  const points = visits.filter((visit) => visit.pass === 1 && faultsAt(visit).length > 0);
   if (replay !== undefined) {
-    if (wasInjected) return { points: points.length, covered: 0, runs: 1 };
+    if (wasInjected) return coverageOf(points, new Set([replay]), 1);
     throw new InvalidOptionError(
       'replay',
       replay,
@@ -105,19 +116,29 @@ export async function exploreFaults(
     const remedy = 'call openTestApp in it, and start the work of the members inside withFaults';
     throw new QuorateError('simulation-failed', `the scenario reached no fault point; ${remedy}`);
   }
+  const maxRuns =
+    options.maxRuns ?? BASE_RUNS + points.filter(({ phase }) => isCallPhase(phase)).flatMap(faultsAt).length;
   const faults = rankFaults(visits).slice(0, maxRuns);
   const tried = new Set<string>();
   for (const fault of faults) {
     signal?.throwIfAborted();
     if ((await runWith(scenario, fault, timeout.signal)).hasFired) tried.add(fault);
   }
-  const covered = points.filter((point) => FAULTS.every((fault) => tried.has(nameOf(fault, point))));
-  return { points: points.length, covered: covered.length, runs: faults.length };
+  return coverageOf(points, tried, faults.length);
+}
+
+function coverageOf(points: readonly Visit[], tried: ReadonlySet<string>, runs: number): Required<FaultCoverage> {
+  const list = points.map((point) => {
+    const faults = faultsAt(point).filter((fault) => tried.has(nameOf(fault, point)));
+    return { point: point.label, faults, isCovered: faults.length === faultsAt(point).length };
+  });
+  const covered = list.filter(({ isCovered }) => isCovered).length;
+  return Object.defineProperty({ points: list.length, covered, runs, list }, 'list', { enumerable: false });
 }
 
 function rankFaults(visits: readonly Visit[]): string[] {
   return visits
-    .flatMap((visit) => FAULTS.map((fault) => ({ visit, fault, rank: RANKS[fault][visit.phase] })))
+    .flatMap((visit) => faultsAt(visit).map((fault) => ({ visit, fault, rank: RANKS[fault][visit.phase]! })))
     .sort((a, b) => a.visit.pass - b.visit.pass || a.rank - b.rank)
     .map(({ visit, fault }) => nameOf(fault, visit));
 }
@@ -133,8 +154,9 @@ async function runWith(
 ): Promise<{ visits: Visit[]; hasFired: boolean }> {
   const result = { visits: [] as Visit[], hasFired: false };
   const passes = new Map<string, number>();
-  const plan: FaultPlan = ({ label, phase }) => {
-    const visit = { label, phase, pass: (passes.get(label) ?? 0) + 1 };
+  const plan: FaultPlan = (point) => {
+    const { label } = point;
+    const visit = { ...point, pass: (passes.get(label) ?? 0) + 1 };
     passes.set(label, visit.pass);
     result.visits.push(visit);
     const fault = FAULTS.find((candidate) => nameOf(candidate, visit) === name);

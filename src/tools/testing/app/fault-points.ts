@@ -5,7 +5,10 @@ import type { Activity } from '../../../base/waiting/simulated.js';
 import type { SimulatedProcess } from './process.js';
 
 /** The phase of the user's code in which a fault can be injected. */
-export type FaultPhase = 'start' | 'timer' | 'write' | 'committed' | 'end';
+export type FaultPhase = 'start' | 'timer' | 'write' | 'committed' | 'end' | 'before' | 'after';
+
+/** A fault that can be injected at a {@link FaultPoint}. The last two make a call reject. */
+export type PointFault = 'crash' | 'freeze' | 'rejection' | 'lost response';
 
 /** A point in the user's code that a process has reached, and where a fault can be injected. */
 export interface FaultPoint {
@@ -18,7 +21,16 @@ export interface FaultPoint {
   readonly description: string;
   /** For a timer: captures the stack of the code that set the timer. */
   readonly origin?: Error | undefined;
+  /** The faults that apply, if not just a crash and a freeze. A fake may know them only once its call has returned. */
+  readonly faults?: () => readonly PointFault[];
 }
+
+/** The faults that can be injected at a point. */
+export const faultsAt = ({ faults }: Pick<FaultPoint, 'faults'>): readonly PointFault[] =>
+  faults?.() ?? ['crash', 'freeze'];
+
+/** Whether a phase belongs to {@link FaultPoints.pointsOfCall}. */
+export const isCallPhase = (phase: FaultPhase): boolean => phase === 'before' || phase === 'after';
 
 /**
  * A piece of user code in progress. `code` names the handler or step, and `item` the job, record or saga that it works
@@ -28,19 +40,30 @@ interface RunningActivity extends Activity {
   readonly owner: SimulatedProcess;
   /** How many timers and writes the activity has started. */
   waits: number;
+  /** How often the activity has made each call. */
+  readonly calls: Map<string, number>;
 }
 
 /** The maximum number of jobs, saga steps and stream records that are tracked to report duplicate executions. */
 const MAX_REMEMBERED = 10_000;
 
+/** An activity's further calls of one name are repeats of the last point, so that a loop has few points. */
+const MAX_DISTINCT_CALLS = 3;
+
 /**
  * Tracks the user's code that runs in the members of a test app. Calls `inject` at each point where a fault could
- * interrupt that code: the start and end of a handler, a timer, or a write.
+ * interrupt that code: the start and end of a handler, a timer, a write, or a call of a fake or database.
  */
 export class FaultPoints {
-  /** Called at each fault point while fault injection is on. Returns whether it crashed or froze the process. */
-  inject: ((point: FaultPoint) => boolean) | undefined;
-  readonly #context = new AsyncLocalStorage<RunningActivity>();
+  /**
+   * Called at each fault point while fault injection is on. Returns whether it crashed or froze the process, or the
+   * error with which the call must reject.
+   */
+  inject: ((point: FaultPoint) => boolean | Error) | undefined;
+  readonly #context = new AsyncLocalStorage<{
+    readonly running: RunningActivity | undefined;
+    readonly isInWrite: boolean;
+  }>();
   readonly #running = new Set<RunningActivity>();
   readonly #processesByWork = new Map<string, NodeId[]>();
 
@@ -68,17 +91,17 @@ export class FaultPoints {
    * after it.
    */
   async run<Result>(simProcess: SimulatedProcess, activity: Activity, work: () => Result): Promise<Awaited<Result>> {
-    const running = { ...activity, owner: simProcess, waits: 0 };
+    const running = { ...activity, owner: simProcess, waits: 0, calls: new Map<string, number>() };
     const { code, item } = activity;
     const name = nameOf(activity);
     const reachPhase = (phase: FaultPhase, when: string): Promise<void> | undefined =>
-      this.#reach({ owner: simProcess, phase, label: `${code}: ${phase}`, description: `in ${name}, ${when}` });
+      this.reach({ owner: simProcess, phase, label: `${code}: ${phase}`, description: `in ${name}, ${when}` });
     const recovery = reachPhase('start', 'just before it began');
     if (recovery) await recovery;
     if (item !== undefined) this.#recordRun(name, simProcess.id);
     this.#running.add(running);
     try {
-      return await this.#context.run(running, work);
+      return await this.#context.run({ running, isInWrite: false }, work);
     } finally {
       this.#running.delete(running);
       await reachPhase('end', `after it ended but before its result was ${item === undefined ? 'returned' : 'stored'}`);
@@ -101,15 +124,57 @@ export class FaultPoints {
    */
   write(simProcess: SimulatedProcess, call: string, send: () => Promise<unknown>): Promise<unknown> {
     const pointAt = this.#beginWait(simProcess, call);
-    const sent = this.#reach(pointAt('write', `before ${call} was sent`))?.then(send) ?? send();
-    return sent.then(async (result) => {
-      await this.#reach(pointAt('committed', `after ${call} committed but before it returned`));
-      return result;
+    const committed = pointAt('committed', `after ${call} committed but before it returned`);
+    return this.#sendBetween(pointAt('write', `before ${call} was sent`), committed, send);
+  }
+
+  /**
+   * Performs a write that has reached the engine. It gets fault points if the user's code caused it, unless it is part of
+   * a call that already has them.
+   */
+  engineWrite<Result>(simProcess: SimulatedProcess, call: string, send: () => Promise<Result>): Promise<Result> {
+    if (this.#activityOf(simProcess) === undefined || this.isInWrite) return send();
+    return this.#sendBetween(...this.pointsOfCall(simProcess, call), send);
+  }
+
+  /** Whether the running code is part of a write that has fault points. */
+  get isInWrite(): boolean {
+    return this.#context.getStore()?.isInWrite === true;
+  }
+
+  /** Creates the points before and after the effect of a new call. Pass them to {@link reach}. */
+  pointsOfCall(owner: SimulatedProcess, call: string): [before: FaultPoint, after: FaultPoint] {
+    const running = this.#activityOf(owner);
+    const count = (running?.calls.get(call) ?? 0) + 1;
+    running?.calls.set(call, count);
+    const activity = running ?? { code: 'the program' };
+    const numbered = (number: number): string => (number === 1 ? call : `${call} (call ${number})`);
+    const pointAt = (phase: FaultPhase): FaultPoint => ({
+      owner,
+      phase,
+      label: `${activity.code}: ${phase} ${numbered(Math.min(count, MAX_DISTINCT_CALLS))}`,
+      description: `in ${nameOf(activity)}, ${phase} ${numbered(count)}`,
     });
+    return [pointAt('before'), pointAt('after')];
   }
 
   close(): void {
     this.#context.disable();
+  }
+
+  #activityOf(simProcess: SimulatedProcess): RunningActivity | undefined {
+    const running = this.#context.getStore()?.running;
+    return running?.owner === simProcess && this.#running.has(running) ? running : undefined;
+  }
+
+  #sendBetween<Result>(before: FaultPoint, after: FaultPoint, send: () => Promise<Result>): Promise<Result> {
+    const context = { running: this.#context.getStore()?.running, isInWrite: true };
+    const sendInContext = (): Promise<Result> => this.#context.run(context, send);
+    const sent = this.reach(before)?.then(sendInContext) ?? sendInContext();
+    return sent.then(async (result) => {
+      await this.reach(after);
+      return result;
+    });
   }
 
   /**
@@ -118,10 +183,9 @@ export class FaultPoints {
    * polling loop, it has no number.
    */
   #beginWait(simProcess: SimulatedProcess, wait: string): (phase: FaultPhase, when: string) => FaultPoint {
-    const running = this.#context.getStore();
-    const isInside = running?.owner === simProcess && this.#running.has(running);
-    const location = isInside ? `${running.code}: wait ${++running.waits}, ${wait}` : `the program: ${wait}`;
-    const name = isInside ? nameOf(running) : 'the program';
+    const running = this.#activityOf(simProcess);
+    const location = running ? `${running.code}: wait ${++running.waits}, ${wait}` : `the program: ${wait}`;
+    const name = running ? nameOf(running) : 'the program';
     return (phase, when) => {
       const label = phase === 'committed' ? `${location} committed` : location;
       return { owner: simProcess, phase, label, description: `in ${name}, ${when}` };
@@ -130,10 +194,12 @@ export class FaultPoints {
 
   /**
    * Offers a point to the injector. After a fault, returns a promise that resolves when the process unfreezes, or never
-   * if it crashed.
+   * if it crashed. It rejects if the fault is an error.
    */
-  #reach(point: FaultPoint): Promise<void> | undefined {
-    return this.inject?.(point) === true ? new Promise((resolve) => point.owner.call(resolve)) : undefined;
+  reach(point: FaultPoint): Promise<void> | undefined {
+    const outcome = this.inject?.(point) ?? false;
+    if (typeof outcome !== 'boolean') return Promise.reject(outcome);
+    return outcome ? new Promise((resolve) => point.owner.call(resolve)) : undefined;
   }
 
   #recordRun(name: string, id: NodeId): void {

@@ -63,6 +63,8 @@ export class SimulatedMember implements Member {
   readonly #store = new MemoryStore();
   readonly #files: TearingFiles;
   #incarnation: Incarnation | null = null;
+  /** Resolves at the next crash or stop. */
+  #interrupted = deferred();
 
   constructor(id: NodeId, definition: AnyState, world: AppWorld, program: (host: TestHost) => TestProgram) {
     this.id = id;
@@ -121,21 +123,28 @@ export class SimulatedMember implements Member {
 
   /** Runs `work` in the process, once its program has started. */
   async run<Value>(work: (app: App, started: unknown) => Value | PromiseLike<Value>): Promise<Value> {
+    const { owner } = this.#running;
+    return this.#runInProcess((app, started) =>
+      this.#world.faultPoints.run(owner, { code: 'a request' }, () => work(app, started)),
+    );
+  }
+
+  #runInProcess<Value>(work: (app: App, started: unknown) => Promise<Value>): Promise<Value> {
     const { owner: simProcess, app, started, ended } = this.#running;
     const inProcess = async (): Promise<Value> => {
       const result = await started.promise;
       await sleepInBackground(simProcess.clock, 1); // blocks while the process is frozen or dead
-      return this.#world.faultPoints.run(simProcess, { code: 'a request' }, () => work(app!, result));
+      return work(app!, result);
     };
     return unlessAborted(simProcess.enter(inProcess), ended.signal);
   }
 
   async crash(): Promise<void> {
-    await this.#end(this.#running, 'crashes');
+    await this.#end(this.#interrupt(), 'crashes');
   }
 
   async stop(): Promise<void> {
-    const incarnation = this.#running;
+    const incarnation = this.#interrupt();
     const app = incarnation.app!;
     incarnation.app = null;
     this.#world.record(`${this.id} stops`);
@@ -154,6 +163,13 @@ export class SimulatedMember implements Member {
     await sleepInBackground(this.#world.timeline.clock, ms);
     this.#world.timeline.recordWork();
     thaw();
+  }
+
+  #interrupt(): Incarnation {
+    const incarnation = this.#running;
+    this.#interrupted.resolve();
+    this.#interrupted = deferred();
+    return incarnation;
   }
 
   get #running(): Incarnation {
@@ -212,10 +228,17 @@ export class SimulatedMember implements Member {
     }
   }
 
+  /** Waits until the program has started and the app answers, or until a fault ends the process. */
   async #ready(): Promise<void> {
-    const started = this.#running.started.promise.then(() => true);
-    if (await waitAtMost({ clock: this.#world.timeline.clock, timeoutMs: START_TIMEOUT_MS }, started))
-      return this.run((app) => app.ready());
+    const { started } = this.#running;
+    const outcome = Promise.race([started.promise, this.#interrupted.promise]).then(() => true);
+    if (await waitAtMost({ clock: this.#world.timeline.clock, timeoutMs: START_TIMEOUT_MS }, outcome)) {
+      if (!this.isRunning) return;
+      const incarnation = this.#running;
+      return this.#runInProcess((app) => app.ready()).catch((error: unknown) => {
+        if (incarnation.app !== null && !incarnation.ended.signal.aborted) throw error;
+      });
+    }
     const remedy = 'it must return once it has started its work, so do not await an endless loop in it';
     throw new QuorateError(
       'timeout',

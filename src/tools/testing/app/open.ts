@@ -76,6 +76,8 @@ function testAppOf(world: AppWorld, members: Members<SimulatedMember>, state: An
   const { driver } = world;
   const faults = new EventFaults(world, members, exploration.getStore()?.plan);
   const run: TestApp['run'] = (work, options) => world.perform(() => driver.run(work, options));
+  const interrupt = (id: string, action: (member: SimulatedMember) => Promise<void>): Promise<void> =>
+    run(() => faults.interrupt(members.get(id), () => action(members.get(id))));
   const closeAll = async (): Promise<void> => {
     world.history.end();
     try {
@@ -90,7 +92,7 @@ function testAppOf(world: AppWorld, members: Members<SimulatedMember>, state: An
   const abandon = (): void => {
     closing = Promise.resolve();
     driver.halt();
-    world.faultPoints.close();
+    world.removeHooks();
     restore();
   };
   const timedOut = exploration.getStore()?.timedOut;
@@ -113,10 +115,10 @@ function testAppOf(world: AppWorld, members: Members<SimulatedMember>, state: An
     advance: (ms) => world.perform(() => driver.advance(ms)),
     runOn: (id, work) => run(() => members.get(id).run(checkFunction('work', work))),
     leader: () => run(() => members.awaitLeader()),
-    crash: (id) => run(() => members.get(id).crash()),
-    stop: (id) => run(() => members.stop(members.get(id))),
-    freeze: (id, ms) => run(() => members.get(id).freeze(ms)),
-    restart: (id, next) => run(() => members.restart(members.get(id), next ?? members.get(id).definition)),
+    crash: (id) => interrupt(id, (member) => member.crash()),
+    stop: (id) => interrupt(id, (member) => members.stop(member)),
+    freeze: (id, ms) => interrupt(id, (member) => member.freeze(ms)),
+    restart: (id, next) => run(() => faults.restart(members.get(id), next ?? members.get(id).definition)),
     withFaults: (workload, options) => faults.during(workload, options),
     close,
     [Symbol.asyncDispose]: close,

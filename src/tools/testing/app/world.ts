@@ -3,6 +3,7 @@
  * share. The inherited `driver` advances the clock while the test waits for something.
  */
 import type { Cancel } from '../../../base/core/clock.js';
+import { QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, warn, type Report } from '../../../base/core/report.js';
@@ -83,6 +84,22 @@ export class AppWorld extends World {
     this.test.clock.after(0, () => void this.closeClients().catch(() => {}));
   }
 
+  /** From now on, an unhandled rejection fails the test with the fault's description, instead of ending Node.js. */
+  failOnUnhandledRejection(): void {
+    process.off('unhandledRejection', this.#onUnhandled).on('unhandledRejection', this.#onUnhandled);
+  }
+
+  readonly #onUnhandled = (cause: unknown): void => {
+    const message = `an unhandled rejection would end the process; await or catch the call: ${reasonOf(cause)}`;
+    this.fail((processes.getStore() ?? this.test).id, new QuorateError('simulation-failed', message, { cause }));
+  };
+
+  /** Removes the hooks that this world has installed in Node.js. */
+  removeHooks(): void {
+    process.off('unhandledRejection', this.#onUnhandled);
+    this.faultPoints.close();
+  }
+
   async closeClients(): Promise<void> {
     await Promise.all(this.clients.map((client) => client.close()));
   }
@@ -127,7 +144,7 @@ export class AppWorld extends World {
   /** @throws a failure that no call of the test has thrown */
   close(): void {
     this.test.kill();
-    this.faultPoints.close();
+    this.removeHooks();
     this.driver.close();
     if (this.#failure?.wasThrown === false) this.#throwFailure();
   }

@@ -4,9 +4,8 @@ import { processes, type SimulatedProcess } from './process.js';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 
-/**
- * Wraps each write method of a simulated member's app, so that a crash or freeze can be injected before and after the
- * write. Reads are not wrapped, since a fault at the next timer or write has the same effect.
+/** Names the fault points of the common writes after the app's methods, as users' `replay` options do. The engines report
+ * all other writes through `writeObserved`. Reads have no points, since a fault at the next point has the same effect.
  */
 export function observeWrites(app: App, simProcess: SimulatedProcess, state: AnyState): void {
   const observed = new WeakSet<object>();

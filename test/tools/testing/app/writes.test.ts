@@ -1,0 +1,22 @@
+import { exploreFaults, openTestApp } from 'quorate/app/testing';
+import { Mutex } from 'quorate/coordination';
+import { expect, it } from 'vitest';
+
+it('each write of a handler is a fault point once, and reads are none', async () => {
+  async function scenario() {
+    await using world = await openTestApp({ members: 1 }, (app) =>
+      app.jobs.queue('q').work(async (job) => {
+        await job.checkpoint(1);
+        await app.store.put('a', '1');
+        await app.store.get('a');
+        await app.jobs.queue('other').pause();
+        await app.rateLimiter('mails', { limit: 5, windowMs: 1000 }).take('ann');
+        await app.streams.stream('s').erase('ann');
+        await new Mutex(app.store, 'm').run(() => {});
+      }),
+    );
+    await world.withFaults(() => world.client().jobs.queue('q').add(1));
+  }
+  const { list } = await exploreFaults(scenario, { maxRuns: 1 });
+  expect(list.flatMap(({ point }) => /after .*|\S+ committed/.exec(point)?.[0] ?? [])).toEqual([]);
+});
