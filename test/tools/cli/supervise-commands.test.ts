@@ -313,3 +313,8 @@ it("warns only of a relative cwd beside the config file that hides a version's f
   await readConfig(path, (text) => warnings.push(text));
   expect(warnings).toEqual([expect.stringContaining(join(folder, 'api'))]);
 });
+
+it('a config file with an existing cwd is read although its versions cannot be listed', async () => {
+  const { path } = configWith({ versions: process.execPath, programs: { a: { cwd: '.' } } });
+  await expect(readConfig(path, () => {})).resolves.toMatchObject({ fleet: null });
+});

@@ -188,3 +188,13 @@ it("a deploy reports a cwd beside the agent that hides the version's folder", as
   agent.deploy('2');
   await expect.poll(() => onError.mock.calls).toMatchObject([[{ code: 'invalid-option' }]]);
 });
+
+it("a temporary job that ran and failed does not run again when its version's folder arrives", async () => {
+  const versions = agents.folder();
+  const job = { command: ['false'], cwd: versions, restart: 'temporary' } as const;
+  const agent = await agents.open({ versions, version: '1', programs: { job } });
+  await agent.ready();
+  mkdirSync(join(versions, '1'));
+  agent.setPrograms({ job }); // checks the programs at once
+  expect(statusOf(agent, 'job').state).toBe('exited');
+});

@@ -222,6 +222,7 @@ export class Settings<Value> {
       const put = store.put(this.#key, JSON.stringify(next), { ...callOptions, ifRevision: entry?.revision ?? 0n });
       if ((await nullOnError('conflict', put)) === null) continue; // another process was faster
       this.#lastValidText = JSON.stringify(next);
+      this.#lastSeen.remember(this.#lastValidText);
       if (entry !== null && entry.text === this.#reportedText && ifVersion === undefined)
         this.#warnOfOverwrite(version);
       await this.#pruneHistory(next.version - this.#historyLimit).catch(this.#report); // the next change retries this
@@ -369,6 +370,8 @@ class LastSeenCache {
   readonly #cache: SettingsCache | undefined;
   readonly #report: Report;
   #saved = '';
+  /** Settings that the cache does not have yet, or failed to save. */
+  #unsaved: string | undefined;
   #saving: Promise<void> = Promise.resolve();
 
   constructor(cache: SettingsCache | undefined, report: Report) {
@@ -381,20 +384,31 @@ class LastSeenCache {
   }
 
   async load(): Promise<string | null> {
+    if (this.#unsaved !== undefined) return this.#unsaved;
+    const before = this.#saved;
     try {
-      return (await this.#cache?.load()) ?? null;
+      const text = (await this.#cache?.load()) ?? null;
+      if (this.#saved !== before) return this.#saved;
+      if (text !== null) this.#saved = text; // writing it back would briefly empty a file that others are reading
+      return text;
     } catch (error) {
       this.#report(error);
       return null;
     }
   }
 
+  /** Makes `load` return these settings, without writing the cache. */
+  remember(text: string): void {
+    if (this.hasCache && text !== this.#saved) this.#unsaved = text;
+  }
+
   /** Saves sequentially, and skips pending values that a newer value has superseded. */
   save(text: string): void {
     if (this.#cache === undefined || text === this.#saved) return;
-    this.#saved = text;
+    this.#saved = this.#unsaved = text;
     this.#saving = this.#saving.then(async () => {
       if (this.#saved === text) await this.#cache?.save(text);
+      if (this.#unsaved === text) this.#unsaved = undefined;
     });
     this.#saving = this.#saving.catch(this.#report);
   }

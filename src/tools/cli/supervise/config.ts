@@ -8,6 +8,7 @@ import { isPlain } from '../../../base/core/is-plain.js';
 import { tryParseJson } from '../../../base/core/json.js';
 import { suggestName, pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import {
   AGENT_KEYS,
   invalidSecret,
@@ -95,9 +96,11 @@ function resolvePrograms(
   const root = typeof versions === 'string' ? resolve(folder, versions) : '';
   const isInVersion = (cwd: string): boolean => {
     const beside = resolve(folder, cwd);
-    const inVersions = existsSync(root) ? readdirSync(root).map((version) => resolve(root, version, cwd)) : [];
-    if (!inVersions.some((path) => path !== beside && existsSync(path))) return false;
-    if (!existsSync(beside)) return true;
+    const isOtherFolder = (path: string): boolean => path !== beside && existsSync(path);
+    const existsInVersion = (): boolean =>
+      existsSync(root) && readdirSync(root).some((version) => isOtherFolder(resolve(root, version, cwd)));
+    if (!existsSync(beside)) return existsInVersion();
+    if (tryOrUndefined(existsInVersion) !== true) return false; // only the warning needs the right to list the versions
     warn(`the cwd ${cwd} is ${beside}, not the folder of that name in each version, so deploys do not change it`);
     return false;
   };

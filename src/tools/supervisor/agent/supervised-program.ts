@@ -161,6 +161,7 @@ export class SupervisedProgram {
   takeArrivedVersion(): boolean {
     if (this.#run !== null || this.#missingFolder === null || !existsSync(this.#missingFolder)) return false;
     this.#missingFolder = null;
+    if (this.#program.restart === 'temporary') return this.#lastExit?.error !== undefined; // it must not run twice
     return this.#lastExit?.code !== 0;
   }
 

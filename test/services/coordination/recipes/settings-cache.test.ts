@@ -1,0 +1,63 @@
+import { expect, it, vi } from 'vitest';
+import { Settings, type SettingsCache } from '../../../../src/entries/coordination.js';
+import { Owners } from '../owners.js';
+
+const OLD = JSON.stringify({ version: 1, value: 'old', changedAt: 0, note: '' });
+
+function open(cache: Partial<SettingsCache>) {
+  const owners = new Owners();
+  const { store, cut, mend } = owners.openCuttable();
+  const options = { initial: '', cache: { load: () => OLD, save() {}, ...cache }, onError() {} };
+  const writer = new Settings(owners.open(), 'shop', { initial: '' });
+  return { owners, cut, mend, writer, settings: new Settings(store, 'shop', options) };
+}
+
+it('settings that were loaded from the cache are not written back to it', async () => {
+  const save = vi.fn();
+  const { owners, settings, cut } = open({ save });
+  cut();
+  expect((await settings.get()).value).toBe('old');
+  await owners.run(1);
+  expect(save).not.toHaveBeenCalled();
+});
+
+it('an outage does not undo the settings that the process has set', async () => {
+  const { settings, cut } = open({});
+  await settings.set('new');
+  cut();
+  expect((await settings.get()).value).toBe('new');
+});
+
+it('an outage does not undo settings that could not be cached', async () => {
+  const { owners, settings, writer, cut } = open({ save: () => Promise.reject(new Error('the disk is full')) });
+  await writer.set('new');
+  await settings.get();
+  await owners.run(1);
+  cut();
+  expect((await settings.get()).value).toBe('new');
+});
+
+it('a slow load of the cache does not replace settings that arrive meanwhile', async () => {
+  let finish = (): void => {};
+  const { owners, settings, writer, cut, mend } = open({
+    load: () => new Promise((resolve) => (finish = () => resolve(OLD))),
+  });
+  await writer.set('new');
+  cut();
+  const slow = settings.get();
+  await owners.run(1);
+  mend();
+  await settings.get();
+  await owners.run(1);
+  finish();
+  expect((await slow).value).toBe('new');
+});
+
+it('an outage uses what another process has saved in a shared cache', async () => {
+  const { owners, settings, writer, cut } = open({ load: () => OLD.replace('old', 'shared') });
+  await writer.set('own');
+  await settings.get();
+  await owners.run(1);
+  cut();
+  expect((await settings.get()).value).toBe('shared');
+});
