@@ -61,12 +61,12 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
       this.sentCount++;
       return super.onCommand(command, now);
     }
-    const { peers, run, seen } = this.state();
     if (command.type === 'exchange') {
-      for (const [to, { run: knows, first }] of Object.entries(peers))
-        this.send(to, { type: 'seen', seen: { ...seen }, run, knows, first, asks: true });
+      for (const id in this.state().peers) this.#reportSeen(id, true);
       return;
     }
+    // A removed member may be closing, and its later requests for a confirmation are ignored.
+    for (const id of this.#listed) if (!command.members.includes(id)) this.#reportSeen(id, false);
     for (const id of this.#listed) if (this.#hasValuesInTransit(id)) this.#unlisted.set(id, now);
     this.#listed = command.members;
     for (const id of this.#listed) this.#unlisted.delete(id);
@@ -92,6 +92,12 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
     super.onMessage(from, message, now);
   }
 
+  #reportSeen(to: NodeId, asks: boolean): void {
+    const { peers, run, seen } = this.state();
+    const { run: knows, first } = peers[to]!;
+    this.send(to, { type: 'seen', seen: { ...seen }, run, knows, first, asks });
+  }
+
   #hasValuesInTransit(id: NodeId): boolean {
     const { peers, seen, kept, early } = this.state();
     if (id in kept || id in early) return true;
@@ -103,7 +109,7 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
   /** Admits the unknown processes whose values for this member a peer has accepted. */
   #admitOffers(reported: VersionVector, now: number): void {
     for (const [id, first] of this.#offers) {
-      if (id in this.state().seen) this.#offers.delete(id);
+      if ((this.state().seen[id] ?? -1) >= first - 1) this.#offers.delete(id);
       else if ((reported[id] ?? 0) >= first) this.#admitSenders({ [id]: reported[id]! }, now);
     }
   }
@@ -115,10 +121,20 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
       // A silent sender that is older than this member may be gone, so its handshake is not awaited.
       if (atStart !== undefined && !(sender in peers) && !this.#ignored.has(sender)) seen[sender] ??= atStart;
       const isAdmitted = after[sender]! > (seen[sender] ?? 0) && this.#admit(sender, now);
-      if (!isAdmitted || sender in seen) continue;
-      const first = this.#offers.get(sender);
-      if (first !== undefined) seen[sender] = Math.min(first - 1, after[sender]!);
-      peers[sender]!.start = { after: seen[sender] ?? after[sender]!, since: now };
+      if (isAdmitted) this.#startDelivery(sender, after[sender]!, now);
+    }
+  }
+
+  /** Sets where the values of an admitted process start, since it may be gone and never repeat its handshake. */
+  #startDelivery(sender: NodeId, reported: number, now: number): void {
+    const { peers, seen } = this.state();
+    const [first, last] = [this.#offers.get(sender), seen[sender]];
+    if (last === undefined) {
+      if (first !== undefined) seen[sender] = Math.min(first - 1, reported);
+      peers[sender]!.start = { after: seen[sender] ?? reported, since: now };
+    } else if (first !== undefined && last < first - 1 && first - 1 <= reported) {
+      seen[sender] = first - 1;
+      this.output({ type: 'resumed', sender });
     }
   }
 

@@ -70,3 +70,31 @@ it('a member that sent nothing closes without an error while its peer is down', 
   await Promise.all([a.close(), clock.run(4000)]);
   expect(a.got).toEqual([]);
 });
+
+it('a short-lived member with a reused id does not delay later values at a member that missed its return', async () => {
+  const { clock, join } = setUp();
+  const [a, b, earlier] = [join('a', 'abj'), join('b', 'abj'), join('j', 'abj')];
+  b.on('resumed', (id) => void b.got.push(`${id} resumed`));
+  await clock.run(1000);
+  await earlier.close();
+  await earlier.transport.close();
+  b.setMembers(['a', 'b']);
+  await clock.run(1000);
+  const job = join('j', 'abj');
+  await clock.run(300);
+  await job.close();
+  a.send('later');
+  await clock.run(100);
+  expect(b.got).toEqual(['j resumed', 'later']);
+});
+
+it('a member that is removed right after its last value arrived closes without an error', async () => {
+  const { clock, join } = setUp();
+  const [a, b] = [join('a', 'ab'), join('b', 'ab')];
+  await clock.run(1000);
+  b.send('bye');
+  await clock.run(10);
+  a.setMembers(['a']);
+  await Promise.all([b.close(), clock.run(4000)]);
+  expect([a.got, b.got]).toEqual([['bye'], []]);
+});
