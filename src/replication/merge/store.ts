@@ -187,10 +187,13 @@ export class MergeStore {
   /** Writes a value and removes the `replaced` entries. Returns the sequence number of the write. */
   write(actor: NodeId, path: Path, value: Uint8Array, replaced: readonly Entry[]): number {
     const count = newestCount(this.#context, actor) + 1;
+    const isFirst = isEmpty(this.#pending.context);
+    addDots(this.#pending.context, actor, count); // so that the listener is not called halfway through
     for (const entry of replaced.slice()) this.#remove(entry);
     addDots(this.#context, actor, count);
     this.#pending.entries.add(this.#add(path, { actor, count, value }));
-    this.#recordChange(actor, count);
+    this.#encodedContext = undefined;
+    if (isFirst) this.#listener?.written();
     return count;
   }
 

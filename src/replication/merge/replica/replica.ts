@@ -18,6 +18,7 @@ import { isMemberSource, MemberList } from '../../../traffic/balancer/members/me
 import { isEmpty } from '../events.js';
 import { MergeState, type MergedData, type MergeShape } from '../state.js';
 import type { MergeStore } from '../store.js';
+import { ChangeListeners } from './change-listeners.js';
 import { CounterMarks } from './counter-marks.js';
 import { CounterTakeover } from './counter-takeover.js';
 import { ForgottenRuns } from './forgotten-runs.js';
@@ -122,7 +123,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #positions: Positions;
   readonly #forgottenRuns: ForgottenRuns;
   readonly #checkClock: (() => unknown) | undefined;
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners: ChangeListeners;
   #flushes: Deferred[] = [];
   /** Peers to which a change could not be sent, and which have not fetched changes since. */
   readonly #laggingPeers = new Set<NodeId>();
@@ -142,6 +143,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#options = options;
     this.#reportError = reporter(options, 'a replica of merged values has a problem');
     this.#store = store;
+    this.#listeners = new ChangeListeners(replica, options.clock);
     this.#forgottenRuns = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
     const { actor } = replica;
     this.#state = { ...initialMergeState(actor, seedRandom(Math.floor(random() * 0x1_0000_0000))), isFresh };
@@ -262,10 +264,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
    * Calls the listener whenever values change, here or on another replica. The listener must not throw. Returns a
    * function that removes it.
    */
-  readonly onChange = (listener: () => void): (() => void) => {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
-  };
+  readonly onChange = (listener: () => void): (() => void) => this.#listeners.add(listener);
 
   /** Returns the current status of the replica. */
   status(): MergeReplicaStatus {
@@ -351,7 +350,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     // Deferred, so that listeners do not run inside a write.
     if (!this.#isOpen) inMicrotask(() => this.#report(lateWriteError(this.#options.transport.id)));
     this.#driver.command({ type: 'written' });
-    this.#notifyListeners();
+    this.#listeners.notifyOfWrite();
   }
 
   /**
@@ -404,7 +403,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
         return this.#flushes.shift()!.resolve();
       case 'reported':
         if (this.#forgottenRuns.recordReport(output.peer, output.answered, this.#members.peers))
-          this.#notifyListeners();
+          this.#listeners.notify();
         return;
       case 'compared':
         this.#runHousekeeping(() => this.#takeover.onCompared(output.peer, output.events, output.isCaughtUp));
@@ -415,13 +414,9 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
         return this.#driver.fail(outdatedError(this.#options.transport.id));
       case 'changed':
         this.#checkClock?.(); // a remote write may have lost to a local write with a wrong timestamp
-        this.#notifyListeners();
+        this.#listeners.notify();
         callListeners(() => this.emit('change'));
     }
-  }
-
-  #notifyListeners(): void {
-    for (const listener of this.#listeners) listener();
   }
 
   /** Returns the function that appends changes to the journal; a no-op without a journal. */
