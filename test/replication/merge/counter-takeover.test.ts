@@ -167,3 +167,30 @@ it('a run of 0.4.0 is claimed only once all writers are listed', () => {
   takeover.setPeers(['b', 'c']);
   expect(takeover.hasClaim).toBe(true);
 });
+
+it.each([0, 1, 2, 3])(
+  'a deletion in round %i applies to many absorbed shares, whose list is dropped if unused',
+  (at) => {
+    let run = startRun('a', 0, ['b']);
+    for (let n = 1; n <= 20; n++) {
+      run.counts.get('n').add(1);
+      run = startRun('a', n, ['b'], run.close());
+    }
+    const peer = startRun('b', 1, [], run.state.encode());
+    let expected = 20;
+    for (let round = 0; round < 4; round++) {
+      for (let n = 0; n < 2; n++) run.takeover.onCompared('b', peer.state.store.context);
+      if (round === at) {
+        expected -= peer.counts.get('n').value;
+        peer.counts.delete('n');
+      }
+      run.counts.get('n').add(100);
+      expected += 100;
+      if (round === 1) expect(run.state.store.find(['counts', 'n'])!.entries.at(-1)!.value.length < 20).toBe(at > 0);
+      run.state.merge(peer.state.encode());
+      peer.state.merge(run.state.encode());
+      for (const { sweep } of [run, peer]) sweep();
+    }
+    expect([run, peer].map(({ counts }) => counts.get('n').value)).toEqual([expected, expected]);
+  },
+);

@@ -1,10 +1,10 @@
-import { hasDot, type CausalContext } from '../../../base/clock/context.js';
+import { hasDot, newestCount, type CausalContext } from '../../../base/clock/context.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { isEmpty } from '../events.js';
 import { RETIREMENTS } from '../retired.js';
 import { replicaOf, type MergeShape } from '../state.js';
 import { CLAIMS, ENDED_RUNS, type Entry } from '../store.js';
-import { absorbShares, actorsCountedIn, markedActorOf } from '../types/counter.js';
+import { absorbShares, actorsCountedIn, markedActorOf, MAX_KEPT_TAKEN } from '../types/counter.js';
 import { Site, valueOf, type Replica } from '../types/type.js';
 
 /** How many counters are rewritten in one change, which is one journal record. */
@@ -23,6 +23,7 @@ const MAX_WITNESSES = 1000;
  * 2. It waits until every peer has the claim, and it has all events of that peer. Of two runs that claim the same run,
  *    at least one then sees the other's claim. Also, all deletions of part of a share have arrived.
  * 3. It absorbs the shares of the runs that no other claim lists.
+ * 4. If they are many, it repeats step 2 for those writes. After that, its shares need not list what they absorbed.
  *
  * A replica that is missing from the list may return with an old view of a share, and delete it. So a run's end marker
  * names all peers that it ever listed, its witnesses, and the run is claimed only once they are all listed again.
@@ -35,7 +36,7 @@ export class CounterTakeover {
   /** The runs whose shares only this run may absorb. */
   readonly inherited = new Set<NodeId>();
   readonly #requestEvents: (peer: NodeId) => void;
-  /** For each peer that has the claim: the events that it had by then, and this replica did not. */
+  /** For each peer that has the awaited write: the events that it had by then, and this replica did not. */
   readonly #confirmed = new Map<NodeId, CausalContext>();
   /** How many reports without the claim may still be followed by an immediate request. */
   #quickRetries = 0;
@@ -43,6 +44,8 @@ export class CounterTakeover {
   /** All peers that this run has listed; `null` if they are too many to record. */
   #witnesses: Set<NodeId> | null = new Set();
   #claim: Entry | undefined;
+  /** The number of this run's write that the peers must confirm, in step 2 or 4. */
+  #awaited: number | undefined;
   /** The counters that are left to rewrite; `undefined` until the claim is confirmed. */
   #remaining: Site[] | undefined;
 
@@ -76,17 +79,16 @@ export class CounterTakeover {
     this.askPeers();
   }
 
-  /** Asks the peers that have not confirmed the claim, or whose events have not arrived. */
+  /** Asks the peers that have not confirmed the awaited write, or whose events have not arrived. */
   askPeers(): void {
-    if (this.#claim === undefined || this.#remaining !== undefined) return;
+    if (this.#awaited === undefined) return;
     for (const peer of this.#peers) if (!this.#hasConfirmed(peer)) this.#requestEvents(peer);
   }
 
   /** Records the events that a peer has. A dropped transfer lists only shared events, and is not `isCaughtUp`. */
   onCompared(peer: NodeId, events: CausalContext, isCaughtUp = true): void {
-    const claim = this.#claim;
-    if (claim !== undefined && this.#remaining === undefined && !this.#hasConfirmed(peer)) {
-      if (hasDot(events, claim.actor, claim.count)) {
+    if (this.#awaited !== undefined && !this.#hasConfirmed(peer)) {
+      if (hasDot(events, this.#replica.actor, this.#awaited)) {
         const lacking = this.#replica.store.lackingOf(events);
         if (isCaughtUp || !isEmpty(lacking)) this.#confirmed.set(peer, lacking);
       } else if (this.#quickRetries-- > 0) this.#requestEvents(peer);
@@ -103,8 +105,19 @@ export class CounterTakeover {
       const contested = new Set(this.#claims.entries.filter((other) => other !== claim).flatMap(claimedRuns));
       for (const run of claimedRuns(claim)) if (!contested.has(run)) this.inherited.add(run);
       this.#remaining = this.#counters();
+      this.#awaited = undefined;
     }
+    if (this.#remaining.length === 0) return this.#settle();
     for (const site of this.#remaining.splice(-BATCH_SIZE)) absorbShares(site, this.inherited);
+    if (this.#remaining.length > 0 || this.inherited.size <= MAX_KEPT_TAKEN) return;
+    this.#confirmed.clear();
+    this.#awaited = newestCount(this.#replica.store.context, claim.actor);
+  }
+
+  #settle(): void {
+    if (this.#awaited === undefined || !this.#isConfirmed()) return;
+    this.#replica.settledCount = this.#awaited;
+    this.#awaited = undefined;
   }
 
   #isConfirmed(): boolean {
@@ -147,7 +160,9 @@ export class CounterTakeover {
       runs.push(...more);
       replaced.push(marker, ...claims);
     }
-    if (runs.some((run) => referenced.has(run))) this.#claim = store.entryOf(actor, this.#claims.write(runs, replaced));
+    if (!runs.some((run) => referenced.has(run))) return;
+    this.#awaited = this.#claims.write(runs, replaced);
+    this.#claim = store.entryOf(actor, this.#awaited);
   }
 
   get #claims(): Site {

@@ -82,9 +82,23 @@ export class MergedCounter {
     const total = continuesSum ? share.total + amount : amount;
     if (!Number.isSafeInteger(total))
       throw new QuorateError('overflow', 'the counter would exceed the safe integers; use another key');
-    this.#site.write(continuesSum && share.taken.length > 0 ? [total, run, share.taken] : [total, run], replaced);
+    this.#site.write(
+      continuesSum && keepsTaken(this.#site, share) ? [total, run, share.taken] : [total, run],
+      replaced,
+    );
     if (!continuesSum && inherited?.size) absorbShares(this.#site, inherited);
   }
+}
+
+/** Every addition rewrites `taken`, so a longer list than this is dropped once no deletion needs it. */
+export const MAX_KEPT_TAKEN = 8;
+
+function keepsTaken(site: Site, share: Share): boolean {
+  const { taken } = share;
+  if (taken.length <= MAX_KEPT_TAKEN) return taken.length > 0;
+  if (taken.some(([, , , at]) => at > (site.replica.settledCount ?? 0))) return true;
+  const parts = new CounterParts(site.entries);
+  return taken.some((other) => parts.isExcluded(other, share));
 }
 
 /**

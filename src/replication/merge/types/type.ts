@@ -30,6 +30,8 @@ export interface Replica {
   };
   /** The ended runs whose counter shares this run may absorb. @internal */
   inherited?: ReadonlySet<NodeId>;
+  /** All deletions that raced with this run's writes up to this number have arrived. @internal */
+  settledCount?: number;
   /** Called when the wall clock is far behind the last write to a register, with the difference in milliseconds. */
   clockWentBack?: (ms: number) => void;
   /** Compares the wall clock with the last write to a register. */
