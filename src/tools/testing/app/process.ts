@@ -53,7 +53,8 @@ export class SimulatedProcess {
       withLeaps: this.clock,
       hold: () => world.hold(),
       observe: (activity, work) => world.faultPoints.run(this, activity, work),
-      observeWrite: (name, send) => world.faultPoints.engineWrite(this, name, send),
+      observeWrite: (name, send) =>
+        world.faultPoints.engineWrite(this, name.includes('.') ? name : `the command ${name}`, send),
       expectWork(dueInMs, pollMs) {
         appClock.expectWork!(dueInMs, pollMs);
         if (dueInMs <= SOON_MS) world.expectWork(dueInMs + 1000);

@@ -10,13 +10,24 @@ it('each write of a handler is a fault point once, and reads are none', async ()
         await app.store.put('a', '1');
         await app.store.get('a');
         await app.jobs.queue('other').pause();
-        await app.rateLimiter('mails', { limit: 5, windowMs: 1000 }).take('ann');
-        await app.streams.stream('s').erase('ann');
+        await app.rateLimiter('mails', { limit: 5, windowMs: 1000 }).consume('ann');
+        await app.streams.stream('s').append({ data: 1 });
+        await app.streams.stream('s').delete();
         await new Mutex(app.store, 'm').run(() => {});
       }),
     );
     await world.withFaults(() => world.client().jobs.queue('q').add(1));
   }
   const { list } = await exploreFaults(scenario, { maxRuns: 1 });
-  expect(list.flatMap(({ point }) => /after .*|\S+ committed/.exec(point)?.[0] ?? [])).toEqual([]);
+  expect(list.flatMap(({ point }) => /after .*|\S+ committed/.exec(point)?.[0] ?? [])).toEqual([
+    'after job.checkpoint',
+    'store.put committed',
+    'after jobs.setPaused',
+    'after limits.charge',
+    'stream(s).append committed',
+    'after streams.delete',
+    'after the command grant',
+    'after the command enqueue',
+    'store.delete committed',
+  ]);
 });
