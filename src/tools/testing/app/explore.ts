@@ -116,9 +116,7 @@ export async function exploreFaults(
     const remedy = 'call openTestApp in it, and start the work of the members inside withFaults';
     throw new QuorateError('simulation-failed', `the scenario reached no fault point; ${remedy}`);
   }
-  const maxRuns =
-    options.maxRuns ?? BASE_RUNS + points.filter(({ phase }) => isCallPhase(phase)).flatMap(faultsAt).length;
-  const faults = rankFaults(visits).slice(0, maxRuns);
+  const faults = options.maxRuns === undefined ? defaultFaults(visits) : rankFaults(visits).slice(0, options.maxRuns);
   const tried = new Set<string>();
   for (const fault of faults) {
     signal?.throwIfAborted();
@@ -134,6 +132,13 @@ function coverageOf(points: readonly Visit[], tried: ReadonlySet<string>, runs: 
   });
   const covered = list.filter(({ isCovered }) => isCovered).length;
   return Object.defineProperty({ points: list.length, covered, runs, list }, 'list', { enumerable: false });
+}
+
+/** The faults to try if `maxRuns` is not set. The points of calls never take runs away from the other points. */
+function defaultFaults(visits: readonly Visit[]): string[] {
+  const callRuns = visits.filter(({ phase, pass }) => isCallPhase(phase) && pass === 1).flatMap(faultsAt).length;
+  const others = new Set(rankFaults(visits.filter(({ phase }) => !isCallPhase(phase))).slice(0, BASE_RUNS));
+  return rankFaults(visits).filter((fault, index) => index < BASE_RUNS + callRuns || others.has(fault));
 }
 
 function rankFaults(visits: readonly Visit[]): string[] {

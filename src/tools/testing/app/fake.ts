@@ -1,4 +1,4 @@
-import { isAsyncFunction } from 'node:util/types';
+import { isAsyncFunction, isGeneratorFunction, isPromise } from 'node:util/types';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { sleepInBackground } from '../../../base/waiting/index.js';
 import type { FaultPoint } from './fault-points.js';
@@ -6,6 +6,9 @@ import { processes, type SimulatedProcess } from './process.js';
 
 /** How long a fake's response takes, in virtual milliseconds, so that the calls of different processes interleave. */
 const RESPONSE_MS = 10;
+
+/** The handle behind each wrapped result, so that a fake recognizes it in a call such as `pool.release(connection)`. */
+const handles = new WeakMap<object, unknown>();
 
 /** A function of a fake. One that is not declared `async` counts as asynchronous once it has returned a promise. */
 interface FakeMethod {
@@ -28,7 +31,8 @@ interface FakeMethod {
  * ```
  *
  * @param name - names the fault points, as in `after bank.charge`
- * @param service - a function, or an object with methods, which may be nested: `stripe.refunds.create`
+ * @param service - a function, or an object with methods, which may be nested (`stripe.refunds.create`) or belong to a
+ *   returned handle (`storage.bucket(name).upload`)
  * @throws InvalidOptionError
  */
 export function fake<Service extends object>(name: string, service: Service): Service {
@@ -39,31 +43,71 @@ export function fake<Service extends object>(name: string, service: Service): Se
 
 /** @param owner - the unwrapped `this` of a method, which private fields require */
 function wrap<Value extends object>(name: string, value: Value, owner: object | undefined): Value {
-  const method = { name, isAsync: isAsyncFunction(value) };
-  const wrappers = new Map<string, { readonly original: object; readonly wrapper: object }>();
+  const method = { name, isAsync: isAsyncFunction(value) && !isGeneratorFunction(value) };
+  const wrappers = new Map<PropertyKey, { readonly original: object; readonly wrapper: object }>();
   // A proxy cannot return wrappers for read-only properties of its target, so copy a frozen object.
   const target = typeof value === 'object' && Object.isFrozen(value) ? { ...value } : value;
   return new Proxy(target, {
-    apply: (real, _, args) => call(method, () => Reflect.apply(real as () => unknown, owner, args)),
+    apply(real, self: unknown, args) {
+      // A query builder sends its request when it is awaited.
+      if (isThenable(owner) && Reflect.get(owner, 'then') === real)
+        return (call({ name, isAsync: true }, async () => owner) as Promise<unknown>).then(...(args as []));
+      const unwrapped = args.map((arg: object) => handles.get(arg) ?? arg);
+      const result = call(method, () => Reflect.apply(real as () => unknown, owner, unwrapped));
+      return owner !== undefined && result === owner ? (self ?? owner) : wrapResult(name, result);
+    },
     set: (_, key, next) => Reflect.set(value, key, next),
     get(_, key) {
       const original: unknown = Reflect.get(value, key);
-      if (typeof key === 'symbol' || !isPartOfService(key, original) || isReadOnly(target, key)) return original;
+      if (!isPartOfService(key, original) || isReadOnly(target, key)) return original;
       if (wrappers.get(key)?.original !== original)
-        wrappers.set(key, { original, wrapper: wrap(`${name}.${key}`, original, value) });
+        wrappers.set(key, { original, wrapper: wrap(`${name}.${String(key)}`, original, value) });
       return wrappers.get(key)!.wrapper;
     },
   });
 }
 
-/** Whether a property can be a method or hold methods. Built-in methods and collections stay as they are. */
-function isPartOfService(key: string, value: unknown): value is object {
-  if (key === 'constructor' || key === 'prototype') return false;
-  if (typeof value !== 'function') return Object.prototype.toString.call(value) === '[object Object]';
-  return value !== Object.getOwnPropertyDescriptor(Function.prototype, key)?.value;
+/** Whether a property is a method or can hold methods. Built-in methods, collections and plain data stay as they are. */
+function isPartOfService(key: PropertyKey, value: unknown, seen = new Set<unknown>()): value is object {
+  if (key === 'constructor' || key === 'prototype' || seen.has(value)) return false;
+  if (typeof value === 'function') return value !== Object.getOwnPropertyDescriptor(Function.prototype, key)?.value;
+  if (!hasTag(value, 'Object')) return false;
+  if (classOf(value) !== null) return true;
+  seen.add(value);
+  return propertiesOf(value).some((property) => isPartOfService('', property.get ?? property.value, seen));
 }
 
-const isReadOnly = (object: object, key: string): boolean =>
+/** Wraps a result that is a handle, such as a connection, a cursor or a query builder. Data stays as it is. */
+function wrapResult(name: string, result: unknown): unknown {
+  const isHandle =
+    hasTag(result, 'AsyncGenerator') ||
+    (hasTag(result, 'Object') &&
+      (isThenable(result) ||
+        propertiesOf(result).some(({ value }) => typeof value === 'function') ||
+        hasAsyncMethod(classOf(result))));
+  if (!isHandle) return result;
+  const wrapper = wrap(`${name}()`, result, undefined);
+  handles.set(wrapper, result);
+  return wrapper;
+}
+
+const hasAsyncMethod = (prototype: object | null): boolean =>
+  prototype !== null &&
+  (propertiesOf(prototype).some(({ value }) => isAsyncFunction(value)) || hasAsyncMethod(classOf(prototype)));
+
+/** The prototype of a class's instance, or `null` for a plain object. */
+function classOf(object: object): object | null {
+  const prototype = Reflect.getPrototypeOf(object);
+  return prototype === Object.prototype ? null : prototype;
+}
+
+const hasTag = (value: unknown, tag: string): value is object =>
+  Object.prototype.toString.call(value) === `[object ${tag}]`;
+
+const propertiesOf = (object: object): { readonly value?: unknown; readonly get?: unknown }[] =>
+  Reflect.ownKeys(object).map((key) => Object.getOwnPropertyDescriptor(object, key)!);
+
+const isReadOnly = (object: object, key: PropertyKey): boolean =>
   Object.getOwnPropertyDescriptor(object, key)?.writable === false;
 
 function call(method: FakeMethod, invoke: () => unknown): unknown {
@@ -74,9 +118,10 @@ function call(method: FakeMethod, invoke: () => unknown): unknown {
   const [before, after] = faultPoints.pointsOfCall(caller, method.name);
   const send = (): unknown => {
     const result = test.enter(invoke);
-    if (!isThenable(result)) return result;
+    if (!isPromise(result)) return result;
     method.isAsync = true;
-    return respond(caller, result, { ...after, faults: () => ['crash', 'freeze', 'lost response'] });
+    const response = respond(caller, result, { ...after, faults: () => ['crash', 'freeze', 'lost response'] });
+    return response.then((value) => wrapResult(method.name, value));
   };
   const faults: FaultPoint['faults'] = () => (method.isAsync ? ['crash', 'freeze', 'rejection'] : []);
   return faultPoints.reach({ ...before, faults })?.then(send) ?? send();

@@ -4,7 +4,8 @@ import { processes, type SimulatedProcess } from './process.js';
 
 type Method = (...args: unknown[]) => Promise<unknown>;
 
-/** Names the fault points of the common writes after the app's methods, as users' `replay` options do. The engines report
+/**
+ * Names the fault points of the common writes after the app's methods, as users' `replay` options do. The engines report
  * all other writes through `writeObserved`. Reads have no points, since a fault at the next point has the same effect.
  */
 export function observeWrites(app: App, simProcess: SimulatedProcess, state: AnyState): void {

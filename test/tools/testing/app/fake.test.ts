@@ -98,3 +98,119 @@ it.each([
 ])('`fake` refuses the arguments %j and %j', (name, service) => {
   expect(() => fake(name as string, service!)).toThrow(expect.objectContaining({ code: 'invalid-option' }));
 });
+
+it('each read from the async generator of a fake is a call that can reject', async () => {
+  const list = fake('list', async function* () {
+    yield 'file';
+  });
+  const files: string[] = [];
+  const points = await pointsOf(async () => {
+    for await (const file of list()) files.push(file);
+  });
+  expect(points.slice(1, 3)).toEqual(['before list().next', 'after list().next']);
+  expect(files).toContain('file');
+});
+
+it('the methods of the handles that a fake returns are fault points', async () => {
+  class Channel {
+    async publish() {}
+  }
+  const cloud = fake('cloud', {
+    bucket: () => ({ file: () => ({ save: async () => {} }) }),
+    connect: async () => new Channel(),
+  });
+  const bucket = cloud.bucket();
+  const points = await pointsOf(async () => {
+    await bucket.file().save();
+    await (await cloud.connect()).publish();
+  });
+  expect(points).toContain('after cloud.bucket().file().save');
+  expect(points).toContain('after cloud.connect().publish');
+});
+
+it('the query builder of a fake can be chained, and its call is made when it is awaited', async () => {
+  const query = { where: () => query, then: (resolve: (row: string) => void) => resolve('row') };
+  const select = fake('select', () => query);
+  const rows = new Set<unknown>();
+  const points = await pointsOf(async () => rows.add(await select().where()).size);
+  expect(points).toEqual(['start', 'before select().then', 'after select().then', 'end']);
+  expect([...rows]).toEqual(['row']);
+});
+
+it('the data of a fake keeps its identity, also if it has cycles', () => {
+  const account = { cents: 5, owner: {} };
+  account.owner = { account };
+  const bank = fake('bank', { account, find: () => account });
+  expect(bank.account).toBe(account);
+  expect(bank.find()).toBe(account);
+});
+
+it('a fake that is a collection can be iterated', () => {
+  expect([...fake('keys', new Set(['a']))]).toEqual(['a']);
+});
+
+it('a method of a fake can be replaced after its first use', () => {
+  const bank = fake('bank', { fee: () => 1 });
+  bank.fee();
+  bank.fee = () => 2;
+  expect(bank.fee()).toBe(2);
+});
+
+it('a process that crashes during the call of a fake gets no response', async () => {
+  const send = fake('send', () => sleep(1000));
+  const onResponse = vi.fn();
+  await using world = await openTestApp({ members: 1 }, () => {});
+  await world.runOn('a', () => void send().then(onResponse));
+  await world.crash('a');
+  await world.advance(2000);
+  expect(onResponse).not.toHaveBeenCalled();
+});
+
+it('an unhandled rejection of a fake fails the run, and leaves no listener behind', async () => {
+  const listeners = process.listenerCount('unhandledRejection');
+  const send = fake('send', async () => {});
+  const result = exploreFaults(() => runJob(() => void send()), { replay: `rejection at ${AT}: before send #1` });
+  await expect(result).rejects.toMatchObject({ code: 'simulation-failed', cause: { code: 'ECONNREFUSED' } });
+  expect(process.listenerCount('unhandledRejection')).toBe(listeners);
+});
+
+it('the default `maxRuns` has room for all faults of the calls of fakes', async () => {
+  const calls = Array.from({ length: 11 }, (_, n) => fake(`call${n}`, async () => {}));
+  const firstRun = () => runJob(() => Promise.all(calls.map((call) => call())));
+  const scenario = vi.fn(async () => {}).mockImplementationOnce(firstRun);
+  expect((await exploreFaults(scenario)).runs).toBe(4 + 11 * 6);
+});
+
+it('random faults make the calls of a fake reject, but never interrupt its synchronous methods', async () => {
+  const bank = fake('bank', { fee: () => 3, charge: async () => {} });
+  const seen = new Set<unknown>();
+  async function handler() {
+    for (let n = 0; n < 20; n++) {
+      seen.add(bank.fee());
+      await bank.charge().catch((error) => seen.add(error.code));
+    }
+  }
+  for (let seed = 1; seed <= 20 && seen.size < 3; seed++) {
+    await using world = await openTestApp({ members: 1, seed, onError() {} }, () => {});
+    await world.withFaults(() => world.runOn('a', handler).catch(() => {}));
+  }
+  expect(seen).toEqual(new Set([3, 'ECONNREFUSED', 'ECONNRESET']));
+});
+
+it('a fake recognizes a handle that is passed back to it', () => {
+  const connection = { query: async () => {} };
+  const pool = fake('pool', { take: () => connection, owns: (handle: object) => handle === connection });
+  expect(pool.owns(pool.take())).toBe(true);
+});
+
+it('by default, repeated calls of a fake take no runs from the later visits of other points', async () => {
+  const send = fake('send', async () => {});
+  const scenario = vi.fn(async () => {});
+  scenario.mockImplementationOnce(async () => {
+    await using world = await openTestApp({ members: 1 }, () => {});
+    await world.withFaults(async () => {
+      for (let n = 0; n < 15; n++) await world.runOn('a', () => send());
+    });
+  });
+  expect((await exploreFaults(scenario)).runs).toBeGreaterThanOrEqual(15 * 4 + 6 * 6); // all requests, and six calls
+});
