@@ -214,3 +214,14 @@ it('by default, repeated calls of a fake take no runs from the later visits of o
   });
   expect((await exploreFaults(scenario)).runs).toBeGreaterThanOrEqual(15 * 4 + 6 * 6); // all requests, and six calls
 });
+
+it('a program that polls a fake counts as idle', async () => {
+  const poll = fake('poll', async () => {});
+  async function scenario() {
+    await using world = await openTestApp({ members: 1 }, () => void globalThis.setInterval(() => void poll(), 3000));
+    const start = Date.now();
+    await world.withFaults(() => {});
+    expect(Date.now() - start).toBeLessThan(60_000);
+  }
+  await exploreFaults(scenario, { replay: 'crash at the program: after poll #1' });
+});
