@@ -1,3 +1,4 @@
+// eslint-disable-next-line no-restricted-imports -- these fakes sleep on a virtual clock
 import { setTimeout as sleep } from 'node:timers/promises';
 import { exploreFaults, fake, openTestApp } from 'quorate/app/testing';
 import { expect, it, vi } from 'vitest';
