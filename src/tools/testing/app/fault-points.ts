@@ -42,6 +42,8 @@ interface RunningActivity extends Activity {
   waits: number;
   /** How often the activity has made each call. */
   readonly calls: Map<string, number>;
+  /** How many of its writes are in flight. */
+  openWrites: number;
 }
 
 /** The maximum number of jobs, saga steps and stream records that are tracked to report duplicate executions. */
@@ -91,7 +93,7 @@ export class FaultPoints {
    * after it.
    */
   async run<Result>(simProcess: SimulatedProcess, activity: Activity, work: () => Result): Promise<Awaited<Result>> {
-    const running = { ...activity, owner: simProcess, waits: 0, calls: new Map<string, number>() };
+    const running = { ...activity, owner: simProcess, waits: 0, openWrites: 0, calls: new Map<string, number>() };
     const { code, item } = activity;
     const name = nameOf(activity);
     const reachPhase = (phase: FaultPhase, when: string): Promise<void> | undefined =>
@@ -106,6 +108,29 @@ export class FaultPoints {
       this.#running.delete(running);
       await reachPhase('end', `after it ended but before its result was ${item === undefined ? 'returned' : 'stored'}`);
     }
+  }
+
+  /** Runs a request. If it responds while a write is in flight, the process can also crash right after the response. */
+  async serve<Result>(
+    owner: SimulatedProcess,
+    work: () => Result,
+    respond: (result: Awaited<Result>) => void,
+  ): Promise<void> {
+    let running: RunningActivity | undefined;
+    const handle = (): Result => {
+      running = this.#activityOf(owner);
+      return work();
+    };
+    respond(await this.run(owner, { code: 'a request' }, handle));
+    if (!running?.openWrites) return;
+    const description = 'after it answered a request, with a write that it had not awaited';
+    this.inject?.({
+      owner,
+      phase: 'after',
+      label: 'a request: after its response',
+      description,
+      faults: () => ['crash'],
+    });
   }
 
   /** Adds a fault point just before a timer's callback. */
@@ -168,9 +193,13 @@ export class FaultPoints {
   }
 
   #sendBetween<Result>(before: FaultPoint, after: FaultPoint, send: () => Promise<Result>): Promise<Result> {
-    const context = { running: this.#context.getStore()?.running, isInWrite: true };
-    const sendInContext = (): Promise<Result> => this.#context.run(context, send);
+    const running = this.#context.getStore()?.running;
+    const sendInContext = (): Promise<Result> => this.#context.run({ running, isInWrite: true }, send);
     const sent = this.reach(before)?.then(sendInContext) ?? sendInContext();
+    if (running !== undefined) {
+      running.openWrites++;
+      void Promise.allSettled([sent]).then(() => running.openWrites--);
+    }
     return sent.then(async (result) => {
       await this.reach(after);
       return result;

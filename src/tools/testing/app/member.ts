@@ -124,9 +124,11 @@ export class SimulatedMember implements Member {
   /** Runs `work` in the process, once its program has started. */
   async run<Value>(work: (app: App, started: unknown) => Value | PromiseLike<Value>): Promise<Value> {
     const { owner } = this.#running;
-    return this.#runInProcess((app, started) =>
-      this.#world.faultPoints.run(owner, { code: 'a request' }, () => work(app, started)),
+    const { promise, resolve, reject } = deferred<Value>();
+    this.#runInProcess((app, started) => this.#world.faultPoints.serve(owner, () => work(app, started), resolve)).catch(
+      reject,
     );
+    return promise;
   }
 
   #runInProcess<Value>(work: (app: App, started: unknown) => Promise<Value>): Promise<Value> {

@@ -31,3 +31,18 @@ it('each write of a handler is a fault point once, and reads are none', async ()
     'store.delete committed',
   ]);
 });
+
+it('a request that does not await its write can lose it in a crash after the response', async () => {
+  async function scenario(isAwaited: boolean) {
+    const handled: unknown[] = [];
+    await using world = await openTestApp({ members: 1 }, ({ jobs }) => {
+      void jobs.queue('q').work(({ input }) => handled.push(input));
+      return () => jobs.queue('q').add(1);
+    });
+    await world.withFaults(() => world.runOn('a', (_, add) => (isAwaited ? add() : void add())));
+    expect(handled).toEqual([1]);
+  }
+  const replay = 'crash at a request: after its response #1';
+  await expect(exploreFaults(() => scenario(false), { replay })).rejects.toMatchObject({ actual: [] });
+  await expect(exploreFaults(() => scenario(true), { replay })).rejects.toMatchObject({ code: 'invalid-option' });
+});
