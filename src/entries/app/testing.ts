@@ -4,6 +4,14 @@
  *
  * @module app/testing
  */
+export type {
+  DatabaseTestApp,
+  DatabaseTestAppOptions,
+  DatabaseTestHost,
+  DatabaseTestProgram,
+  PgliteHandle,
+  TestSqliteHandle,
+} from '../../tools/testing/app/database/types.js';
 export { exploreFaults, type ExploreFaultsOptions, type FaultCoverage } from '../../tools/testing/app/explore.js';
 export { fake } from '../../tools/testing/app/fake.js';
 export { openTestApp } from '../../tools/testing/app/open.js';

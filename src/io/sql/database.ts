@@ -181,7 +181,7 @@ export class Database {
           if (this.dialect === 'sqlite') this.#openTransaction = statements.run;
           return await completeTransaction(statements, connection.query, work, bounds);
         } finally {
-          this.#openTransaction = undefined;
+          if (this.#openTransaction === statements?.run) this.#openTransaction = undefined;
           if (bounds.closes === true) connection.isBroken = true;
         }
       });

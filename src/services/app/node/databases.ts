@@ -45,7 +45,7 @@ export type Drivers = Readonly<Record<string, OpenDatabase>>;
 /** How long a server has to accept a connection. */
 const CONNECT_TIMEOUT_MS = 10_000;
 
-async function loadPg(): Promise<typeof Pg> {
+export async function loadPg(): Promise<typeof Pg> {
   try {
     return installed(await import('pg')).default;
   } catch (cause) {

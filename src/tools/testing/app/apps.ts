@@ -37,6 +37,7 @@ export function openTestClient(world: AppWorld, state: AnyState): App & TestHost
   const id = network.newClientId();
   const transport = test.transport(id);
   const settings = settingsOf(test, id);
-  const engine = openAppClient({ ...settings, transport, members: world.settings.ids, state });
-  return Object.assign(createSimulatedApp(test, engine, settings), { id, transport });
+  const sql = world.database?.connect(test, id);
+  const engine = sql?.engine ?? openAppClient({ ...settings, transport, members: world.settings.ids, state });
+  return Object.assign(createSimulatedApp(test, engine, settings), { id, transport }, sql && { pool: sql.pool });
 }

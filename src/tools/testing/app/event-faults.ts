@@ -175,13 +175,20 @@ export class EventFaults {
    */
   async #untilIdle(): Promise<void> {
     const world = this.#world;
-    const { clock } = world.timeline;
+    const { clock, protocolClock } = world.timeline;
     const giveUpAt = clock.now() + MAX_IDLE_WAIT_MS;
     const isBusy = (): boolean => world.faultPoints.isBusy || clock.now() < world.workExpectedAt;
     world.expectWork(QUIET_MS);
     while (clock.now() < this.#recoveredAt || (clock.now() < giveUpAt && isBusy())) {
       if (clock.now() >= giveUpAt) world.faultPoints.inject = undefined;
+      const before = protocolClock.now();
+      const isRecovering = clock.now() < this.#recoveredAt;
       await sleepInBackground(clock, 1000);
+      // Leases and polls are paused while a transaction blocks the test database, so recovery takes that much longer.
+      const pausedMs = Math.round(1000 - (protocolClock.now() - before));
+      if (clock.now() >= giveUpAt) continue;
+      if (isRecovering) this.#recoveredAt += pausedMs;
+      world.workExpectedAt += pausedMs;
     }
   }
 }

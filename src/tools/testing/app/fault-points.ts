@@ -162,6 +162,11 @@ export class FaultPoints {
     return this.#sendBetween(...this.pointsOfCall(simProcess, call), send);
   }
 
+  /** Whether the running code belongs to a handler, step, request or function under a lock. */
+  isInActivity(simProcess: SimulatedProcess): boolean {
+    return this.#activityOf(simProcess) !== undefined;
+  }
+
   /** Whether the running code is part of a write that has fault points. */
   get isInWrite(): boolean {
     return this.#context.getStore()?.isInWrite === true;

@@ -12,7 +12,7 @@ import { deferred, sleepInBackground, unlessAborted, waitAtMost, type Deferred }
 import { MemoryStore } from '../../../io/storage/memory.js';
 import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
 import type { AnyState } from '../../../replication/state/define.js';
-import type { App } from '../../../services/app/app.js';
+import type { App, AppEngine, AppSettings } from '../../../services/app/app.js';
 import { openAppReplica } from '../../../services/app/embedded/member.js';
 import { SlowJournal } from '../state/disk.js';
 import type { Member } from '../state/members.js';
@@ -90,7 +90,7 @@ export class SimulatedMember implements Member {
   }
 
   get replica(): Member['replica'] {
-    return { node: this.#running.app!.member!.node, ready: () => this.#ready() };
+    return { node: this.#running.app!.member?.node, ready: () => this.#ready() };
   }
 
   /**
@@ -193,10 +193,24 @@ export class SimulatedMember implements Member {
     const { id } = this;
     const { owner: simProcess, transport } = incarnation;
     const options: TestAppOptions = this.#world.settings.options;
-    const host = { id, transport };
+    const sql = this.#world.database?.connect(simProcess, id);
+    const host = { id, transport, ...(sql && { pool: sql.pool }) };
     const program = checkOptions('the result of program', this.#program(host), 'an object with start');
     checkFunction('start of the program', program.start);
     const settings = settingsOf(simProcess, id);
+    const engine = sql?.engine ?? (await this.#openReplica(incarnation, state, settings));
+    const app = (incarnation.app = createSimulatedApp(simProcess, engine, {
+      ...settings,
+      sagas: program.sagas ?? options.sagas,
+    }));
+    observeWrites(app, simProcess, state);
+    this.#supervise(incarnation, () => program.start(app, host)).catch((error: unknown) => this.#world.fail(id, error));
+  }
+
+  async #openReplica(incarnation: Incarnation, state: AnyState, settings: AppSettings): Promise<AppEngine> {
+    const { id } = this;
+    const { owner: simProcess, transport } = incarnation;
+    const options: TestAppOptions = this.#world.settings.options;
     const engine = await openAppReplica({
       heartbeatIntervalMs: Math.ceil(this.#world.settings.electionTimeoutMs / HEARTBEATS),
       ...pickOptions(options, MEMBER_KEYS),
@@ -210,12 +224,7 @@ export class SimulatedMember implements Member {
     });
     const { node } = engine.member;
     node.on('leader', () => void (node.status().leader === id && this.#world.record(`${id} leads`)));
-    const app = (incarnation.app = createSimulatedApp(simProcess, engine, {
-      ...settings,
-      sagas: program.sagas ?? options.sagas,
-    }));
-    observeWrites(app, simProcess, state);
-    this.#supervise(incarnation, () => program.start(app, host)).catch((error: unknown) => this.#world.fail(id, error));
+    return engine;
   }
 
   async #supervise(incarnation: Incarnation, start: () => unknown): Promise<void> {

@@ -1,4 +1,4 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { onAbort } from '../../../base/waiting/index.js';
 import { defineState, type AnyState } from '../../../replication/state/define.js';
@@ -6,6 +6,8 @@ import { Members } from '../state/members.js';
 import { faultControls } from '../state/open-cluster.js';
 import { checkDefinition, checkSettings } from '../state/options.js';
 import { openTestClient, SHARED_KEYS } from './apps.js';
+import { prepareDatabase, type DatabaseFixture } from './database/fixture.js';
+import type { DatabaseTestApp, DatabaseTestAppOptions, DatabaseTestProgram } from './database/types.js';
 import { EventFaults } from './event-faults.js';
 import { exploration } from './explore.js';
 import { simulateGlobals } from './globals.js';
@@ -15,8 +17,22 @@ import { onTestTimeout } from './test-timeout.js';
 import { AppWorld } from './world.js';
 import '../../../services/app/embedded/add-job-type.js';
 
-const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state sagas program` as const;
+const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state sagas program database` as const;
 
+/**
+ * Runs an application in several simulated processes that share an in-process database, each with the real SQL engine.
+ * Statements and commits are fault points, and a crash rolls back the open transaction.
+ *
+ * The database has one session, so transactions run one at a time. A transaction that awaits another connection fails
+ * the test with code `not-supported`.
+ *
+ * @throws InvalidOptionError
+ * @throws whatever `main` throws
+ */
+export function openTestApp<Result = unknown>(
+  options: DatabaseTestAppOptions<Result>,
+  main?: DatabaseTestProgram<Result>['start'],
+): Promise<DatabaseTestApp<Result>>;
 /**
  * Runs an application in several simulated processes, each with an embedded app. The same seed gives the same run.
  * Resolves once all programs have started.
@@ -32,28 +48,59 @@ const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state sagas program` 
  * @throws InvalidOptionError
  * @throws whatever `main` throws
  */
-export async function openTestApp<State extends AnyState = AnyState, Result = unknown>(
-  options: TestAppOptions<State, Result> = {},
+export function openTestApp<State extends AnyState = AnyState, Result = unknown>(
+  options?: TestAppOptions<State, Result>,
   main?: TestProgram<State, Result>['start'],
-): Promise<TestApp<State, Result>> {
+): Promise<TestApp<State, Result>>;
+export async function openTestApp(given: object = {}, main?: unknown): Promise<unknown> {
+  const options: TestAppOptions & { readonly database?: object } = given;
   checkOptionKeys('openTestApp', checkOptions('options', options), KEYS);
   const settings = checkSettings('openTestApp', pickOptions(options, 'members seed wallMs electionTimeoutMs'));
   const state = checkDefinition<AnyState>(options.state ?? defineState({}, {}));
-  const program = programOf(options, main) as unknown as (host: TestHost) => TestProgram;
+  const program = programOf(options, main as TestProgram['start'] | undefined);
   const explorationRun = exploration.getStore();
-  explorationRun?.timedOut.throwIfAborted();
+  const timedOut = explorationRun?.timedOut ?? (options.database === undefined ? undefined : timeoutSignal());
+  timedOut?.throwIfAborted();
+  const fixture = options.database === undefined ? undefined : await fixtureOf(options.database, options);
+  timedOut?.throwIfAborted();
   const quiet = explorationRun && options.log === undefined && { onError() {} }; // the trace already records the errors
   const world = new AppWorld({ ...settings, options: { ...quiet, ...options } }, explorationRun?.replay);
   const members = new Members(world, (id) => new SimulatedMember(id, state, world, program));
-  const testApp = testAppOf(world, members, state, simulateGlobals(world));
-  explorationRun?.opened.push({ history: world.history, close: () => testApp.close() });
+  const restoreGlobals = simulateGlobals(world);
+  let restoreData: (() => void) | undefined;
+  const testApp = testAppOf(world, members, state, timedOut, () => {
+    restoreGlobals();
+    if (explorationRun === undefined || timedOut?.aborted) restoreData?.(); // a scenario can read its rows until it ends
+  });
+  explorationRun?.opened.push({ history: world.history, close: () => testApp.close().finally(restoreData) });
   try {
+    restoreData = fixture?.attach(world);
     await testApp.run(() => members.open());
   } catch (error) {
     await testApp.close();
     throw error;
   }
-  return testApp as unknown as TestApp<State, Result>;
+  return testApp;
+}
+
+/** Aborts when the current test times out. With `node:test`, this must be called before the first `await`. */
+function timeoutSignal(): AbortSignal {
+  const timeout = new AbortController();
+  onTestTimeout(() => timeout.abort());
+  return timeout.signal;
+}
+
+async function fixtureOf(database: object, { state }: TestAppOptions): Promise<DatabaseFixture> {
+  if (state !== undefined)
+    throw new QuorateError(
+      'not-supported',
+      'an app on a database cannot take the option state; keep that data in a table',
+    );
+  return prepareDatabase(database, exploration.getStore()?.timedOut);
+}
+
+async function refuseLeader(): Promise<never> {
+  throw new QuorateError('not-supported', 'an app on a database has no leader; choose a process from ids');
 }
 
 function programOf<State extends AnyState, Result>(
@@ -72,7 +119,13 @@ function programOf<State extends AnyState, Result>(
  *
  * @param restore - restores the real global timers, clocks and random generators
  */
-function testAppOf(world: AppWorld, members: Members<SimulatedMember>, state: AnyState, restore: () => void): TestApp {
+function testAppOf(
+  world: AppWorld,
+  members: Members<SimulatedMember>,
+  state: AnyState,
+  timedOut: AbortSignal | undefined,
+  restore: () => void,
+): TestApp {
   const { driver } = world;
   const faults = new EventFaults(world, members, exploration.getStore()?.plan);
   const run: TestApp['run'] = (work, options) => world.perform(() => driver.run(work, options));
@@ -95,7 +148,6 @@ function testAppOf(world: AppWorld, members: Members<SimulatedMember>, state: An
     world.removeHooks();
     restore();
   };
-  const timedOut = exploration.getStore()?.timedOut;
   const unwatch = timedOut ? onAbort(timedOut, abandon) : onTestTimeout(abandon);
   const close = (): Promise<void> => closing?.catch(() => {}) ?? (closing = closeAll());
   return {
@@ -114,7 +166,7 @@ function testAppOf(world: AppWorld, members: Members<SimulatedMember>, state: An
     run,
     advance: (ms) => world.perform(() => driver.advance(ms)),
     runOn: (id, work) => run(() => members.get(id).run(checkFunction('work', work))),
-    leader: () => run(() => members.awaitLeader()),
+    leader: () => (world.database ? refuseLeader() : run(() => members.awaitLeader())),
     crash: (id) => interrupt(id, (member) => member.crash()),
     stop: (id) => interrupt(id, (member) => members.stop(member)),
     freeze: (id, ms) => interrupt(id, (member) => member.freeze(ms)),

@@ -52,7 +52,10 @@ export class SimulatedProcess {
       after: (ms, callback) => this.#after(appClock, ms, callback),
       withLeaps: this.clock,
       hold: () => world.hold(),
-      observe: (activity, work) => world.faultPoints.run(this, activity, work),
+      observe: (activity, work) => {
+        if (world.database) world.timeline.recordWork(); // without a database, the members' disks record it
+        return world.faultPoints.run(this, activity, work);
+      },
       observeWrite: (name, send) =>
         world.faultPoints.engineWrite(this, name.includes('.') ? name : `the command ${name}`, send),
       expectWork(dueInMs, pollMs) {
@@ -83,6 +86,7 @@ export class SimulatedProcess {
 
   kill(): void {
     this.#isAlive = false;
+    this.world.database?.rollBack(this);
   }
 
   /** Holds back all callbacks until the returned function is called. */

@@ -12,6 +12,7 @@ import { deferred } from '../../../base/waiting/index.js';
 import type { App } from '../../../services/app/app.js';
 import type { Settings } from '../state/options.js';
 import { World } from '../state/world.js';
+import type { SharedSession } from './database/session.js';
 import { FaultPoints } from './fault-points.js';
 import { History } from './history.js';
 import { processes, SimulatedProcess } from './process.js';
@@ -33,6 +34,8 @@ export class AppWorld extends World {
    */
   readonly poolRandom = this.random('pools');
   readonly clients: App[] = [];
+  /** Set if the app runs on a database. */
+  database: SharedSession | undefined;
   /** The first failure that no caller awaited. */
   #failure: { readonly error: unknown; wasThrown: boolean } | undefined;
   #pendingCalls = 0;
@@ -126,6 +129,16 @@ export class AppWorld extends World {
       if (isHeld && --this.#holds === 0) this.#released.resolve();
       isHeld = false;
     };
+  }
+
+  /** Like {@link hold}, but idle time is still skipped afterwards. For statements, which may be a client's polls. */
+  holdQuietly(): Cancel {
+    if ((processes.getStore() ?? this.test) !== this.test) return () => {};
+    const { promise, resolve } = deferred();
+    // A failure of the test ends all waits, and is thrown elsewhere.
+    const keep = (): void => void (this.test.isAlive && this.driver.keep(promise).catch(keep));
+    keep();
+    return resolve;
   }
 
   /** Call this whenever the app of `simProcess` is used, to detect calls from other processes. */

@@ -26,7 +26,8 @@ export interface Member {
   clockOffsetMs: number;
   readonly isRunning: boolean;
   readonly isDown: boolean;
-  readonly replica: Pick<Replica<AnyState, ReplicaNode>, 'node' | 'ready'>;
+  /** A process of an app on a database has no node. */
+  readonly replica: Pick<Replica<AnyState, ReplicaNode>, 'ready'> & { readonly node: ReplicaNode | undefined };
   start(definition: AnyState): Promise<void>;
   crash(): Promise<void>;
   stop(): Promise<void>;
@@ -59,7 +60,7 @@ export class Members<Process extends Member = Member> {
   /** The member that a majority follows and reaches now. */
   get leader(): Process | undefined {
     return this.running.find((member) => {
-      const followers = this.#reachedBy(member).filter(({ replica }) => replica.node.status().leader === member.id);
+      const followers = this.#reachedBy(member).filter(({ replica }) => replica.node?.status().leader === member.id);
       return followers.includes(member) && this.#isMajority(followers);
     });
   }
@@ -146,6 +147,8 @@ export class Members<Process extends Member = Member> {
   }
 
   #reachesMajority(member: Process): boolean {
+    if (member.isRunning && member.replica.node === undefined)
+      return member.isFrozen !== true && !this.#world.network.isIsolated(member.id);
     return member.isRunning && this.#isMajority(this.#reachedBy(member));
   }
 

@@ -95,6 +95,10 @@ export class FaultyNetwork {
     };
   }
 
+  isIsolated(id: NodeId): boolean {
+    return this.#isolated.has(id);
+  }
+
   /** Whether two nodes can reach each other. */
   canReach(a: NodeId, b: NodeId): boolean {
     if (a === b) return true;

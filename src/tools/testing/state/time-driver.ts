@@ -22,7 +22,7 @@ const DELIVERY_MS = 10;
 /** A pending operation that keeps the clock advancing. */
 interface Wait {
   /** The method that created the wait. A `call` has no deadline here, because library calls have their own timeouts. */
-  readonly kind: 'call' | 'run' | 'advance';
+  readonly kind: 'call' | 'run' | 'advance' | 'keep';
   /** The virtual time at which the wait expires. */
   until: number;
   readonly expire: () => void;
@@ -62,6 +62,11 @@ export class TimeDriver {
     return this.#wait('call', Infinity, promise, (_, reject) => {
       reject(new QuorateError('timeout', 'the call would wait forever, because no timer is left; restart a member'));
     });
+  }
+
+  /** Moves the clock until a promise resolves, without counting as activity. */
+  keep(promise: Promise<void>): Promise<void> {
+    return this.#wait('keep', Infinity, promise, (resolve) => resolve());
   }
 
   /** Advances the clock until an arbitrary promise settles, or `timeoutMs` has passed. */
@@ -137,7 +142,7 @@ export class TimeDriver {
     const wait: Wait = { kind, until, expire: () => expire(resolve, reject), reject };
     work?.then(resolve, reject);
     if (!this.#isHalted) this.#waits.add(wait);
-    if (kind !== 'advance') this.#timeline.recordActivity();
+    if (kind === 'call' || kind === 'run') this.#timeline.recordActivity();
     if (this.#isClosed) this.close();
     else if (!this.#isDriving) void this.#drive();
     return promise.finally(() => {

@@ -44,6 +44,8 @@ export const APP_LEAP_SHARE = 1;
  * - All other timers are exact: a leap ends before they are due.
  */
 export class Timeline {
+  /** While set, all time that passes counts as skipped. */
+  isProtocolPaused = false;
   #now = 0;
   /** The total idle time that has been skipped. */
   #skippedMs = 0;
@@ -142,10 +144,12 @@ export class Timeline {
   /** Fires the next timer that is due by `limit`. If there is none, moves to `limit` and returns `false`. */
   step(limit: number, mayLeap: boolean): boolean {
     if (mayLeap) this.#leap(limit);
-    const protocolAt = nextAt(this.#protocol) + this.#skippedMs;
+    const protocolAt = this.isProtocolPaused ? Infinity : nextAt(this.#protocol) + this.#skippedMs;
     const at = Math.min(protocolAt, nextAt(this.#exact), nextAt(this.#maintenance));
     if (at === Infinity && limit === Infinity) return false;
-    this.#now = Math.max(this.#now, Math.min(at, limit));
+    const now = Math.max(this.#now, Math.min(at, limit));
+    if (this.isProtocolPaused) this.#skippedMs += now - this.#now;
+    this.#now = now;
     if (at > limit) return false;
     const queue = at === protocolAt ? this.#protocol : at === this.#exact.nextAt ? this.#exact : this.#maintenance;
     queue.take()!.callback!();

@@ -1,0 +1,31 @@
+import { transactionControlOf } from '../../../../io/sql/transaction-state.js';
+
+/** What a statement's text says about it. It selects and names fault points, and never changes a result. */
+export interface StatementKind {
+  /** Such as `INSERT orders` or `COMMIT`. */
+  readonly name: string;
+  readonly control: ReturnType<typeof transactionControlOf>;
+  readonly isWrite: boolean;
+  /** Whether it works on the user's data, not on quorate's tables, the catalog or the session. */
+  readonly isUsers: boolean;
+}
+
+const COMMENT_OR_STRING = /--[^\n]*|\/\*[^]*?\*\/|'[^']*'|["`]/g;
+const WRITE =
+  /\b(?<!(?:FOR|KEY|DO)\s)(INSERT|UPDATE|DELETE|REPLACE|MERGE)\s+(?:OR\s+\w+\s+)?(?:(?:INTO|FROM|ONLY)\s+)*(?:\w+\.)?(\w+)/i;
+const SOURCE = /\bFROM\s+(?:\w+\.)?(\w+)/i;
+const HOUSEKEEPING =
+  /\b(pg_|sqlite_|pragma_|to_reg|set_config|current_s|information_schema|changes\(\))|^SELECT (\(.*\) AS (now|clock)\s*$|1$|EXTRACT\(EPOCH FROM clock_)/;
+
+export function classify(text: string): StatementKind {
+  const control = transactionControlOf(text);
+  if (control !== undefined) return { name: control.toUpperCase(), control, isWrite: false, isUsers: false };
+  const code = text.replace(COMMENT_OR_STRING, '');
+  const first = /\w+/.exec(code)?.[0].toUpperCase() ?? '';
+  const isData = /^(SELECT|WITH|INSERT|UPDATE|DELETE|REPLACE|MERGE|CALL|DO|TRUNCATE)$/.test(first);
+  const write = isData ? WRITE.exec(code) : null;
+  const name = write ? `${write[1]!.toUpperCase()} ${write[2]}` : `${first} ${SOURCE.exec(code)?.[1] ?? ''}`.trim();
+  const isWrite = write !== null;
+  const isUsers = isData && !/\bquorate_/.test(code) && (isWrite || !HOUSEKEEPING.test(code));
+  return { name, control, isWrite, isUsers };
+}

@@ -1,0 +1,81 @@
+import type { Cancel } from '../../../../base/core/clock.js';
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { pickOptions } from '../../../../base/core/options.js';
+import { Database, type SqlConnection } from '../../../../io/sql/database.js';
+import { qualifierIn } from '../../../../io/sql/locate.js';
+import { registerPool } from '../../../../io/sql/pools.js';
+import type { Connections } from '../../../../io/sql/table-access.js';
+import { COMMON_KEYS, type AppEngine } from '../../../../services/app/app.js';
+import { closerOf } from '../../../../services/app/closer.js';
+import { tablesOf } from '../../../../services/app/node/location.js';
+import type { AppOptions } from '../../../../services/app/node/options.js';
+import { sqlStoreOn } from '../../../../services/coordination/sql/sql-store.js';
+import { LINK_KEYS } from '../../../../services/engine-client/link.js';
+import { SqlJobs } from '../../../../services/jobs/sql/sql-jobs.js';
+import { SqlStreams } from '../../../../services/stream/sql/sql-streams.js';
+import { TransactionTable } from '../../../../services/transaction/store/table.js';
+import { SqlRateLimiter } from '../../../../traffic/resilience/fleet/sql-rate-limiter.js';
+import { settingsOf } from '../apps.js';
+import type { SimulatedProcess } from '../process.js';
+import { TestConnection, TestPool } from './pool.js';
+import type { SharedSession } from './session.js';
+
+/** What a process or client has on the test database. */
+export interface ProcessDatabase {
+  readonly pool: TestPool;
+  readonly engine: AppEngine;
+}
+
+export function connectProcess(session: SharedSession, owner: SimulatedProcess, id: NodeId): ProcessDatabase {
+  const { dialect, driver } = session.backend;
+  const settings: AppOptions = settingsOf(owner, id);
+  const pool = new TestPool(() => new TestConnection(session, owner, id));
+  const connect = async (): Promise<SqlConnection> => {
+    const client = await pool.connect();
+    return { driver: driver ?? client, query: (text, values) => client.query(text, values), release: client.release };
+  };
+  const database = new Database({ dialect, connect, clock: owner.appClock, random: owner.random });
+  database.ownerLogging = { log: settings.log };
+  registerPool(pool, database, undefined);
+  const listen = session.listenerOf(owner); // never called on SQLite, but it makes the engines poll rarely
+  const engine = engineOn({ database, listen, schema: session.schema, log: settings.log }, settings);
+  if (dialect === 'sqlite') addWakes(engine, (table, wake) => session.subscribe(owner, table, wake));
+  return { pool, engine };
+}
+
+/** Wakes workers and consumers on SQLite when their tables change. Frequent polls would take most of a run. */
+function addWakes(engine: AppEngine, subscribe: (table: string, wake: () => void) => Cancel): void {
+  const [jobs, streams, tables] = [engine.jobs.engine, engine.streams.engine, tablesOf()];
+  const [watchQueue, watchStream] = [jobs.watch.bind(jobs), streams.watch.bind(streams)];
+  const all =
+    (...cancels: Cancel[]) =>
+    (): void =>
+      cancels.forEach((cancel) => cancel());
+  jobs.watch = (queue, topic: string, wake) => {
+    const stop = watchQueue(queue, topic as Parameters<typeof watchQueue>[1], wake);
+    if (topic === 'cancelled') return stop; // that wake renews leases, which would cause the next wake
+    return all(stop, subscribe(`${tables.jobs}_${topic === 'schedules' ? 'schedules' : 'jobs'}`, wake));
+  };
+  streams.watch = (stream, wake) =>
+    all(
+      watchStream(stream, wake),
+      subscribe(`${tables.streams}_records`, () => wake(null)),
+    );
+}
+
+/** Creates the same parts as `openOnDatabase`, but synchronously, as `client()` requires. Their tables exist already. */
+function engineOn(connections: Connections, settings: AppOptions): AppEngine {
+  const { database, listen, schema } = connections;
+  const [tables, qualifier] = [tablesOf(), qualifierIn(database.dialect, schema)];
+  const linkOptions = pickOptions(settings, LINK_KEYS);
+  const storeOptions = pickOptions(settings, `${COMMON_KEYS} callTimeoutMs pollMs`);
+  const routes = { calls: database, renewals: database, listen };
+  const parts: Omit<AppEngine, 'close'> = {
+    store: sqlStoreOn(connections, { ...storeOptions, prefix: tables.store }),
+    jobs: new SqlJobs(connections, { ...linkOptions, prefix: tables.jobs }),
+    streams: new SqlStreams(connections, { ...linkOptions, prefix: tables.streams }),
+    transactions: new TransactionTable(database, { table: qualifier + tables.transactions }, routes),
+    rateLimiter: (name, rule) => new SqlRateLimiter({ ...rule, name, database, table: qualifier + tables.limits }),
+  };
+  return { ...parts, database, close: closerOf(parts) };
+}

@@ -1,0 +1,88 @@
+import type { Cancel } from '../../../../base/core/clock.js';
+import { InvalidOptionError } from '../../../../base/core/errors.js';
+import { Database } from '../../../../io/sql/database.js';
+import { loadPg } from '../../../../services/app/node/databases.js';
+import { locationIn } from '../../../../services/app/node/location.js';
+import { openOnDatabase } from '../../../../services/app/node/sql.js';
+import type { AppWorld } from '../world.js';
+import { selectText, type Backend } from './backend.js';
+import { PgliteBackend } from './pglite.js';
+import { SharedSession } from './session.js';
+import { SqliteBackend } from './sqlite.js';
+import type { PgliteHandle, TestSqliteHandle } from './types.js';
+
+const fixtures = new WeakMap<object, DatabaseFixture>();
+
+/** Creates quorate's tables in the user's database, and gives it the data with which the run starts. */
+export async function prepareDatabase(handle: object, exploration: object | undefined): Promise<DatabaseFixture> {
+  if (isClosed(handle)) throw new InvalidOptionError('database', 'closed', 'open');
+  const fixture = fixtures.get(handle) ?? new DatabaseFixture(handle, await backendOf(handle));
+  fixtures.set(handle, fixture);
+  await fixture.prepare(exploration);
+  return fixture;
+}
+
+function isClosed(handle: object): boolean {
+  const { closed, open, isOpen = open } = Object(handle) as Readonly<Record<string, unknown>>;
+  return closed === true || isOpen === false;
+}
+
+async function backendOf(value: object): Promise<Backend> {
+  const handle = Object(value) as PgliteHandle & TestSqliteHandle;
+  if (typeof handle.execProtocolRawStream === 'function') {
+    await handle.waitReady;
+    return new PgliteBackend(handle, await loadPg());
+  }
+  if (typeof (handle.inTransaction ?? handle.isTransaction) === 'boolean') return new SqliteBackend(handle);
+  const allowed = 'a current PGlite, or a database of libsql, better-sqlite3 or node:sqlite (since Node.js 22.16)';
+  throw new InvalidOptionError('database', typeof value, allowed);
+}
+
+/** The user's database across the test apps that use it, one after another. */
+export class DatabaseFixture {
+  readonly #handle: object;
+  readonly #backend: Backend;
+  #schema: string | undefined;
+  /** Identifies the call of `exploreFaults` whose runs share the snapshot. */
+  #exploration: object | undefined;
+  #restore = (): void => {};
+  #detach: Cancel | undefined;
+
+  constructor(handle: object, backend: Backend) {
+    this.#handle = handle;
+    this.#backend = backend;
+  }
+
+  async prepare(exploration: object | undefined): Promise<void> {
+    const backend = this.#backend;
+    this.#detach?.(); // a failed test may have left its app open
+    if (backend.isInTransaction) throw new InvalidOptionError('database', 'in a transaction', 'idle; commit first');
+    if (exploration === undefined || exploration !== this.#exploration) {
+      const query = (text: string, values: unknown[]): unknown => backend.execute({ text, values });
+      const database = new Database({ dialect: backend.dialect, connect: () => ({ query, release() {} }) });
+      database.needsOwnTurn = false; // the timers may still be those of an app that was left open
+      await (await openOnDatabase(locationIn(database, undefined), {})).close();
+      if (backend.dialect === 'postgres') [this.#schema] = selectText(backend, 'SELECT current_schema()').flat();
+      this.#restore = backend.snapshot();
+      this.#exploration = exploration;
+    }
+    this.#restore();
+  }
+
+  /** Gives the database to a world whose globals are installed. The returned function restores the data. */
+  attach(world: AppWorld): Cancel {
+    const endSimulation = world.test.enter(() => this.#backend.simulate());
+    const session = (world.database = new SharedSession(world, this.#backend, this.#schema, () =>
+      isClosed(this.#handle),
+    ));
+    const detach = (): void => {
+      if (this.#detach !== detach) return;
+      this.#detach = undefined;
+      if (isClosed(this.#handle)) return;
+      session.close();
+      endSimulation();
+      this.#restore();
+    };
+    return (this.#detach = detach);
+  }
+}

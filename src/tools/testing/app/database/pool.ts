@@ -1,0 +1,134 @@
+/** A process's connections to the test database, in the shape of `pg`. They make statements fault points. */
+import { EventEmitter } from 'node:events';
+import { ClosedError, InvalidOptionError } from '../../../../base/core/errors.js';
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { sleepInBackground } from '../../../../base/waiting/index.js';
+import type { FaultPoint } from '../fault-points.js';
+import type { SimulatedProcess } from '../process.js';
+import type { Statement, StatementResult } from './backend.js';
+import { classify, type StatementKind } from './classify.js';
+import type { SharedSession } from './session.js';
+
+/** An isolated process tries to reach the database at this interval, until the timeout. */
+const [RETRY_MS, CONNECT_TIMEOUT_MS] = [250, 60_000];
+
+type QueryArguments = [statement: string | Statement, values?: unknown, callback?: unknown];
+
+/** Accepts the arguments of `query` in `pg`. */
+function runQuery(
+  args: QueryArguments,
+  run: (statement: Statement) => Promise<StatementResult>,
+): Promise<StatementResult> | undefined {
+  const [first, values] = args;
+  const config = (typeof first === 'string' ? { text: first } : Object(first)) as Statement;
+  if (typeof config.text !== 'string' || 'submit' in config)
+    throw new InvalidOptionError(
+      'the query',
+      typeof first,
+      'a string or an object with text; a test pool has no cursors',
+    );
+  const result = run({ ...config, text: config.text, values: Array.isArray(values) ? values : config.values });
+  const callback = args.at(-1) as (error: unknown, result?: StatementResult) => void;
+  return typeof callback === 'function' ? void result.then((value) => callback(null, value), callback) : result;
+}
+
+/** One connection. It holds the session only during a statement or transaction. */
+export class TestConnection extends EventEmitter {
+  readonly owner: SimulatedProcess;
+  readonly #session: SharedSession;
+  readonly #id: NodeId;
+  #previous: Promise<unknown> = Promise.resolve();
+  #hasUserStatements = false;
+
+  constructor(session: SharedSession, owner: SimulatedProcess, id: NodeId) {
+    super();
+    this.#session = session;
+    this.owner = owner;
+    this.#id = id;
+  }
+
+  query(...args: QueryArguments): Promise<StatementResult> | undefined {
+    return runQuery(args, (statement) => {
+      const result = this.#previous.then(() => this.#run(statement));
+      this.#previous = result.catch(() => {}); // the caller gets the error
+      return result;
+    });
+  }
+
+  readonly release = (): void => void this.#previous.then(() => this.#session.rollBack(this));
+
+  async #run(statement: Statement): Promise<StatementResult> {
+    const { world } = this.owner;
+    if (!world.test.isAlive && this.owner === world.test) throw new ClosedError('the test app');
+    const kind = classify(statement.text);
+    this.#hasUserStatements ||= kind.isUsers;
+    if (kind.isUsers && kind.isWrite) world.timeline.recordWork();
+    const release = world.holdQuietly();
+    try {
+      return await this.#withFaultPoints(kind, async () => {
+        if (!this.#session.isHeldBy(this)) await this.#untilReachable();
+        return this.#session.send(this, statement);
+      });
+    } finally {
+      release();
+    }
+  }
+
+  /**
+   * Inside a transaction, a crash after one statement equals a crash before the next, and a freeze would only block all
+   * processes. A fault before a read equals one at the previous point.
+   */
+  async #withFaultPoints(kind: StatementKind, send: () => Promise<StatementResult>): Promise<StatementResult> {
+    const { owner } = this;
+    const { faultPoints } = owner.world;
+    const { name, control, isUsers, isWrite } = kind;
+    const isInTransaction = this.#session.isHeldBy(this);
+    if (faultPoints.isInWrite) return send();
+    if (isWrite && !isUsers && !isInTransaction) return faultPoints.engineWrite(owner, name, send);
+    const isBoundary = control === 'begin' || control === 'commit';
+    if (!(isBoundary ? this.#hasUserStatements || faultPoints.isInActivity(owner) : isUsers)) return send();
+    const [before, after] = faultPoints.pointsOfCall(owner, name);
+    const crashOnly: FaultPoint = { ...before, faults: () => ['crash'] };
+    if (isWrite || isBoundary) await faultPoints.reach(isInTransaction ? crashOnly : before);
+    const result = await send();
+    if (!this.#session.isHeldBy(this)) await faultPoints.reach(after);
+    return result;
+  }
+
+  async #untilReachable(): Promise<void> {
+    for (let waitedMs = 0; this.owner.world.network.isIsolated(this.#id); waitedMs += RETRY_MS) {
+      if (waitedMs >= CONNECT_TIMEOUT_MS)
+        throw Object.assign(new Error(`${this.#id} is isolated from the database`), { code: 'ETIMEDOUT' });
+      await sleepInBackground(this.owner.appClock, RETRY_MS);
+    }
+  }
+}
+
+/** Drizzle recognizes a pool by the word "Pool" in the name of its class. */
+export class TestPool extends EventEmitter {
+  readonly #open: () => TestConnection;
+
+  constructor(open: () => TestConnection) {
+    super();
+    this.#open = open;
+  }
+
+  async connect(
+    callback?: (error: undefined, client: TestConnection, release: () => void) => void,
+  ): Promise<TestConnection> {
+    const connection = this.#open();
+    callback?.(undefined, connection, connection.release);
+    return connection;
+  }
+
+  query(...args: QueryArguments): Promise<StatementResult> | undefined {
+    return runQuery(args, async (statement) => {
+      if (classify(statement.text).control === 'begin' && !/;\s*\S/.test(statement.text))
+        throw new InvalidOptionError('a transaction', 'on the pool', 'on one client from pool.connect()');
+      const connection = this.#open();
+      return connection.query(statement)!.finally(connection.release);
+    });
+  }
+
+  async end(): Promise<void> {}
+}

@@ -1,0 +1,201 @@
+/**
+ * Lends the database's only session to the connections of all simulated processes. A real server would serve the others
+ * during a slow transaction. Here they wait, so the library's timeouts and leases nearly stand still meanwhile.
+ */
+import type { Cancel } from '../../../../base/core/clock.js';
+import { ClosedError, QuorateError } from '../../../../base/core/errors.js';
+import type { NodeId } from '../../../../base/core/node-id.js';
+import type { Listen } from '../../../../io/sql/listen.js';
+import { qualifierIn } from '../../../../io/sql/locate.js';
+import { tablesOf } from '../../../../services/app/node/location.js';
+import { RUNNING } from '../../../../services/jobs/sql/tables.js';
+import type { SimulatedProcess } from '../process.js';
+import type { AppWorld } from '../world.js';
+import type { Backend, Statement, StatementResult } from './backend.js';
+import { connectProcess, type ProcessDatabase } from './engine.js';
+
+/** While statements wait, the library's time alternates between running and being paused for these durations. */
+const [RUN_MS, PAUSE_MS] = [1, 99];
+/** A transaction that blocks others for this long without a statement is taken for a deadlock. */
+const MAX_IDLE_MS = 100_000;
+
+/** A connection that borrows the session. */
+interface Borrower {
+  readonly owner: SimulatedProcess;
+}
+
+interface Waiter {
+  readonly borrower: Borrower;
+  readonly run: () => void;
+}
+
+export class SharedSession {
+  readonly backend: Backend;
+  readonly schema: string | undefined;
+  readonly #world: AppWorld;
+  readonly #isHandleClosed: () => boolean;
+  readonly #random: () => number;
+  readonly #waiters: Waiter[] = [];
+  readonly #listeners = new Set<(channel: string, payload: string) => void>();
+  readonly #channels = new Set<string>();
+  /** The connection whose transaction is open. */
+  #holder: Borrower | undefined;
+  #lastStatement = '';
+  #idleMs = 0;
+  /** How much of the skipped time has been added to the leases. */
+  #creditedMs = 0;
+  #cancelTurn: Cancel | undefined;
+  #isClosed = false;
+
+  constructor(world: AppWorld, backend: Backend, schema: string | undefined, isHandleClosed: () => boolean) {
+    this.#world = world;
+    this.backend = backend;
+    this.schema = schema;
+    this.#isHandleClosed = isHandleClosed;
+    this.#random = world.random('database');
+    backend.onNotification = (...notification) => this.#listeners.forEach((listener) => listener(...notification));
+  }
+
+  /** Creates the pool and engine of a process or client. */
+  connect(owner: SimulatedProcess, id: NodeId): ProcessDatabase {
+    return connectProcess(this, owner, id);
+  }
+
+  isHeldBy(borrower: Borrower): boolean {
+    return this.#holder === borrower;
+  }
+
+  /**
+   * Runs a statement. Taking the session and the response after freeing it each get their own step of the clock, so the
+   * test's statements on its handle never interleave with the engine's transactions.
+   */
+  send(borrower: Borrower, statement: Statement): Promise<StatementResult> {
+    const { owner } = borrower;
+    return new Promise((resolve, reject: (error: unknown) => void) => {
+      const run = (): void => {
+        if (!owner.isAlive) return;
+        let settle: () => void;
+        try {
+          settle = resolve.bind(null, this.#execute(borrower, statement));
+        } catch (error) {
+          settle = () => reject(error);
+        }
+        if (this.isHeldBy(borrower)) owner.call(settle);
+        else this.#deliver(owner, settle);
+      };
+      if (this.isHeldBy(borrower)) run();
+      else this.#enqueue({ borrower, run });
+    });
+  }
+
+  /** Rolls back the open transaction if it belongs to this connection or process. */
+  rollBack(source: Borrower | SimulatedProcess): void {
+    const holder = this.#holder;
+    if (holder === undefined || (holder !== source && holder.owner !== source)) return;
+    if (!this.#isHandleClosed() && this.backend.isInTransaction) this.backend.execute({ text: 'ROLLBACK' });
+    this.#free();
+  }
+
+  /** Passes the backend's notifications on a channel to a process. */
+  subscribe(owner: SimulatedProcess, channel: string, onMessage: (payload: string) => void): Cancel {
+    const listener = (name: string, payload: string): void => {
+      if (!owner.isAlive) this.#listeners.delete(listener);
+      else if (name === channel) this.#deliver(owner, () => this.#listeners.has(listener) && onMessage(payload));
+    };
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  listenerOf(owner: SimulatedProcess): Listen {
+    return async (channel, onMessage) => {
+      this.#channels.add(channel);
+      await this.send({ owner }, { text: `LISTEN "${channel}"` });
+      const stop = this.subscribe(owner, channel, onMessage);
+      return async () => stop();
+    };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#free();
+    if (this.backend.isInTransaction) this.backend.execute({ text: 'ROLLBACK' });
+    for (const channel of this.#channels) this.backend.execute({ text: `UNLISTEN "${channel}"` });
+  }
+
+  #deliver(owner: SimulatedProcess, callback: () => void): void {
+    const { timeline, network } = this.#world;
+    const delayMs = Math.max(Math.ceil(this.#random() * network.disturbances.maxDelayMs), 1);
+    timeline.clock.after(delayMs, () => owner.call(callback));
+  }
+
+  #execute(borrower: Borrower, statement: Statement): StatementResult {
+    if (this.#isClosed || this.#isHandleClosed())
+      throw new ClosedError('the database, which serves one test app at a time,');
+    this.#world.history.addMessage(borrower.owner.id, statement.text);
+    this.#lastStatement = statement.text;
+    this.#idleMs = 0;
+    try {
+      // The test's clock has no offset.
+      return this.#world.test.enter(() => {
+        if (this.#holder === undefined) this.#extendLeases();
+        return this.backend.execute(statement);
+      });
+    } finally {
+      if (this.backend.isInTransaction) this.#holder = borrower;
+      else this.#free();
+    }
+  }
+
+  /** Adds skipped time to all leases, because their renewals were paused while the database's clock moved. */
+  #extendLeases(): void {
+    const { clock, protocolClock } = this.#world.timeline;
+    const ms = Math.round(clock.now() - protocolClock.now()) - this.#creditedMs;
+    if (ms <= 0) return;
+    this.#creditedMs += ms;
+    const { store, streams, jobs, transactions } = tablesOf();
+    for (const change of [
+      `${store}_sessions SET ends_at = ends_at + ${ms}`,
+      `${streams}_sessions SET ends_at = ends_at + ${ms}`,
+      `${jobs}_jobs SET moment = moment + ${ms} WHERE stage = ${RUNNING}`,
+      `${transactions} SET due = due + ${ms} WHERE owner IS NOT NULL AND due > 0`,
+    ])
+      this.backend.execute({ text: `UPDATE ${qualifierIn(this.backend.dialect, this.schema)}${change};` });
+  }
+
+  #enqueue(waiter: Waiter): void {
+    if (this.#waiters.push(waiter) === 1) this.#scheduleTurn(0, false);
+  }
+
+  #free(): void {
+    this.#holder = undefined;
+    this.#scheduleTurn(0, false);
+  }
+
+  #scheduleTurn(ms: number, isPaused: boolean): void {
+    const { timeline } = this.#world;
+    this.#cancelTurn?.();
+    timeline.isProtocolPaused = isPaused;
+    if (this.#waiters.length > 0) this.#cancelTurn = timeline.clock.after(ms, () => this.#takeTurn());
+  }
+
+  #takeTurn(): void {
+    if (this.#holder !== undefined) return this.#waitFor(this.#holder.owner);
+    const waiter = this.#waiters.shift()!;
+    const { owner } = waiter.borrower;
+    if (owner.isFrozen) owner.call(() => this.#enqueue(waiter));
+    else waiter.run();
+    this.#scheduleTurn(0, false);
+  }
+
+  #waitFor(owner: SimulatedProcess): void {
+    const world = this.#world;
+    if (world.timeline.isProtocolPaused) return this.#scheduleTurn(RUN_MS, false);
+    this.#scheduleTurn(PAUSE_MS, true);
+    if (owner.isFrozen || (this.#idleMs += RUN_MS + PAUSE_MS) < MAX_IDLE_MS) return;
+    const problem = `a transaction of ${owner.id} has blocked the only session of the test database for ${MAX_IDLE_MS / 1000} s, after "${this.#lastStatement.slice(0, 80)}"`;
+    const remedy =
+      'end each transaction, and inside one use only its own connection: not the pool, and no call of the app without the option query';
+    world.fail(owner.id, new QuorateError('not-supported', `${problem}; ${remedy}`));
+    this.rollBack(owner);
+  }
+}

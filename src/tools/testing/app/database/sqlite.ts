@@ -1,0 +1,143 @@
+import { evictOldest } from '../../../../base/collections/evict.js';
+import type { Cancel } from '../../../../base/core/clock.js';
+import { systemClock } from '../../../../base/core/system.js';
+import { transactionControlOf } from '../../../../io/sql/transaction-state.js';
+import { selectText, type Backend, type Statement, type StatementResult } from './backend.js';
+import type { TestSqliteHandle } from './types.js';
+
+/** A prepared statement of any of the three drivers. */
+interface Prepared {
+  all(...values: unknown[]): unknown[];
+  run(...values: unknown[]): { readonly changes: number | bigint };
+  columns(): StatementResult['fields'];
+  raw?(isOn: boolean): unknown;
+  setReturnArrays?(isOn: boolean): unknown;
+}
+
+/** A change of one of these tables is notified on a channel with the table's name. */
+const ENGINE_TABLE = /\bquorate_\w+/;
+const MAX_PREPARED = 500;
+/** The simulated time is in a table, because libsql cannot replace SQLite's functions. */
+const NOW = '(SELECT now FROM quorate_test_clock)';
+const TIME_OR_QUOTED =
+  /\b((?:date|time|datetime|julianday|unixepoch)\s*\(|strftime\s*\(\s*'[^']*'\s*,)\s*(?:'now'|(?=\))|('subsec(?:ond)?'))|\bCURRENT_(TIMESTAMP|DATE|TIME)\b|'[^']*'|"[^"]*"/gi;
+
+const withSimulatedTime = (text: string): string =>
+  text.replace(TIME_OR_QUOTED, (match, call?: string, modifier?: string, unit?: string) => {
+    if (unit !== undefined) return `${unit.replace(/timestamp/i, 'datetime')}(${NOW})`;
+    return call === undefined ? match : call + NOW + (modifier === undefined ? '' : `, ${modifier}`);
+  });
+
+const quoted = (name: string, mark = '"'): string => mark + name.replaceAll(mark, mark + mark) + mark;
+
+const TABLES = `SELECT name, CAST(wr AS text) AS wr FROM pragma_table_list WHERE schema = 'main' AND type IN ('table', 'virtual')
+  AND (name NOT GLOB 'sqlite_*' OR name = 'sqlite_sequence') ORDER BY name = 'sqlite_sequence'`;
+const SCHEMA = `SELECT type, name, sql FROM sqlite_master WHERE name NOT GLOB 'sqlite_*'
+  AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow') ORDER BY rowid`;
+const DEFAULTS = `SELECT t.name AS owner, c.name, dflt_value FROM (${TABLES}) t, pragma_table_info(t.name) c
+  WHERE wr = '0' AND dflt_value IS NOT NULL`;
+
+/** Runs statements on a SQLite handle. */
+export class SqliteBackend implements Backend {
+  readonly dialect = 'sqlite';
+  readonly driver: TestSqliteHandle;
+  onNotification?: (channel: string, payload: string) => void;
+  readonly #prepared = new Map<string, readonly [Prepared, StatementResult['fields']]>();
+  #isSimulated = false;
+  #storedTime: number | undefined;
+
+  constructor(handle: TestSqliteHandle) {
+    this.driver = handle;
+  }
+
+  get isInTransaction(): boolean {
+    return (this.driver.inTransaction ?? this.driver.isTransaction) === true;
+  }
+
+  execute(statement: Statement): StatementResult {
+    const { text, values = [] } = statement;
+    const command = /\w+/.exec(text)?.[0].toUpperCase() ?? '';
+    const isDdl = /^(CREATE|ALTER|DROP)$/.test(command);
+    if (command !== 'SELECT' || /now|time|date|julianday|unixepoch/i.test(text)) this.#storeTime();
+    if (isDdl) this.#prepared.clear();
+    if (command === 'ROLLBACK') this.#storedTime = undefined;
+    if (isDdl || transactionControlOf(text) !== undefined) {
+      this.driver.exec(text);
+      return { command, rowCount: null, rows: [], fields: [] };
+    }
+    const key = `${statement.rowMode} ${text}`;
+    const [prepared, fields] = this.#prepared.get(key) ?? this.#prepare(statement);
+    this.#prepared.delete(key); // libsql cannot reuse a statement that has failed
+    const list = values.map((value) => (typeof value === 'boolean' ? Number(value) : value));
+    const parameters = prepared.raw ? [list] : list; // libsql takes a single null or Buffer for named parameters
+    const rows = fields.length > 0 ? prepared.all(...parameters) : [];
+    const rowCount = fields.length > 0 ? rows.length : Number(prepared.run(...parameters).changes);
+    if (this.#isSimulated) evictOldest(this.#prepared.set(key, [prepared, fields]), MAX_PREPARED);
+    const channel = /^(INSERT|UPDATE|DELETE)$/.test(command) && rowCount > 0 ? ENGINE_TABLE.exec(text)?.[0] : undefined;
+    if (channel !== undefined) this.onNotification?.(channel, '');
+    return { command, rowCount, rows, fields };
+  }
+
+  snapshot(): () => void {
+    const schema = selectText(this, SCHEMA);
+    const inserts = selectText(this, TABLES).flatMap(([name, withoutRowId]) => this.#save(name!, withoutRowId === '0'));
+    const creates = (isTrigger: boolean): string[] =>
+      schema.filter(([type]) => (type === 'trigger') === isTrigger).map(([, , text]) => text!);
+    return () => {
+      const drops = selectText(this, SCHEMA).map(([type, name]) => `DROP ${type} IF EXISTS ${quoted(name!)}`);
+      const [foreignKeys] = selectText(this, 'PRAGMA foreign_keys').flat();
+      const rebuild = ['BEGIN', ...drops, ...creates(false), ...inserts, ...creates(true), 'COMMIT'];
+      this.driver.exec(['PRAGMA foreign_keys = 0', ...rebuild, `PRAGMA foreign_keys = ${foreignKeys}`].join('\n;'));
+    };
+  }
+
+  simulate(): Cancel {
+    // A column's default cannot read a table, so a trigger replaces the real time that it has stored.
+    const defaults = selectText(this, DEFAULTS).filter(([, , value]) => withSimulatedTime(value!) !== value);
+    this.driver.exec('CREATE TEMP TABLE quorate_test_clock AS SELECT NULL AS now');
+    for (const [at, [table, column, value]] of defaults.entries())
+      this.driver.exec(`CREATE TEMP TRIGGER quorate_test_${at} AFTER INSERT ON ${quoted(table!)} BEGIN
+        UPDATE ${quoted(table!)} SET ${quoted(column!)} = ${withSimulatedTime(value!)}
+        WHERE rowid = NEW.rowid AND ${quoted(column!)} = (${value}); END`);
+    this.#isSimulated = true;
+    this.#storeTime();
+    return () => {
+      this.#isSimulated = false;
+      this.#storedTime = undefined;
+      this.#prepared.clear();
+      for (const at of defaults.keys()) this.driver.exec(`DROP TRIGGER IF EXISTS quorate_test_${at}`);
+      this.driver.exec('DROP TABLE quorate_test_clock');
+    };
+  }
+
+  #storeTime(): void {
+    const now = systemClock.wall();
+    if (!this.#isSimulated || now === this.#storedTime) return;
+    this.#storedTime = now;
+    this.driver.exec(`UPDATE quorate_test_clock SET now = '${new Date(now).toISOString()}'`);
+  }
+
+  #prepare({ text, rowMode }: Statement): [Prepared, StatementResult['fields']] {
+    const prepared = this.driver.prepare(this.#isSimulated ? withSimulatedTime(text) : text) as Prepared & {
+      readonly reader?: boolean;
+    };
+    const fields = prepared.reader === false ? [] : prepared.columns();
+    if (rowMode === 'array' && fields.length > 0) {
+      prepared.raw?.(true);
+      prepared.setReturnArrays?.(true);
+    }
+    return [prepared, fields];
+  }
+
+  /** Returns the statements that refill a table. */
+  #save(name: string, hasRowId: boolean): string[] {
+    const declared = selectText(this, `SELECT name FROM pragma_table_info(${quoted(name, "'")})`).flat();
+    const columns = [...(hasRowId ? ['rowid'] : []), ...declared.map((column) => quoted(column))];
+    const table = quoted(name);
+    const rows = selectText(this, `SELECT ${columns.map((column) => `quote(${column})`).join()} FROM ${table}`);
+    return [
+      `DELETE FROM ${table}`,
+      ...rows.map((row) => `INSERT INTO ${table} (${columns.join()}) VALUES (${row.join()})`),
+    ];
+  }
+}

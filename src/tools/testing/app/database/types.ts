@@ -1,0 +1,74 @@
+import type { Database } from '../../../../io/sql/database.js';
+import type { AnyState } from '../../../../replication/state/define.js';
+import type { App } from '../../../../services/app/app.js';
+import type { TestApp, TestAppOptions, TestHost, TestProgram } from '../test-app.js';
+
+/** A `PGlite` from `@electric-sql/pglite`. */
+export interface PgliteHandle {
+  /** Resolves once the database has started. */
+  readonly waitReady: Promise<void>;
+  /** Whether the database is closed. */
+  readonly closed: boolean;
+  /** Whether a transaction is open. */
+  isInTransaction(): boolean;
+  /** Runs messages of the wire protocol. */
+  execProtocolRawStream(
+    message: Uint8Array,
+    options: { syncToFs: boolean; onRawData: (bytes: Uint8Array) => void },
+  ): Promise<void>;
+}
+
+/** A database from `libsql`, `better-sqlite3`, or `node:sqlite` since Node.js 22.16. */
+export interface TestSqliteHandle {
+  /** Whether a transaction is open. */
+  readonly inTransaction?: boolean;
+  /** The same in `node:sqlite`. */
+  readonly isTransaction?: boolean;
+  /** Prepares a statement. */
+  prepare(text: string): unknown;
+  /** Runs statements. */
+  exec(text: string): unknown;
+}
+
+/** A process or client of a test app that has a database. */
+export interface DatabaseTestHost extends TestHost {
+  /* eslint-disable @typescript-eslint/ban-ts-comment -- only a doc comment reaches the declaration file */
+  /**
+   * The process's connections to the database, for an ORM. It has `query`, `connect` and `end` of a `pg` pool, also on
+   * SQLite. Cursors, COPY and notifications are not supported.
+   *
+   * @ts-ignore without `@types/pg`, the type is `any` */
+  readonly pool: import('pg').Pool; // eslint-disable-line @typescript-eslint/consistent-type-imports -- pg is optional
+  /* eslint-enable @typescript-eslint/ban-ts-comment */
+}
+
+/** What one simulated process runs on a database. */
+export interface DatabaseTestProgram<Result = unknown> extends Pick<TestProgram, 'sagas'> {
+  /** As `start` of {@link TestProgram}. */
+  readonly start: (app: App & { readonly database: Database }, host: DatabaseTestHost) => Result | PromiseLike<Result>;
+}
+
+/** Options of {@link openTestApp} with a database. */
+export interface DatabaseTestAppOptions<Result = unknown> extends Omit<TestAppOptions, 'state' | 'program'> {
+  /**
+   * A migrated in-process database, which stays open. PGlite also needs the package `pg`. Closing the test app restores
+   * the rows and sequences that it found, so add the rows of one test after opening it.
+   */
+  readonly database: PgliteHandle | TestSqliteHandle;
+  /** Creates the program each time a process starts. @defaultValue `main`, with the option `sagas` */
+  readonly program?: (host: DatabaseTestHost) => DatabaseTestProgram<Result>;
+}
+
+/**
+ * A {@link TestApp} on a database. `isolate` also cuts a process off from the database, while `partition` affects only
+ * the hosts' transports. `leader` rejects with code `not-supported`.
+ */
+export interface DatabaseTestApp<Result = unknown> extends TestApp<AnyState, Result> {
+  /** Opens an app on the database. It never crashes, runs no sagas, and closes with the test. */
+  client(): App & { readonly database: Database } & DatabaseTestHost;
+  /** As `runOn` of {@link TestApp}. */
+  runOn<Value>(
+    id: TestHost['id'],
+    work: (app: App & { readonly database: Database }, started: Result) => Value | PromiseLike<Value>,
+  ): Promise<Value>;
+}
