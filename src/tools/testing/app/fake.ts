@@ -24,12 +24,6 @@ interface FakeMethod {
  * The fake runs as if on another machine: no fault interrupts its timers or the callbacks that it calls. Calls from the
  * test itself, and methods that return no promise, get no faults.
  *
- * @example
- * ```ts
- * const charges = new Set<string>();
- * const bank = fake('bank', { charge: async (key: string) => void charges.add(key) });
- * ```
- *
  * @param name - names the fault points, as in `after bank.charge`
  * @param service - a function, or an object with methods, which may be nested (`stripe.refunds.create`) or belong to a
  *   returned handle (`storage.bucket(name).upload`)

@@ -242,7 +242,8 @@ export class SimulatedMember implements Member {
   /** Waits until the program has started and the app answers, or until a fault ends the process. */
   async #ready(): Promise<void> {
     const { started } = this.#running;
-    const outcome = Promise.race([started.promise, this.#interrupted.promise]).then(() => true);
+    const { promise: outcome, resolve } = deferred<true>();
+    for (const { promise } of [started, this.#interrupted]) void promise.then(() => resolve(true));
     if (await waitAtMost({ clock: this.#world.timeline.clock, timeoutMs: START_TIMEOUT_MS }, outcome)) {
       if (!this.isRunning) return;
       const incarnation = this.#running;
