@@ -3,7 +3,7 @@ import type { Tables } from '../table.js';
 
 export default {
   'quorate/app/testing': {
-    plain: ``,
+    plain: `fake`,
     rows: {
       exploreFaults: { waits: { call: 'it stops only between runs: see explore.test.ts' } },
       openTestApp: {

@@ -94,7 +94,7 @@ const nameOf = (fault: PointFault, { label, pass }: Visit): string => `${fault} 
 export async function exploreFaults(
   scenario: () => unknown,
   options: ExploreFaultsOptions = {},
-): Promise<Required<FaultCoverage>> {
+): Promise<FaultCoverage> {
   checkFunction('scenario', scenario);
   const { replay } = checkOptionKeys('exploreFaults', checkOptions('options', options), 'maxRuns replay signal');
   checkNumber('maxRuns', options.maxRuns ?? BASE_RUNS, { min: 1 });
@@ -125,7 +125,7 @@ export async function exploreFaults(
   return coverageOf(points, tried, faults.length);
 }
 
-function coverageOf(points: readonly Visit[], tried: ReadonlySet<string>, runs: number): Required<FaultCoverage> {
+function coverageOf(points: readonly Visit[], tried: ReadonlySet<string>, runs: number): FaultCoverage {
   const list = points.map((point) => {
     const faults = faultsAt(point).filter((fault) => tried.has(nameOf(fault, point)));
     return { point: point.label, faults, isCovered: faults.length === faultsAt(point).length };

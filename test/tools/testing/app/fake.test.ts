@@ -12,7 +12,7 @@ async function runJob(handler: () => unknown) {
 }
 
 const pointsOf = async (handler: () => unknown) =>
-  (await exploreFaults(() => runJob(handler), { maxRuns: 1 })).list.map(({ point }) => point.slice(AT.length + 2));
+  (await exploreFaults(() => runJob(handler), { maxRuns: 1 })).list!.map(({ point }) => point.slice(AT.length + 2));
 
 it.each([
   ['crash', 'before', ['call', 'call', 'effect', 'ok']],
@@ -54,7 +54,7 @@ it('a failure names the call of the fake', async () => {
 
 it('the result lists the faults of each point', async () => {
   const send = fake('send', () => Promise.resolve());
-  expect((await exploreFaults(() => runJob(() => send()))).list.slice(1, 3)).toEqual([
+  expect((await exploreFaults(() => runJob(() => send()))).list!.slice(1, 3)).toEqual([
     { point: `${AT}: before send`, faults: ['crash', 'freeze', 'rejection'], isCovered: true },
     { point: `${AT}: after send`, faults: ['crash', 'freeze', 'lost response'], isCovered: true },
   ]);

@@ -18,7 +18,7 @@ it('each write of a handler is a fault point once, and reads are none', async ()
     );
     await world.withFaults(() => world.client().jobs.queue('q').add(1));
   }
-  const { list } = await exploreFaults(scenario, { maxRuns: 1 });
+  const { list = [] } = await exploreFaults(scenario, { maxRuns: 1 });
   expect(list.flatMap(({ point }) => /after .*|\S+ committed/.exec(point)?.[0] ?? [])).toEqual([
     'after job.checkpoint',
     'store.put committed',

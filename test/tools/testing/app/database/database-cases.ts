@@ -46,7 +46,7 @@ export function faultCases(database: Handle): void {
   });
 
   it('passes a job that is added in the transaction', async () => {
-    const { list } = await exploreFaults(() => order(true), { maxRuns: 4 });
+    const { list = [] } = await exploreFaults(() => order(true), { maxRuns: 4 });
     const calls = list.flatMap(({ point }) => /(?:before|after) .*/.exec(point) ?? []);
     expect(calls).toEqual(['before BEGIN', 'before INSERT orders', 'before COMMIT', 'after COMMIT']);
   });
