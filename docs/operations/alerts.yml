@@ -177,6 +177,15 @@ groups:
           summary: A job in the queue {{ $labels.queue }} of {{ $labels.job }} has waited {{ $value | humanizeDuration }} for its key.
           description: quorate jobs check names the key, and quorate jobs list QUEUE --key KEY shows the job that holds it.
 
+      - alert: QuorateJobsFailing
+        expr: max by (job, queue) (max_over_time(quorate_jobs_failing[2m]) unless quorate_jobs_paused == 1) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Jobs in the queue {{ $labels.queue }} of {{ $labels.job }} keep failing.
+          description: quorate jobs check names a job and its error.
+
       - alert: QuorateJobsStarved
         expr: max by (job, queue) (max_over_time(quorate_jobs_starved_seconds[2m]) unless quorate_jobs_paused == 1) > 1800
         for: 5m

@@ -356,6 +356,18 @@ export interface JobEngine {
     options?: CallOptions,
   ): Promise<JobPage<StoredJob>>;
   /**
+   * Like {@link list} for unfinished jobs, but in the order of an index, so that the cost does not grow with the queue.
+   * A job whose due time changes may move between pages. `delayed` jobs are the waiting jobs that are not due yet, the
+   * soonest of each priority first.
+   *
+   * @internal
+   */
+  browse?(
+    queue: string,
+    page: { readonly state: 'waiting' | 'delayed' | 'running'; readonly after: string | null; readonly limit: number },
+    options?: CallOptions,
+  ): Promise<JobPage<StoredJob>>;
+  /**
    * Lists up to `limit` of the unstarted jobs of a key, in the order in which they will start. `started` counts the
    * other unfinished jobs of the key, which run or wait for a retry. The cost must not grow with the backlog.
    */

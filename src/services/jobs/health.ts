@@ -1,6 +1,7 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import { countInBatches } from '../engine-client/operate.js';
-import { MAX_BATCH, type JobCounts, type JobEngine, type NewJob } from './engine.js';
+import { MAX_BATCH, type JobCounts, type JobEngine, type NewJob, type StoredJob } from './engine.js';
+import { failuresOf, judgeFailures } from './failing.js';
 import type { JobsLink } from './link.js';
 import type { QueueRules } from './rules.js';
 import { decode, outcomeOf, type JobInfo, type Meta } from './values.js';
@@ -26,7 +27,16 @@ export interface QueueHealth {
     readonly reason: 'debounce' | 'retry-later' | 'key';
     readonly waitMs: number;
   };
+  /**
+   * Present if attempts keep failing: an unfinished job has failed 10 times, or no job has succeeded for a minute while
+   * one has failed 5 times or several 20 times in all. It names the job that has failed most, with its last error. Only
+   * 100 each of the waiting, delayed and running jobs are examined.
+   */
+  readonly failing?: { readonly id: string; readonly attempts: number; readonly error: string };
 }
+
+/** How many jobs of each state are examined for failed attempts. */
+const FAILURE_SAMPLE_SIZE = 100;
 
 /**
  * What a job waits for: its `children`, its `delay`, the backoff before a `retry`, an earlier job of its `key`, a
@@ -48,13 +58,21 @@ export async function ifSupported<Answer>(answer: Promise<Answer> | undefined): 
 export async function healthOf(
   engine: JobEngine,
   queue: string,
-  { waiting, running, delayed, oldestMs, isPaused }: JobCounts,
+  counts: JobCounts,
   signal: AbortSignal,
   maxPages = 10,
 ): Promise<QueueHealth> {
+  const { waiting, running, delayed, oldestMs, isPaused } = counts;
   const stalls = waiting + running === 0 ? undefined : await ifSupported(engine.stalls?.(queue, { signal }));
   const idleMs = running === 0 ? oldestMs : 0;
-  if (stalls === undefined) return { oldestDueMs: oldestMs, unattendedMs: isPaused ? 0 : idleMs, blockedKey: null };
+  const failing = await findFailing(engine, queue, { counts, now: stalls?.now, signal });
+  if (stalls === undefined)
+    return {
+      oldestDueMs: oldestMs,
+      unattendedMs: isPaused ? 0 : idleMs,
+      blockedKey: null,
+      ...(failing && { failing }),
+    };
   const { now, firstLeaseEndsAt, isRateLimited, blocked } = stalls;
   const expiredMs = now - (firstLeaseEndsAt ?? now);
   const blockedKey = blocked && { key: blocked.key, waitMs: now - blocked.dueAt };
@@ -67,7 +85,31 @@ export async function healthOf(
   }
   const oldestDueMs = Math.max(oldestMs, expiredMs, blockedKey?.waitMs ?? 0);
   const starved = delayed > 0 && (await mostStarved(engine, queue, { now, maxPages, signal }));
-  return { oldestDueMs, unattendedMs, blockedKey, ...(starved && { starved }) };
+  return { oldestDueMs, unattendedMs, blockedKey, ...(starved && { starved }), ...(failing && { failing }) };
+}
+
+/** Samples the unfinished jobs for failures. Without the engine's time, only a job's own attempts count. */
+async function findFailing(
+  engine: JobEngine,
+  queue: string,
+  {
+    counts,
+    now = 0,
+    signal,
+  }: { readonly counts: JobCounts; readonly now: number | undefined; readonly signal: AbortSignal },
+): Promise<QueueHealth['failing']> {
+  const failed = new Map<string, StoredJob>();
+  for (const state of ['waiting', 'delayed', 'running'] as const) {
+    if (counts[state] === 0) continue;
+    const page = { after: null, limit: FAILURE_SAMPLE_SIZE };
+    const sample = await (state === 'delayed'
+      ? ifSupported(engine.browse?.(queue, { ...page, state }, { signal }))
+      : engine.list(queue, { ...page, state }, { signal }));
+    for (const job of sample?.jobs ?? []) if (failuresOf(job) > 0) failed.set(job.id, job);
+  }
+  if (failed.size === 0) return undefined;
+  const [newest] = (await engine.list(queue, { state: 'done', after: null, limit: 1 }, { signal })).jobs;
+  return judgeFailures([...failed.values()], newest?.finishedAt ?? -Infinity, now);
 }
 
 /**
@@ -112,6 +154,13 @@ async function mostStarved(
   return worst;
 }
 
+/** Why a waiting job is not due; `undefined` if it is. */
+export function whyNotDue({ runAt, attempts }: JobInfo, now: number): WaitReason | undefined {
+  if (runAt === null) return 'children';
+  if (runAt <= now) return undefined;
+  return attempts > 0 ? 'retry' : 'delay';
+}
+
 /** Implements `Queue.whyWaiting`, without retries. */
 export async function waitReasonsOf(
   { engine, clock }: JobsLink,
@@ -139,8 +188,8 @@ export async function waitReasonsOf(
   };
   return jobs.map((job) => {
     if (job.state !== 'waiting') return null;
-    if (job.runAt === null) return 'children';
-    if (job.runAt > now) return job.attempts > 0 ? 'retry' : 'delay';
+    const notDue = whyNotDue(job, now);
+    if (notDue !== undefined) return notDue;
     if (isBehind(job)) return 'key';
     if (isPaused) return 'paused';
     return isRateLimited === true ? 'rate' : 'worker';

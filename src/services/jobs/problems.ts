@@ -33,11 +33,11 @@ export interface QueueCounts extends JobCounts, Partial<QueueHealth> {
 }
 
 /** {@link QueueCounts} with all its fields. */
-export type QueueReport = Required<Omit<QueueCounts, 'starved'>> & QueueHealth;
+export type QueueReport = Required<Omit<QueueCounts, 'starved' | 'failing'>> & QueueHealth;
 
 /** A reason why the work of a queue does not advance. */
 export interface QueueProblem {
-  readonly reason: 'no-worker' | 'blocked-key' | 'starved' | 'overdue-schedule' | 'backlog';
+  readonly reason: 'failing' | 'no-worker' | 'blocked-key' | 'starved' | 'overdue-schedule' | 'backlog';
   /** The problem and its remedy. */
   readonly message: string;
 }
@@ -75,8 +75,19 @@ export function problemsOf(report: QueueReport): QueueProblem[] {
   return [...problems, { reason: 'overdue-schedule', message: `${symptom}; ${remedy}` }];
 }
 
-function problemsOfJobs({ name, unattendedMs, blockedKey, starved, oldestDueMs }: QueueReport): QueueProblem[] {
+function problemsOfJobs({
+  name,
+  failing,
+  unattendedMs,
+  blockedKey,
+  starved,
+  oldestDueMs,
+}: QueueReport): QueueProblem[] {
   const problems: QueueProblem[] = [];
+  if (failing !== undefined) {
+    const symptom = `jobs of ${name} keep failing; attempt ${failing.attempts} of ${failing.id} failed`;
+    problems.push({ reason: 'failing', message: `${symptom} with: ${failing.error}` });
+  }
   if (unattendedMs > MAX_UNATTENDED_MS) {
     const symptom = `no worker has taken the due jobs of ${name} for ${durationText(unattendedMs)}`;
     problems.push({ reason: 'no-worker', message: `${symptom}; start one` });

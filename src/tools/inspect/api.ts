@@ -18,6 +18,7 @@ import { failureOf, type NamedPart } from './parts.js';
 import type { PartCommand } from './part.js';
 import type { PeerAnswer, PeerRequest, Peers } from './peers.js';
 import { toJson, type Json } from './to-json.js';
+import { ViewReader } from './views/view.js';
 
 /** The dependencies of the {@link Api}. */
 export interface ApiDependencies {
@@ -28,6 +29,11 @@ export interface ApiDependencies {
   readonly clock: Clock;
   /** The client for other members; `null` if there is no transport. */
   peers(): Peers | null;
+}
+
+/** A request over HTTP, or from another member. Members do not forward the query. */
+interface ApiRequest extends PeerRequest {
+  readonly query?: URLSearchParams;
 }
 
 interface JsonResponse {
@@ -58,9 +64,11 @@ const statusByOutcome = { done: 200, failed: 409, unknown: 504 } as const satisf
 /** Routes API requests from scripts, the status page and other members. */
 export class Api {
   readonly #deps: ApiDependencies;
+  readonly #views: ViewReader;
 
   constructor(deps: ApiDependencies) {
     this.#deps = deps;
+    this.#views = new ViewReader(deps.clock);
   }
 
   /**
@@ -68,7 +76,7 @@ export class Api {
    *
    * @param isFromPeer - whether another member forwarded the request
    */
-  async answer(request: PeerRequest, isFromPeer = false): Promise<PeerAnswer> {
+  async answer(request: ApiRequest, isFromPeer = false): Promise<PeerAnswer> {
     try {
       const { status, json } = await this.#route(request, isFromPeer);
       return { status, body: JSON.stringify(json) };
@@ -78,7 +86,8 @@ export class Api {
     }
   }
 
-  async #route(request: PeerRequest, isFromPeer: boolean): Promise<JsonResponse> {
+  async #route(apiRequest: ApiRequest, isFromPeer: boolean): Promise<JsonResponse> {
+    const { query, ...request } = apiRequest;
     const { method, path, authorization } = request;
     const user = await this.authorize(authorization);
     const [first, second, third, ...rest] = path.slice(1).split('/').map(decode);
@@ -91,7 +100,12 @@ export class Api {
     if (path === '/overview') return ok(await this.#overview(authorization));
     if (path === '/status') {
       const events = isFromPeer && { events: this.#deps.events.after(0).slice(-SHARED_EVENTS) };
-      return ok({ ...(await this.#status()), ...events });
+      const listed = [...this.#deps.parts.values()].filter(({ part }) => part?.isUnlisted?.() !== true);
+      return ok({ ...(await this.#status(listed)), ...events });
+    }
+    if (first === 'views' && third !== undefined && rest.length === 0 && query !== undefined) {
+      const { views = {} } = this.#part(second!).require();
+      return ok(await this.#views.read(views, third, { query, hasToken: user !== null }));
     }
     if (first === 'status' && third === undefined) return ok(await this.#statusOf(this.#part(second!)));
     throw new QuorateError('not-found', `there is nothing at ${path}; see /cluster, /status, /events and /metrics`);

@@ -3,6 +3,8 @@ import { pickOptions } from '../../base/core/options.js';
 import type { App } from '../../services/app/app.js';
 import { partsOf, type AppParts } from '../../services/app/create-app.js';
 import type { CoordinationStore } from '../../services/coordination/store.js';
+import { TransactionOperator } from '../../services/transaction/coordinator/operator.js';
+import type { TransactionStore } from '../../services/transaction/store/store.js';
 import { appMetrics } from '../metrics/collectors/app.js';
 import { Metrics } from '../metrics/metrics.js';
 import { coordinationPart } from './kinds/coordination.js';
@@ -36,18 +38,25 @@ export function expandApps(inspected: Inspected): PartsOrEngines {
   return Object.fromEntries(entries) as PartsOrEngines;
 }
 
-function inspectablePartsOf({
-  engine: { member, store, jobs, streams },
-  coordinator,
-  limiters,
-}: AppParts): PartsOrEngines {
+function inspectablePartsOf(app: AppParts): PartsOrEngines {
+  const { engine, coordinator, limiters } = app;
+  const { member, store, jobs, streams, transactions } = engine;
   return {
     ...(member && { member: store as CoordinationStore & Part }), // the store's status includes the member's status and the store's size
     jobs,
     streams,
-    ...(coordinator && { sagas: coordinator }),
+    ...(transactions && { sagas: coordinator ?? storedSagas(app, transactions) }),
     store: coordinationPart(store),
     limits: { status: () => Array.from(limiters.values(), ({ name, limiter }) => ({ name, ...limiter.status() })) },
+  };
+}
+
+/** Shows the sagas in an app's store without starting a coordinator. */
+function storedSagas(app: AppParts, store: TransactionStore): Part & { readonly operator: TransactionOperator } {
+  return {
+    operator: new TransactionOperator(store),
+    status: () => app.coordinator?.status() ?? {},
+    isUnlisted: () => app.coordinator === undefined,
   };
 }
 

@@ -118,7 +118,8 @@ export class Handler {
     try {
       const isRead = method === 'GET' || method === 'HEAD';
       const body = isRead ? '' : await readCommandBody(request);
-      const apiRequest = { method: isRead ? 'GET' : method, path, authorization, body };
+      const query = new URL(request.url).searchParams;
+      const apiRequest = { method: isRead ? 'GET' : method, path, query, authorization, body };
       const { status, body: json } = await this.#deps.api.answer(apiRequest);
       return respond(status, JSON_TYPE, json, status === 401 ? { 'www-authenticate': 'Bearer' } : {});
     } catch (error) {

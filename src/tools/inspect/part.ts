@@ -23,6 +23,8 @@ export interface Part {
   readonly events?: (listener: (event: PartEvent) => void) => () => void;
   /** Extra checks for the health probes. @defaultValue the built-in checks for this kind of part */
   readonly checks?: PartChecks;
+  /** Whether `/status` omits the part, because this process does not run it. The page still shows it. @internal */
+  readonly isUnlisted?: () => boolean;
 }
 
 /** A summary of health, in one sentence. */

@@ -21,6 +21,8 @@ import { consumerKind, isStreams, shardsKind, streamsPart } from './kinds/stream
 import { supervisorKind } from './kinds/supervisor.js';
 import { commitKind, transactionsKind } from './kinds/transactions.js';
 import type { Part } from './part.js';
+import { jobViews } from './views/jobs.js';
+import { streamViews } from './views/streams.js';
 
 /**
  * The parts to show, by the names used on the page and in URLs. Pass a promise for a part that is still opening. The
@@ -32,7 +34,7 @@ export type Parts = Readonly<Record<string, Part | Promise<Part>>>;
 export type PartsOrEngines = Readonly<Record<string, Part | Jobs | Streams | Promise<Part | Jobs | Streams>>>;
 
 /** A {@link Part} extended with the built-in support for its kind. */
-export interface ExtendedPart extends Part, Pick<PartExtensions, 'details'> {
+export interface ExtendedPart extends Part, Pick<PartExtensions, 'details' | 'views'> {
   readonly kind: string;
   readonly commands: NonNullable<Part['commands']>;
   readonly checks: NonNullable<Part['checks']>;
@@ -55,8 +57,8 @@ const kinds: readonly Kind[] = [
  * @throws InvalidOptionError
  */
 function extendPart(name: string, part: Part | Jobs | Streams, clock: Clock): ExtendedPart {
-  if (isJobs(part)) return withExtensions(jobsPart(part, clock), {});
-  if (isStreams(part)) return withExtensions(streamsPart(part, clock), {});
+  if (isJobs(part)) return withExtensions(jobsPart(part, clock), { views: jobViews(part, clock) });
+  if (isStreams(part)) return withExtensions(streamsPart(part, clock), { views: streamViews(part) });
   if (!hasMethods<Part>(part, 'status')) {
     if (hasMethods<CoordinationStore>(part, 'list', 'openSession')) return withExtensions(coordinationPart(part), {});
     throw new InvalidOptionError(`parts.${name}`, part, 'an object with status(), or a promise of one');
@@ -85,6 +87,8 @@ function withExtensions(part: Part, extensions: Partial<ExtendedPart>): Extended
     ...(events && { events }),
     ...(verdict && { verdict }),
     ...(details && { details }),
+    ...(extensions.views && { views: extensions.views }),
+    ...(part.isUnlisted && { isUnlisted: part.isUnlisted }),
     status,
   };
 }

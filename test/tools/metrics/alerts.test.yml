@@ -217,6 +217,7 @@ tests:
       - { series: 'quorate_jobs_unattended_seconds{job="shop", instance="a", queue="mail"}', values: '0+60x60' }
       - { series: 'quorate_jobs_blocked_seconds{job="shop", instance="a", queue="mail"}', values: '0+60x60' }
       - { series: 'quorate_jobs_blocked_seconds{job="shop", instance="a", queue="images"}', values: '0+60x60' }
+      - { series: 'quorate_jobs_failing{job="shop", instance="a", queue="mail"}', values: '1x60' }
       - { series: 'quorate_jobs_starved_seconds{job="shop", instance="a", queue="mail"}', values: '0+60x60' }
       - { series: 'quorate_jobs_schedule_overdue_seconds{job="shop", instance="a", queue="mail"}', values: '0+60x60' }
       - { series: 'quorate_jobs_up{job="shop", instance="b"}', values: '1x19 0x40' }
@@ -253,6 +254,14 @@ tests:
             exp_annotations:
               summary: A job in the queue mail of shop has waited 12m 0s for its key.
               description: quorate jobs check names the key, and quorate jobs list QUEUE --key KEY shows the job that holds it.
+      - { alertname: QuorateJobsFailing, eval_time: 4m }
+      - alertname: QuorateJobsFailing
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { job: shop, queue: mail, severity: warning }
+            exp_annotations:
+              summary: Jobs in the queue mail of shop keep failing.
+              description: quorate jobs check names a job and its error.
       - { alertname: QuorateJobsStarved, eval_time: 35m }
       - alertname: QuorateJobsStarved
         eval_time: 36m

@@ -40,6 +40,14 @@ function waitsOf(history: TransactionHistory): Pick<TransactionRecord, 'waits'> 
   return waits.length > 0 ? { waits } : {};
 }
 
+/** Adds what a stored transaction waits for, and removes the coordinator's own records. */
+export function forOperators(found: TransactionHistory): TransactionHistory {
+  const hidden = [ABORT, BEGIN, CONTINUES, PAUSE, RETRY, RUN];
+  const steps = found.steps.filter(({ name }) => !hidden.some((mark) => name.startsWith(mark)));
+  const { input = found.input } = found.steps.some(({ name }) => name === RUN) ? new History(found).run : {};
+  return { ...found, ...waitsOf(found), input, steps };
+}
+
 /** Lists up to `limit` stuck transactions, and then the others among the `limit` oldest. */
 export async function listStuckFirst(operator: TransactionOperator, limit: number): Promise<TransactionRecord[]> {
   const records = [...(await operator.list({ stuck: true, limit })), ...(await operator.list({ limit }))];
@@ -61,6 +69,11 @@ export class TransactionOperator {
   constructor(store: TransactionStore, afterAbort?: (id: string) => unknown) {
     this.#afterAbort = afterAbort;
     this.#store = checkStore(store);
+  }
+
+  /** @internal */
+  get store(): TransactionStore {
+    return this.#store;
   }
 
   /**
@@ -91,11 +104,7 @@ export class TransactionOperator {
   /** Returns a transaction with the input and the step results of its current run, and what it waits for. */
   async get(id: string): Promise<TransactionHistory | null> {
     const found = await this.#store.get(id);
-    if (found === null) return null;
-    const hidden = [ABORT, BEGIN, CONTINUES, PAUSE, RETRY, RUN];
-    const steps = found.steps.filter(({ name }) => !hidden.some((mark) => name.startsWith(mark)));
-    const { input = found.input } = found.steps.some(({ name }) => name === RUN) ? new History(found).run : {};
-    return { ...found, ...waitsOf(found), input, steps };
+    return found && forOperators(found);
   }
 
   /**

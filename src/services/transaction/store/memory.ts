@@ -4,6 +4,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { checkClock } from '../../../base/core/system.js';
 import { checkName } from '../../../io/sql/table.js';
 import { SortedPages } from '../../../replication/state/collections/sorted-pages.js';
+import { byPosition, matchesFilter, takePage } from './browse.js';
 import {
   checkFreshHistory,
   TransactionCounter,
@@ -13,6 +14,8 @@ import {
   RESTARTED,
   statesBefore,
   type AwaitedRecords,
+  type BrowsePosition,
+  type BrowseQuery,
   type ClaimOptions,
   type FreshHistory,
   type ListOptions,
@@ -160,6 +163,14 @@ export class MemoryTransactionStore implements TransactionStore {
     const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
     const found = Array.from(this.#open.values()).filter(({ problem }) => !stuck || problem !== null);
     return found.slice(0, limit).map((entry) => this.#recordOf(entry)); // a Map keeps insertion order
+  }
+
+  /** Returns the positions of a page of transactions. @internal */
+  async browse(query: BrowseQuery): Promise<readonly BrowsePosition[]> {
+    const positions = [...this.#open.values(), ...this.#ended.values()]
+      .filter((entry) => matchesFilter(entry, query.filter))
+      .map(({ id, state, createdAt, dueAt }): BrowsePosition => [Math.floor(hasEnded(state) ? -dueAt : createdAt), id]);
+    return takePage(positions.sort(byPosition), query);
   }
 
   async clean(olderThanMs: number, limit = 1000): Promise<number> {

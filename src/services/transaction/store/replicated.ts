@@ -77,6 +77,7 @@ export function replicatedTransactions(calls: StateCalls): TransactionStore {
     woken: (waits) => withFallback(calls.woken?.(waits), () => wokenByReads(store, waits)),
     endedAmong: (ids) =>
       withFallback((calls as Pick<TransactionStore, 'endedAmong'>).endedAmong?.(ids), () => undefined),
+    browse: (query) => withFallback((calls as Pick<TransactionStore, 'browse'>).browse?.(query), () => undefined),
     overdueNames: (overdueMs) =>
       withFallback(calls.overdueNames?.(overdueMs), () => overdueNamesByCount(store, overdueMs)),
     count: () => calls.count(),

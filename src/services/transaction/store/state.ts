@@ -3,12 +3,15 @@ import { map } from '../../../replication/state/collections/map.js';
 import { orderedMap } from '../../../replication/state/collections/ordered-map.js';
 import { defineState, type CommandState, type QueryState } from '../../../replication/state/define.js';
 import { parseStoredName } from '../records.js';
+import { matchesFilter, selectsEnded, takePage } from './browse.js';
 import {
   TransactionCounter,
   hasEnded,
   RESTARTED,
   statesBefore,
   type AwaitedRecords,
+  type BrowsePosition,
+  type BrowseQuery,
   type FreshHistory,
   type NewTransaction,
   type StepRecord,
@@ -75,6 +78,8 @@ const untypedCommands = {
   },
 };
 const untypedQueries = {
+  /** Returns the positions of a page of transactions. */
+  browse: (state: Readable, query: BrowseQuery): BrowsePosition[] => takePage(positionsOf(state, query), query),
   /** Returns the ids of the given transactions that have ended. */
   endedAmong: ({ rows }: Readable, ids: readonly string[]): string[] =>
     ids.filter((id) => hasEnded(rows.get(id)?.state ?? 'open')),
@@ -225,6 +230,13 @@ function listIds({ rows }: Readable, stuck: boolean, limit: number): string[] {
     if (found.push(id) === limit) break;
   }
   return found;
+}
+
+function* positionsOf({ rows, ended }: Readable, { filter }: BrowseQuery): Iterable<BrowsePosition> {
+  for (const id of selectsEnded(filter) ? ended.values({ reverse: true }) : rows.keys()) {
+    const row = rows.get(id)!;
+    if (matchesFilter(row, filter)) yield [hasEnded(row.state) ? -Math.ceil(row.at) : Math.ceil(row.began), id];
+  }
 }
 
 function* dueIds({ rows, due, context }: Readable, names: readonly string[]): Iterable<string> {

@@ -132,6 +132,19 @@ export interface ListOptions {
 }
 
 /**
+ * A transaction's place in a list. The time is its creation or, once it has ended, its negated end, in whole
+ * milliseconds. So the oldest unfinished transaction comes first, and the one that ended last.
+ */
+export type BrowsePosition = readonly [time: number, id: string];
+
+/** A page of the transactions in one state, or of those that need attention. */
+export interface BrowseQuery {
+  readonly filter: TransactionState | 'stuck';
+  readonly after: BrowsePosition | null;
+  readonly limit: number;
+}
+
+/**
  * Durable storage for transactions. A process claims due transactions under a lease that it renews. If the process
  * dies, others claim them. All times are durations by the store's clock, so the clocks of processes may differ.
  *
@@ -196,6 +209,12 @@ export interface TransactionStore {
    * @internal
    */
   endedAmong?(ids: readonly string[]): Promise<readonly string[] | undefined>;
+  /**
+   * Returns the positions of a page of transactions, or `undefined` if the server is too old for that.
+   *
+   * @internal
+   */
+  browse?(query: BrowseQuery): Promise<readonly BrowsePosition[] | undefined>;
   /** Counts the transactions that have not ended, for each name. */
   count(): Promise<readonly TransactionCount[]>;
   /** Lists the transactions that have not ended, oldest first. */

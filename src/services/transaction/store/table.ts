@@ -6,6 +6,7 @@ import { changedRows, type Query, type Row } from '../../../io/sql/query.js';
 import { scopeToCall } from '../../../io/sql/pool-share.js';
 import { statement } from '../../../io/sql/statement.js';
 import { checkName, inAppSchema, SqlTable, tableOf } from '../../../io/sql/table.js';
+import { selectsEnded } from './browse.js';
 import {
   assignments,
   BulkWrites,
@@ -27,6 +28,8 @@ import {
   LIST_OPTIONS,
   statesBefore,
   type AwaitedRecords,
+  type BrowsePosition,
+  type BrowseQuery,
   type ClaimOptions,
   type FreshHistory,
   type ListOptions,
@@ -385,6 +388,16 @@ export class TransactionTable implements TransactionStore {
     const condition = `due > 0 ${stuck ? 'AND problem IS NOT NULL' : ''}`;
     const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE ${condition} ORDER BY began, id LIMIT ${checkNumber('limit', limit, { min: 0 })}`;
     return (await this.#read(select)).map(recordOf);
+  }
+
+  /** Returns the positions of a page of transactions. @internal */
+  async browse({ filter, after, limit }: BrowseQuery): Promise<readonly BrowsePosition[]> {
+    const { add, values } = new Parameters();
+    const [time, range] = selectsEnded(filter) ? ['due', 'due < 0'] : ['began', 'due > 0'];
+    const conditions = [range, filter === 'stuck' ? 'problem IS NOT NULL' : `state = ${add(filter)}`];
+    if (after) conditions.push(`${time} >= ${add(after[0])}`, `(${time} > ${add(after[0])} OR id > ${add(after[1])})`);
+    const select = `SELECT ${time}, id FROM ${this.#table.name} WHERE ${conditions.join(' AND ')} ORDER BY ${time}, id LIMIT ${limit}`;
+    return (await this.#read(select, values)).map((row) => [Number(row[time]), row['id'] as string]);
   }
 
   async clean(olderThanMs: number, limit = 1000): Promise<number> {

@@ -120,6 +120,6 @@ export function formatWarning(noun: string, names: readonly string[], singular: 
 }
 
 /** Truncates a user-supplied string for display. */
-export function truncate(text = ''): string {
-  return text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}…` : text;
+export function truncate(text = '', maxLength = MAX_TEXT_LENGTH): string {
+  return text.length > maxLength ? `${text.slice(0, maxLength)}…` : text;
 }

@@ -13,9 +13,7 @@ import {
   LISTED_STATES,
   removeSchedule,
   retryDead,
-  describeWait,
   describeTiming,
-  type ExplainedJob,
   type JobChange,
 } from '../../../services/jobs/operate.js';
 import {
@@ -29,6 +27,7 @@ import type { Queue } from '../../../services/jobs/queue.js';
 import type { ScheduleInfo } from '../../../services/jobs/schedules/record.js';
 import type { JobInfo } from '../../../services/jobs/values.js';
 import type { CommandArguments, Part, PartArgument, PartCommand } from '../part.js';
+import { rowOf } from '../views/jobs.js';
 import { hasMethods } from './kind.js';
 import { truncate, formatWarning, EngineReader, type EngineView } from './engine-reader.js';
 
@@ -49,8 +48,8 @@ export interface JobsView extends EngineView {
 /** A queue, with its problems, some jobs of each state, and its first schedules. */
 export interface QueueView extends QueueCounts {
   /**
-   * Why the queue is not making progress. The reasons are `no-worker`, `blocked-key`, `starved`, `overdue-schedule` and
-   * `backlog`.
+   * Why the queue is not making progress. The reasons are `failing`, `no-worker`, `blocked-key`, `starved`,
+   * `overdue-schedule` and `backlog`.
    */
   readonly problems?: readonly { readonly reason: string; readonly message: string }[];
   /** Running, waiting and done jobs. Long strings are truncated. */
@@ -160,18 +159,6 @@ function scheduleOf(schedule: ScheduleInfo): QueueView['schedules'][number] {
   };
 }
 
-/** Converts a job to a row for the page. Omits its input and result, which may be private. */
-function rowOf(job: ExplainedJob): NonNullable<QueueView['jobs']>[number] {
-  const { id, state, key, attempts, runAt, finishedAt, progress, error } = job;
-  const texts = {
-    waitsFor: describeWait(job),
-    progress: truncate(JSON.stringify(progress)),
-    error: truncate(error?.message),
-  };
-  const isDelayed = job.waitsFor === 'delay' || job.waitsFor === 'retry';
-  return { id, state, key, attempts, runAt, finishedAt, isDelayed, ...texts };
-}
-
 function deadLetterOf({ id, key, attempts, finishedAt, input, error }: JobInfo): DeadLetter {
   const texts = {
     input: truncate(JSON.stringify(input)),
@@ -182,17 +169,18 @@ function deadLetterOf({ id, key, attempts, finishedAt, input, error }: JobInfo):
 }
 
 function warnings({ queues }: JobsData): string[] {
-  const failing = queues.filter(({ dead }) => dead > 0).map(({ name }) => name);
+  const withDead = queues.filter(({ dead }) => dead > 0).map(({ name }) => name);
   const paused = queues.filter(({ isPaused }) => isPaused).map(({ name }) => name);
   const queuesWith = (wanted: QueueProblem['reason']): string[] =>
     queues.filter(({ problems = [] }) => problems.some(({ reason }) => reason === wanted)).map(({ name }) => name);
   return [
+    ...formatWarning('queue', queuesWith('failing'), 'has failing jobs', 'have failing jobs'),
     ...formatWarning('queue', queuesWith('no-worker'), 'has no worker', 'have no worker'),
     ...formatWarning('queue', queuesWith('blocked-key'), 'has a blocked key', 'have blocked keys'),
     ...formatWarning('queue', queuesWith('starved'), 'has a starved job', 'have starved jobs'),
     ...formatWarning('queue', queuesWith('overdue-schedule'), 'has an overdue schedule', 'have overdue schedules'),
     ...formatWarning('queue', queuesWith('backlog'), 'is behind', 'are behind'),
-    ...formatWarning('queue', failing, 'has dead jobs', 'have dead jobs'),
+    ...formatWarning('queue', withDead, 'has dead jobs', 'have dead jobs'),
     ...formatWarning('queue', paused, 'is paused', 'are paused'),
   ];
 }

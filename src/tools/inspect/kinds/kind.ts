@@ -5,11 +5,13 @@
 import type { Clock } from '../../../base/core/clock.js';
 import type { Part } from '../part.js';
 import type { Json } from '../to-json.js';
+import type { Views } from '../views/view.js';
 
 /** The checks, commands and events that a {@link Kind} adds to a part. */
 export interface PartExtensions extends Partial<Omit<Part, 'kind'>> {
   /** Extra fields that `/status` returns next to the part's status. */
   readonly details?: () => Readonly<Record<string, Json>>;
+  readonly views?: Views;
 }
 
 /**

@@ -5,8 +5,9 @@ import type { Coordinator } from '../../../services/transaction/coordinator/coor
 import { listStuckFirst } from '../../../services/transaction/coordinator/operator.js';
 import type { TransactionCount, TransactionRecord } from '../../../services/transaction/store/store.js';
 import type { Part, PartArgument } from '../part.js';
+import { rowOf, transactionViews } from '../views/transactions.js';
 import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
-import { truncate, formatWarning, EngineReader, type EngineView } from './engine-reader.js';
+import { formatWarning, EngineReader, type EngineView } from './engine-reader.js';
 
 /** How many stuck transactions are shown, and how many of the oldest. */
 const MAX_SHOWN = 20;
@@ -42,6 +43,7 @@ export const transactionsKind: Kind = {
         status: async () => ({ store: await reader.status(), ...((await (part as Part).status()) as object) }),
         verdict: () => reader.verdict(),
       }),
+      ...('store' in operator && { views: transactionViews(operator.store) }),
       commands: {
         retry: {
           description: 'Retries a waiting transaction now.',
@@ -67,10 +69,7 @@ export const transactionsKind: Kind = {
 function createReader(operator: Coordinator['operator'], clock: Clock): EngineReader<TransactionsData> {
   const read = async (): Promise<TransactionsData> => ({
     counts: await operator.count(),
-    transactions: (await listStuckFirst(operator, MAX_SHOWN)).map(({ input: _, output: __, problem, ...record }) => ({
-      ...record,
-      problem: problem && truncate(problem),
-    })),
+    transactions: (await listStuckFirst(operator, MAX_SHOWN)).map(rowOf),
   });
   const empty = { counts: [], transactions: [] };
   const healthyVerdict = 'No transaction needs attention.';

@@ -4,7 +4,7 @@ import { commandButton } from './steer.js';
 import { duration, formatDateTime, round } from './words.js';
 
 /** @typedef {import('./dom.js').Child} Child */
-/** @typedef {(command: string, values: Record<string, string>) => HTMLElement | null} ButtonFactory */
+/** @typedef {(command: string, values: Record<string, string>, label?: string) => HTMLElement | null} ButtonFactory */
 
 /** Counts older than this are shown with their age. */
 const FRESH_MS = 2000;
@@ -33,7 +33,7 @@ export function renderCounts({ engine, problem, ageMs }, noun, count, content) {
  * @returns {ButtonFactory}
  */
 export function buttonFactory(name, commands) {
-  return (command, values) => (commands === undefined ? null : commandButton(name, command, values));
+  return (command, values, label) => (commands === undefined ? null : commandButton(name, command, values, label));
 }
 
 /**

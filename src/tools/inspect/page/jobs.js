@@ -1,9 +1,14 @@
 import { element } from './dom.js';
 import { renderCounts, formatTimestamp, renderMore, buttonFactory, shortened, renderTable } from './counts.js';
+import { link, renderFacts, renderPage, renderStateFilter, renderText, renderTitle, wrapped } from './details.js';
 import { capitalize, duration, round } from './words.js';
 
 /** @typedef {import('../kinds/jobs.js').QueueView} QueueView */
 /** @typedef {import('./counts.js').ButtonFactory} ButtonFactory */
+/** @typedef {import('../views/jobs.js').JobRow} JobRow */
+/** @typedef {import('./details.js').ViewContext} ViewContext */
+
+const STATES = /** @type {const} */ (['waiting', 'delayed', 'running', 'done', 'dead']);
 
 /**
  * Renders the queues of a `Jobs`, with their problems, schedules, jobs and dead letters.
@@ -14,31 +19,47 @@ import { capitalize, duration, round } from './words.js';
 export function renderJobs(name, { status, commands }) {
   const { queues, moreQueues } = status;
   const button = buttonFactory(name, commands);
+  const context = { route: { part: name }, button };
   return renderCounts(status, 'queues', queues.length, [
-    queues.flatMap(({ problems = [] }) =>
-      problems.map(({ message }) => element('p', { class: 'stalled' }, `${capitalize(message)}.`)),
-    ),
+    queues.flatMap((queue) => renderProblems(queue, name)),
     renderTable(
-      ['queue', 'waiting', 'of these delayed', 'oldest', 'running', 'done', 'dead', '', ''],
-      queues.map((queue) => queueRow(queue, button)),
+      ['queue', 'waiting', 'delayed', 'oldest', 'running', 'done', 'dead', '', ''],
+      queues.map((queue) => queueRow(queue, context)),
     ),
     renderMore(moreQueues),
     renderSchedules(queues, button),
-    queues.filter(({ deadLetters }) => deadLetters.length > 0).map((queue) => renderDeadLetters(queue, button)),
-    queues.map((queue) => renderJobList(queue, button)),
+    queues.filter(({ deadLetters }) => deadLetters.length > 0).map((queue) => renderDeadLetters(queue, context)),
+    queues.map((queue) => renderJobList(queue, context)),
   ]);
 }
 
 /**
  * @param {QueueView} queue
- * @param {ButtonFactory} button
+ * @param {string} part
  */
-function queueRow({ name, isPaused, waiting, delayed, oldestMs, oldestDueMs = oldestMs, running, done, dead }, button) {
+function renderProblems({ name: queue, problems = [], failing, starved }, part) {
+  return problems.map(({ reason, message }) => {
+    const job = { failing, starved }[reason];
+    const details = job ? link({ part, view: 'job', queue, id: job.id }, 'Show the job') : null;
+    return element('p', { class: 'stalled' }, `${capitalize(message)}.`, details && [' ', details]);
+  });
+}
+
+/**
+ * @param {QueueView} queue
+ * @param {ViewContext} context
+ */
+function queueRow(queue, { route, button }) {
+  const { name, isPaused, oldestMs, oldestDueMs = oldestMs } = queue;
+  const [waiting, delayed, ...others] = STATES.map((state) =>
+    link({ ...route, view: 'jobs', queue: name, state }, round(queue[state])),
+  );
   return [
     isPaused ? `${name} (paused)` : name,
-    ...[waiting, delayed].map(round),
+    waiting,
+    delayed,
     oldestDueMs > 0 ? duration(oldestDueMs) : '–',
-    ...[running, done, dead].map(round),
+    ...others,
     button(isPaused ? 'resume' : 'pause', { queue: name }),
     button('clear', { queue: name }),
   ];
@@ -46,26 +67,47 @@ function queueRow({ name, isPaused, waiting, delayed, oldestMs, oldestDueMs = ol
 
 /**
  * @param {QueueView} queue
+ * @param {ViewContext} context
+ */
+function renderJobList({ name: queue, jobs = [], running, waiting, done }, context) {
+  if (jobs.length === 0) return null;
+  const count = running + waiting + done;
+  const suffix = count > jobs.length ? `: ${jobs.length} of ${round(count)}` : '';
+  const title = link({ ...context.route, view: 'jobs', queue, state: jobs[0]?.state }, `Jobs in ${queue}`);
+  return element('div', {}, element('h3', {}, title, suffix), renderJobTable(queue, jobs, context));
+}
+
+/**
+ * @param {string} queue
+ * @param {readonly JobRow[]} jobs
+ * @param {ViewContext} context
+ */
+function renderJobTable(queue, jobs, { route: { part }, button }) {
+  const rows = jobs.map((job) => [
+    link({ part, view: 'job', queue, id: job.id }, shortened(job.id)),
+    job.state,
+    shortened(job.key ?? ''),
+    round(job.attempts),
+    formatTimestamp(job.finishedAt ?? job.runAt),
+    job.waitsFor,
+    shortened(job.progress),
+    wrapped(job.error),
+    ...jobButtons(queue, job, button),
+  ]);
+  return renderTable(
+    ['job', 'state', 'key', 'attempts', 'due or done', 'waits for', 'progress', 'last error', '', ''],
+    rows,
+  );
+}
+
+/**
+ * @param {string} queue
+ * @param {JobRow} job
  * @param {ButtonFactory} button
  */
-function renderJobList({ name: queue, jobs = [], running, waiting, done }, button) {
-  if (jobs.length === 0) return null;
-  const rows = jobs.map(({ id, state, key, attempts, runAt, finishedAt, waitsFor, isDelayed, progress, error }) => [
-    shortened(id),
-    state,
-    shortened(key ?? ''),
-    round(attempts),
-    formatTimestamp(finishedAt ?? runAt),
-    waitsFor,
-    shortened(progress),
-    shortened(error),
-    isDelayed && button('run-now', { queue, id }),
-    state !== 'done' && button('cancel', { queue, id }),
-  ]);
-  const count = running + waiting + done;
-  const suffix = count > rows.length ? `: ${rows.length} of ${round(count)}` : '';
-  const names = ['job', 'state', 'key', 'attempts', 'due or done', 'waits for', 'progress', 'last error', '', ''];
-  return element('div', {}, element('h3', {}, `Jobs in ${queue}${suffix}`), renderTable(names, rows));
+function jobButtons(queue, { id, state, isDelayed }, button) {
+  if (state === 'dead') return [button('retry', { queue, id }), null];
+  return [isDelayed && button('run-now', { queue, id }), state !== 'done' && button('cancel', { queue, id })];
 }
 
 /**
@@ -91,9 +133,9 @@ function renderSchedules(queues, button) {
 
 /**
  * @param {QueueView} queue
- * @param {ButtonFactory} button
+ * @param {ViewContext} context
  */
-function renderDeadLetters({ name: queue, dead, deadLetters }, button) {
+function renderDeadLetters({ name: queue, dead, deadLetters }, { route, button }) {
   const letters = deadLetters.map(({ id, key, attempts, finishedAt, input, error, stack }) => {
     const facts = [
       `${attempts} ${attempts === 1 ? 'attempt' : 'attempts'}`,
@@ -104,10 +146,66 @@ function renderDeadLetters({ name: queue, dead, deadLetters }, button) {
       'details',
       {},
       element('summary', {}, element('bdi', {}, id), ': ', element('bdi', {}, error)),
-      element('p', {}, facts.join(', '), ' ', button('retry', { queue, id }), ' ', button('remove', { queue, id })),
+      element(
+        'p',
+        {},
+        link({ ...route, view: 'job', queue, id }, 'Details'),
+        ': ',
+        facts.join(', '),
+        ' ',
+        button('retry', { queue, id }),
+        ' ',
+        button('remove', { queue, id }),
+      ),
       [input, stack || error].map((text) => text !== '' && element('pre', {}, text)),
     );
   });
   const suffix = dead > letters.length ? `: the newest ${letters.length} of ${round(dead)}` : '';
-  return element('div', {}, element('h3', {}, `Dead in ${queue}${suffix} `, button('retry-all', { queue })), letters);
+  const title = link({ ...route, view: 'jobs', queue, state: 'dead' }, `Dead in ${queue}`);
+  return element('div', {}, element('h3', {}, title, `${suffix} `, button('retry-all', { queue })), letters);
+}
+
+/**
+ * Renders a page of the jobs in one state.
+ *
+ * @param {{ jobs: readonly JobRow[], next: string | null }} page
+ * @param {ViewContext} context
+ */
+export function renderJobPage({ jobs, next }, { route, button }) {
+  const queue = `${route['queue']}`;
+  return [
+    renderTitle('Jobs in', queue, route['state'] === 'dead' && jobs.length > 0 && button('retry-all', { queue })),
+    renderStateFilter(route, STATES),
+    renderPage(route, jobs.length > 0 && renderJobTable(queue, jobs, { route, button }), next),
+  ];
+}
+
+/**
+ * Renders one job.
+ *
+ * @param {import('../views/jobs.js').JobDetails} job
+ * @param {ViewContext} context
+ */
+export function renderJob(job, { route: { part, queue }, button }) {
+  const { id, state } = job;
+  const target = { queue: `${queue}`, id };
+  return [
+    renderTitle('Job', id, ...jobButtons(target.queue, job, button), button('remove', target)),
+    renderFacts({
+      Queue: link({ part, view: 'jobs', queue, state }, queue),
+      State: state,
+      'Waits for': job.waitsFor,
+      Attempts: round(job.attempts),
+      Key: job.key,
+      Priority: job.priority !== 0 && String(job.priority),
+      Added: formatTimestamp(job.addedAt),
+      Due: state === 'waiting' && formatTimestamp(job.runAt),
+      Finished: job.finishedAt !== null && formatTimestamp(job.finishedAt),
+    }),
+    renderText('Last error', job.error),
+    renderText('Input', job.input),
+    renderText('Progress', job.progress),
+    renderText('Result', job.result),
+    renderText('Stack trace', job.stack),
+  ];
 }

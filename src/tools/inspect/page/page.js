@@ -8,6 +8,7 @@ import { mergeEvents, MAX_EVENTS, addPeerEvents } from './events.js';
 import { streamEvents, fetchJson, setToken, takeTokenFromUrl, Unauthorized } from './source.js';
 import { commandMenuButton, installCommandDialog } from './steer.js';
 import { headingOf, renderStatus } from './values.js';
+import { installSearch, invalidateView, loadView, searchableParts, viewName } from './views.js';
 import { formatDateTime, formatTime } from './words.js';
 
 /** @typedef {import('../cluster.js').ClusterView} ClusterView */
@@ -47,10 +48,11 @@ async function refresh() {
   const { signal } = visible;
   try {
     const { clusters, status } = await fetchJson('overview');
+    const view = viewName === '' ? null : await loadView(status.parts);
     if (signal.aborted) return;
     last = { clusters, status, at: Date.now() };
     addPeerEvents(last.clusters.flatMap(({ events = [] }) => events));
-    render();
+    render(view);
   } catch (error) {
     if (signal.aborted) return;
     if (error instanceof Unauthorized) return askForToken();
@@ -61,7 +63,8 @@ async function refresh() {
   timer = setTimeout(refresh, idlePolls > IDLE_AFTER_POLLS ? IDLE_REFRESH_MS : REFRESH_MS);
 }
 
-function render() {
+/** @param {Node | null} view - shown instead of the overview */
+function render(view) {
   if (last === null) return;
   const { clusters, status, at } = last;
   const member = status.member ?? location.host;
@@ -71,7 +74,8 @@ function render() {
   const [worst, ...rest] = verdicts.sort((a, b) => levels.indexOf(b.level) - levels.indexOf(a.level));
   const more = rest.filter(({ level }) => level !== 'well' || worst?.level === 'well').map(({ verdict }) => verdict);
   announce(worst?.level ?? 'well', worst?.verdict ?? 'This process answers.', more.join(' '));
-  show(byId('content'), clusters.map(renderCluster), eventList(), renderOtherParts(status, clusters));
+  byId('find').hidden = searchableParts(status.parts).length === 0;
+  show(byId('content'), view ?? [...clusters.map(renderCluster), eventList(), ...renderOtherParts(status, clusters)]);
 }
 
 /**
@@ -221,6 +225,12 @@ function start() {
 
 takeTokenFromUrl();
 installCommandDialog();
+installSearch(/** @type {HTMLFormElement} */ (byId('find')));
+document.body.classList.toggle('has-view', viewName !== '');
+byId('steer').addEventListener('close', () => {
+  invalidateView();
+  void refresh();
+});
 document.addEventListener('visibilitychange', () => {
   if (document.visibilityState === 'visible') return start();
   visible.abort();

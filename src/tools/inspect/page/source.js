@@ -39,8 +39,9 @@ function authorization() {
 export async function fetchJson(path) {
   const response = await fetch(path, { headers: authorization(), signal: AbortSignal.timeout(5000) });
   if (response.status === 401) throw new Unauthorized();
-  if (!response.ok) throw new Error(`the server answered with ${response.status}`);
-  return response.json();
+  if (response.ok) return response.json();
+  const { error } = await response.json().catch(() => ({})); // a proxy may answer with HTML
+  throw new Error(error?.message ?? `the server answered with ${response.status}`);
 }
 
 /**

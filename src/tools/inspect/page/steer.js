@@ -29,6 +29,17 @@ const outcomes = {
 };
 
 /**
+ * Tells the dialog which commands the buttons with this name open.
+ *
+ * @param {string} name
+ * @param {Record<string, any>} parts
+ * @param {string} path
+ */
+export function setCommandTarget(name, parts, path) {
+  targets.set(name, { parts, path });
+}
+
+/**
  * Renders a button that lists the commands of the given parts, or returns `null` if they have no commands.
  *
  * @param {string} name
@@ -38,20 +49,20 @@ const outcomes = {
 export function commandMenuButton(name, parts, path) {
   const hasAny = Object.values(parts).some((part) => Object.keys(part?.commands ?? {}).length > 0);
   if (!hasAny) return null;
-  targets.set(name, { parts, path });
+  setCommandTarget(name, parts, path);
   return element('button', { type: 'button', 'data-steer': name, 'aria-label': `Commands for ${name}` }, 'Commands');
 }
 
 /**
- * A button that opens one command of a part that has a {@link commandMenuButton}, with its arguments filled in.
+ * A button that opens one command of a target (see {@link setCommandTarget}), with its arguments filled in.
  *
  * @param {string} name
  * @param {string} command
  * @param {Record<string, string>} values
  */
-export function commandButton(name, command, values) {
+export function commandButton(name, command, values, label = capitalize(toWords(command))) {
   const data = { 'data-steer': name, 'data-command': command, 'data-values': JSON.stringify(values) };
-  const label = capitalize(toWords(command));
+
   return element(
     'button',
     { type: 'button', ...data, 'aria-label': [label, ...Object.values(values)].join(' ') },

@@ -43,8 +43,7 @@ export function renderStatus(name, part) {
       'div',
       {},
       renderTransactions(name, part),
-      element('h3', {}, 'In this process'),
-      renderValue(localStatus),
+      Object.keys(localStatus).length > 0 && [element('h3', {}, 'In this process'), renderValue(localStatus)],
     );
   }
   if (kind === 'coordination' && Array.isArray(status?.locks) && Array.isArray(status.services)) {

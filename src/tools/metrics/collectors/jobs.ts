@@ -92,6 +92,12 @@ function queueMetrics(): Metric<JobsReading>[] {
       perQueue(({ blockedKey }) => (blockedKey?.waitMs ?? 0) / 1000),
     ),
     gauge(
+      'quorate_jobs_failing',
+      '1 while attempts keep failing; otherwise absent.',
+      ['queue'],
+      (reading) => reading?.queues.flatMap(({ name, failing }): MetricRow[] => (failing ? [[name, 1]] : [])) ?? [],
+    ),
+    gauge(
       'quorate_jobs_starved_seconds',
       'The longest wait of a job that keeps being postponed.',
       ['queue'],

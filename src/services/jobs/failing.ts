@@ -1,0 +1,41 @@
+/** Tells a queue whose attempts keep failing from one with a few ordinary retries, using only the stored jobs. */
+import type { StoredJob } from './engine.js';
+import type { QueueHealth } from './health.js';
+import { outcomeOf } from './values.js';
+
+/** A job with this many failed attempts is failing, even if other jobs succeed. */
+const MAX_JOB_FAILURES = 10;
+
+/** After this long without a success, fewer failures of one job are enough, or many failures of different jobs. */
+const OUTAGE_MS = 60_000;
+const MAX_JOB_FAILURES_IN_OUTAGE = 5;
+const MAX_TOTAL_FAILURES_IN_OUTAGE = 20;
+
+const MAX_ERROR_LENGTH = 300;
+
+/** The failed attempts of an unfinished job; 0 unless its last attempt ended with an error. */
+export function failuresOf(job: StoredJob): number {
+  const { error, putOffUntil } = outcomeOf(job);
+  return error === undefined || putOffUntil !== undefined ? 0 : job.attempts - Number(job.state === 'running');
+}
+
+/**
+ * Applies the rule of {@link QueueHealth.failing}.
+ *
+ * @param failed - distinct unfinished jobs with failed attempts, at least one
+ * @param succeededAt - when the newest done job finished
+ */
+export function judgeFailures(failed: readonly StoredJob[], succeededAt: number, now: number): QueueHealth['failing'] {
+  // The time of a failure is not stored. A job in its first backoff may have failed before the last success.
+  const isInOutage = ({ addedAt, attempts, runAt }: StoredJob): boolean =>
+    now - Math.max(addedAt, succeededAt) >= OUTAGE_MS && (addedAt > succeededAt || attempts > 1 || runAt! <= now);
+  const inOutage = failed.filter(isInOutage).map(failuresOf);
+  const worst = failed.reduce((a, b) => (failuresOf(b) > failuresOf(a) ? b : a));
+  const attempts = failuresOf(worst);
+  const isFailing =
+    attempts >= MAX_JOB_FAILURES ||
+    Math.max(...inOutage) >= MAX_JOB_FAILURES_IN_OUTAGE ||
+    inOutage.reduce((sum, count) => sum + count, 0) >= MAX_TOTAL_FAILURES_IN_OUTAGE;
+  if (!isFailing) return undefined;
+  return { id: worst.id, attempts, error: outcomeOf(worst).error!.message.slice(0, MAX_ERROR_LENGTH) };
+}

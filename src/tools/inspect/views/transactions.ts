@@ -1,0 +1,136 @@
+/** The views of sagas: the transactions in a state, one with its timeline, and the search for an id. */
+import { tryOrUndefined } from '../../../base/core/callback-results.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { countInBatches } from '../../../services/engine-client/operate.js';
+import { forOperators } from '../../../services/transaction/coordinator/operator.js';
+import type { StoredResult } from '../../../services/transaction/coordinator/results.js';
+import { timelineOf, type TimelineEntry } from '../../../services/transaction/coordinator/timeline.js';
+import { byPosition, matchesFilter, selectsEnded, takePage } from '../../../services/transaction/store/browse.js';
+import type {
+  BrowsePosition,
+  BrowseQuery,
+  TransactionRecord,
+  TransactionStore,
+} from '../../../services/transaction/store/store.js';
+import { truncate } from '../kinds/engine-reader.js';
+import {
+  formatJson,
+  MAX_DETAIL_LENGTH,
+  PAGE_SIZE,
+  parameter,
+  type SearchResult,
+  type ViewRequest,
+  type Views,
+} from './view.js';
+
+const FILTERS = ['stuck', 'open', 'committing', 'aborting', 'committed', 'aborted'] as const;
+
+/** The most entries of a timeline that are shown, and the most characters of each one's value. */
+const MAX_ENTRIES = 500;
+const MAX_VALUE_LENGTH = 2000;
+
+/** The most unfinished transactions that are read from a store without `browse`. */
+const MAX_LISTED = 1000;
+
+/** A transaction in a list. */
+export type TransactionRow = Omit<TransactionRecord, 'input' | 'output'>;
+
+/** A page of transactions. `next` is the parameter `after` of the next page. */
+export interface TransactionPage {
+  readonly transactions: readonly TransactionRow[];
+  readonly next: string | null;
+}
+
+/** A transaction with its timeline. Inputs, results and values are JSON, or `null` if the reader may not see them. */
+export interface TransactionDetails extends TransactionRow {
+  readonly input: string | null;
+  readonly result: string | null;
+  /** Why the transaction aborted; empty if it has not. */
+  readonly error: string;
+  readonly timeline: readonly (TimelineEntry & { readonly value: string | null })[];
+  /** How many entries come before those of `timeline`. */
+  readonly earlierEntries: number;
+}
+
+export function transactionViews(store: TransactionStore): Views {
+  return {
+    transactions: (request) => listTransactions(store, request),
+    transaction: (request) => readTransaction(store, request),
+    find: (request) => findTransaction(store, request),
+  };
+}
+
+async function listTransactions(store: TransactionStore, { query, signal }: ViewRequest): Promise<TransactionPage> {
+  const wanted = {
+    filter: parameter(query, 'state', FILTERS),
+    after: parseCursor(query.get('after')),
+    limit: PAGE_SIZE + 1,
+  };
+  const positions = (await store.browse?.(wanted)) ?? (await browseByList(store, wanted));
+  const rows = await countInBatches(positions.slice(0, PAGE_SIZE), signal, async ([, id]) => {
+    const stored = await store.get(id);
+    return stored === null ? [] : [rowOf(forOperators(stored))];
+  });
+  return { transactions: rows.flat(), next: positions.length > PAGE_SIZE ? positions[PAGE_SIZE - 1]!.join(':') : null };
+}
+
+/** @throws InvalidOptionError */
+function parseCursor(cursor: string | null): BrowsePosition | null {
+  if (cursor === null) return null;
+  const [, time, id] = /^(-?\d{1,15}):(.+)$/s.exec(cursor) ?? [];
+  if (id === undefined) throw new InvalidOptionError('after', cursor, 'the value of `next` from the previous page');
+  return [Number(time), id];
+}
+
+/** Emulates `browse` for a custom store or older members, in the order of ids. @throws QuorateError */
+async function browseByList(store: TransactionStore, query: BrowseQuery): Promise<BrowsePosition[]> {
+  const { filter } = query;
+  const records = selectsEnded(filter) ? null : await store.list({ stuck: filter === 'stuck', limit: MAX_LISTED + 1 });
+  if (records === null || records.length > MAX_LISTED) {
+    const problem = `this store lists only unfinished transactions, and at most ${MAX_LISTED}`;
+    throw new QuorateError('not-supported', `${problem}; find a transaction by its id`);
+  }
+  const positions = records.filter((record) => matchesFilter(record, filter)).map(({ id }): BrowsePosition => [0, id]);
+  return takePage(positions.sort(byPosition), query);
+}
+
+async function readTransaction(store: TransactionStore, { query, hasToken }: ViewRequest): Promise<TransactionDetails> {
+  const id = parameter(query, 'id');
+  const stored = await store.get(id);
+  if (stored === null)
+    throw new QuorateError('not-found', `there is no transaction ${id}; it may have finished and been deleted`);
+  const transaction = forOperators(stored);
+  const show = (value: unknown, maxLength?: number): string | null =>
+    hasToken || value === undefined ? formatJson(value, maxLength) : null;
+  const [input, output] = [parseResult(transaction.input), parseResult(transaction.output)];
+  const timeline = tryOrUndefined(() => timelineOf(stored)) ?? []; // other users of a store need not write JSON
+  return {
+    ...rowOf(transaction),
+    problem: transaction.problem,
+    input: show(input.value),
+    result: show(output.value),
+    error: truncate(output.error?.message, MAX_DETAIL_LENGTH),
+    timeline: timeline
+      .slice(-MAX_ENTRIES)
+      .map((entry) => ({ ...entry, error: truncate(entry.error), value: show(entry.value, MAX_VALUE_LENGTH) })),
+    earlierEntries: Math.max(0, timeline.length - MAX_ENTRIES),
+  };
+}
+
+/** Parses a saga's input or output. Text that is not JSON becomes the value. */
+function parseResult(text: string | null): StoredResult {
+  return text ? (tryOrUndefined(() => JSON.parse(text) as StoredResult) ?? { value: text }) : {};
+}
+
+async function findTransaction(store: TransactionStore, { query }: ViewRequest): Promise<SearchResult> {
+  const id = parameter(query, 'id');
+  const found = await store.get(id);
+  const matches = found ? [{ title: `Saga ${found.name}, ${found.state}`, query: { view: 'transaction', id } }] : [];
+  return { matches, isComplete: true };
+}
+
+/** Converts a transaction to a row for the page. Omits its input, output and steps, which may be private. */
+export function rowOf(transaction: TransactionRecord & { readonly steps?: unknown }): TransactionRow {
+  const { input: _input, output: _output, steps: _steps, problem, ...record } = transaction;
+  return { ...record, problem: problem && truncate(problem) };
+}

@@ -1,0 +1,168 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { inspect } from 'quorate/inspect';
+import { FinalError, saga } from 'quorate/transaction';
+import { partsOf } from '../../../src/services/app/create-app.js';
+import { QueuesFixture } from '../queues.js';
+import { waitingSagas } from '../sagas.js';
+import { ask } from './ask.js';
+import { openIncident } from './incident.js';
+
+const ids = Array.from({ length: 30 }, (_, index) => `id/${index + 10}`);
+const fail = (message = 'down') => Promise.reject(new Error(message));
+
+describe('job views', () => {
+  it('page through all dead jobs', async () => {
+    const { app, pages, runSeconds } = await openIncident();
+    const mail = app.jobs.queue('mail', { maxAttempts: 1 });
+    await mail.addMany(ids.map((id) => ({ id, input: 1 })));
+    mail.work(() => fail());
+    await runSeconds(2);
+    const found = await pages('jobs/jobs?queue=mail&state=dead', 'jobs');
+    expect([found.length, found.flat().sort()]).toEqual([2, ids]);
+  });
+
+  it('list only the jobs that are not due as delayed', async () => {
+    const { app, pages } = await openIncident();
+    await app.jobs.queue('mail').addMany([
+      { id: 'now', input: 1 },
+      { id: 'later', input: 1, delayMs: 5000 },
+    ]);
+    expect(await pages('jobs/jobs?queue=mail&state=delayed', 'jobs')).toEqual([['later']]);
+  });
+
+  it('show the input, error and wait reason of a retrying job', async () => {
+    const { app, view, runSeconds } = await openIncident();
+    const mail = app.jobs.queue('mail', { backoffMs: 600_000 });
+    await mail.add('ann', { id: 'a' });
+    mail.work(() => fail('x'.repeat(900)));
+    await runSeconds(1);
+    const expected = { input: '"ann"', attempts: 1, error: 'x'.repeat(900), waitsFor: 'its next attempt' };
+    expect(await view('jobs/job?queue=mail&id=a')).toMatchObject(expected);
+  });
+
+  it('hide the input and result without a token', async () => {
+    const { app, view, runSeconds } = await openIncident({});
+    await app.jobs.queue('mail').add('private', { id: 'a' });
+    app.jobs.queue('mail').work(() => 'private');
+    await runSeconds(1);
+    expect(await view('jobs/job?queue=mail&id=a')).toMatchObject({ state: 'done', input: null, result: null });
+  });
+
+  it('find an id in every queue that has it', async () => {
+    const { app, view } = await openIncident();
+    for (const queue of 'abc') await app.jobs.queue(queue).add(1, { id: queue === 'b' ? 'other' : 'wanted' });
+    expect((await view('jobs/find?id=wanted')).matches).toMatchObject([
+      { query: { queue: 'a' } },
+      { query: { queue: 'c' } },
+    ]);
+  });
+});
+
+describe('saga views', () => {
+  const order = saga('order', async (step, problem: string) => {
+    await step('reserve', () => 'private', { undo: () => (problem === 'undo' ? fail('no stock service') : undefined) });
+    await step('charge', () => (problem === 'charge' ? fail('no bank') : 7), { undo() {} });
+    await step.sleep('cool', 1000);
+    await step.event('paid');
+    await step('ship', () => Promise.reject(new FinalError('no address', { outcome: 'failed' })));
+  });
+
+  async function timelineAfter(problem: string, events: string[] = []) {
+    const { app, view, runSeconds } = await openIncident();
+    app.sagas.work(order);
+    await app.sagas.start(order, 'o', problem);
+    for (const event of events) await app.sagas.send('o', event, 5);
+    await runSeconds(120);
+    const { timeline } = await view('sagas/transaction?id=o');
+    return timeline.map(({ type, name, status, error, value }: Record<string, string>) =>
+      `${type} ${name} ${status} ${error}${value}`.trim(),
+    );
+  }
+
+  it('show the steps, sleeps and open waits in order', async () => {
+    expect(await timelineAfter('')).toEqual([
+      'step reserve done "private"',
+      'step charge done 7',
+      'sleep cool done',
+      'wait paid pending',
+    ]);
+  });
+
+  it('show the error of a retrying step, and an event that is not read yet', async () => {
+    expect((await timelineAfter('charge', ['paid'])).slice(1)).toEqual([
+      expect.stringMatching(/^step charge retrying .*no bank/),
+      'event paid unread 5',
+    ]);
+  });
+
+  it('show which compensation keeps failing', async () => {
+    expect((await timelineAfter('undo', ['paid'])).slice(3)).toEqual([
+      'wait paid done',
+      'event paid read 5',
+      'step ship failed no address',
+      'compensation charge done',
+      'compensation reserve retrying',
+    ]);
+  });
+
+  it('show the compensations of an aborted saga', async () => {
+    expect((await timelineAfter('', ['paid'])).slice(6)).toEqual([
+      'compensation charge done or settled',
+      'compensation reserve done or settled',
+    ]);
+  });
+
+  it('hide inputs and step results without a token', async () => {
+    const { app, get, runSeconds } = await openIncident({});
+    app.sagas.work(order);
+    await app.sagas.start(order, 'o', 'private');
+    await runSeconds(5);
+    for (const path of ['transaction?id=o', 'transactions?state=open']) {
+      const { text } = await get(`/views/sagas/${path}`);
+      expect([text.includes('paid'), text.includes('private')]).toEqual([true, false]);
+    }
+  });
+
+  it('page through the sagas in a process without a coordinator', async () => {
+    const { app, pages, get } = await openIncident();
+    for (const id of ids) await partsOf(app)!.engine.transactions!.create({ id, name: 'order', input: '', dueInMs: 0 });
+    expect(await pages('sagas/transactions?state=open', 'transactions')).toEqual([ids.slice(0, 25), ids.slice(25)]);
+    expect((await get('/overview')).json.status.parts.sagas.status.store.counts).toMatchObject([{ open: 30 }]);
+    expect(partsOf(app)!.coordinator).toBeUndefined();
+  });
+
+  it('list only unfinished sagas of a custom store', async () => {
+    const { store, coordinator, clock } = await waitingSagas();
+    Object.assign(store, { browse: undefined });
+    await using inspection = inspect({ sagas: coordinator }, { clock });
+    const list = async (state: string) => (await ask(inspection, `/views/sagas/transactions?state=${state}`)).json;
+    expect(await list('aborting')).toMatchObject({ transactions: [{ id: 'refund-7' }] });
+    expect(await list('aborted')).toMatchObject({ error: { code: 'not-supported' } });
+  });
+});
+
+it.each([
+  ['jobs/constructor', 404],
+  ['limits/find?id=1', 404],
+  ['jobs/job?queue=typo&id=1', 404],
+  ['sagas/transaction?id=1', 404],
+  ['jobs/jobs?queue=mail&state=lost', 400],
+  ['sagas/transactions?state=open&after=x', 400],
+  ['jobs/find', 400],
+])('/views/%s is refused with %i', async (path, status) => {
+  expect((await (await openIncident()).get(`/views/${path}`)).status).toBe(status);
+});
+
+it('a view needs the token', async () => {
+  expect((await ask((await openIncident()).inspection, '/views/jobs/find?id=1')).status).toBe(401);
+});
+
+it('at most 16 views wait for a slow engine', async () => {
+  const scene = new QueuesFixture();
+  scene.before = () => new Promise(() => {});
+  const inspection = inspect({ jobs: scene.jobs }, { clock: scene.clock });
+  onTestFinished(() => inspection.close());
+  const replies = Promise.all(Array.from({ length: 17 }, () => ask(inspection, '/views/jobs/find?id=1')));
+  const codes = (await scene.within(5000, replies)).map(({ json }) => json.error.code);
+  expect(codes).toEqual([...Array(16).fill('timeout'), 'overloaded']);
+});
