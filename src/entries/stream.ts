@@ -18,7 +18,13 @@ export type { RecordDraft, StreamRecord } from '../services/stream/record.js';
 export type { TracedAppend, TracedHandling } from '../services/stream/traced.js';
 export type { Consumer, ConsumerStatus } from '../services/stream/groups/consumer.js';
 export type { DeadLetter } from '../services/stream/groups/dead-letters.js';
-export type { DeadLettersOptions, Group, GroupStatus, GroupWaitOptions } from '../services/stream/groups/group.js';
+export type {
+  DeadLettersOptions,
+  Group,
+  GroupStatus,
+  StuckRecord,
+  GroupWaitOptions,
+} from '../services/stream/groups/group.js';
 export type {
   ConsumeInOptions,
   ConsumeOptions,

@@ -1,10 +1,22 @@
 /** Administrative helpers that summarize streams and look up streams and groups by name. */
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkNumber } from '../../base/core/options.js';
 import { nullOnError } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { countInBatches, unknownNameError } from '../engine-client/operate.js';
 import { countBetween } from './count.js';
-import type { StreamEngine, StreamInfo } from './engine.js';
-import { deadLetterStreamName, readDeadRange, groupStatus, type Group, type GroupStatus } from './groups/group.js';
+import { MAX_RECORDS, type StoredRecord, type StreamEngine, type StreamInfo } from './engine.js';
+import { decodeDeadLetter, decodedOrText, toDeadLetter, type DeadLetter } from './groups/dead-letters.js';
+import {
+  checkGroupName,
+  deadLetterStreamName,
+  findDeadRange,
+  readDeadRange,
+  groupStatus,
+  type Group,
+  type GroupStatus,
+} from './groups/group.js';
+import type { Content } from './record.js';
 import type { Stream, StreamStatus } from './stream.js';
 import type { Streams } from './streams.js';
 
@@ -75,4 +87,79 @@ export async function requireGroup(
   const names = await stream.groups(options);
   if (names.includes(name)) return group;
   throw unknownNameError(`the stream ${stream.name} has no group ${name}`, names, remedy);
+}
+
+/** How many pages of dead letters one call reads at most. A page has up to 1,000 records, or about 1 MiB. */
+const MAX_DEAD_PAGES = 20;
+
+/**
+ * Visits a group's dead letters from the offset `start`, until `visit` returns `true` or the read limit is reached.
+ * Returns the offset at which to continue, or `null` at the end.
+ */
+export async function scanDeadLetters(
+  stream: Stream,
+  group: string,
+  { start = 0, signal: callerSignal }: CallOptions & { readonly start?: number },
+  visit: (letter: StoredRecord) => boolean,
+): Promise<number | null> {
+  const { log } = stream.parts.deadOf(checkGroupName(group));
+  const range = await findDeadRange(log, group, callerSignal);
+  if (range === undefined) return null;
+  let from = Math.max(start, range.from);
+  for (let pages = 0; pages < MAX_DEAD_PAGES && from < range.until; pages++) {
+    const page = await log.call(callerSignal, (info, signal) => log.read(info, 0, from, signal));
+    const last = page.records.find(visit);
+    if (last !== undefined) return last.offset + 1 < range.until ? last.offset + 1 : null;
+    from = page.next > from ? page.next : range.until;
+  }
+  return from < range.until ? from : null;
+}
+
+/** Reads a page of dead letters, oldest first. Pass `next` as `after` to continue; it is `null` on the last page. */
+export async function pageDeadLetters(
+  stream: Stream,
+  group: string,
+  options: CallOptions & { readonly after?: string | undefined; readonly limit?: number | undefined } = {},
+): Promise<{ readonly letters: readonly DeadLetter[]; readonly next: string | null }> {
+  const { after = '0', limit = 100, signal } = options;
+  checkNumber('limit', limit, { min: 1, max: MAX_RECORDS });
+  if (!/^\d{1,16}$/.test(after)) throw new InvalidOptionError('after', after, 'the cursor of an earlier page');
+  const letters: DeadLetter[] = [];
+  const collect = (letter: StoredRecord): boolean => letters.push(toDeadLetter(letter, stream.parts.format)) === limit;
+  const next = await scanDeadLetters(stream, group, { start: Number(after), signal }, collect);
+  return { letters, next: next === null ? null : String(next) };
+}
+
+/** Finds the oldest dead letter of a record. `isComplete` is `false` if the search gave up at its read limit. */
+export async function findDeadLetter(
+  stream: Stream,
+  group: string,
+  id: string,
+  options: CallOptions = {},
+): Promise<{ readonly letter: DeadLetter | null; readonly isComplete: boolean }> {
+  let letter: DeadLetter | null = null;
+  const next = await scanDeadLetters(stream, group, options, (stored) => {
+    if (decodeDeadLetter(stored).record.id === id) letter = toDeadLetter(stored, stream.parts.format);
+    return letter !== null;
+  });
+  return { letter, isComplete: letter !== null || next === null };
+}
+
+/** Reads one record without validating it, or returns `null` if the stream does not have it. */
+export async function readRecordAt(
+  stream: Stream,
+  partition: number,
+  offset: number,
+  options: CallOptions = {},
+): Promise<Content | null> {
+  const { log } = stream.parts.appender;
+  checkNumber('partition', partition, { min: 0 });
+  checkNumber('offset', offset, { min: 0 });
+  if (await log.isMissing(options.signal)) return null;
+  return log.call(options.signal, async (info, signal) => {
+    if (partition >= info.partitions) return null;
+    if (offset >= (await log.bounds(info, signal, [partition]))[partition]!.end) return null;
+    const record = (await nullOnError('trimmed', log.read(info, partition, offset, signal)))?.records[0];
+    return record?.offset === offset ? decodedOrText(record, stream.parts.format) : null;
+  });
 }

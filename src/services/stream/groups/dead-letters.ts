@@ -76,7 +76,8 @@ export function toDeadLetter(letter: StoredRecord, format: Format): DeadLetter {
   return { id, ...decodedOrText(record, format), partition, offset, attempts, error, deadAt: letter.time };
 }
 
-function decodedOrText(record: NewRecord, format: Format): Content {
+/** Decodes a record for display. Data that the format refuses is returned as text. */
+export function decodedOrText(record: NewRecord, format: Format): Content {
   try {
     return format.decode(record);
   } catch {

@@ -38,6 +38,27 @@ export interface GroupStatus {
     /** Whether retention has removed records that the group has not handled. */
     readonly isTrimmed: boolean;
   }[];
+  /** The records that keep failing, at most one for each partition. Absent if there are none. */
+  readonly stuck?: readonly StuckRecord[];
+}
+
+/**
+ * A record that has failed at least three times over 30 seconds or more, or that keeps crashing its consumers. Long
+ * strings are truncated.
+ */
+export interface StuckRecord {
+  readonly partition: number;
+  readonly offset: number;
+  readonly id: string;
+  readonly key: string | null;
+  /** How many attempts have failed. This and `error` are updated at most every ten seconds. */
+  readonly attempts: number;
+  /** When the first attempt failed, in milliseconds since the Unix epoch. */
+  readonly since: number;
+  /** Why the last attempt failed. */
+  readonly error: string;
+  /** Whether an operator may move the record to the dead letters. A projection skips no records. */
+  readonly canSkip: boolean;
 }
 
 /** Options of calls that wait for a group. */
