@@ -69,7 +69,7 @@ describe('saga views', () => {
 
   async function timelineAfter(problem: string, events: string[] = []) {
     const { app, view, runSeconds } = await openIncident();
-    app.sagas.work(order);
+    app.sagas.work([order]);
     await app.sagas.start(order, 'o', problem);
     for (const event of events) await app.sagas.send('o', event, 5);
     await runSeconds(120);
@@ -114,7 +114,7 @@ describe('saga views', () => {
 
   it('hide inputs and step results without a token', async () => {
     const { app, get, runSeconds } = await openIncident({});
-    app.sagas.work(order);
+    app.sagas.work([order]);
     await app.sagas.start(order, 'o', 'private');
     await runSeconds(5);
     for (const path of ['transaction?id=o', 'transactions?state=open']) {

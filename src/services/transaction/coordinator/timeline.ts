@@ -49,7 +49,7 @@ export function timelineOf(transaction: TransactionHistory): TimelineEntry[] {
 function stepEntry(history: History, label: string, isRunning: boolean): TimelineEntry {
   const [wait, outcome] = [history.beginRecordOf(label)?.wait, history.outcomeOf(label)];
   const type = wait === undefined ? 'step' : wait.type === 'sleep' ? 'sleep' : 'wait';
-  const name = wait?.events?.join(' or ') || label;
+  const name = wait?.events?.join(' or ') || (wait?.name ?? label);
   if (outcome?.error !== undefined) return { type, name, status: 'failed', error: outcome.error.message };
   if (outcome !== undefined) return { type, name, status: 'done', ...(wait === undefined && { value: outcome.value }) };
   if (wait !== undefined)

@@ -392,6 +392,29 @@ export function storeConformance(
       await expect(create(wrong)).rejects.toMatchObject({ code: 'invalid-option' });
     });
 
+    it.each([
+      ['open', { attempts: 1 }, 'cba'],
+      ['stuck', { problem: 'down' }, 'cba'],
+      ['aborted', { state: 'aborted' }, 'abc'],
+    ] as const)(
+      'pages through the %s transactions in order, also where times are equal',
+      async (filter, change, order) => {
+        await store.create({ id: `${id}-x`, name, input: '', state: 'committing', dueInMs: 0 });
+        for (const letter of 'cba') {
+          const ids = [3, 2, 1].map((number) => `${id}-${letter}${number}`);
+          await Promise.all(ids.map((one) => create(one).then(() => store.update(one, 1, change))));
+          await fixture.pass(5);
+        }
+        const found: (readonly [number, string])[] = [];
+        for (let size = -1; size < found.length;) {
+          size = found.length;
+          found.push(...(await store.browse!({ filter, after: found.at(-1) ?? null, limit: 2 }))!);
+        }
+        const letters = found.flatMap(([, one]) => (one.startsWith(`${id}-`) ? one[id.length + 1] : []));
+        expect(letters.join('')).toBe(order.replace(/./g, '$&$&$&'));
+      },
+    );
+
     it('does not mix up the steps of two transactions when one id is a prefix of the other', async () => {
       await create();
       await create(`${id}-long`);
