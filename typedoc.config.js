@@ -1,3 +1,4 @@
+import { OptionDefaults } from 'typedoc';
 import { entries } from './scripts/entries.js';
 import { sections } from './scripts/manual.js';
 
@@ -35,6 +36,8 @@ export default {
     ...['Constructors', 'Properties', 'Accessors', 'Methods'],
     ...['Classes', 'Functions', 'Variables', 'Errors', 'Types', '*', 'Machine', 'Deprecated'],
   ],
+  blockTags: [...OptionDefaults.blockTags, '@ts-ignore'],
+  excludeTags: [...OptionDefaults.excludeTags, '@ts-ignore'],
   excludePrivate: true,
   excludeInternal: true,
   // Hides the members that classes inherit from emitters and from Error.

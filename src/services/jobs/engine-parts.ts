@@ -15,7 +15,7 @@ export interface InternalEngine extends JobEngine {
 export type EngineResult<Name extends keyof Methods> = ReturnType<Methods[Name]>;
 
 /** The paging argument of a listing method. */
-export type Page<Name extends 'list' | 'listKey' | 'listSchedules'> = Parameters<Methods[Name]>[1];
+export type Page<Name extends 'browse' | 'list' | 'listKey' | 'listSchedules'> = Parameters<Methods[Name]>[1];
 
 /** The due time of a job. For a replacement, `addedAt` is that of the replaced job, and `maxDelayMs` counts from it. */
 export function dueAtOf(job: Omit<UpsertedJob, 'ifWaiting'>, now: number, addedAt = now): number {

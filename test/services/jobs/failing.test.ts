@@ -48,6 +48,13 @@ it('reports many jobs that have failed once, until another job succeeds', async 
   expect(await failingAfter(120)).toBeUndefined();
 });
 
+it('finds a failing job behind many that are due much later', async () => {
+  const { queue, failingAfter } = await openQueue();
+  await queue.addMany(Array.from({ length: 200 }, (_, index) => ({ input: 0, id: `a${index}`, delayMs: 86_400_000 })));
+  await queue.add(1000, { id: 'z' });
+  expect(await failingAfter(70)).toMatchObject({ id: 'z' });
+});
+
 it('does not count postponements as failures', async () => {
   const { app, runSeconds } = await openIncident();
   const queue = app.jobs.queue('polls');

@@ -205,6 +205,12 @@ export class EmbeddedEngine implements Engine.JobEngine {
     }
   }
 
+  async browse(queue: string, { state, after, limit }: Page<'browse'>, options?: CallOptions): EngineResult<'browse'> {
+    if (state !== 'delayed') return this.list(queue, { state, after, limit }, options);
+    const page = await this.#call(options, (calls) => calls.pageOfDelayed(queue, after, limit, this.#maxResponseBytes));
+    return { ...page, jobs: page.jobs.map((wire) => fromWireJob(wire)[0]) };
+  }
+
   async listKey(queue: string, { key, after, limit }: Page<'listKey'>, options?: CallOptions): EngineResult<'listKey'> {
     const page = await this.#call(options, (state) =>
       state.pageOfKey(queue, key, after, limit, this.#maxResponseBytes),

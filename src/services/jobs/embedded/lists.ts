@@ -1,7 +1,16 @@
 /** Paginated job listings for the embedded engine. Its indexes refer to each job by an internal `number`. */
 import { MAX_RESPONSE_BYTES, type JobPage, type JobState } from '../engine.js';
-import { bytesOf, toWireJob, type WireJob } from './read.js';
-import { sortableInt, isQueuedByKey, indexKey, rowAt, statsOf, prefixRange, type ReadableState } from './rows.js';
+import { bytesOf, priorityHeads, toWireJob, type WireJob } from './read.js';
+import {
+  sortableInt,
+  sortablePriority,
+  isQueuedByKey,
+  indexKey,
+  rowAt,
+  statsOf,
+  prefixRange,
+  type ReadableState,
+} from './rows.js';
 
 type Cursor = string | null;
 
@@ -49,6 +58,17 @@ export function pageOfKey(
   return { ...pageFrom(state, scan, limit, maxBytes), started: state.started.get(queueKey) ?? 0 };
 }
 
+/** A page of the jobs that are not due yet, by priority and due time. */
+export function pageOfDelayed(
+  state: ReadableState,
+  queue: string,
+  after: Cursor,
+  limit: number,
+  maxBytes?: number,
+): JobPage<WireJob> {
+  return pageFrom(state, scanDelayed(state, queue, after), limit, maxBytes);
+}
+
 function pageFrom(state: ReadableState, scan: Scan, limit: number, maxBytes = Infinity): JobPage<WireJob> {
   const jobs: WireJob[] = [];
   let next: Cursor = null;
@@ -91,6 +111,17 @@ function* scanQueuedByKey(state: ReadableState, range: ReturnType<typeof prefixR
   for (const number of state.lines.values(range)) {
     const { order, key } = rowAt(state, number);
     yield [`~${order}~${key!}`, number];
+  }
+}
+
+function* scanDelayed(state: ReadableState, queue: string, after: Cursor): Scan {
+  for (const { priority } of priorityHeads(state, queue)) {
+    const first = sortablePriority(priority) + sortableInt(state.context.time + 1);
+    const from = after !== null && after >= first ? `${after}\0` : first;
+    for (const [key, number] of state.ready.entries(prefixRange(queue, from))) {
+      if (rowAt(state, number).priority !== priority) break;
+      yield [key.slice(queue.length + 1), number];
+    }
   }
 }
 

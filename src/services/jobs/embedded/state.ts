@@ -18,7 +18,7 @@ import type {
 } from '../engine.js';
 import { claimJobs, nextInMs, stallsOf, type ClaimScope } from './claim.js';
 import { isCancelled } from './history.js';
-import { pageOf, pageOfKey } from './lists.js';
+import { pageOf, pageOfDelayed, pageOfKey } from './lists.js';
 import { bytesOf, countsOf, outcomesOf, expiredJobs, toWireJob, type WireJob, type SweepRule } from './read.js';
 import { changesRetention, dropOversizedResult, enforceQuota, usageOf } from './quota.js';
 import {
@@ -239,6 +239,7 @@ const queries = {
   states: (state: ReadableState, queue: string, ids: readonly string[]): (JobState | null)[] =>
     ids.map((id) => rowOf(state, queue, id)?.state ?? null),
   page: pageOf,
+  pageOfDelayed,
   pageOfKey,
   stalls: stallsOf,
   childOutcomes: outcomesOf,

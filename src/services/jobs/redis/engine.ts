@@ -139,6 +139,12 @@ export class RedisJobEngine implements Engine.JobEngine {
     return { jobs: rows.map((row) => jobOf(queue, row)), next };
   }
 
+  async browse(queue: string, { state, after, limit }: Page<'browse'>, options?: CallOptions): EngineResult<'browse'> {
+    if (state !== 'delayed') return this.list(queue, { state, after, limit }, options);
+    const [rows, next] = await this.#run<[Row[], NullableString]>(options, ['list_delayed', queue, after, limit]);
+    return { jobs: rows.map((row) => jobOf(queue, row)), next };
+  }
+
   async listKey(queue: string, { key, after, limit }: Page<'listKey'>, options?: CallOptions): EngineResult<'listKey'> {
     const args = ['list_key', queue, key, after, limit];
     const [started, rows, next] = await this.#run<[number, Row[], NullableString]>(options, args);

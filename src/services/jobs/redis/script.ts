@@ -375,6 +375,25 @@ function operations.list()
   return { take_page(queue, within(queue, state), read, id_after_state) }
 end
 
+-- The cursor is a job's rank, in four digits, and its turn.
+function operations.list_delayed()
+  local queue = text()
+  local function read(_, prefix, limit, after)
+    local found, last_rank = {}, after and tonumber(string.sub(after, 1, 4)) or -1
+    for rank in ranks(queue) do
+      local head = string.format('%04d', rank)
+      local is_resumed = rank == last_rank and (number_of_turn(string.sub(after, 5)) or 0) > now
+      local from = is_resumed and after .. '\0' or head .. digits(now + 1)
+      if rank >= last_rank then
+        for _, turn in ipairs(range(TURNS, prefix, limit - #found, from, head .. END)) do table.insert(found, turn) end
+      end
+      if #found == limit then break end
+    end
+    return found
+  end
+  return { take_page(queue, within(queue, 'ready'), read, function(turn) return id_of_turn(string.sub(turn, 5)) end) }
+end
+
 function operations.list_key()
   local queue, key = text(), text()
   return { started_of(queue, key), take_page(queue, line_prefix(queue, key), range_after, id_after_group) }

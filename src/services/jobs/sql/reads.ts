@@ -4,7 +4,9 @@
  * parent's `family` and its index, `place`.
  */
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import type { EngineResult } from '../engine-parts.js';
+
+import { NOTHING } from '../../../io/sql/session.js';
+import type { EngineResult, Page } from '../engine-parts.js';
 import {
   MAX_BATCH,
   type ChildOutcome,
@@ -18,7 +20,7 @@ import { readKeyHeads } from './wakeups.js';
 import { bytesOf, truncateToResponse, JOB_COLUMNS, jobOf, entryOf, type JobEntry } from './rows.js';
 import type { JobSession } from './session.js';
 import { numberOrNull, raw, sql, textOf, textOrNull } from '../../../io/sql/template.js';
-import { DELAYED, HELD, LATER, READY, RUNNING, STAGES, STARTED, stateOf, qualify } from './tables.js';
+import { BEHIND, DELAYED, HELD, LATER, PARENT, READY, RUNNING, STAGES, STARTED, stateOf, qualify } from './tables.js';
 
 export async function get(session: JobSession, queue: string, id: string): Promise<StoredJob | null> {
   const [row] =
@@ -50,6 +52,33 @@ export async function list(
   return pageOf(session, queue, await session.entries(query), page);
 }
 
+/** The stages that {@link browse} reads for each state. The jobs that start next come first. */
+const BROWSED_STAGES = { waiting: [READY, DELAYED, PARENT, HELD, BEHIND], delayed: [DELAYED], running: [RUNNING] };
+
+/** Lists a page of unfinished jobs along the index `order`. The cursor is the last job's place in that index. */
+export async function browse(
+  session: JobSession,
+  queue: string,
+  { state, after, limit }: Page<'browse'>,
+): EngineResult<'browse'> {
+  if (after !== null && !/^\d(_-?\d{1,16}){3}$/.test(after)) throw invalidCursor(after);
+  const [lastStage = Infinity, tier = 0, moment = 0, seq = 0] = after?.split('_').map(Number) ?? [];
+  const restOfStage = [
+    sql`AND tier = ${tier} AND moment >= ${moment} AND (moment > ${moment} OR seq > ${seq})`,
+    sql`AND tier > ${tier}`,
+  ];
+  const filter = state === 'delayed' ? sql`AND moment > ${await session.time()}` : NOTHING;
+  const found: JobEntry[] = [];
+  for (const stage of BROWSED_STAGES[state].filter((stage) => stage <= lastStage))
+    for (const range of stage === lastStage ? restOfStage : [NOTHING]) {
+      const query = session.selectByStage(session.entryColumns, queue, stage, sql`${range} ${filter}`);
+      if (found.length <= limit) found.push(...(await session.entries(session.first(limit + 1 - found.length, query))));
+    }
+
+  const cursorAfter = (last: JobEntry): string => [last.stage, last.tier, last.moment, last.seq].join('_');
+  return pageOf(session, queue, found, { state: state === 'running' ? state : 'waiting', limit }, cursorAfter);
+}
+
 export async function listKey(
   session: JobSession,
   queue: string,
@@ -69,7 +98,11 @@ export async function listKey(
 function cursorOf(after: string | null): readonly [moment: number, seq: number] {
   if (after === null) return [Number.MAX_SAFE_INTEGER, 0];
   if (/^\d{1,16}-\d{1,16}$/.test(after)) return after.split('-').map(Number) as [number, number];
-  throw new InvalidOptionError('after', after, 'the value of `next` from the previous page');
+  throw invalidCursor(after);
+}
+
+function invalidCursor(after: string): InvalidOptionError {
+  return new InvalidOptionError('after', after, 'the value of `next` from the previous page');
 }
 
 /** Loads as many of the found jobs as fit a page, and omits those whose state has changed since. */
@@ -78,13 +111,14 @@ async function pageOf(
   queue: string,
   found: readonly JobEntry[],
   { state, limit }: { readonly state: JobState; readonly limit: number },
+  cursorAfter = (last: JobEntry): string => `${last.moment}-${last.seq}`,
 ): Promise<JobPage<StoredJob>> {
   const entries = truncateToResponse(found.slice(0, limit));
   const jobs = (await session.reread(entries)).map((row) => jobOf(queue, row));
   const last = entries.at(-1);
   return {
     jobs: jobs.filter((job) => job.state === state),
-    next: last && found.length > entries.length ? `${last.moment}-${last.seq}` : null,
+    next: last && found.length > entries.length ? cursorAfter(last) : null,
   };
 }
 

@@ -262,6 +262,11 @@ export class SqlEngine implements InternalEngine {
     return this.access.read(signal, (session) => reads.list(session, queue, page));
   }
 
+  /** @internal */
+  browse(queue: string, page: Page<'browse'>, { signal }: CallOptions = {}): EngineResult<'browse'> {
+    return this.access.read(signal, (session) => reads.browse(session, queue, page));
+  }
+
   listKey(queue: string, page: Page<'listKey'>, { signal }: CallOptions = {}): EngineResult<'listKey'> {
     return this.access.read(signal, (session) => reads.listKey(session, queue, page));
   }

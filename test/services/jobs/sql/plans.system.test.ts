@@ -68,6 +68,19 @@ describe.runIf(isInstalled('postgres'))("the job engine's prepared statements", 
     expect(await costOf(3)).toMatchObject({ statements: 9, plans: 0 });
   });
 
+  it('reads few blocks for a page of a large backlog', async () => {
+    const { jobs, prefix, ask } = await open('url');
+    for (const part of range(20))
+      await jobs.queue('q').addMany(range(1000).map((input) => ({ input, priority: part % 2 })));
+    await ask('SELECT pg_stat_statements_reset()');
+    const { next } = await jobs.engine.browse!('q', { state: 'waiting', after: null, limit: 5 });
+    await jobs.engine.browse!('q', { state: 'waiting', after: next, limit: 5 });
+    const [cost] = await ask(
+      `SELECT sum(shared_blks_hit + shared_blks_read)::int AS blocks FROM pg_stat_statements WHERE query ~ '${prefix}_jobs'`,
+    );
+    expect(cost!['blocks']).toBeLessThan(100);
+  });
+
   it('avoids table scans after a burst, even if VACUUM shrank the table beforehand', async () => {
     const { jobs, prefix, ask, pass: runJobs, costOf } = await open('url');
     const burst = range(1000).map(() => ({ input: 'x'.repeat(1800) }));

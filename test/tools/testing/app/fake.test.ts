@@ -151,7 +151,7 @@ it('a fake that is a collection can be iterated', () => {
 });
 
 it('a method of a fake can be replaced after its first use', () => {
-  const bank = fake('bank', { fee: () => 1 });
+  const bank = fake('bank', { fee: (): number => 1 });
   bank.fee();
   bank.fee = () => 2;
   expect(bank.fee()).toBe(2);

@@ -1,0 +1,13 @@
+import { describe, onTestFinished } from 'vitest';
+import { connectRedisJobs } from 'quorate/jobs/redis';
+import { isInstalled } from '../../../support/servers/installed.js';
+import { startRedis } from '../../../support/servers/redis.js';
+import { browseCases } from '../browse-cases.js';
+
+describe.runIf(isInstalled('redis'))('the Redis engine', () =>
+  browseCases(async () => {
+    const server = await startRedis();
+    onTestFinished(() => server.stop());
+    return connectRedisJobs({ url: `redis://127.0.0.1:${server.port}`, log() {} });
+  }),
+);
