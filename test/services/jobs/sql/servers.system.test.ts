@@ -5,12 +5,19 @@ import { templateQuery } from '../../../../src/entries/sql.js';
 import { isThorough } from '../../../support/budget.js';
 import { until } from '../../../support/until.js';
 import { onEachServer } from '../../transaction/databases.js';
+import { browseCases } from '../browse-cases.js';
 import { expectReturnsKeepPlace } from '../return-case.js';
 import { begin, jobFixtureOn, intercepted } from './fixtures.js';
 import { openQueue, REPLACE, testMerges } from './merge-cases.js';
 
 onEachServer('the SQL job engine', (here) => {
   const keyed = (...ids: string[]) => ids.map((id) => ({ id, key: 'k' }));
+
+  browseCases(async () => {
+    const jobs = sqlJobs({ database: here.database });
+    await jobs.createTables();
+    return jobs;
+  });
 
   it('keeps the place of a job that is returned with `keepsRunAt`', async () => {
     await expectReturnsKeepPlace(await jobFixtureOn(here.database));
