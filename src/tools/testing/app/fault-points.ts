@@ -188,6 +188,15 @@ export class FaultPoints {
     return [pointAt('before'), pointAt('after')];
   }
 
+  /** Counts a write as in flight for the running activity, until it settles. */
+  trackWrite(sent: Promise<unknown>): void {
+    const running = this.#context.getStore()?.running;
+    if (running === undefined) return;
+    running.openWrites++;
+    const end = (): void => void running.openWrites--;
+    sent.then(end, end);
+  }
+
   close(): void {
     this.#context.disable();
   }
@@ -201,10 +210,7 @@ export class FaultPoints {
     const running = this.#context.getStore()?.running;
     const sendInContext = (): Promise<Result> => this.#context.run({ running, isInWrite: true }, send);
     const sent = this.reach(before)?.then(sendInContext) ?? sendInContext();
-    if (running !== undefined) {
-      running.openWrites++;
-      void Promise.allSettled([sent]).then(() => running.openWrites--);
-    }
+    this.trackWrite(sent);
     return sent.then(async (result) => {
       await this.reach(after);
       return result;

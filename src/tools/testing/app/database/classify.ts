@@ -17,10 +17,16 @@ const SOURCE = /\bFROM\s+(?:\w+\.)?(\w+)/i;
 const HOUSEKEEPING =
   /\b(pg_|sqlite_|pragma_|to_reg|set_config|current_s|information_schema|changes\(\))|^SELECT (\(.*\) AS (now|clock)\s*$|1$|EXTRACT\(EPOCH FROM clock_)/;
 
+/** Removes a statement's comments, strings and quotation marks. */
+export const codeOf = (text: string): string => text.replace(COMMENT_OR_STRING, '');
+
+export const takesSessionLock = (text: string): boolean =>
+  /\bpg_(try_)?advisory_lock(_shared)?\s*\(/i.test(codeOf(text));
+
 export function classify(text: string): StatementKind {
   const control = transactionControlOf(text);
   if (control !== undefined) return { name: control.toUpperCase(), control, isWrite: false, isUsers: false };
-  const code = text.replace(COMMENT_OR_STRING, '');
+  const code = codeOf(text);
   const first = /\w+/.exec(code)?.[0].toUpperCase() ?? '';
   const isData = /^(SELECT|WITH|INSERT|UPDATE|DELETE|REPLACE|MERGE|CALL|DO|TRUNCATE)$/.test(first);
   const write = isData ? WRITE.exec(code) : null;

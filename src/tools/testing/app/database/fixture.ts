@@ -43,7 +43,7 @@ export class DatabaseFixture {
   readonly #handle: object;
   readonly #backend: Backend;
   #schema: string | undefined;
-  /** Identifies the call of `exploreFaults` whose runs share the snapshot. */
+  /** Identifies the call of `exploreFaults` for which quorate's tables were created. */
   #exploration: object | undefined;
   #restore = (): void => {};
   #detach: Cancel | undefined;
@@ -63,9 +63,9 @@ export class DatabaseFixture {
       database.needsOwnTurn = false; // the timers may still be those of an app that was left open
       await (await openOnDatabase(locationIn(database, undefined), {})).close();
       if (backend.dialect === 'postgres') [this.#schema] = selectText(backend, 'SELECT current_schema()').flat();
-      this.#restore = backend.snapshot();
       this.#exploration = exploration;
     }
+    this.#restore = backend.snapshot();
     this.#restore();
   }
 

@@ -49,7 +49,9 @@ export class TestConnection extends EventEmitter {
 
   query(...args: QueryArguments): Promise<StatementResult> | undefined {
     return runQuery(args, (statement) => {
-      const result = this.#previous.then(() => this.#run(statement));
+      const kind = classify(statement.text);
+      const result = this.#previous.then(() => this.#run(statement, kind));
+      if (kind.isUsers && kind.isWrite) this.owner.world.faultPoints.trackWrite(result);
       this.#previous = result.catch(() => {}); // the caller gets the error
       return result;
     });
@@ -57,10 +59,9 @@ export class TestConnection extends EventEmitter {
 
   readonly release = (): void => void this.#previous.then(() => this.#session.rollBack(this));
 
-  async #run(statement: Statement): Promise<StatementResult> {
+  async #run(statement: Statement, kind: StatementKind): Promise<StatementResult> {
     const { world } = this.owner;
     if (!world.test.isAlive && this.owner === world.test) throw new ClosedError('the test app');
-    const kind = classify(statement.text);
     this.#hasUserStatements ||= kind.isUsers;
     if (kind.isUsers && kind.isWrite) world.timeline.recordWork();
     const release = world.holdQuietly();
@@ -110,7 +111,11 @@ export class TestPool extends EventEmitter {
 
   constructor(open: () => TestConnection) {
     super();
-    this.#open = open;
+    this.#open = () => {
+      const connection = open();
+      this.emit('connect', connection);
+      return connection;
+    };
   }
 
   async connect(

@@ -12,7 +12,9 @@ import { RUNNING } from '../../../../services/jobs/sql/tables.js';
 import type { SimulatedProcess } from '../process.js';
 import type { AppWorld } from '../world.js';
 import type { Backend, Statement, StatementResult } from './backend.js';
+import { takesSessionLock } from './classify.js';
 import { connectProcess, type ProcessDatabase } from './engine.js';
+import { SessionSettings } from './settings.js';
 
 /** While statements wait, the library's time alternates between running and being paused for these durations. */
 const [RUN_MS, PAUSE_MS] = [1, 99];
@@ -35,6 +37,7 @@ export class SharedSession {
   readonly #world: AppWorld;
   readonly #isHandleClosed: () => boolean;
   readonly #random: () => number;
+  readonly #settings: SessionSettings;
   readonly #waiters: Waiter[] = [];
   readonly #listeners = new Set<(channel: string, payload: string) => void>();
   readonly #channels = new Set<string>();
@@ -51,6 +54,7 @@ export class SharedSession {
     this.#world = world;
     this.backend = backend;
     this.schema = schema;
+    this.#settings = new SessionSettings(backend);
     this.#isHandleClosed = isHandleClosed;
     this.#random = world.random('database');
     backend.onNotification = (...notification) => this.#listeners.forEach((listener) => listener(...notification));
@@ -117,8 +121,8 @@ export class SharedSession {
 
   close(): void {
     this.#isClosed = true;
-    this.#free();
     if (this.backend.isInTransaction) this.backend.execute({ text: 'ROLLBACK' });
+    this.#free();
     for (const channel of this.#channels) this.backend.execute({ text: `UNLISTEN "${channel}"` });
   }
 
@@ -131,6 +135,7 @@ export class SharedSession {
   #execute(borrower: Borrower, statement: Statement): StatementResult {
     if (this.#isClosed || this.#isHandleClosed())
       throw new ClosedError('the database, which serves one test app at a time,');
+    if (takesSessionLock(statement.text)) this.#refuseSessionLock(borrower.owner);
     this.#world.history.addMessage(borrower.owner.id, statement.text);
     this.#lastStatement = statement.text;
     this.#idleMs = 0;
@@ -138,12 +143,20 @@ export class SharedSession {
       // The test's clock has no offset.
       return this.#world.test.enter(() => {
         if (this.#holder === undefined) this.#extendLeases();
+        this.#settings.enter(borrower, statement);
         return this.backend.execute(statement);
       });
     } finally {
       if (this.backend.isInTransaction) this.#holder = borrower;
       else this.#free();
     }
+  }
+
+  #refuseSessionLock({ id }: SimulatedProcess): never {
+    const problem = 'the test database has one session, so all processes would get its advisory lock at once';
+    const error = new QuorateError('not-supported', `${problem}; use pg_advisory_xact_lock or a Mutex`);
+    this.#world.fail(id, error);
+    throw error;
   }
 
   /** Adds skipped time to all leases, because their renewals were paused while the database's clock moved. */
@@ -167,6 +180,7 @@ export class SharedSession {
   }
 
   #free(): void {
+    if (!this.#isHandleClosed()) this.#settings.leave();
     this.#holder = undefined;
     this.#scheduleTurn(0, false);
   }

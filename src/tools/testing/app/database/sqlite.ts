@@ -19,6 +19,7 @@ const ENGINE_TABLE = /\bquorate_\w+/;
 const MAX_PREPARED = 500;
 /** The simulated time is in a table, because libsql cannot replace SQLite's functions. */
 const NOW = '(SELECT now FROM quorate_test_clock)';
+const COMMENT_OR_QUOTED = /--.*|\/\*[^]*?\*\/|(['"`])[^]*?\1/g;
 const TIME_OR_QUOTED =
   /\b((?:date|time|datetime|julianday|unixepoch)\s*\(|strftime\s*\(\s*'[^']*'\s*,)\s*(?:'now'|(?=\))|('subsec(?:ond)?'))|\bCURRENT_(TIMESTAMP|DATE|TIME)\b|'[^']*'|"[^"]*"/gi;
 
@@ -95,10 +96,13 @@ export class SqliteBackend implements Backend {
     // A column's default cannot read a table, so a trigger replaces the real time that it has stored.
     const defaults = selectText(this, DEFAULTS).filter(([, , value]) => withSimulatedTime(value!) !== value);
     this.driver.exec('CREATE TEMP TABLE quorate_test_clock AS SELECT NULL AS now');
+    if (defaults.length > 0) this.#makeTriggersPausable();
     for (const [at, [table, column, value]] of defaults.entries())
       this.driver.exec(`CREATE TEMP TRIGGER quorate_test_${at} AFTER INSERT ON ${quoted(table!)} BEGIN
+        INSERT INTO quorate_test_pause VALUES (1);
         UPDATE ${quoted(table!)} SET ${quoted(column!)} = ${withSimulatedTime(value!)}
-        WHERE rowid = NEW.rowid AND ${quoted(column!)} = (${value}); END`);
+        WHERE rowid = NEW.rowid AND ${quoted(column!)} = (${value});
+        DELETE FROM quorate_test_pause; END`);
     this.#isSimulated = true;
     this.#storeTime();
     return () => {
@@ -108,6 +112,18 @@ export class SqliteBackend implements Backend {
       for (const at of defaults.keys()) this.driver.exec(`DROP TRIGGER IF EXISTS quorate_test_${at}`);
       this.driver.exec('DROP TABLE quorate_test_clock');
     };
+  }
+
+  /** Keeps the user's triggers from running while `quorate_test_pause` has a row. Restoring the snapshot undoes it. */
+  #makeTriggersPausable(): void {
+    this.driver.exec('CREATE TABLE IF NOT EXISTS quorate_test_pause (is_paused)');
+    for (const [, name, text] of selectText(this, SCHEMA).filter(([type]) => type === 'trigger')) {
+      const code = text!.replace(COMMENT_OR_QUOTED, (match) => ' '.repeat(match.length));
+      const [when, begin] = [code.search(/\b(WHEN|(?<!\.)BEGIN)\b/i), code.search(/\b(?<!\.)BEGIN\b/i)];
+      const condition = when < begin ? text!.slice(when + 'WHEN'.length, begin) : '1';
+      this.driver.exec(`DROP TRIGGER ${quoted(name!)}; ${text!.slice(0, when)}
+        WHEN NOT EXISTS (SELECT 1 FROM quorate_test_pause) AND (${condition}) ${text!.slice(begin)}`);
+    }
   }
 
   #storeTime(): void {
