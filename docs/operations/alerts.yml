@@ -241,6 +241,15 @@ groups:
           summary: The group {{ $labels.group }} of the stream {{ $labels.stream }} has records and does not move on.
           description: No consumer runs, or a handler hangs or keeps failing. quorate stream groups STREAM GROUP shows where.
 
+      - alert: QuorateStreamGroupStuck
+        expr: max by (job, stream, group) (quorate_stream_group_stuck > 0 unless quorate_stream_group_paused == 1)
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The group {{ $labels.group }} of the stream {{ $labels.stream }} keeps failing on a record.
+          description: quorate stream check shows the record and its error. Fix the handler, or run quorate stream skip.
+
       - alert: QuorateStreamGroupTrimmed
         expr: max by (job, stream, group) (quorate_stream_group_trimmed) == 1
         for: 1m

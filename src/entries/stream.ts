@@ -73,6 +73,7 @@ export type {
   Bounds,
   GroupEngine,
   GroupMember,
+  GroupRequest,
   InTransaction,
   NewRecord,
   RecordPage,

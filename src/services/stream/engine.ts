@@ -358,6 +358,18 @@ export interface Assignment {
   read?(from: number, signal: AbortSignal): Promise<RecordPage>;
 }
 
+/** An operator's request to a group: skip a stuck record, or replay dead letters. Repeated delivery is harmless. */
+export type GroupRequest =
+  | { readonly type: 'skip'; readonly partition: number; readonly offset: number; readonly since: number }
+  | {
+      readonly type: 'replay';
+      readonly id: string;
+      /** The id of the dead-letter stream, to which the offsets `until` and `only` refer. */
+      readonly streamId: string;
+      readonly until: number;
+      readonly only: number | undefined;
+    };
+
 /** A process in a group. */
 export interface GroupMember {
   readonly id: string;
@@ -377,6 +389,8 @@ export interface GroupMember {
    * called again. If the function threw, the error is reported and the next call follows a backoff.
    */
   readonly run: (assignment: Assignment) => Promise<void>;
+  /** Called with the requests that were sent to the group. @defaultValue none: requests are ignored */
+  readonly onRequests?: (requests: readonly GroupRequest[]) => void;
 }
 
 /** A group as an engine stores it. */
@@ -392,6 +406,12 @@ export interface StoredGroup {
    * @defaultValue none: waits trust the offsets, and `from` applies to each partition without an offset
    */
   readonly copies?: readonly (boolean | undefined)[];
+  /**
+   * The `note` argument of each partition's last commit. It may be omitted after a seek.
+   *
+   * @defaultValue none: a group's status shows no stuck records
+   */
+  readonly notes?: readonly (string | undefined)[];
 }
 
 /**
@@ -434,6 +454,12 @@ export interface GroupEngine {
     offsets: ReadonlyMap<number, number>,
     options?: CallOptions & { readonly id?: string },
   ): Promise<void>;
+  /**
+   * Delivers a request to `onRequests` of the group's members, and if possible to members that join later.
+   *
+   * @defaultValue none: the commands `skip` and `replay-dead` are refused
+   */
+  request?(stream: StreamInfo, group: string, request: GroupRequest, options?: CallOptions): Promise<void>;
   /** Removes a group. @throws the error that `groupInUse` creates, if the group has members */
   remove(stream: StreamInfo, group: string, options?: CallOptions): Promise<void>;
 }

@@ -69,6 +69,11 @@ export function isTrimmed({ partitions }: GroupStatus): boolean {
   return partitions.some((partition) => partition.isTrimmed);
 }
 
+/** Whether a group has records to handle, but no consumer. */
+export function lacksConsumer({ members, lag, isPaused }: GroupStatus): boolean {
+  return members.length === 0 && lag > 0 && !isPaused;
+}
+
 /** Looks up an existing stream, so that a misspelt name creates nothing. @throws QuorateError with code `not-found` */
 export async function requireStream(streams: Streams, name: string, options?: CallOptions): Promise<Stream> {
   const stream = streams.stream(name);

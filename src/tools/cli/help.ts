@@ -182,6 +182,12 @@ const STREAM = `  quorate stream [list [STREAM]]
       Pauses or resumes a group. While it is paused, no new record is handled. Running handlers will finish.
   quorate stream dead STREAM GROUP [--limit NUMBER | --drop]
       Lists the oldest dead letters of a group, by default 100, or deletes them all.
+  quorate stream replay-dead STREAM GROUP [ID]
+      Asks the group's consumers to try all dead letters once more, or only the record ID.
+  quorate stream check [STREAM]
+      Exits with 1 if a group is stuck on a record, has lost records, or is behind and has no consumer.
+  quorate stream skip STREAM GROUP PARTITION OFFSET
+      Moves the record that a group is stuck on to its dead letters.
   quorate stream trim STREAM PLACE
       Deletes the records before PLACE, even unread ones. A member that is low on disk space frees their files
       within 10 s.

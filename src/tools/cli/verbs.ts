@@ -7,6 +7,8 @@ export interface Grammar<Verb extends string> {
   readonly verbs: Readonly<Record<Verb, readonly [takes: string, least: number, most: number]>>;
   /** The verbs that accept each option. Unlisted options are accepted by all verbs. */
   readonly takenBy: Readonly<Record<string, readonly NoInfer<Verb>[] | undefined>>;
+  /** The verbs for troubleshooting, which a usage error lists separately. */
+  readonly troubleshooting?: readonly string[];
 }
 
 /** Extracts and validates the verb and its operands. @throws UsageError */
@@ -14,11 +16,14 @@ export function parseVerb<Verb extends string>(
   grammar: Grammar<Verb>,
   { values, positionals }: { readonly values: object; readonly positionals: readonly string[] },
 ): [verb: Verb, operands: string[]] {
-  const { command, verbs, takenBy: verbsByOption } = grammar;
+  const { command, verbs, takenBy: verbsByOption, troubleshooting } = grammar;
   const names = Object.keys(verbs);
   const [verbArg = names[0]!, ...operands] = positionals;
-  if (!names.includes(verbArg))
-    throw usageError(`${command} needs one of ${names.join(', ')}, found ${quoteArg(verbArg)}`);
+  if (!names.includes(verbArg)) {
+    const common = names.filter((name) => troubleshooting?.includes(name) !== true);
+    const others = troubleshooting ? `; to troubleshoot, use one of ${troubleshooting.join(', ')}` : '';
+    throw usageError(`${command} needs one of ${common.join(', ')}, found ${quoteArg(verbArg)}${others}`);
+  }
   const verb = verbArg as Verb;
   const unsupportedOption = Object.keys(values).find((name) => verbsByOption[name]?.includes(verb) === false);
   if (unsupportedOption !== undefined)

@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { failWhen, numberStream } from '../../services/stream/number-stream.js';
 import { memoryStreams, type Streams } from '../../../src/entries/stream.js';
 import { STREAM_ENGINES } from '../../../src/tools/cli/stream/connect.js';
 import { quorate } from './in-process.js';
@@ -42,4 +43,23 @@ it('`stream pause --create` pauses a group that has no consumer yet', async () =
   await orders.append({ data: 1 });
   await call('pause orders mail --create');
   expect(await orders.group('mail').status()).toMatchObject({ isPaused: true });
+});
+
+it('`stream check` fails for a stuck group, which `skip` and `replay-dead` repair', async () => {
+  const { world, consume, seen } = await numberStream(3, 1);
+  const connect = vi.spyOn(STREAM_ENGINES, 'members').mockImplementation(async () => world.open());
+  onTestFinished(() => connect.mockRestore());
+  let bad = 1;
+  consume(
+    failWhen((n) => n === bad),
+    { maxAttempts: Infinity },
+  );
+  await world.run(70_000);
+  expect(await call('check')).toMatchObject({ code: 1, out: expect.stringMatching(/a bug.*skip s g 0 1/) });
+  expect((await call('groups s g')).out).toContain('a bug');
+  expect((await world.end(call('skip s g 0 1'))).code).toBe(0);
+  bad = -1;
+  expect((await world.end(call('replay-dead s g unknown'))).code).toBe(1);
+  expect((await world.end(call('replay-dead s g'))).code).toBe(0);
+  expect([(await call('check s')).code, seen]).toEqual([0, [0, 2, 1]]);
 });

@@ -8,6 +8,7 @@ import {
   type StreamsView,
 } from '../../../src/entries/inspect.js';
 import { openShards } from '../../../src/entries/shards.js';
+import { drive } from '../../services/jobs/drive.js';
 import { StreamsFixture } from '../streams.js';
 import { ask, command, TOKEN } from './ask.js';
 
@@ -159,4 +160,22 @@ it('lists partitions that lost records first, then the rest by descending lag', 
     { start: 1, end: 2, bytes: 0 },
   ]);
   expect((await scene.readStatus()).status.groups[0]!.partitions.map(({ partition }) => partition)).toEqual([2, 1, 0]);
+});
+
+it('warns of a stuck group, and repairs it with `skip` and `replay-dead`, which require the token', async () => {
+  const [scene, handler] = [new InspectedStreams(), vi.fn().mockRejectedValue(new Error('no tariff'))];
+  await scene.append('orders', [1]);
+  scene.streams.stream('orders').consume('mail', handler);
+  await scene.clock.run(70_000);
+  const status = { groups: [{ stuck: [{ error: 'no tariff' }] }] };
+  expect(await scene.readStatus()).toMatchObject({ status, verdict: { level: 'warning' } });
+  const inspection = scene.open({ part: scene.streams }, { token: TOKEN });
+  handler.mockResolvedValue(null);
+  for (const [name, args] of Object.entries({ skip: { partition: 0, offset: 0 }, 'replay-dead': {} })) {
+    const give = (headers?: object) =>
+      command(inspection, `part/${name}`, { stream: 'orders', group: 'mail', ...args }, headers);
+    expect((await give({ authorization: '' })).status).toBe(401);
+    expect((await drive(scene.clock, give(), 20)).status).toBe(200);
+  }
+  expect(await scene.readStatus()).toMatchObject({ verdict: { level: 'well' } });
 });

@@ -287,6 +287,19 @@ tests:
               summary: b of shop cannot count its jobs.
               description: Their engine does not answer, or is too slow. onError of jobMetrics gets the reason.
 
+  - name: a group stays stuck on a record, while another recovers and a third is paused
+    interval: 1m
+    input_series:
+      - { series: 'quorate_stream_group_stuck{job="shop", stream="s", group="stuck"}', values: '1x10' }
+      - { series: 'quorate_stream_group_stuck{job="shop", stream="s", group="recovered"}', values: '1 1 stale' }
+      - { series: 'quorate_stream_group_stuck{job="shop", stream="s", group="paused"}', values: '1x10' }
+      - { series: 'quorate_stream_group_paused{job="shop", stream="s", group="paused"}', values: '1x10' }
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alertname="QuorateStreamGroupStuck", group="stuck"}', value: 1 }
+
   - name: groups of a stream fall behind, stall and lose records, while others are paused or idle
     interval: 1m
     input_series:

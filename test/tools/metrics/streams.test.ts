@@ -112,3 +112,12 @@ describe('stream spans', () => {
     expect(traces.paths('process orders').sort()).toEqual(paths);
   });
 });
+
+it('streamMetrics reports a group that is stuck on a record', async () => {
+  const scene = new StreamsFixture();
+  await scene.append('orders', [1]);
+  scene.streams.stream('orders').consume('mail', () => Promise.reject(new Error('no')));
+  const collector = streamMetrics(scene.streams, { clock: scene.clock });
+  await scene.clock.run(100_000);
+  expect(linesOf(collector)).toContain('quorate_stream_group_stuck{stream="orders",group="mail"} 1');
+});

@@ -164,6 +164,8 @@ class KeyScheduler {
   async #handle(entry: WindowEntry, releaseSlot: () => void): Promise<void> {
     const run = this.#run;
     const { record } = entry;
+    const cause = run.failures?.skipCauseOf(record.offset) ?? run.source.keptCauseOf?.(record);
+    if (cause !== undefined) return run.deadLetter(record, cause).then(() => this.#finish(entry));
     const crash = run.crashes.takeCrashFailure(record.offset);
     entry.attempts = crash?.attempts ?? entry.attempts + 1;
     const result =
@@ -172,16 +174,19 @@ class KeyScheduler {
         : run.processor.handleFailure(run.originalOf(record), entry.attempts, crash.error, true);
     if (result === false) return;
     if (result === true) return this.#finish(entry);
+    if (crash !== undefined) run.failures?.add(record, crash.error, result, crash.attempts);
     if (!this.#keepsSlot(entry)) releaseSlot();
     if ('deadLetterCause' in result)
       return run.deadLetter(record, result.deadLetterCause).then(() => this.#finish(entry));
     if (result.isUncounted) entry.attempts--;
-    await sleepInBackground(run.source.log.link.clock, result.backoffMs, run.releasing);
+    await (run.failures?.backOff(record.offset, result.backoffMs, run.releasing) ??
+      sleepInBackground(run.source.log.link.clock, result.backoffMs, run.releasing));
     if (!run.releasing.aborted) void this.#schedule(entry);
   }
 
   #finish(entry: WindowEntry): void {
     entry.isDone = true;
+    this.#run.failures?.finish(entry.record.offset);
     if (!this.#isCheckpointDue && (entry !== this.#oldest || this.#run.passed !== undefined))
       void this.#checkpointSoon();
     this.#advance();
@@ -203,7 +208,10 @@ class KeyScheduler {
     try {
       await run.attempt(record, { attempt }, onStuck);
     } catch (error) {
-      return !run.signal.aborted && processor.handleFailure(run.originalOf(record), attempt, error);
+      if (run.signal.aborted) return false;
+      const verdict = processor.handleFailure(run.originalOf(record), attempt, error);
+      run.failures?.add(record, error, verdict);
+      return verdict;
     }
     // An aborted handler may have returned without finishing its work, so its record does not count as handled.
     if (!run.signal.aborted) processor.counts.handled++;

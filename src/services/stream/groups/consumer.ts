@@ -8,14 +8,14 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import { countBetween } from '../count.js';
-import type { Assignment, StreamInfo } from '../engine.js';
+import type { Assignment, GroupRequest, StreamInfo } from '../engine.js';
 import type { From, Log, OpenedStream } from '../log.js';
 import type { Offsets } from '../position.js';
 import type { StreamParts } from '../stream.js';
 import { TruncationCheck } from '../truncation-check.js';
 import { BatchLimiter } from './batch-limiter.js';
 import { handleByKey } from './by-key.js';
-import { decodeDeadLetter } from './dead-letters.js';
+import { causeOfCopy, decodeDeadLetter } from './dead-letters.js';
 import { findDeadRange, Group, waitForOffsets } from './group.js';
 import { RecordProcessor } from './record-processor.js';
 import { handleInTransactions } from './in-transactions.js';
@@ -23,6 +23,8 @@ import { PartitionRun, type ConsumerSource } from './partition-run.js';
 import { registerLocalConsumer } from './progress.js';
 import { RestoreWatch } from './reconcile.js';
 import { resolveConsumerRules, type ConsumeOptions, type FailedRecord } from './rules.js';
+
+type ReplayRequest = Extract<GroupRequest, { type: 'replay' }>;
 
 /** A consumer's current activity, and its counters since it started. */
 export interface ConsumerStatus {
@@ -72,6 +74,9 @@ export class Consumer implements AsyncDisposable {
   readonly #memberships = new Set<Promise<unknown>>();
   readonly #cleanups: readonly (() => void)[];
   #isClosed = false;
+  #requests: readonly GroupRequest[] = [];
+  /** The id of the last replay request that this consumer began since it joined the group. */
+  #replayId: string | undefined;
 
   /** @internal */
   constructor(
@@ -204,6 +209,7 @@ export class Consumer implements AsyncDisposable {
       registerLocalConsumer(link, { stream, group, applied: this.#restores?.applied }),
     ];
     const serve = async (): Promise<void> => {
+      this.#replayId = undefined;
       const opened = await link.attempt(signal, (signal) => log.open(signal));
       const ends = (signal: AbortSignal): Promise<Offsets> => startsAtEnd(log, opened.info, group, signal);
       const starts = rules.from === 'end' ? await log.evictIfDeleted(opened, link.attempt(signal, ends)) : undefined;
@@ -227,21 +233,36 @@ export class Consumer implements AsyncDisposable {
     for (const release of releases) release();
   }
 
-  async #replay(signal: AbortSignal): Promise<number> {
+  #accept(requests: readonly GroupRequest[]): void {
+    const { signal } = this.#draining;
+    this.#requests = requests;
+    for (const run of this.#runs) run.failures?.accept(requests);
+    for (const request of requests) {
+      if (request.type !== 'replay' || request.id === this.#replayId || signal.aborted) continue;
+      this.#replayId = request.id;
+      this.#track(this.#replay(signal, request).catch((error: unknown) => signal.aborted || this.#report(error)));
+    }
+  }
+
+  async #replay(signal: AbortSignal, request?: ReplayRequest): Promise<number> {
     const { link, group, dead } = this.#processor.parts;
-    const { count, until } = (await findDeadRange(dead.log, group, signal)) ?? { count: 0, until: 0 };
-    if (count === 0) return 0;
+    const range = (await findDeadRange(dead.log, group, signal)) ?? { count: 0, from: 0, until: 0 };
+    const { until } = request ?? range;
+    if (range.count === 0 || until <= range.from || until > range.until) return 0;
     const [origin, opened] = await link.call(signal, (signal) =>
       Promise.all([this.#parts.appender.log.open(signal), dead.log.open(signal)]),
     );
+    if (request !== undefined && request.streamId !== opened.info.id) return 0;
     await this.#restores?.beforeReplay(this.#parts.appender.log, origin.info, signal);
     const source = { ...sourceOf(dead.log, opened, 'start'), origin: origin.info, originalOf: decodeDeadLetter };
-    await this.#serve({ ...source, skipsTrimmed: true, until }, signal, (signal) =>
-      waitForOffsets({ log: dead.log, group }, new Map([[0, until]]), signal),
+    await this.#serve(
+      { ...source, ...(request && replayRulesOf(request)), skipsTrimmed: true, until },
+      signal,
+      (signal) => waitForOffsets({ log: dead.log, group }, new Map([[0, until]]), signal),
     );
     if (link.engine.caps.administers)
       await dead.log.call(signal, (info, signal) => link.engine.trim(info, 0, until, { signal }));
-    return count;
+    return range.count;
   }
 
   /**
@@ -263,7 +284,8 @@ export class Consumer implements AsyncDisposable {
       });
     const { id, ttlMs } = rules;
     const drainMs = rules.drainMs + GRACE_MS; // aborted handlers keep their partition while they clean up
-    const member = { id, ttlMs, drainMs, starts: source.starts, report: this.#reportEngine, run };
+    const onRequests = (requests: readonly GroupRequest[]): void => this.#accept(requests);
+    const member = { id, ttlMs, drainMs, starts: source.starts, report: this.#reportEngine, run, onRequests };
     const membership = await link.engine.groups.join(source.opened.info, group, member, { signal: callerSignal });
     const unlink = linkAbort(stop, [callerSignal]);
     try {
@@ -279,6 +301,7 @@ export class Consumer implements AsyncDisposable {
     const { partition, releasing } = assignment;
     const run = new PartitionRun(assignment, source, this.#processor, this.#report, this.#reportEngine);
     if (source.until === Infinity) this.#runs.add(run);
+    run.failures?.accept(this.#requests);
     this.#problems.delete(partition);
     try {
       await run.run(table === undefined ? handleByKey : () => handleInTransactions(run, table));
@@ -306,6 +329,14 @@ async function startsAtEnd(log: Log, info: StreamInfo, group: string, signal: Ab
       bounds[partition]![hasCommitted && offset === null ? 'start' : 'end'],
     ]),
   );
+}
+
+/** A requested replay tries each letter once, so that the operator sees the outcome without waiting for retries. */
+function replayRulesOf({ only }: ReplayRequest): Pick<ConsumerSource, 'originalOf' | 'keptCauseOf'> {
+  return {
+    originalOf: (letter) => ({ ...decodeDeadLetter(letter), hasOneAttempt: true }),
+    keptCauseOf: (letter) => (only === undefined || letter.offset === only ? undefined : causeOfCopy(letter)),
+  };
 }
 
 function sourceOf(

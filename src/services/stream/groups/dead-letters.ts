@@ -28,12 +28,16 @@ export interface DeadLetter<Data = unknown> {
 export interface DeadLetterCause {
   readonly attempts: number;
   readonly error: string;
+  /** The time of the first letter, if this letter is a copy of it. */
+  readonly deadAt?: number | undefined;
 }
 
 /** A record and its original partition. */
 export interface OriginalRecord {
   readonly record: StoredRecord;
   readonly partition: number;
+  /** Whether one failure makes the record a dead letter, whatever `maxAttempts` is. */
+  readonly hasOneAttempt?: boolean;
 }
 
 /** A dead letter is a copy of the record under a new id. This header holds the original metadata and the failure. */
@@ -66,14 +70,20 @@ export function encodeDeadLetter(
  */
 export function decodeDeadLetter(letter: StoredRecord): OriginalRecord & DeadLetterCause {
   const { [HEADER]: text = '{}', ...headers } = letter.headers;
-  const { partition = 0, attempts = 0, error = '', ...origin } = JSON.parse(text) as Partial<LetterMetadata>;
-  return { record: { ...letter, ...origin, headers }, partition, attempts, error };
+  const { partition = 0, attempts = 0, error = '', deadAt, ...origin } = JSON.parse(text) as Partial<LetterMetadata>;
+  return { record: { ...letter, ...origin, headers }, partition, attempts, error, deadAt };
+}
+
+/** Returns the cause with which to append an unchanged copy of a dead letter. */
+export function causeOfCopy(letter: StoredRecord): DeadLetterCause {
+  const { attempts, error, deadAt = letter.time } = decodeDeadLetter(letter);
+  return { attempts, error, deadAt };
 }
 
 export function toDeadLetter(letter: StoredRecord, format: Format): DeadLetter {
-  const { record, partition, attempts, error } = decodeDeadLetter(letter);
+  const { record, partition, attempts, error, deadAt = letter.time } = decodeDeadLetter(letter);
   const { id, offset } = record;
-  return { id, ...decodedOrText(record, format), partition, offset, attempts, error, deadAt: letter.time };
+  return { id, ...decodedOrText(record, format), partition, offset, attempts, error, deadAt };
 }
 
 /** Decodes a record for display. Data that the format refuses is returned as text. */

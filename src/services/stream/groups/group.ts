@@ -13,6 +13,7 @@ import { checkPosition, type Offsets, type Position } from '../position.js';
 import type { Format } from '../record.js';
 import type { StreamParts } from '../stream.js';
 import { toDeadLetter, type DeadLetter } from './dead-letters.js';
+import { stuckRecordsOf } from './failure-tracker.js';
 import type { PositionTable } from './position-table.js';
 import { correctedStatus, hasReached, type GroupRef } from './progress.js';
 
@@ -264,7 +265,7 @@ function unusedStatus(stream: string, group: string): GroupStatus {
 export function groupStatus(
   engine: StreamEngine,
   info: StreamInfo,
-  { group, dead, isPaused, members, partitions: stored }: StoredGroup & Pick<GroupStatus, 'group' | 'dead'>,
+  { group, dead, isPaused, members, partitions: stored, notes = [] }: StoredGroup & Pick<GroupStatus, 'group' | 'dead'>,
   bounds: readonly Bounds[],
 ): GroupStatus {
   const partitions = stored.map(({ offset, owner }, partition) => {
@@ -274,7 +275,8 @@ export function groupStatus(
     return { partition, offset, end, lag, owner, isTrimmed };
   });
   const lag = partitions.reduce((sum, partition) => sum + partition.lag, 0);
-  return { stream: info.name, group, isPaused, members, lag, dead, partitions };
+  const stuck = stuckRecordsOf({ partitions, notes });
+  return { stream: info.name, group, isPaused, members, lag, dead, partitions, ...(stuck.length > 0 && { stuck }) };
 }
 
 /**

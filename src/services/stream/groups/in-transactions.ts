@@ -76,7 +76,7 @@ class TransactionRunner {
       const offsetAfter = (count: number): number => records[index + count]?.offset ?? next;
       const crash = run.crashes.takeCrashFailure(record.offset);
       if (crash !== undefined) this.#fail(record, crash.error, crash.attempts);
-      const verdict = this.failure?.offset === record.offset ? this.failure.verdict : undefined;
+      const verdict = this.#verdictOf(record);
       if (verdict !== undefined && 'deadLetterCause' in verdict) {
         await this.#commitPosition(record.offset, JSON.stringify(verdict.deadLetterCause));
         await run.deadLetter(record, verdict.deadLetterCause);
@@ -84,19 +84,36 @@ class TransactionRunner {
         index++;
         continue;
       }
-      if (verdict !== undefined) await sleepInBackground(run.source.log.link.clock, verdict.backoffMs, run.releasing);
+      if (verdict !== undefined) {
+        await (run.failures?.backOff(record.offset, verdict.backoffMs, run.releasing) ??
+          sleepInBackground(run.source.log.link.clock, verdict.backoffMs, run.releasing));
+        if (this.#requestedCauseOf(record) !== undefined) continue;
+      }
       index += await run.processor.withSlot(() =>
         run.watch(record, () => this.#runBatch(this.#batchOf(records, index), offsetAfter)),
       );
     }
   }
 
+  #verdictOf(record: StoredRecord): FailureVerdict | undefined {
+    const deadLetterCause = this.#requestedCauseOf(record);
+    if (deadLetterCause !== undefined) return { deadLetterCause };
+    return this.failure?.offset === record.offset ? this.failure.verdict : undefined;
+  }
+
+  /** Returns a cause if an operator's request makes the record a dead letter without an attempt. */
+  #requestedCauseOf(record: StoredRecord): DeadLetterCause | undefined {
+    return this.#run.failures?.skipCauseOf(record.offset) ?? this.#run.source.keptCauseOf?.(record);
+  }
+
   /** A record that has failed, or may have crashed a process, is alone in its transaction. */
   #batchOf(records: readonly StoredRecord[], index: number): readonly StoredRecord[] {
     const batch = records.slice(index, index + MAX_BATCH_RECORDS);
     const firstIsolated = batch.findIndex(
-      ({ offset }) =>
-        offset < this.#isolateUntil || offset === this.failure?.offset || this.#run.crashes.isSuspect(offset),
+      (record) =>
+        record.offset < this.#isolateUntil ||
+        this.#verdictOf(record) !== undefined ||
+        this.#run.crashes.isSuspect(record.offset),
     );
     return firstIsolated === -1 ? batch : batch.slice(0, Math.max(1, firstIsolated));
   }
@@ -161,6 +178,7 @@ class TransactionRunner {
       error,
       crashes !== undefined,
     );
+    this.#run.failures?.add(record, error, verdict, crashes);
     this.failure = { offset: record.offset, attempts: 'isUncounted' in verdict ? attempt - 1 : attempt, verdict };
   }
 

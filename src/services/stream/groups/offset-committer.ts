@@ -5,6 +5,7 @@
 import { KeyedMutex } from '../../../base/waiting/index.js';
 import type { Assignment } from '../engine.js';
 import type { Fingerprint } from '../truncation-check.js';
+import type { StuckRecord } from './group.js';
 
 /** A half-open range of offsets: `[from, to)`. */
 export type OffsetRange = readonly [number, number];
@@ -26,6 +27,8 @@ export interface CommitMetadata {
   crashes?: number | undefined;
   /** For each offset, how many owners crashed while handling that record in isolation. */
   strikes?: Readonly<Record<number, number>> | undefined;
+  /** The record that keeps failing, and the id of the last seek at that time. */
+  stuck?: { readonly record: StuckRecord; readonly seek: string | undefined } | undefined;
 }
 
 type LastBefore = (offset: number) => Fingerprint | undefined;
@@ -50,7 +53,9 @@ export class OffsetCommitter {
    */
   constructor(assignment: Assignment, usesDatabase: boolean, lastBefore?: LastBefore) {
     const metadata = JSON.parse(assignment.note ?? '{}') as CommitMetadata;
-    this.metadata = usesDatabase ? metadata : { crashes: metadata.crashes, strikes: metadata.strikes };
+    this.metadata = usesDatabase
+      ? metadata
+      : { crashes: metadata.crashes, strikes: metadata.strikes, stuck: metadata.stuck };
     this.last = metadata.last?.seek === assignment.seek?.id ? metadata.last : undefined;
     this.#lastBefore = lastBefore;
     this.#assignment = assignment;

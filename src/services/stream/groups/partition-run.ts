@@ -10,6 +10,7 @@ import type { Log, OpenedStream } from '../log.js';
 import { fingerprintOf, type Fingerprint, type TruncationCheck } from '../truncation-check.js';
 import { CrashDetector } from './crash-detector.js';
 import type { DeadLetterCause, OriginalRecord } from './dead-letters.js';
+import { FailureTracker } from './failure-tracker.js';
 import { hasDeadLetter } from './group.js';
 import type { RecordProcessor } from './record-processor.js';
 import { OffsetCommitter } from './offset-committer.js';
@@ -30,6 +31,8 @@ export interface ConsumerSource {
   readonly skipsTrimmed: boolean;
   /** No record from this offset on is handled. */
   readonly until: number;
+  /** In a replay of one dead letter, returns a cause for each other letter, which is copied instead of handled. */
+  readonly keptCauseOf?: (letter: StoredRecord) => DeadLetterCause | undefined;
 }
 
 /** Busy partitions commit at multiples of this interval, so that a store can write their positions together. */
@@ -45,6 +48,8 @@ export class PartitionRun {
   readonly processor: RecordProcessor;
   readonly committer: OffsetCommitter;
   readonly crashes: CrashDetector;
+  /** `undefined` in a replay of dead letters, which does not hold up the group. */
+  readonly failures: FailureTracker | undefined;
   /** All records before this offset are done. `null` until the position is loaded. */
   offset: number | null = null;
   /** The records after `offset` that finished out of order. Stored with each commit. */
@@ -67,6 +72,7 @@ export class PartitionRun {
   /** The last finished record before the pending pages. */
   #lastRecord: Fingerprint | undefined;
   #closesGaps = true;
+  #hasNewMetadata = false;
   #cursor: Cursor | undefined;
 
   constructor(
@@ -87,6 +93,13 @@ export class PartitionRun {
     this.#reportEngine = reportEngine;
     this.#commitWakeUp = new WakeablePause(clock);
     this.progressAt = clock.now();
+    const onChange = (): void => {
+      this.#hasNewMetadata = true;
+      this.#commitWakeUp.wake();
+    };
+    const [{ metadata }, canSkip] = [this.committer, processor.parts.rules.mayGiveUp];
+    if (source.until === Infinity)
+      this.failures = new FailureTracker({ clock, assignment, metadata, onChange, canSkip });
   }
 
   /** Aborts when no more records are to be read. */
@@ -173,6 +186,7 @@ export class PartitionRun {
   /** Records that all records before `offset` are done. */
   advance(offset: number): void {
     this.crashes.advance(offset);
+    this.failures?.advance(offset);
     if (offset === this.offset) return;
     this.offset = offset;
     this.progressAt = this.source.log.link.clock.now();
@@ -328,7 +342,11 @@ export class PartitionRun {
     const { assignment } = this;
     const { clock } = this.source.log.link;
     for (let committed = assignment.offset, finishedAhead; !assignment.signal.aborted;) {
-      if (this.offset !== null && (this.offset !== committed || this.passed !== finishedAhead)) {
+      if (
+        this.offset !== null &&
+        (this.offset !== committed || this.passed !== finishedAhead || this.#hasNewMetadata)
+      ) {
+        this.#hasNewMetadata = false;
         [committed, finishedAhead] = [this.offset, this.passed];
         await this.committer.commit(committed, finishedAhead);
         await sleepInBackground(clock, COMMIT_MS - (clock.now() % COMMIT_MS), finished);

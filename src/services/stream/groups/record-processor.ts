@@ -114,7 +114,7 @@ export class RecordProcessor {
 
   /** Reports a failed attempt, and decides what comes next. */
   handleFailure(
-    { record, partition }: OriginalRecord,
+    { record, partition, hasOneAttempt }: OriginalRecord,
     attempt: number,
     error: unknown,
     isCrash = false,
@@ -122,7 +122,7 @@ export class RecordProcessor {
     const { link, stream, group, rules, report } = this.parts;
     // A record in a newer format is retried until a newer program handles it.
     const isNewerFormat = causesOf(error).some((cause) => isQuorateError(cause, 'unknown-format'));
-    const limit = isCrash ? rules.maxCrashes : rules.maxAttempts;
+    const limit = hasOneAttempt ? 1 : isCrash ? rules.maxCrashes : rules.maxAttempts;
     const verdict = decideRetry(
       error,
       attempt,
@@ -154,6 +154,6 @@ export class RecordProcessor {
       this.#pendingDeadLetters--;
       this.readLimiter.admit();
     }
-    this.counts.dead++;
+    if (cause.deadAt === undefined) this.counts.dead++;
   }
 }

@@ -15,7 +15,15 @@ import { ATTEMPT_MS } from '../../engine-client/link.js';
 import type { OwnedShard } from '../../shards/ownership.js';
 import { prefixOf, ShardView } from '../../shards/layout.js';
 import { joinShards, randomLabel } from '../../shards/shards.js';
-import { MAX_STREAMS, type Assignment, type GroupEngine, type GroupMember, type StreamInfo } from '../engine.js';
+import {
+  MAX_STREAMS,
+  type Assignment,
+  type GroupEngine,
+  type GroupMember,
+  type GroupRequest,
+  type StoredGroup,
+  type StreamInfo,
+} from '../engine.js';
 import { groupInUse, isLossOfRecords } from '../errors.js';
 
 /**
@@ -30,6 +38,8 @@ interface GroupControl {
    * The start offsets for partitions without a position, so that a partition that is claimed late misses no records.
    */
   readonly starts?: Readonly<Record<number, number>> | undefined;
+  /** The latest replay request, and the latest skip request of each partition. */
+  readonly requests?: Readonly<Record<string, GroupRequest>>;
 }
 
 /**
@@ -119,40 +129,20 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       const { entries } = await store.list(prefix, { ...options, limit: MAX_STREAMS });
       return entries.map(({ key }) => key.slice(prefix.length));
     },
-    async get(stream, group, { only, ...options } = {}) {
-      const keys = keysOf(stream, group);
-      const [entries, entry, view] = await Promise.all([
-        positionsOf(store, keys.positions, only, options),
-        store.get(keys.control, options),
-        only === undefined ? ShardView.read(store, keys.shards, options) : new ShardView(keys.shards),
-      ]);
-      const byKey = new Map(entries.map((position) => [position.key, position]));
-      const stored = Array.from({ length: stream.partitions }, (_, partitionIndex) =>
-        parse<Progress>(byKey.get(keys.positions + partitionIndex)),
-      );
-      const control = parse<GroupControl>(entry);
-      // A position may reflect a seek that was made after the control record was read.
-      const mayBeStale = stored.some(
-        (progress, partitionIndex) => progress?.seek && progress.seek !== control?.seeks[partitionIndex]?.id,
-      );
-      const { isPaused, seeks, starts } =
-        (mayBeStale ? parse<GroupControl>(await store.get(keys.control, options)) : control) ?? DEFAULT_CONTROL;
-      const copies = stored.map((progress, partitionIndex) =>
-        progress?.offset === offsetOf(progress, seeks[partitionIndex]) && progress.offset !== null
-          ? progress.isCopy
-          : undefined,
-      );
-      const partitions = stored.map((progress, partition) => ({
-        offset: offsetOf(progress, seeks[partition]) ?? starts?.[partition] ?? null,
-        owner: view.owners.get(partition)?.id ?? null,
-      }));
-      return { isPaused, members: Array.from(view.members.values(), ({ id }) => id), partitions, copies };
-    },
+    get: (stream, group, options) => readGroup(store, stream, group, options),
     setPaused: (stream, group, isPaused, options) =>
       updateControl(store, keysOf(stream, group).control, (control) => ({ ...control, isPaused }), options),
     seek(stream, group, offsets, { id = randomLabel(store), ...options } = {}) {
       const seeks = Object.fromEntries(Array.from(offsets, ([partition, offset]) => [partition, { id, offset }]));
       const update = (control: GroupControl): GroupControl => ({ ...control, seeks: { ...control.seeks, ...seeks } });
+      return updateControl(store, keysOf(stream, group).control, update, options);
+    },
+    request(stream, group, request, options) {
+      const added = { [request.type === 'skip' ? request.partition : request.type]: request };
+      const update = (control: GroupControl): GroupControl => ({
+        ...control,
+        requests: { ...control.requests, ...added },
+      });
       return updateControl(store, keysOf(stream, group).control, update, options);
     },
     async remove(stream, group, options = {}) {
@@ -164,6 +154,42 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       await store.delete(keys.control, options);
     },
   };
+}
+
+async function readGroup(
+  store: CoordinationStore,
+  stream: StreamInfo,
+  group: string,
+  { only, ...options }: Parameters<GroupEngine['get']>[2] = {},
+): Promise<StoredGroup> {
+  const keys = keysOf(stream, group);
+  const [entries, entry, view] = await Promise.all([
+    positionsOf(store, keys.positions, only, options),
+    store.get(keys.control, options),
+    only === undefined ? ShardView.read(store, keys.shards, options) : new ShardView(keys.shards),
+  ]);
+  const byKey = new Map(entries.map((position) => [position.key, position]));
+  const stored = Array.from({ length: stream.partitions }, (_, partitionIndex) =>
+    parse<Progress>(byKey.get(keys.positions + partitionIndex)),
+  );
+  const control = parse<GroupControl>(entry);
+  // A position may reflect a seek that was made after the control record was read.
+  const mayBeStale = stored.some(
+    (progress, partitionIndex) => progress?.seek && progress.seek !== control?.seeks[partitionIndex]?.id,
+  );
+  const { isPaused, seeks, starts } =
+    (mayBeStale ? parse<GroupControl>(await store.get(keys.control, options)) : control) ?? DEFAULT_CONTROL;
+  const copies = stored.map((progress, partitionIndex) =>
+    progress?.offset === offsetOf(progress, seeks[partitionIndex]) && progress.offset !== null
+      ? progress.isCopy
+      : undefined,
+  );
+  const partitions = stored.map((progress, partition) => ({
+    offset: offsetOf(progress, seeks[partition]) ?? starts?.[partition] ?? null,
+    owner: view.owners.get(partition)?.id ?? null,
+  }));
+  const notes = stored.map((progress, partition) => (copies[partition] === undefined ? undefined : progress?.note));
+  return { isPaused, members: Array.from(view.members.values(), ({ id }) => id), partitions, copies, notes };
 }
 
 /** Changes a group's control record by compare-and-swap. */
@@ -243,6 +269,7 @@ class GroupMembership {
       const entries = event.type === 'resync' ? event.entries : event.type === 'put' ? [event.entry] : [];
       const control = parse<GroupControl>(entries.find((entry) => entry.key === key));
       if (control !== undefined) for (const listener of this.#listeners) listener(control);
+      if (control?.requests !== undefined) this.#member.onRequests?.(Object.values(control.requests));
     }
   }
 

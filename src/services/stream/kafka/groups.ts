@@ -5,7 +5,7 @@ import { unavailableError, nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { MAX_STREAMS } from '../engine.js';
 import { groupInUse } from '../errors.js';
-import type { GroupEngine, GroupMember, StoredGroup, StreamInfo } from '../engine.js';
+import type { GroupEngine, GroupMember, GroupRequest, StoredGroup, StreamInfo } from '../engine.js';
 import type { KafkaAdmin } from './client.js';
 import { findKafkaError, ignoreKafkaError } from './errors.js';
 import type { GroupIds } from './group-ids.js';
@@ -86,7 +86,25 @@ export class KafkaGroups implements GroupEngine {
     const copies = commits.map(
       ({ offset, isCopy, seek }) => isCopy ?? (offset !== null && seek === null ? false : undefined),
     );
-    return { isPaused: this.#local.get(this.#ids.idOf(stream, group))?.isPaused ?? false, members, partitions, copies };
+    const notes = commits.map(({ note }) => note);
+    return {
+      isPaused: this.#local.get(this.#ids.idOf(stream, group))?.isPaused ?? false,
+      members,
+      partitions,
+      copies,
+      notes,
+    };
+  }
+
+  /** Kafka cannot pass messages to a group, so a request reaches only the members in this process. */
+  async request(stream: StreamInfo, group: string, request: GroupRequest): Promise<void> {
+    const receiver = this.#localMembers(stream, group).find(
+      ({ ownedPartitions }) => request.type === 'replay' || ownedPartitions.has(request.partition),
+    );
+    if (receiver !== undefined) return receiver.member.onRequests?.([request]);
+    const problem = `Kafka cannot reach the consumers of the group ${group} of the stream ${stream.name} from outside`;
+    const where = request.type === 'replay' ? 'has a consumer' : `owns partition ${request.partition}`;
+    throw new QuorateError('not-supported', `${problem}; run this command in a process that ${where}`);
   }
 
   async setPaused(stream: StreamInfo, group: string, isPaused: boolean, options?: CallOptions): Promise<void> {

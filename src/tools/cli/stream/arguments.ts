@@ -32,11 +32,14 @@ export type GroupAction = { readonly stream: string; readonly group: string; rea
   | { readonly type: 'show' | 'pause' | 'resume' | 'drop' }
   | { readonly type: 'seek'; readonly to: From }
   | { readonly type: 'dead'; readonly limit: number }
+  | { readonly type: 'replay-dead'; readonly id: string | undefined }
+  | { readonly type: 'skip'; readonly partition: number; readonly offset: number }
 );
 
 type Action =
   | { readonly type: 'list'; readonly stream: string | undefined }
   | { readonly type: 'groups'; readonly stream: string | undefined }
+  | { readonly type: 'check'; readonly stream: string | undefined }
   | TailAction
   | { readonly type: 'trim'; readonly stream: string; readonly before: From }
   | GroupAction;
@@ -49,7 +52,18 @@ export interface StreamCommand {
 }
 
 type Values = ReturnType<typeof parseOptions<typeof STREAM_OPTIONS>>['values'];
-type Verb = 'list' | 'tail' | 'groups' | 'seek' | 'pause' | 'resume' | 'dead' | 'trim';
+type Verb =
+  | 'list'
+  | 'tail'
+  | 'groups'
+  | 'seek'
+  | 'pause'
+  | 'resume'
+  | 'dead'
+  | 'trim'
+  | 'check'
+  | 'skip'
+  | 'replay-dead';
 
 /**
  * `verbs` gives each subcommand's operands: a description for errors, and the minimum and maximum count. `takenBy`
@@ -66,7 +80,11 @@ const GRAMMAR: Grammar<Verb> = {
     resume: ['STREAM and GROUP', 2, 2],
     dead: ['STREAM and GROUP', 2, 2],
     trim: ['STREAM and PLACE', 2, 2],
+    check: ['one STREAM at most', 0, 1],
+    skip: ['STREAM, GROUP, PARTITION and OFFSET', 4, 4],
+    'replay-dead': ['STREAM, GROUP and one ID at most', 2, 3],
   },
+  troubleshooting: ['check', 'skip', 'replay-dead'],
   takenBy: {
     ...{ last: ['tail'], from: ['tail'], follow: ['tail'], partition: ['tail'] },
     ...{ limit: ['dead'], drop: ['dead'], create: ['seek', 'pause'] },
@@ -82,10 +100,11 @@ export function parseStreamCommand(args: readonly string[], environment: NodeJS.
   return { json: values.json ?? false, at: engineLocationOf(values, environment), action };
 }
 
-function actionOf(type: Verb, [stream, group, position]: readonly string[], values: Values): Action {
+function actionOf(type: Verb, [stream, group, operand, offset]: readonly string[], values: Values): Action {
   const names = { stream: stream!, group: group!, mayBeNew: values.create ?? false };
   switch (type) {
     case 'list':
+    case 'check':
       return { type, stream };
     case 'groups':
       return group === undefined ? { type, stream } : { type: 'show', ...names };
@@ -102,7 +121,16 @@ function actionOf(type: Verb, [stream, group, position]: readonly string[], valu
     case 'trim':
       return { type, stream: stream!, before: parseFrom('PLACE', group!) };
     case 'seek':
-      return { type, ...names, to: parseFrom('PLACE', position!) };
+      return { type, ...names, to: parseFrom('PLACE', operand!) };
+    case 'replay-dead':
+      return { type, ...names, id: operand };
+    case 'skip':
+      return {
+        type,
+        ...names,
+        partition: countOf('PARTITION', operand!, MAX_PARTITIONS - 1),
+        offset: countOf('OFFSET', offset!, Number.MAX_SAFE_INTEGER),
+      };
     case 'dead':
       if (values.drop !== true)
         return { type, ...names, limit: countOf('--limit', values.limit ?? '100', MAX_RECORDS, 1) };

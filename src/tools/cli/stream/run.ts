@@ -4,7 +4,8 @@ import { retryTemporary, withTimeout } from '../../../base/waiting/index.js';
 import { BACK_OFF } from '../../../services/engine-client/link.js';
 import { countBetween } from '../../../services/stream/count.js';
 import type { From } from '../../../services/stream/log.js';
-import { countStreams, requireGroup, requireStream } from '../../../services/stream/operate.js';
+import { countStreams, requireGroup, requireStream, type StreamCounts } from '../../../services/stream/operate.js';
+import { replayDeadLetters, skipStuckRecord } from '../../../services/stream/repair.js';
 import type { Streams } from '../../../services/stream/streams.js';
 import { withEngine } from '../engines.js';
 import { helpOf } from '../help.js';
@@ -12,10 +13,21 @@ import { createPrinter, shutdownSignal, type Streams as Shell, type PrintResult 
 import type { GroupAction, StreamCommand, TailAction } from './arguments.js';
 import { STREAM_ENGINES } from './connect.js';
 import { tail } from './tail.js';
-import { boundsText, deadText, groupsText, groupText, recordText, streamsText } from './text.js';
+import {
+  boundsText,
+  deadText,
+  groupsText,
+  groupText,
+  problemsOf,
+  problemsText,
+  recordText,
+  streamsText,
+} from './text.js';
 
 /** The timeout for collecting stream counts, in milliseconds. It allows for thousands of groups. */
 const COUNT_TIMEOUT_MS = 60_000;
+
+const PENDING = 'no consumer has finished that yet';
 
 /**
  * Runs a `quorate stream` command on the engine at `command.at`, or prints the help if `command` is `null`. Returns the
@@ -28,6 +40,8 @@ export async function runStreamCommand(command: StreamCommand | null, shell: She
   }
   const { action, at, json } = command;
   const output = createPrinter(json, shell);
+  if (action.type === 'check')
+    return withEngine(at, STREAM_ENGINES, (streams) => check(streams, action.stream, output));
   await withEngine(at, STREAM_ENGINES, (streams) => {
     if (action.type === 'list' || action.type === 'groups')
       return printOverview(streams, action.type, action.stream, output);
@@ -39,22 +53,33 @@ export async function runStreamCommand(command: StreamCommand | null, shell: She
   return 0;
 }
 
-async function printOverview(
-  streams: Streams,
-  type: 'list' | 'groups',
-  streamName: string | undefined,
-  output: PrintResult,
-): Promise<void> {
+async function readCounts(streams: Streams, streamName: string | undefined): Promise<StreamCounts[]> {
   // Make a cheap call first, so that an unavailable engine fails fast instead of after `COUNT_TIMEOUT_MS`.
   await (streamName === undefined ? streams.streams() : requireStream(streams, streamName));
   const { engine } = streams;
-  const all = await withTimeout({ clock: systemClock, what: engine.name, timeoutMs: COUNT_TIMEOUT_MS }, (signal) =>
+  return withTimeout({ clock: systemClock, what: engine.name, timeoutMs: COUNT_TIMEOUT_MS }, (signal) =>
     retryTemporary(
       { ...BACK_OFF, clock: systemClock, signal },
       () => countStreams(engine, signal, streamName),
       isTemporary,
     ),
   );
+}
+
+/** Prints the problems of groups, and returns the exit code. */
+async function check(streams: Streams, streamName: string | undefined, output: PrintResult): Promise<number> {
+  const problems = (await readCounts(streams, streamName)).flatMap(({ groups }) => groups.flatMap(problemsOf));
+  output(problems, problemsText(problems) || 'no group is held up\n');
+  return problems.length > 0 ? 1 : 0;
+}
+
+async function printOverview(
+  streams: Streams,
+  type: 'list' | 'groups',
+  streamName: string | undefined,
+  output: PrintResult,
+): Promise<void> {
+  const all = await readCounts(streams, streamName);
   const groups = all.flatMap((stream) => stream.groups);
   if (type === 'groups') return output(groups, groupsText(groups));
   const details = streamName === undefined ? [] : all.map(boundsText);
@@ -117,6 +142,23 @@ async function runGroupAction(
       await group.seek(action.to);
       const { lag } = await group.status();
       return printDone({ lag }, `has moved; its lag is ${lag}`);
+    }
+    case 'skip': {
+      const result = await skipStuckRecord(stream, group.name, action);
+      return printDone(
+        result,
+        result.isDone ? 'has passed the record; see its dead letters' : `was asked to skip the record; ${PENDING}`,
+      );
+    }
+    case 'replay-dead': {
+      const result = await replayDeadLetters(stream, group.name, { id: action.id });
+      const letters = `${result.replayed} dead ${result.replayed === 1 ? 'letter' : 'letters'}`;
+      return printDone(
+        result,
+        result.isDone
+          ? `has replayed ${letters}, and now has ${result.dead}`
+          : `was asked to replay ${letters}; ${PENDING}`,
+      );
     }
     case 'drop': {
       const dropped = await group.dropDead();

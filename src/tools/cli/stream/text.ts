@@ -1,6 +1,6 @@
 import type { DeadLetter } from '../../../services/stream/groups/dead-letters.js';
 import type { GroupStatus } from '../../../services/stream/groups/group.js';
-import { isTrimmed, type StreamCounts } from '../../../services/stream/operate.js';
+import { isTrimmed, lacksConsumer, type StreamCounts } from '../../../services/stream/operate.js';
 import type { StreamRecord } from '../../../services/stream/record.js';
 import { escapeControls } from '../terminal.js';
 import { truncateCell, table, timeText } from '../text.js';
@@ -29,7 +29,7 @@ export function groupsText(groups: readonly GroupStatus[]): string {
   if (groups.length === 0) return 'there are no groups\n';
   const rows = groups.map((status) => [
     ...[status.stream, status.group, status.members.length, status.lag, status.dead].map(textOf),
-    [status.isPaused && 'paused', isTrimmed(status) && 'trimmed'].filter(Boolean).join(', '),
+    [status.isPaused && 'paused', isTrimmed(status) && 'trimmed', status.stuck && 'stuck'].filter(Boolean).join(', '),
   ]);
   return table([['stream', 'group', 'consumers', 'lag', 'dead', ''], ...rows]);
 }
@@ -39,7 +39,41 @@ export function groupText(status: GroupStatus): string {
   const rows = status.partitions.map((entry) =>
     [entry.partition, entry.offset, entry.end, entry.lag, entry.owner, entry.isTrimmed ? 'trimmed' : ''].map(textOf),
   );
-  return `${groupsText([status])}\n${table([['partition', 'offset', 'end', 'lag', 'owner', ''], ...rows])}`;
+  const stuck = problemsText(stuckProblemsOf(status));
+  return `${groupsText([status])}\n${table([['partition', 'offset', 'end', 'lag', 'owner', ''], ...rows])}${stuck && `\n${stuck}`}`;
+}
+
+/** A reason why a group makes no progress. */
+interface GroupProblem {
+  readonly stream: string;
+  readonly group: string;
+  readonly reason: 'stuck' | 'trimmed' | 'no-consumer';
+  readonly message: string;
+}
+
+function stuckProblemsOf({ stream, group, stuck = [] }: GroupStatus): GroupProblem[] {
+  return stuck.map((record) => {
+    const { id, partition, offset, attempts, since, error, canSkip } = record;
+    const problem = `the record ${id} at ${partition}.${offset} has failed ${attempts} times since ${timeText(since)}`;
+    const skip = canSkip ? `, or run quorate stream skip ${stream} ${group} ${partition} ${offset}` : '';
+    return { stream, group, reason: 'stuck', message: `${problem}: ${error}; fix the handler${skip}`, ...record };
+  });
+}
+
+/** Lists the problems that `quorate stream check` reports. A paused group is not expected to make progress. */
+export function problemsOf(status: GroupStatus): GroupProblem[] {
+  const { stream, group } = status;
+  const problems = status.isPaused ? [] : stuckProblemsOf(status);
+  if (isTrimmed(status))
+    problems.push({ stream, group, reason: 'trimmed', message: 'retention removed unhandled records; seek to start' });
+  if (lacksConsumer(status))
+    problems.push({ stream, group, reason: 'no-consumer', message: 'it is behind and has no consumer; start one' });
+  return problems;
+}
+
+/** Formats problems, one on each line. */
+export function problemsText(problems: readonly GroupProblem[]): string {
+  return problems.map(({ stream, group, message }) => `${group} of ${stream}: ${escapeControls(message)}\n`).join('');
 }
 
 /** Formats a record as a tab-separated line. Columns cannot be aligned, since more records may follow. */

@@ -10,10 +10,13 @@ import type { Group, GroupStatus } from '../../../services/stream/groups/group.j
 import {
   countStreams,
   isTrimmed,
+  lacksConsumer,
   requireGroup,
   requireStream,
   type StreamCounts,
 } from '../../../services/stream/operate.js';
+import { replayDeadLetters, skipStuckRecord } from '../../../services/stream/repair.js';
+import type { Stream } from '../../../services/stream/stream.js';
 import type { Streams } from '../../../services/stream/streams.js';
 import type { Part, PartArgument, PartCommand, Verdict } from '../part.js';
 import { parseFrom } from '../stream-position.js';
@@ -33,8 +36,8 @@ const STALLED_MS = 60_000;
 export interface StreamsView extends EngineView {
   readonly streams: readonly Omit<StreamCounts, 'groups'>[];
   /**
-   * The consumer groups. Those with `isTrimmed` come first, then those with dead letters, then paused ones. The rest
-   * are sorted by lag.
+   * The consumer groups. Those with `isTrimmed` come first, then stuck ones, then those with dead letters, then paused
+   * ones. The rest are sorted by lag.
    */
   readonly groups: readonly GroupView[];
   /** How many more streams exist than this view lists. */
@@ -89,7 +92,7 @@ export function streamsPart(streams: Streams, clock: Clock): Part {
 async function readStreams(streams: Streams, signal: AbortSignal): Promise<StreamsData> {
   const all = await countStreams(streams.engine, signal);
   const urgency = (status: GroupStatus): number =>
-    isTrimmed(status) ? 3 : status.dead > 0 ? 2 : Number(status.isPaused);
+    isTrimmed(status) ? 4 : status.stuck ? 3 : status.dead > 0 ? 2 : Number(status.isPaused);
   const ranked = all.flatMap(({ groups }) => groups).sort((a, b) => urgency(b) - urgency(a) || b.lag - a.lag);
   const shown = ranked.slice(0, MAX_SHOWN);
   const limit = Math.min(MAX_PER_GROUP, Math.floor(MAX_SHOWN / shown.filter(({ dead }) => dead > 0).length));
@@ -100,7 +103,8 @@ async function readStreams(streams: Streams, signal: AbortSignal): Promise<Strea
     const partitions = [...status.partitions]
       .sort((a, b) => Number(b.isTrimmed) - Number(a.isTrimmed) || b.lag - a.lag)
       .slice(0, MAX_PER_GROUP);
-    groups.push({ ...status, partitions, isTrimmed: isTrimmed(status), deadLetters: dead.map(deadLetterOf) });
+    const stuck = status.stuck && { stuck: status.stuck.slice(0, MAX_PER_GROUP) };
+    groups.push({ ...status, ...stuck, partitions, isTrimmed: isTrimmed(status), deadLetters: dead.map(deadLetterOf) });
   }
   return {
     streams: all.slice(0, MAX_SHOWN).map(({ groups: _, ...stream }) => stream),
@@ -124,10 +128,9 @@ function warnings({ groups }: StreamsData): string[] {
     const names = groups.filter(matches).map(({ group, stream }) => `${group} of ${stream}`);
     return formatWarning('group', names, singular, plural);
   };
-  const lacksConsumer = ({ members, lag, isPaused }: GroupView): boolean =>
-    members.length === 0 && lag > 0 && !isPaused;
   return [
     ...warningFor((group) => group.isTrimmed, 'has lost records to retention', 'have lost records to retention'),
+    ...warningFor(({ stuck }) => stuck !== undefined, 'is stuck on a record', 'are stuck on records'),
     ...warningFor(({ dead }) => dead > 0, 'has dead letters', 'have dead letters'),
     ...warningFor(({ isPaused }) => isPaused, 'is paused', 'are paused'),
     ...warningFor(lacksConsumer, 'is behind and has no consumer', 'are behind and have no consumer'),
@@ -137,23 +140,28 @@ function warnings({ groups }: StreamsData): string[] {
 const STREAM: PartArgument = { type: 'text', description: 'the name of the stream' };
 const GROUP: PartArgument = { type: 'text', description: 'the name of the group' };
 const TO: PartArgument = { type: 'text', description: 'start, end, a time such as 2030-01-31T12:00Z, or a position' };
+const ID: PartArgument = { type: 'text', description: 'the id of one record; all by default', optional: true };
+const PARTITION: PartArgument = { type: 'number', description: 'the partition of the stuck record' };
+const OFFSET: PartArgument = { type: 'number', description: 'the offset of the stuck record' };
 
 function commandsOf(streams: Streams, onChange: () => void): Readonly<Record<string, PartCommand>> {
   const command = (
     description: string,
     args: PartCommand['args'],
-    run: (group: Group, options: CallOptions, to: string) => Promise<void>,
+    run: (
+      group: Group,
+      options: CallOptions,
+      values: Readonly<Record<string, unknown>>,
+      stream: Stream,
+    ) => Promise<unknown>,
   ): PartCommand => ({
     description,
     args: { stream: STREAM, group: GROUP, ...args },
-    async run({ stream, group, to }, signal) {
+    async run(values, signal) {
       const options = { signal };
-      const target = await requireGroup(
-        await requireStream(streams, stream as string, options),
-        group as string,
-        options,
-      );
-      await run(target, options, to as string).finally(onChange);
+      const stream = await requireStream(streams, values['stream'] as string, options);
+      const group = await requireGroup(stream, values['group'] as string, options);
+      return run(group, options, values, stream).finally(onChange);
     },
   });
   return {
@@ -164,7 +172,19 @@ function commandsOf(streams: Streams, onChange: () => void): Readonly<Record<str
     seek: command(
       'Moves the group. Moving back repeats records, and moving ahead skips them.',
       { to: TO },
-      (group, options, to) => group.seek(parseFrom('to', to), options),
+      (group, options, { to }) => group.seek(parseFrom('to', to as string), options),
+    ),
+    'replay-dead': command(
+      'Tries dead letters once more. Those that fail become dead letters again.',
+      { id: ID },
+      ({ name }, options, { id }, stream) =>
+        replayDeadLetters(stream, name, { ...options, id: id as string | undefined }),
+    ),
+    skip: command(
+      'Moves a stuck record to the dead letters, so that later records are handled.',
+      { partition: PARTITION, offset: OFFSET },
+      ({ name }, options, { partition, offset }, stream) =>
+        skipStuckRecord(stream, name, { ...options, partition: partition as number, offset: offset as number }),
     ),
   };
 }

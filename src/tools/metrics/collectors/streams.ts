@@ -45,6 +45,11 @@ export function streamMetrics(
       groupGauge('members', 'Consumers in the group.', ({ members }) => members.length),
       groupGauge('paused', 'Whether the group is paused.', ({ isPaused }) => isPaused),
       groupGauge('trimmed', 'Whether records were removed before the group handled them.', isTrimmed),
+      groupGauge(
+        'stuck',
+        'Partitions with a record that keeps failing. Absent if none.',
+        ({ stuck }) => stuck?.length ?? null,
+      ),
     ],
   );
 }
@@ -62,7 +67,7 @@ function streamGauge(
 function groupGauge(
   name: string,
   help: string,
-  read: (group: GroupStatus) => number | boolean,
+  read: (group: GroupStatus) => number | boolean | null,
 ): Metric<StreamsReading> {
   return gauge(`quorate_stream_group_${name}`, help, ['stream', 'group'], (reading: StreamsReading) =>
     (reading?.streams ?? []).flatMap(({ groups }) =>

@@ -1,0 +1,130 @@
+/** Publishes the record that a partition is stuck on in the commit metadata, where any process can read it. */
+import type { Clock } from '../../../base/core/clock.js';
+import { byteLength } from '../../../base/core/utf8.js';
+import { sleepInBackground, withAnySignal } from '../../../base/waiting/index.js';
+import { storableReason } from '../../../io/sql/table.js';
+import type { Assignment, GroupRequest, StoredGroup, StoredRecord } from '../engine.js';
+import { deadLetterCauseOf, type DeadLetterCause } from './dead-letters.js';
+import type { StuckRecord } from './group.js';
+import type { CommitMetadata } from './offset-committer.js';
+import type { FailureVerdict } from './record-processor.js';
+
+/** A record is stuck once it has failed this often, over at least this many milliseconds. */
+const [STUCK_ATTEMPTS, STUCK_MS] = [3, 30_000];
+/** The minimum interval between updates of the same stuck record, in milliseconds. */
+const UPDATE_MS = 10_000;
+/** The stuck record's share of `Assignment.note`, in bytes. */
+const MAX_BYTES = 1000;
+
+interface TrackerParts {
+  readonly clock: Clock;
+  readonly assignment: Assignment;
+  readonly metadata: CommitMetadata;
+  /** Schedules a commit of the metadata. */
+  readonly onChange: () => void;
+  readonly canSkip: boolean;
+}
+
+/** Tracks the failing records of one partition, and applies an operator's request to skip one. */
+export class FailureTracker {
+  readonly #parts: TrackerParts;
+  /** The unfinished records that have failed, by offset. */
+  readonly #failing = new Map<number, StuckRecord>();
+  /** The stuck offsets, each with a controller that aborts when the record is to be skipped. The first is published. */
+  readonly #stuck = new Map<number, AbortController>();
+  #publishedAt = -Infinity;
+
+  constructor(parts: TrackerParts) {
+    const { metadata, assignment } = parts;
+    this.#parts = parts;
+    if (metadata.stuck === undefined) return;
+    const { record, seek } = metadata.stuck;
+    this.#failing.set(record.offset, record);
+    this.#stuck.set(record.offset, new AbortController());
+    if (seek !== assignment.seek?.id) this.finish(record.offset);
+  }
+
+  /**
+   * Counts a failed attempt that will be retried.
+   *
+   * @param crashes - how many consumers the record has crashed, if that is the failure
+   */
+  add({ offset, id, key }: StoredRecord, error: unknown, verdict: FailureVerdict, crashes?: number): void {
+    if ('deadLetterCause' in verdict || verdict.isUncounted) return;
+    const { clock, assignment, canSkip } = this.#parts;
+    const { attempts = 0, since = Math.floor(clock.wall()) } = this.#failing.get(offset) ?? {};
+    const cause = deadLetterCauseOf(crashes ?? attempts + 1, error);
+    this.#failing.set(offset, { partition: assignment.partition, offset, id, key, since, canSkip, ...cause });
+    const isStuck = crashes !== undefined || (cause.attempts >= STUCK_ATTEMPTS && clock.wall() - since >= STUCK_MS);
+    if (isStuck && !this.#stuck.has(offset)) this.#stuck.set(offset, new AbortController());
+    this.#publish();
+  }
+
+  /** Forgets a record that was handled or dead-lettered. */
+  finish(offset: number): void {
+    if (this.#failing.delete(offset) && this.#stuck.delete(offset)) this.#publish();
+  }
+
+  /** Forgets the records before `position`. Stops at the first later record, so that the cost is constant. */
+  advance(position: number): void {
+    if (this.#failing.size === 0) return;
+    for (const records of [this.#stuck, this.#failing])
+      for (const offset of records.keys()) {
+        if (offset >= position) break;
+        this.finish(offset);
+      }
+  }
+
+  /** Applies the skip request for this partition. `since` keeps an old request from matching again after a seek. */
+  accept(requests: readonly GroupRequest[]): void {
+    const { assignment, canSkip } = this.#parts;
+    for (const request of requests) {
+      if (!canSkip || request.type !== 'skip' || request.partition !== assignment.partition) continue;
+      if (this.#failing.get(request.offset)?.since === request.since) this.#stuck.get(request.offset)?.abort();
+    }
+  }
+
+  /** Returns the cause for the dead letter, if an operator has asked to skip this record. */
+  skipCauseOf(offset: number): DeadLetterCause | undefined {
+    if (this.#stuck.get(offset)?.signal.aborted !== true) return undefined;
+    const { attempts, error } = this.#failing.get(offset)!;
+    return { attempts, error };
+  }
+
+  /** Waits before the next attempt of a stuck record, until it is skipped. Returns `undefined` for other records. */
+  backOff(offset: number, ms: number, releasing: AbortSignal): Promise<unknown> | undefined {
+    const skipped = this.#stuck.get(offset)?.signal;
+    return skipped && withAnySignal([releasing, skipped], (signal) => sleepInBackground(this.#parts.clock, ms, signal));
+  }
+
+  #publish(): void {
+    const { clock, assignment, metadata, onChange } = this.#parts;
+    const [offset] = this.#stuck.keys();
+    const record = offset === undefined ? undefined : this.#failing.get(offset);
+    const isUpdateDue = record !== undefined && clock.now() - this.#publishedAt >= UPDATE_MS;
+    if (offset === metadata.stuck?.record.offset && !isUpdateDue) return;
+    metadata.stuck = record && { record: truncateToFit(record), seek: assignment.seek?.id };
+    this.#publishedAt = clock.now();
+    onChange();
+  }
+}
+
+/** Shortens the longest strings until the record fits. Engines store the note inside JSON, so it is escaped twice. */
+function truncateToFit(record: StuckRecord): StuckRecord {
+  for (let length = MAX_BYTES; ; length = Math.floor(length * 0.9)) {
+    const cut = (text: string): string => (text.length > length ? `${storableReason(text.slice(0, length))}…` : text);
+    const short = { ...record, id: cut(record.id), key: record.key && cut(record.key), error: cut(record.error) };
+    if (byteLength(JSON.stringify(JSON.stringify(short))) <= MAX_BYTES) return short;
+  }
+}
+
+/** Reads the stuck records from the last commits of a group. */
+export function stuckRecordsOf({ partitions, notes = [] }: Pick<StoredGroup, 'partitions' | 'notes'>): StuckRecord[] {
+  return notes.flatMap((note, partition) => {
+    const { stuck, at, seek } = JSON.parse(note ?? '{}') as CommitMetadata;
+    if (stuck === undefined) return [];
+    // A consumer of 0.4.0 with a database copies the field to its own commits, even past the record or a seek.
+    const isStale = stuck.record.offset < partitions[partition]!.offset! || (at !== undefined && seek !== stuck.seek);
+    return isStale ? [] : [stuck.record];
+  });
+}

@@ -1,0 +1,125 @@
+/**
+ * Repairs a group from any process. Only consumers have the handler and the position, so these functions send them a
+ * request, and wait briefly for its effect.
+ */
+import { QuorateError } from '../../base/core/errors.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import { MAX_RECORDS, type GroupRequest } from './engine.js';
+import { decodeDeadLetter } from './groups/dead-letters.js';
+import { findDeadRange, pollUntilFound, type StuckRecord } from './groups/group.js';
+import type { Log } from './log.js';
+import { scanDeadLetters } from './operate.js';
+import type { Stream } from './stream.js';
+
+/** How long to wait for consumers to act, in milliseconds. The request stays valid afterwards. */
+const WAIT_MS = 5000;
+
+/**
+ * Moves a stuck record to the dead letters. `isDone` is `false` if no consumer has done so yet.
+ *
+ * @throws QuorateError with code `not-found` if the group is not stuck there; `not-supported` for a projection
+ */
+export async function skipStuckRecord(
+  stream: Stream,
+  group: string,
+  { partition, offset, signal }: CallOptions & { readonly partition: number; readonly offset: number },
+): Promise<{ readonly isDone: boolean }> {
+  const { log } = stream.parts.appender;
+  const find = async (): Promise<StuckRecord | undefined> => {
+    const { stuck } = await stream.group(group).status({ signal });
+    return stuck?.find((record) => record.partition === partition && record.offset === offset);
+  };
+  const [record, subject] = [await find(), subjectOf(stream, group)];
+  if (record === undefined) {
+    const problem = `${subject} is not stuck at offset ${offset} of partition ${partition}`;
+    throw new QuorateError('not-found', `${problem}; check its status again`);
+  }
+  if (!record.canSkip)
+    throw new QuorateError('not-supported', `${subject} is a projection, which skips no records; fix its handler`);
+  await send(log, group, { type: 'skip', partition, offset, since: record.since }, signal);
+  return { isDone: await waitBriefly(log, signal, async () => (await find()) === undefined) };
+}
+
+/**
+ * Gives all dead letters, or the oldest with the record id `id`, one more attempt. `replayed` is their number, and
+ * `dead` the number of dead letters afterwards. `isDone` is `false` if the consumers have not finished yet.
+ *
+ * @throws QuorateError with code `conflict` if no consumer runs, or another replay does; `not-found`; `too-large`
+ */
+export async function replayDeadLetters(
+  stream: Stream,
+  group: string,
+  { id, signal }: CallOptions & { readonly id?: string | undefined } = {},
+): Promise<{ readonly replayed: number; readonly dead: number; readonly isDone: boolean }> {
+  const { members, dead } = await stream.group(group).status({ signal });
+  if (dead === 0 && id !== undefined) throw noSuchLetterError(stream, group, id);
+  if (dead === 0) return { replayed: 0, dead, isDone: true };
+  const [{ log }, subject] = [stream.parts.deadOf(group), subjectOf(stream, group)];
+  if (members.length === 0)
+    throw new QuorateError('conflict', `${subject} has no consumer to handle its dead letters; start one first`);
+  const isIdle = async (): Promise<boolean> =>
+    (await log.call(signal, (info, signal) => log.link.engine.groups.get(info, group, { signal }))).members.length ===
+    0;
+  if (!(await waitBriefly(log, signal, isIdle)))
+    throw new QuorateError('conflict', `${subject} is already replaying dead letters; wait until it has finished`);
+  const readRange = async () => (await findDeadRange(log, group, signal)) ?? { from: 0, until: 0, count: 0 };
+  const range = await readRange();
+  const { until, only } =
+    id === undefined ? { ...range, only: undefined } : await selectLetter(stream, group, id, range, signal);
+  const streamId = await log.call(signal, async (info) => info.id);
+  await send(stream.parts.appender.log, group, { type: 'replay', id: log.link.newId(), streamId, until, only }, signal);
+  const isDone = await waitBriefly(log, signal, async () => (await readRange()).from >= until);
+  return { replayed: id === undefined ? range.count : 1, dead: (await readRange()).count, isDone };
+}
+
+/**
+ * Plans the replay of one letter. A stream can only be shortened at its start, so unless the letter is the oldest, all
+ * others are appended again, which keeps the order of each key.
+ */
+async function selectLetter(
+  stream: Stream,
+  group: string,
+  id: string,
+  range: { readonly until: number; readonly count: number },
+  signal: AbortSignal | undefined,
+): Promise<{ readonly until: number; readonly only: number }> {
+  let only: number | undefined;
+  let visited = 0;
+  const next = await scanDeadLetters(stream, group, { signal }, (letter) => {
+    visited++;
+    if (decodeDeadLetter(letter).record.id === id) only = letter.offset;
+    return only !== undefined;
+  });
+  if (only === undefined && next === null) throw noSuchLetterError(stream, group, id);
+  if (only !== undefined && visited === 1) return { until: only + 1, only };
+  if (only !== undefined && range.count <= MAX_RECORDS) return { until: Math.max(range.until, only + 1), only };
+  const problem = `${subjectOf(stream, group)} has too many dead letters to replay one from the middle`;
+  throw new QuorateError('too-large', `${problem}; replay the oldest, or all`);
+}
+
+function send(log: Log, group: string, request: GroupRequest, callerSignal: AbortSignal | undefined): Promise<void> {
+  const { groups, name } = log.link.engine;
+  return log.call(callerSignal, async (info, signal) => {
+    if (groups.request !== undefined) return groups.request(info, group, request, { signal });
+    throw new QuorateError('not-supported', `${name} cannot send requests to consumers; use replayDead or seek`);
+  });
+}
+
+/** Returns whether `check` became true within `WAIT_MS`. */
+function waitBriefly(log: Log, signal: AbortSignal | undefined, check: () => Promise<boolean>): Promise<boolean> {
+  const { clock, closed } = log.link;
+  const deadline = clock.now() + WAIT_MS;
+  return pollUntilFound(
+    log,
+    signal ?? closed,
+    async () => (await check()) || (clock.now() < deadline ? undefined : false),
+  );
+}
+
+function subjectOf({ name }: Stream, group: string): string {
+  return `the group ${group} of the stream ${name}`;
+}
+
+function noSuchLetterError(stream: Stream, group: string, id: string): QuorateError {
+  return new QuorateError('not-found', `${subjectOf(stream, group)} has no dead letter ${id}; list them again`);
+}

@@ -1,0 +1,152 @@
+import Sqlite from 'libsql';
+import { describe, expect, it, vi } from 'vitest';
+import { RetryLaterError } from '../../../src/entries/jobs.js';
+import { sqliteDatabase } from '../../../src/entries/sql.js';
+import { Projection, type ConsumeOptions } from '../../../src/entries/stream.js';
+import { stuckRecordsOf } from '../../../src/services/stream/groups/failure-tracker.js';
+import { findDeadLetter, pageDeadLetters, readRecordAt } from '../../../src/services/stream/operate.js';
+import { replayDeadLetters, skipStuckRecord } from '../../../src/services/stream/repair.js';
+import { test as testOnKafka } from './kafka/engine-fixtures.js';
+import { failWhen, numberStream } from './number-stream.js';
+
+const RETRYING = { maxAttempts: Infinity, backoffMs: 20_000, maxBackoffMs: 20_000, ttlMs: 300_000 };
+
+/** Creates the records 0 to 3. The handler fails for those in `bad`; `stream` belongs to a process without consumers. */
+async function setUp({ hasDatabase = false, failing = [1], keys = 1 } = {}) {
+  const all = await numberStream(4, keys);
+  const { world, stream, group } = all;
+  const bad = new Set(failing);
+  const database = hasDatabase && { database: sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock }) };
+  const wait = (ms = 60_000) => world.end(world.sleep(ms), ms / 30);
+  return {
+    ...{ ...all, bad, wait },
+    start: async (options: ConsumeOptions = {}, ms?: number) => {
+      const consumer = all.consume(
+        failWhen((n) => bad.has(n)),
+        { ...RETRYING, ...database, ...options },
+      );
+      await wait(ms);
+      return consumer;
+    },
+    stuck: async () => (await world.end(group.status())).stuck,
+    letters: () => world.end(group.deadLetters()),
+    skip: (offset: number) => world.end(skipStuckRecord(stream, 'g', { partition: 0, offset }), 100),
+    replay: (id?: string) => world.end(replayDeadLetters(stream, 'g', { id }), 100),
+  };
+}
+
+describe.each([false, true])('a group with database %s', (hasDatabase) => {
+  it('shows a stuck record to other processes, across a restart, until it is handled', async () => {
+    const { world, start, stuck, bad, wait } = await setUp({ hasDatabase });
+    const consumer = await start();
+    const before = await stuck();
+    expect(before).toMatchObject([{ partition: 0, offset: 1, key: 'k0', error: 'a bug', canSkip: true }]);
+    await world.end(consumer.close());
+    await start({}, 2000);
+    expect(await stuck()).toMatchObject([{ since: before![0]!.since, attempts: before![0]!.attempts + 1 }]);
+    bad.clear();
+    await wait();
+    expect(await stuck()).toBeUndefined();
+  });
+
+  it('skips a stuck record into the dead letters during its backoff, without another attempt', async () => {
+    const { start, skip, letters, bad, seen, caughtUp } = await setUp({ hasDatabase });
+    await start({ backoffMs: 600_000, maxBackoffMs: 600_000 }, 1_500_000);
+    bad.clear();
+    await expect(skip(2)).rejects.toMatchObject({ code: 'not-found' });
+    expect(await skip(1)).toEqual({ isDone: true });
+    await caughtUp();
+    expect([...new Set(seen)]).toEqual([0, 2, 3]);
+    expect(await letters()).toMatchObject([{ data: 1, error: 'a bug' }]);
+  });
+
+  it.each([0, 1, 2])('replays only dead letter %i, and keeps the others unchanged', async (index) => {
+    const { start, letters, bad, seen, replay } = await setUp({ hasDatabase, failing: [0, 1, 2] });
+    await start({ maxAttempts: 1 }, 2000);
+    const before = await letters();
+    bad.clear();
+    expect(await replay(before[index]!.id)).toEqual({ replayed: 1, dead: 2, isDone: true });
+    expect(await letters()).toEqual(before.filter(({ data }) => data !== index));
+    expect(await replay()).toEqual({ replayed: 2, dead: 0, isDone: true });
+    expect(seen).toEqual([3, ...new Set([index, 0, 1, 2])]);
+  });
+});
+
+describe('a failing record', () => {
+  it.each([
+    ['many failures in 20 seconds', 1000, 20_000],
+    ['two failures far apart', 600_000, 600_000],
+  ])('is not stuck after %s', async (_, backoffMs, ms) => {
+    const { start, stuck } = await setUp();
+    await start({ backoffMs, maxBackoffMs: backoffMs }, ms);
+    expect(await stuck()).toBeUndefined();
+  });
+
+  it('is not stuck while its handler postpones it', async () => {
+    const { consume, wait, stuck } = await setUp();
+    consume(() => Promise.reject(new RetryLaterError({ delayMs: 5000 })));
+    await wait();
+    expect(await stuck()).toBeUndefined();
+  });
+
+  it('is stored in few and small writes, even with a long error and a short backoff', async () => {
+    const { world, consume, wait } = await setUp();
+    const put = vi.spyOn(world.store, 'put');
+    consume(() => Promise.reject(new Error('"é\n'.repeat(5000))), { ...RETRYING, backoffMs: 500, maxBackoffMs: 500 });
+    await wait(55_000);
+    const writes = put.mock.calls.map(([, value]) => String(value)).filter((text) => text.includes('stuck'));
+    expect(writes.map((text) => Buffer.byteLength(text) < 1200)).toEqual([true, true, true]);
+  });
+
+  it('is not shown after an older consumer has carried its note past it, or past a seek', () => {
+    const read = (at: number, seek?: string) =>
+      stuckRecordsOf({
+        partitions: [{ offset: at, owner: null }],
+        notes: [JSON.stringify({ at, seek, stuck: { record: { offset: 1 } } })],
+      }).length;
+    expect([read(1), read(2), read(0, 'new')]).toEqual([1, 0, 0]);
+  });
+
+  it('cannot be skipped in a projection', async () => {
+    const { world, stream, wait } = await setUp();
+    await world.end(new Projection(stream, 'p').run(1, () => Promise.reject(new Error('no')), { maxBackoffMs: 5000 }));
+    await wait();
+    const [group] = await world.end(stream.groups());
+    await expect(world.end(skipStuckRecord(stream, group!, { partition: 0, offset: 0 }))).rejects.toMatchObject({
+      code: 'not-supported',
+    });
+  });
+});
+
+it('a requested replay is refused without a consumer, or for an unknown id', async () => {
+  const { world, start, replay } = await setUp();
+  const consumer = await start({ maxAttempts: 1 }, 2000);
+  await expect(replay('unknown')).rejects.toMatchObject({ code: 'not-found' });
+  await world.end(consumer.close());
+  await expect(replay()).rejects.toMatchObject({ code: 'conflict' });
+});
+
+it('dead letters can be paged and found by id, and records read by offset', async () => {
+  const { world, stream, start } = await setUp({ failing: [0, 1, 2, 3] });
+  await start({ maxAttempts: 1 }, 2000);
+  const first = await world.end(pageDeadLetters(stream, 'g', { limit: 2 }));
+  const last = await world.end(pageDeadLetters(stream, 'g', { limit: 2, after: first.next! }));
+  expect(last).toMatchObject({ letters: [{ data: 2 }, { data: 3 }], next: null });
+  for (const letter of [first.letters[1], null])
+    expect(await world.end(findDeadLetter(stream, 'g', letter?.id ?? 'x'))).toEqual({ letter, isComplete: true });
+  const reads = [readRecordAt(stream, 0, 3), readRecordAt(stream, 0, 9), readRecordAt(stream, 1, 0)];
+  expect(await world.end(Promise.all(reads))).toMatchObject([{ data: 3 }, null, null]);
+});
+
+testOnKafka('on Kafka, any process sees a stuck record, and its owner can skip and replay it', async (world) => {
+  const [handler, place] = [vi.fn().mockRejectedValue(new Error('no')), { partition: 0, offset: 0 }];
+  await world.append(1);
+  world.orders.consume('g', handler, { maxAttempts: Infinity, maxBackoffMs: 1000 });
+  await world.wait(35_000);
+  const remote = world.open().stream('orders');
+  expect((await remote.group('g').status()).stuck).toMatchObject([place]);
+  await expect(skipStuckRecord(remote, 'g', place)).rejects.toMatchObject({ code: 'not-supported' });
+  expect(await skipStuckRecord(world.orders, 'g', place)).toEqual({ isDone: true });
+  handler.mockResolvedValue(null);
+  expect(await replayDeadLetters(world.orders, 'g')).toEqual({ replayed: 1, dead: 0, isDone: true });
+});
