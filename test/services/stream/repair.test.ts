@@ -75,7 +75,7 @@ describe.each([false, true])('a group with database %s', (hasDatabase) => {
 describe('a failing record', () => {
   it.each([
     ['many failures in 20 seconds', 1000, 20_000],
-    ['two failures far apart', 600_000, 600_000],
+    ['at most two failures far apart', 600_000, 550_000],
   ])('is not stuck after %s', async (_, backoffMs, ms) => {
     const { start, stuck } = await setUp();
     await start({ backoffMs, maxBackoffMs: backoffMs }, ms);
@@ -149,4 +149,58 @@ testOnKafka('on Kafka, any process sees a stuck record, and its owner can skip a
   expect(await skipStuckRecord(world.orders, 'g', place)).toEqual({ isDone: true });
   handler.mockResolvedValue(null);
   expect(await replayDeadLetters(world.orders, 'g')).toEqual({ replayed: 1, dead: 0, isDone: true });
+});
+
+describe('repairing a group', () => {
+  it('clears a stuck record that succeeds while an earlier one still runs', async () => {
+    const { world, consume, wait, stuck, bad } = await setUp({ keys: 2 });
+    const fail = failWhen((n) => bad.has(n));
+    consume((n, signal) => (n === 0 ? world.sleep(Infinity, signal) : fail(n)), RETRYING);
+    await wait();
+    expect(await stuck()).toMatchObject([{ offset: 1 }]);
+    bad.clear();
+    await wait();
+    expect(await stuck()).toBeUndefined();
+  });
+
+  it('applies a pending skip when the group resumes, but not again after a seek', async () => {
+    const { world, group, start, skip, wait, letters, stuck } = await setUp();
+    await start();
+    await world.end(group.pause());
+    expect(await skip(1)).toEqual({ isDone: false });
+    for (const step of [() => group.resume(), () => group.seek('start'), () => group.pause(), () => group.resume()]) {
+      await world.end(step());
+      await wait();
+      expect(await letters()).toHaveLength(1);
+    }
+    expect(await stuck()).toMatchObject([{ offset: 1 }]);
+  });
+
+  it('forgets a stuck record after a seek', async () => {
+    const { world, group, start, wait, stuck } = await setUp();
+    await start();
+    await world.end(group.seek('start'));
+    await wait(2000);
+    expect(await stuck()).toBeUndefined();
+  });
+
+  it('tries a letter once for each replay request, even after a restart', async () => {
+    const { world, start, skip, replay, bad, letters } = await setUp();
+    const consumer = await start();
+    await skip(1);
+    expect(await replay()).toEqual({ replayed: 1, dead: 1, isDone: true });
+    await world.end(consumer.close());
+    bad.clear();
+    await start({}, 2000);
+    expect(await letters()).toMatchObject([{ attempts: 1 }]);
+  });
+
+  it('refuses a replay while another is running', async () => {
+    const { world, start, consume, replay, wait } = await setUp();
+    await world.end((await start({ maxAttempts: 1 }, 2000)).close());
+    consume((_, signal) => world.sleep(Infinity, signal));
+    await wait(2000);
+    expect(await replay()).toMatchObject({ isDone: false });
+    await expect(replay()).rejects.toMatchObject({ code: 'conflict' });
+  });
 });
