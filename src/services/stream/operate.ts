@@ -97,20 +97,23 @@ export async function requireGroup(
 /** How many pages of dead letters one call reads at most. A page has up to 1,000 records, or about 1 MiB. */
 const MAX_DEAD_PAGES = 20;
 
+type CursorOptions = CallOptions & { readonly after?: string | undefined };
+
 /**
- * Visits a group's dead letters from the offset `start`, until `visit` returns `true` or the read limit is reached.
+ * Visits a group's dead letters from the cursor `after`, until `visit` returns `true` or the read limit is reached.
  * Returns the offset at which to continue, or `null` at the end.
  */
 export async function scanDeadLetters(
   stream: Stream,
   group: string,
-  { start = 0, signal: callerSignal }: CallOptions & { readonly start?: number },
+  { after = '0', signal: callerSignal }: CursorOptions,
   visit: (letter: StoredRecord) => boolean,
 ): Promise<number | null> {
+  if (!/^\d{1,16}$/.test(after)) throw new InvalidOptionError('after', after, 'the cursor of an earlier page');
   const { log } = stream.parts.deadOf(checkGroupName(group));
   const range = await findDeadRange(log, group, callerSignal);
   if (range === undefined) return null;
-  let from = Math.max(start, range.from);
+  let from = Math.max(Number(after), range.from);
   for (let pages = 0; pages < MAX_DEAD_PAGES && from < range.until; pages++) {
     const page = await log.call(callerSignal, (info, signal) => log.read(info, 0, from, signal));
     const last = page.records.find(visit);
@@ -124,14 +127,14 @@ export async function scanDeadLetters(
 export async function pageDeadLetters(
   stream: Stream,
   group: string,
-  options: CallOptions & { readonly after?: string | undefined; readonly limit?: number | undefined } = {},
+  options: CursorOptions & { readonly limit?: number | undefined } = {},
 ): Promise<{ readonly letters: readonly DeadLetter[]; readonly next: string | null }> {
-  const { after = '0', limit = 100, signal } = options;
+  const { limit = 100 } = options;
   checkNumber('limit', limit, { min: 1, max: MAX_RECORDS });
-  if (!/^\d{1,16}$/.test(after)) throw new InvalidOptionError('after', after, 'the cursor of an earlier page');
+
   const letters: DeadLetter[] = [];
   const collect = (letter: StoredRecord): boolean => letters.push(toDeadLetter(letter, stream.parts.format)) === limit;
-  const next = await scanDeadLetters(stream, group, { start: Number(after), signal }, collect);
+  const next = await scanDeadLetters(stream, group, options, collect);
   return { letters, next: next === null ? null : String(next) };
 }
 
@@ -140,7 +143,7 @@ export async function findDeadLetter(
   stream: Stream,
   group: string,
   id: string,
-  options: CallOptions = {},
+  options: CursorOptions = {},
 ): Promise<{ readonly letter: DeadLetter | null; readonly isComplete: boolean }> {
   let letter: DeadLetter | null = null;
   const next = await scanDeadLetters(stream, group, options, (stored) => {

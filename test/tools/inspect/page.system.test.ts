@@ -79,6 +79,38 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
     expect([(await mail.counts()).waiting, pageErrors]).toEqual([1, []]);
   });
 
+  it('pages through dead jobs, finds one by its id, and retries it from its own page', async () => {
+    const scene = new QueuesFixture();
+    await scene.addDeadJobs('mail', Array(30).fill('<b>ann</b>'), new Error('<i>no</i>'));
+    const page = await visit(`${(await open({ jobs: scene.jobs }, { token: TOKEN })).url}#token=${TOKEN}`);
+    await page.click('a:text-is("30")');
+    await page.click('text=Next page');
+    await page.waitForSelector('text=First page');
+    expect(await page.locator('tbody tr').count()).toBe(5);
+    await page.fill('#find input', '17');
+    await page.click('#find button');
+    await page.waitForSelector('pre:has-text("<b>ann</b>")');
+    expect(new URL(page.url()).search).toBe('?part=jobs&view=job&queue=mail&id=17');
+    await page.click('[aria-label="Retry mail 17"]');
+    await page.click('dialog .go');
+    await page.waitForSelector('dd:text-is("waiting")');
+    expect([await page.locator('.view :is(b, i)').count(), pageErrors]).toEqual([0, []]);
+  });
+
+  it('links to the timeline of a saga, and to a dead letter', async () => {
+    const scene = new StreamsFixture();
+    await scene.addDeadLetters('orders', 'mail', ['<b>ann</b>']);
+    const { url } = await open({ sagas: (await waitingSagas()).coordinator, streams: scene.streams });
+    const page = await visit(url);
+    await page.click('text=order-0');
+    expect(await page.textContent('.timeline')).toMatch(/^Wait paid pending/);
+    await page.goto(`${url}?part=streams&view=group&stream=orders&group=mail`);
+    await page.click('dd a');
+    await page.click('td a');
+    await page.waitForSelector('pre:has-text("<b>ann</b>")');
+    expect(pageErrors).toEqual([]);
+  });
+
   it('shows only the worst problem in the headline', async () => {
     const scene = new QueuesFixture();
     await scene.addDeadJobs('mail', [1], new Error('no'));

@@ -141,6 +141,38 @@ describe('saga views', () => {
   });
 });
 
+describe('stream views', () => {
+  it('page through dead letters, and find one by its id', async () => {
+    const { app, view, pages, runSeconds } = await openIncident();
+    const orders = app.streams.stream('orders');
+    await orders.append(ids.map((id) => ({ id, key: 'k', data: id })));
+    orders.consume('mail', () => fail(), { maxAttempts: 1 });
+    await runSeconds(5);
+    expect(await pages('streams/dead-letters?stream=orders&group=mail', 'letters')).toEqual([
+      ids.slice(0, 25),
+      ids.slice(25),
+    ]);
+    const [{ query }] = (await view('streams/find?id=id/39')).matches;
+    expect(await view(`streams/${query.view}?${new URLSearchParams(query)}`)).toMatchObject({
+      data: '"id/39"',
+      error: 'down',
+    });
+  });
+
+  it.each([
+    ['with its data', undefined, '7'],
+    ['without its data if no token is set', {}, null],
+  ])('show a stuck record %s', async (_, options, data) => {
+    const { app, view, runSeconds } = await openIncident(options);
+    await app.streams.stream('orders').append({ id: 'a', data: 7 });
+    app.streams.stream('orders').consume('mail', () => fail());
+    await runSeconds(120);
+    expect((await view('streams/group?stream=orders&group=mail')).stuck).toMatchObject([
+      { id: 'a', error: 'down', data },
+    ]);
+  });
+});
+
 it.each([
   ['jobs/constructor', 404],
   ['limits/find?id=1', 404],

@@ -138,9 +138,9 @@ function showCommandForm(dialog, name, command, { description, args }, path) {
     const values = valuesOf(form, args);
     submit.disabled = true;
     show(result, 'Under way …');
-    const { outcome, error } = await sendCommand(path, values);
+    const { outcome, error, result: value } = await sendCommand(path, values);
     result.dataset['outcome'] = outcome;
-    show(result, `${outcomes[outcome]} ${error?.message ?? ''}`);
+    show(result, describeRepair(command, value) ?? `${outcomes[outcome]} ${error?.message ?? ''}`);
     offerOverrides(error?.code);
     submit.disabled = outcome === 'done';
     if (outcome === 'done') back.focus();
@@ -194,6 +194,18 @@ function setUpOverrides(form, args, submit) {
   );
   offer(undefined);
   return offer;
+}
+
+/**
+ * Describes the result of a command that consumers carry out, if "Done" would mislead.
+ *
+ * @param {string} command
+ * @param {any} result
+ */
+function describeRepair(command, result) {
+  if (command !== 'skip' && command !== 'replay-dead') return null;
+  if (result?.isDone === false) return 'Requested. No consumer has finished it yet.';
+  return result?.dead > 0 ? `Replayed ${result.replayed}. Dead letters now: ${result.dead}.` : null;
 }
 
 /** @param {string} text */
