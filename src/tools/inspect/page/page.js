@@ -8,7 +8,7 @@ import { mergeEvents, MAX_EVENTS, addPeerEvents } from './events.js';
 import { streamEvents, fetchJson, setToken, takeTokenFromUrl, Unauthorized } from './source.js';
 import { commandMenuButton, installCommandDialog } from './steer.js';
 import { headingOf, renderStatus } from './values.js';
-import { installSearch, invalidateView, loadView, searchableParts, viewName } from './views.js';
+import { installSearch, invalidateView, loadView, renderSearchField, viewName } from './views.js';
 import { formatDateTime, formatTime } from './words.js';
 
 /** @typedef {import('../cluster.js').ClusterView} ClusterView */
@@ -74,7 +74,7 @@ function render(view) {
   const [worst, ...rest] = verdicts.sort((a, b) => levels.indexOf(b.level) - levels.indexOf(a.level));
   const more = rest.filter(({ level }) => level !== 'well' || worst?.level === 'well').map(({ verdict }) => verdict);
   announce(worst?.level ?? 'well', worst?.verdict ?? 'This process answers.', more.join(' '));
-  byId('find').hidden = searchableParts(status.parts).length === 0;
+  show(byId('find'), renderSearchField(status.parts));
   show(byId('content'), view ?? [...clusters.map(renderCluster), eventList(), ...renderOtherParts(status, clusters)]);
 }
 

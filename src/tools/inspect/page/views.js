@@ -38,16 +38,22 @@ export function invalidateView() {
 }
 
 /** The names of the parts that can find an id. @param {Record<string, any>} parts */
-export function searchableParts(parts) {
+function searchableParts(parts) {
   return Object.keys(parts).filter((name) => ['jobs', 'streams', 'transactions'].includes(parts[name].kind));
+}
+
+/** @param {Record<string, any>} parts */
+export function renderSearchField(parts) {
+  const input = { type: 'search', 'aria-label': 'Find by id', placeholder: 'Job, saga or dead letter id' };
+  return searchableParts(parts).length > 0 && [element('input', input), element('button', {}, 'Find')];
 }
 
 /** @param {HTMLFormElement} form */
 export function installSearch(form) {
-  const input = /** @type {HTMLInputElement} */ (form.querySelector('input'));
   form.addEventListener('submit', (event) => {
     event.preventDefault();
-    if (input.value.trim() !== '') location.assign(urlOf({ view: 'find', id: input.value.trim() }));
+    const id = form.querySelector('input')?.value.trim();
+    if (id) location.assign(urlOf({ view: 'find', id }));
   });
 }
 
