@@ -7,7 +7,9 @@
 export { AtBranches, type AtOptions } from '../services/transaction/at/branches.js';
 export type { Branch, BranchContext, BranchWork, RecallingBranch } from '../services/transaction/branch.js';
 export { Coordinator, openCoordinator } from '../services/transaction/coordinator/coordinator.js';
-export type { CoordinatorStatus, WaitOptions } from '../services/transaction/coordinator/coordinator.js';
+export type { CoordinatorStatus } from '../services/transaction/coordinator/status.js';
+export type { TracedSaga, TracedStep } from '../services/transaction/coordinator/traced.js';
+export type { WaitOptions } from '../services/transaction/coordinator/coordinator.js';
 export { FinalError } from '../base/waiting/retry-decision.js';
 export { TransactionAbortedError } from '../services/transaction/coordinator/errors.js';
 export { inDatabase, type DatabaseWork } from '../services/transaction/coordinator/in-database.js';

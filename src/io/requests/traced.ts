@@ -47,6 +47,7 @@ export interface TracedProposal extends TracedWork {
 export interface TracingChannel<Context> {
   readonly hasSubscribers: boolean;
   tracePromise<Result>(run: () => Promise<Result>, context: Context): Promise<Result>;
+  traceSync<Result>(run: () => Result, context: Context): Result;
 }
 
 interface Diagnostics {
@@ -82,6 +83,20 @@ export function trace<Context extends TracedWork, Result>(
 ): Promise<Result> {
   if (channel?.hasSubscribers !== true) return run();
   return channel.tracePromise(() => context.around?.(run) ?? run(), context);
+}
+
+/** The context of the tracing channel `quorate:background`: the synchronous start of background work. */
+export interface TracedBackground {
+  around?: <Result>(start: () => Result) => Result;
+}
+
+const backgroundChannel = /* @__PURE__ */ tracingChannel<TracedBackground>('background');
+
+/** Starts background work, such as a poll loop, which would otherwise stay in the trace of the call that started it. */
+export function outsideTrace<Result>(start: () => Result): Result {
+  if (backgroundChannel?.hasSubscribers !== true) return start();
+  const context: TracedBackground = {};
+  return backgroundChannel.traceSync(() => (context.around ? context.around(start) : start()), context);
 }
 
 /** Whether the `quorate:request` channel has subscribers. */

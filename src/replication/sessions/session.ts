@@ -10,6 +10,7 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { ClosedError, isQuorateError, OverloadedError, QuorateError } from '../../base/core/errors.js';
 import { streamOf } from '../../base/core/random.js';
 import { checkSignal, onAbort, withTimeout } from '../../base/waiting/index.js';
+import { outsideTrace } from '../../io/requests/traced.js';
 import { checkMethods } from '../../io/driver/check-methods.js';
 import { isExpectedError } from '../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
@@ -384,9 +385,7 @@ class ClientSession<Result> implements Session<Result> {
     this.#end(call);
   }
 
-  /**
-   * Cleans up a settled call. Its sequence number now counts as answered, so the log will no longer apply the command.
-   */
+  /** Cleans up a settled call. Its sequence number now counts as answered, so the log no longer applies the command. */
   #end(call: PendingCommand<Result>): void {
     call.unwatch?.();
     call.attempts.cancel();
@@ -469,7 +468,7 @@ class ClientSession<Result> implements Session<Result> {
   #armKeepAlive(): void {
     const { clock } = this.#options.rules;
     const dueIn = this.#idleSince + this.#keepAliveMs - clock.now();
-    this.#cancelKeepAlive = clock.after(Math.max(dueIn, 0), () => void this.#keepAlive());
+    this.#cancelKeepAlive = clock.after(Math.max(dueIn, 0), () => void outsideTrace(() => this.#keepAlive()));
   }
 
   /** Sends a keep-alive if the session is idle. A failure is not retried: the next keep-alive serves as the retry. */

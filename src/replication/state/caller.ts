@@ -77,6 +77,8 @@ interface PendingSession {
 export interface TracedCall extends TracedWork {
   /** The name of the command or the query. */
   readonly name: string;
+  /** Set for the library's own states, such as those of jobs and stores, whose calls include background polls. */
+  readonly isBuiltIn?: boolean;
 }
 
 const callChannel = /* @__PURE__ */ tracingChannel<TracedCall>('call');
@@ -131,17 +133,21 @@ export class Caller {
       throw new InvalidOptionError('reads', reads, "'linearizable' or 'local'");
     }
     const { commands, queries } = this.#options.definition as Readonly<Record<'commands' | 'queries', object>>;
-    const { prefix = '', clock } = this.#options;
+    const { prefix = '', clock, definition } = this.#options;
+    const isBuiltIn = prefix !== '' || definition.isBuiltIn === true;
+    const contextOf = (name: string): TracedCall => (isBuiltIn ? { name, isBuiltIn } : { name });
     const calls: Record<string, (...args: readonly unknown[]) => Promise<unknown>> = {};
     for (const key of Object.keys(commands)) {
       const name = prefix + key;
       calls[key] = (...args) =>
-        trace(callChannel, { name }, () => writeObserved(clock, name, () => this.#command({ name, args }, signal)));
+        trace(callChannel, contextOf(name), () =>
+          writeObserved(clock, name, () => this.#command({ name, args }, signal)),
+        );
     }
     for (const key of Object.keys(queries)) {
       const name = prefix + key;
       calls[key] = (...args) =>
-        trace(callChannel, { name }, () => this.#query({ name, args }, reads === 'local', signal));
+        trace(callChannel, contextOf(name), () => this.#query({ name, args }, reads === 'local', signal));
     }
     return Object.freeze(calls) as Calls<State>;
   }

@@ -73,6 +73,8 @@ export interface StateDefinition<
   restoredFromBackup?(this: void, state: CommandState<C>, index: number): void;
   /** The built-in component, such as the job queues, that keeps its data in this state, if any. @internal */
   readonly part?: Part;
+  /** Whether the library defines this state, and so also calls it in the background. @internal */
+  readonly isBuiltIn?: boolean;
   /** Returns a cheap lower bound of a result's encoded size. See `SessionTraits.minResultBytes`. @internal */
   readonly leastResultBytes?: (result: unknown, maxBytes: number) => number;
   /** The built-in states that `combineStates` has added to this one, by name. @internal */
@@ -169,6 +171,10 @@ export function defineState(
   }
   return Object.freeze({ collections, commands, queries, ...checkVersion(options) });
 }
+
+/** Defines one of the library's own states. */
+export const defineBuiltInState = ((...args: Parameters<typeof defineState>): AnyState =>
+  Object.freeze({ ...defineState(...args), isBuiltIn: true })) as typeof defineState;
 
 function checkVersion(options: VersionOptions): VersionOptions {
   const checked = checkOptions('options', options);

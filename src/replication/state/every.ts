@@ -1,4 +1,5 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
+import { outsideTrace } from '../../io/requests/traced.js';
 
 /**
  * Runs `work` after `firstMs`, then every `everyMs`, even if the previous run has not finished. `work` must not reject.
@@ -6,7 +7,7 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 export function every(clock: Clock, everyMs: number, work: () => Promise<void>, firstMs = everyMs): Cancel {
   const tick = (): void => {
     cancel = clock.after(everyMs, tick);
-    void work();
+    void outsideTrace(work);
   };
   let cancel = clock.after(firstMs, tick);
   return () => cancel();

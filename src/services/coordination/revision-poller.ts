@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import { deferred, onAbort, sleepInBackground } from '../../base/waiting/index.js';
+import { outsideTrace } from '../../io/requests/traced.js';
 
 /** Options of {@link RevisionPoller}. */
 export interface RevisionPollerOptions {
@@ -64,7 +65,7 @@ export class RevisionPoller {
     const waiter = { matches, revision: since, resolve, reject };
     const unwatch = onAbort(signal, waiter.resolve);
     this.#waiters.add(waiter);
-    if (!this.#isPolling) void this.#poll();
+    if (!this.#isPolling) void outsideTrace(() => this.#poll());
     try {
       await woken;
     } finally {

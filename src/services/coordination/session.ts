@@ -5,6 +5,7 @@ import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report, ReportOptions } from '../../base/core/report.js';
 import { backOffMs, onDeadline, waitAtMost, holdProcessUntil, withTimeout } from '../../base/waiting/index.js';
+import { outsideTrace } from '../../io/requests/traced.js';
 import { markAsMaintenance } from '../../io/client/engine-calls.js';
 import { throttleReports } from '../../io/client/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
@@ -135,7 +136,7 @@ export class RenewingSession implements Session {
     this.#extend(openedAt);
     // If opening used up much of the TTL, as it can during an election, renew immediately.
     const dueIn = openedAt + session.ttlMs / RENEWALS_PER_TTL - clock.now();
-    this.#cancelRenewal = clock.after(Math.max(dueIn, 0), () => void this.#renew());
+    this.#cancelRenewal = clock.after(Math.max(dueIn, 0), () => void outsideTrace(() => this.#renew()));
   }
 
   get validUntil(): number {
@@ -193,7 +194,7 @@ export class RenewingSession implements Session {
       this.#outage.report(error);
     }
     if (this.#ended.signal.aborted) return;
-    this.#cancelRenewal = clock.after(delayMs, () => void this.#renew());
+    this.#cancelRenewal = clock.after(delayMs, () => void outsideTrace(() => this.#renew()));
   }
 
   #expire(): void {

@@ -12,6 +12,7 @@ import {
   sleepInBackground,
   type Deferred,
 } from '../../base/waiting/index.js';
+import { outsideTrace } from '../../io/requests/traced.js';
 import { MAX_BATCH, type JobState, type StoredJob } from './engine.js';
 import { BACK_OFF } from '../engine-client/link.js';
 import type { JobsLink } from './link.js';
@@ -96,7 +97,7 @@ class ResultPoller {
     this.#waiters.set(waiter, answer);
     onAbort(signal, () => this.#waiters.delete(waiter));
     if (activePollers.get(this.#link)?.get(this.#queue) === this) this.#pause.wake();
-    else void this.#poll();
+    else void outsideTrace(() => this.#poll());
     return answer.promise;
   }
 

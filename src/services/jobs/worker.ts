@@ -13,6 +13,7 @@ import {
 import { drain, Runner } from '../../base/waiting/runner.js';
 import { decideRetry } from '../../base/waiting/retry-decision.js';
 import { addWork } from '../../base/waiting/work.js';
+import { outsideTrace } from '../../io/requests/traced.js';
 import { MAX_BATCH, type Claim, type Claimed, type JobLimits } from './engine.js';
 import { Leases } from './leases.js';
 import { BACK_OFF } from '../engine-client/link.js';
@@ -108,11 +109,11 @@ export class Worker implements AsyncDisposable {
         isBusy: () => this.#counts.running > 0,
         drain: () => this.#suspend(),
         resume: () => {
-          if (this.#ended.signal.aborted && !this.#isClosed && !link.isClosing) this.#start();
+          if (this.#ended.signal.aborted && !this.#isClosed && !link.isClosing) outsideTrace(() => this.#start());
         },
       }),
     ];
-    this.#start();
+    outsideTrace(() => this.#start());
   }
 
   /** Returns the worker's current activity and counters. */

@@ -1,5 +1,6 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import { linkAbort, sleepInBackground, retryForever, WakeablePause } from '../../base/waiting/index.js';
+import { outsideTrace } from '../../io/requests/traced.js';
 import { BACK_OFF } from '../engine-client/link.js';
 import type { StreamInfo } from './engine.js';
 import type { Log } from './log.js';
@@ -33,7 +34,8 @@ export class Sweeper {
     this.#info = info;
     this.#refreshedAt = clock.now();
     this.#pause = new WakeablePause(clock);
-    if (!info.versioned && engine.caps.administers) void this.#run().finally(linkAbort(this.#stopped, [closed]));
+    if (!info.versioned && engine.caps.administers)
+      void outsideTrace(() => this.#run()).finally(linkAbort(this.#stopped, [closed]));
   }
 
   /** Counts appended bytes, and triggers an early sweep once enough have accumulated. */

@@ -1,5 +1,6 @@
 import type { Cancel } from '../../base/core/clock.js';
 import { linkAbort, WakeablePause } from '../../base/waiting/index.js';
+import { outsideTrace } from '../../io/requests/traced.js';
 import type { StreamInfo } from './engine.js';
 import type { StreamLink } from './log.js';
 import type { Offsets } from './position.js';
@@ -25,7 +26,7 @@ export class Tail {
 
   follow(follower: Follower): Cancel {
     this.#followers.add(follower);
-    if (this.#watching === undefined) void this.#watch((this.#watching = new AbortController()));
+    if (this.#watching === undefined) void outsideTrace(() => this.#watch((this.#watching = new AbortController())));
     return () => {
       if (!this.#followers.delete(follower) || this.#followers.size > 0) return;
       this.#watching?.abort();

@@ -1,5 +1,6 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { deferred, sleepInBackground, unlessAborted, type Deferred } from '../../../base/waiting/index.js';
+import { outsideTrace } from '../../../io/requests/traced.js';
 import type { Entry } from '../entry.js';
 import type { Listing } from '../store.js';
 import { MAX_WAIT_MS } from './client.js';
@@ -86,7 +87,7 @@ export class ChangeWaiter {
   async #poll(prefix: string, signal: AbortSignal, isDone: PolledWait['isDone']): Promise<void> {
     const wait = { ...deferred(), prefix, isDone };
     this.#polled.add(wait);
-    if (!this.#isPolling) void this.#pollAll();
+    if (!this.#isPolling) void outsideTrace(() => this.#pollAll());
     try {
       await unlessAborted(wait.promise, signal);
     } finally {

@@ -2,7 +2,7 @@
  * The replicated state machine of the embedded store: its commands, followed by its queries. Each key holds a row, the
  * tuple `[value, created, modified, version, lease]`.
  */
-import { defineState } from '../../../replication/state/define.js';
+import { defineBuiltInState } from '../../../replication/state/define.js';
 import { readPage, type PageRequest } from './pages.js';
 import {
   changesAfter,
@@ -29,7 +29,7 @@ interface Conditions {
 }
 
 /** The state of an embedded store: keys with revisions as in etcd, and leases. */
-export const storeState = defineState(
+export const storeState = defineBuiltInState(
   collections,
   {
     /** Stores a value; returns the revision. */

@@ -4,6 +4,7 @@ import { isTemporary } from '../../../base/core/error-meaning.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { checkSignal, onAbort, sleepInBackground, unlessAborted } from '../../../base/waiting/index.js';
+import { outsideTrace } from '../../../io/requests/traced.js';
 import { reporterOf, SESSION_FAILED } from '../background.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
@@ -92,7 +93,7 @@ function openSharedSession(
   byTtl.set(ttlMs, opening);
   opening.then((session) => {
     heldKeysBySession.set(session, heldKeys);
-    void detectDeletedKeys(store, session, ttlMs, heldKeys);
+    void outsideTrace(() => detectDeletedKeys(store, session, ttlMs, heldKeys));
     if (session.signal.aborted) evict();
     else onAbort(session.signal, evict);
   }, evict);

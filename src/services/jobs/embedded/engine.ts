@@ -7,6 +7,7 @@ import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meanin
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemRandom } from '../../../base/core/system.js';
 import { backOffMs, sleepInBackground, soon } from '../../../base/waiting/index.js';
+import { outsideTrace } from '../../../io/requests/traced.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isSessionFailure, isTooLarge } from '../../../replication/sessions/retrying-call.js';
 import type { WithPayloadLimit } from '../../../replication/state/client.js';
@@ -299,7 +300,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
     this.#watches.add(watch);
     const worker = { queue, wake, isIdle: false, wasWokenEarly: false };
     if (topic === 'ready' && !this.#access.isImmediate) this.#workers.add(worker);
-    void this.#runWatch(worker, topic, watch.signal);
+    void outsideTrace(() => this.#runWatch(worker, topic, watch.signal));
     return () => void (this.#workers.delete(worker), this.#watches.delete(watch), watch.abort());
   }
 

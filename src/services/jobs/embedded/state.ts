@@ -3,7 +3,7 @@
  * them with `settle`, or does both at once with `exchange`.
  */
 import { checkNumber } from '../../../base/core/options.js';
-import { defineState } from '../../../replication/state/define.js';
+import { defineBuiltInState } from '../../../replication/state/define.js';
 import { isExemptFromDedup } from '../engine-parts.js';
 import { MAX_BATCH } from '../engine.js';
 import type {
@@ -92,7 +92,7 @@ export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: S
     setSchedule(writer, queue, change);
     return true;
   });
-  const definition = defineState(
+  const definition = defineBuiltInState(
     collections,
     {
       ...commands,

@@ -6,6 +6,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { backOffMs, expectWork, holdProcess, WakeablePause } from '../../../base/waiting/index.js';
+import { outsideTrace } from '../../../io/requests/traced.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import { DefinitionContest } from './contest.js';
 import type { Definition } from './definition.js';
@@ -83,7 +84,7 @@ export class ScheduleLoop {
     this.#startedAt = options.startedAt;
     this.#contest = new DefinitionContest(options.name, options.definition, options.clock);
     this.#pause = new WakeablePause(options.clock);
-    this.#running = this.#run().finally(holdProcess(options.clock));
+    this.#running = outsideTrace(() => this.#run()).finally(holdProcess(options.clock));
   }
 
   /** Takes a new definition from this process, and polls at once. */

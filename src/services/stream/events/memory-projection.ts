@@ -4,6 +4,7 @@ import { checkSync } from '../../../base/core/callback-results.js';
 import { reporter, createWarnOnce, type WarnOnce, type Report, type ReportOptions } from '../../../base/core/report.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
 import { checkSignal, deferred, unlessAborted, withAnySignal } from '../../../base/waiting/index.js';
+import { outsideTrace } from '../../../io/requests/traced.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { Cursor, type PartitionPage } from '../cursor.js';
 import { withWaitOptions, type GroupWaitOptions } from '../groups/group.js';
@@ -96,9 +97,8 @@ export class MemoryProjection<State> implements AsyncDisposable {
     this.#offsets = new Map(start);
     this.#state = checkSync('initial', options.initial());
     const unregister = log.link.adopt(this);
-    this.#following = this.#follow(
-      reporter(reporting, errorContext),
-      log.link.reporter(reporting, errorContext),
+    this.#following = outsideTrace(() =>
+      this.#follow(reporter(reporting, errorContext), log.link.reporter(reporting, errorContext)),
     ).finally(unregister);
   }
 

@@ -4,6 +4,7 @@ import { reporter, createWarnOnce, redirectWarnings, type Report } from '../../.
 import { holdProcess, linkAbort, sleepInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { GRACE_MS, Runner } from '../../../base/waiting/runner.js';
 import { addWork } from '../../../base/waiting/work.js';
+import { outsideTrace } from '../../../io/requests/traced.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { signalOf } from '../../coordination/waits.js';
 import { BACK_OFF } from '../../engine-client/link.js';
@@ -135,11 +136,11 @@ export class Consumer implements AsyncDisposable {
         resume: () => {
           if (this.#memberships.size > 0 || this.#isClosed || link.isClosing) return;
           this.#draining = new AbortController();
-          this.#track(this.#consume());
+          this.#track(outsideTrace(() => this.#consume()));
         },
       }),
     ];
-    this.#track(this.#consume());
+    this.#track(outsideTrace(() => this.#consume()));
   }
 
   /** Returns the consumer's current activity and counters. This makes no request. */

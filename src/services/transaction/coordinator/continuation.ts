@@ -9,12 +9,16 @@ import { eventsIn, inSlot, keyOf, queuesIn, slotName } from './events.js';
 import type { PauseRecord, StoredRun } from './history.js';
 import type { SagaLedger } from './ledger.js';
 import type { AnySaga } from './saga.js';
+import { traceRecords } from './traced.js';
 
 /** How many event keys from earlier runs are kept to detect redeliveries. */
 const MAX_RECEIVED_KEYS = 1000;
 
 /** How many selected event names are passed on. A loop may use a new name in each round. */
 const MAX_LISTENED_NAMES = 100;
+
+/** How many runs share a trace, so that an endless saga does not make an endless trace. */
+const RUNS_PER_TRACE = 100;
 
 /**
  * The data that `continueAsNew` passes to the next run. A run is one execution of the saga function, with its own
@@ -81,5 +85,6 @@ function nextRunRecords(
   records.push([RUN, run], [`${PAUSE}${run.firstToken}`, pause]);
   const listened = previous.filter(({ name }) => name.startsWith(LISTEN)).slice(-MAX_LISTENED_NAMES);
   const abort = previous.filter(({ name }) => name === ABORT);
-  return [...records.map(([name, value]) => ({ name, value: JSON.stringify(value) })), ...listened, ...abort];
+  const trace = history.run.number % RUNS_PER_TRACE === 0 ? [] : traceRecords(history.traceparent);
+  return [...records.map(([name, value]) => ({ name, value: JSON.stringify(value) })), ...listened, ...abort, ...trace];
 }

@@ -8,6 +8,7 @@ import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { checkSignal, holdProcess, waitAtMost } from '../../../base/waiting/index.js';
 import { addWork, closeAfterDrain, drainBackground } from '../../../base/waiting/work.js';
+import { outsideTrace } from '../../../io/requests/traced.js';
 import { checkName } from '../../../io/sql/table.js';
 import { storedName } from '../records.js';
 import { isLocal, type LocalStore, type TransactionHistory } from '../store/store.js';
@@ -36,18 +37,8 @@ import { checkStepName } from './step.js';
 import { reportLostLease, SagaLeaseRenewer } from './lease-renewer.js';
 import { ResultWaiters } from './waiters.js';
 import { Registrations, type Registration, type SagaWorker } from './workers.js';
-
-/** The current status of a {@link Coordinator}. */
-export interface CoordinatorStatus {
-  /** The number of transactions that this coordinator is running. */
-  readonly running: number;
-  /** The number of calls that wait for the end of a transaction. */
-  readonly waiting: number;
-  /** Names of due transactions that no process is running, and for which this process has no definition. */
-  readonly missing: readonly string[];
-  /** The error from the last time the store was polled for work; `null` if that poll succeeded. */
-  readonly storeProblem: string | null;
-}
+import type { CoordinatorStatus } from './status.js';
+import { traceStart } from './traced.js';
 
 /** Options of a call that waits for a transaction. */
 export interface WaitOptions {
@@ -114,7 +105,7 @@ export class Coordinator implements AsyncDisposable {
     if (transactions.length > 0) this.#listen();
     const isBusy = (): boolean => !this.#isClosing && this.#runs.size + this.#creations.size > 0;
     const release = addWork({ kind: 'background', owner: this, isBusy, drain: (ended) => this.#drain(ended) });
-    this.#polling = this.#pollLoop().finally(release);
+    this.#polling = outsideTrace(() => this.#pollLoop()).finally(release);
   }
 
   /**
@@ -161,9 +152,10 @@ export class Coordinator implements AsyncDisposable {
   run<Result>(definition: Saga<undefined, Result>, id: string): Promise<Result>;
   run<Input, Result>(definition: Saga<Input, Result>, id: string, input: Input, options?: WaitOptions): Promise<Result>;
   async run(definition: AnySaga, id: string, input?: unknown, options?: WaitOptions): Promise<unknown> {
-    return this.#wait('run', options, (signal) =>
-      this.#run(definition, this.#toStartRequest(definition, id, input), signal),
-    );
+    return this.#wait('run', options, (signal) => {
+      const request = this.#toStartRequest(definition, id, input);
+      return traceStart(definition.name, id, (trace) => this.#run(definition, request, signal, trace));
+    });
   }
 
   /** Runs `wait`, keeping the process alive. Rejects when the caller's signal aborts, even during a store call. */
@@ -178,15 +170,15 @@ export class Coordinator implements AsyncDisposable {
     return waitAtMost({ clock: this.#options.clock, signal }, wait(signal)).catch(rethrowToCaller);
   }
 
-  async #run(definition: AnySaga, request: StartRequest, signal?: AbortSignal): Promise<unknown> {
+  async #run(definition: AnySaga, request: StartRequest, signal?: AbortSignal, trace?: string): Promise<unknown> {
     const { id } = request;
     while (this.#creations.has(id)) await this.#creations.get(id);
     const { store } = this.#options;
     const saga = this.#sagas.byName.get(request.name);
     if (saga !== undefined && isLocal(store) && this.#freeSlots > 0 && !this.#runs.has(id))
-      return this.#runWithDeferredCreation(saga, request, store, signal);
+      return this.#runWithDeferredCreation(saga, request, store, signal, trace);
     let result: Promise<unknown> | undefined;
-    await this.#begin(definition, request, () => {
+    await this.#begin(definition, request, trace, () => {
       result = this.#waiters.wait(id, signal, undefined, definition);
       if (this.#results.queueIfEnded(id)) this.#schedule.wake();
     });
@@ -204,8 +196,10 @@ export class Coordinator implements AsyncDisposable {
   start<Input>(definition: Saga<Input>, id: string, input: Input): Promise<void>;
   async start(definition: AnySaga, id: string, input?: unknown): Promise<void> {
     const request = this.#toStartRequest(definition, id, input);
-    while (this.#creations.has(id)) await this.#creations.get(id);
-    await this.#begin(definition, request, () => {});
+    await traceStart(definition.name, id, async (trace) => {
+      while (this.#creations.has(id)) await this.#creations.get(id);
+      await this.#begin(definition, request, trace);
+    });
   }
 
   #toStartRequest(definition: AnySaga, id: string, input: unknown): StartRequest {
@@ -221,7 +215,7 @@ export class Coordinator implements AsyncDisposable {
   }
 
   /** Stores a new transaction, and runs it here if there is capacity. Calls `onStored` before it can end. */
-  async #begin(definition: AnySaga, request: StartRequest, onStored: () => void): Promise<void> {
+  async #begin(definition: AnySaga, request: StartRequest, trace?: string, onStored?: () => void): Promise<void> {
     this.#requireOpen();
     const { store, leaseMs } = this.#options;
     const saga = this.#sagas.byName.get(request.name);
@@ -229,13 +223,13 @@ export class Coordinator implements AsyncDisposable {
     const transaction = { owner: this.#coordinatorId, dueInMs: leaseMs, ...request };
     const creation = hasFreeSlot
       ? this.#reserve(1, () => store.create(transaction))
-      : enqueue(this.#options, transaction, definition.options.timeoutMs);
+      : enqueue(this.#options, transaction, definition.options.timeoutMs, trace);
     this.#trackCreation(request.id, creation);
     const existing = await creation;
     requireSameRequest(existing, request);
-    onStored();
+    onStored?.();
     if (existing !== null) this.#waiters.settle(existing);
-    else if (hasFreeSlot) this.#launch(saga, initialHistory(transaction));
+    else if (hasFreeSlot) this.#launch(saga, initialHistory(transaction), trace);
     else if (this.#sagas.byName.has(request.name)) {
       this.#mayHaveMoreDue = true;
       this.#pollIfSlotsFree(); // slots may have become free meanwhile
@@ -248,6 +242,7 @@ export class Coordinator implements AsyncDisposable {
     request: StartRequest,
     store: LocalStore,
     signal?: AbortSignal,
+    trace?: string,
   ): Promise<unknown> {
     this.#requireOpen();
     const { id } = request;
@@ -259,7 +254,7 @@ export class Coordinator implements AsyncDisposable {
     });
     this.#trackCreation(id, stored);
     const result = this.#waiters.wait(id, signal, stored, saga.definition);
-    this.#launch(saga, initialHistory(transaction), creation);
+    this.#launch(saga, initialHistory(transaction), trace, creation);
     return result;
   }
 
@@ -380,7 +375,8 @@ export class Coordinator implements AsyncDisposable {
 
   /** Subscribes to wakes. That may take a connection, which a process that only starts sagas does not need. */
   #listen(): void {
-    if (!this.#isClosing) this.#stopListening ??= this.#wakes.watchAll((wake) => this.#onWake(wake));
+    if (!this.#isClosing)
+      this.#stopListening ??= outsideTrace(() => this.#wakes.watchAll((wake) => this.#onWake(wake)));
   }
 
   #onWake(wake: string | undefined): void {
@@ -436,7 +432,7 @@ export class Coordinator implements AsyncDisposable {
     }
   }
 
-  #launch(saga: Registration, history: TransactionHistory, creation: DeferredCreation | null = null): void {
+  #launch(saga: Registration, history: TransactionHistory, trace?: string, creation?: DeferredCreation): void {
     const { id } = history;
     const { definition } = saga;
     const startupEndsAt = startupEndFor(saga, history.ageMs, this.#options.clock.now());
@@ -444,14 +440,14 @@ export class Coordinator implements AsyncDisposable {
       definition,
       history,
       startupEndsAt === undefined ? this.#options : { ...this.#options, startupEndsAt },
-      creation,
+      creation ?? null,
     );
     // After its lease expired, this process may have reclaimed a transaction that it is still running. The earlier run
     // must end first.
     const earlier = this.#runs.get(id);
     earlier?.run.stop();
     if (this.#isClosing || !this.#sagas.has(saga)) run.stop();
-    const running = earlier?.ended.then(() => run.run()) ?? run.run();
+    const running = earlier?.ended.then(() => run.run(trace)) ?? run.run(trace);
     const ended = running.then((end) => {
       if (this.#runs.get(id)?.run === run) this.#runs.delete(id);
       if (end.type === 'lost' && (creation?.isOurs ?? true)) void reportLostLease(this.#options, history);

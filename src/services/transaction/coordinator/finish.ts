@@ -14,6 +14,7 @@ import type { CoordinatorSettings } from './options.js';
 import type { SagaOptions } from './saga.js';
 import { requestedDelayMs, contextOf, stepBackoffMs, type ExecutedStep } from './step.js';
 import { isHeld } from './votes.js';
+import { traceStep } from './traced.js';
 
 /** The result of confirming or compensating steps. */
 export interface FinishResult {
@@ -70,12 +71,15 @@ export async function finishSteps(
       code: `the ${operation === 'cancel' ? 'compensation' : 'confirmation'} of the step ${label} of ${settings.saga}`,
       item: `the saga ${ledger.id}`,
     });
+    const call = async (): Promise<void> => {
+      if (branch[operation] === undefined) await requireNoEffect(step, context);
+      else checkResponse(await runObserved(clock, activity, () => branch[operation]!(context)), clock, settings);
+    };
     // A held branch is an open database transaction that no other process can end, so it gets one attempt even during a
     // shutdown.
     for (let attempt = 1; !signal.aborted || (attempt === 1 && isHeld(step)); attempt++) {
       try {
-        if (branch[operation] === undefined) await requireNoEffect(step, context);
-        else checkResponse(await runObserved(clock, activity, () => branch[operation]!(context)), clock, settings);
+        await traceStep(ledger, { saga: settings.saga, step: step.name, operation }, call);
         done.push({ name: finishedMark(operation, label), value: '' });
         break;
       } catch (error) {

@@ -6,7 +6,19 @@
  * claimed. A coordinator that releases its claim stores a pause record; one that crashes does not.
  */
 import type { BranchKind } from '../branch.js';
-import { ABORT, BEGIN, EVENT, finishedMark, LISTEN, MARK, parseStoredName, PAUSE, RETRY, RUN } from '../records.js';
+import {
+  ABORT,
+  BEGIN,
+  EVENT,
+  finishedMark,
+  LISTEN,
+  MARK,
+  parseStoredName,
+  PAUSE,
+  RETRY,
+  RUN,
+  TRACE,
+} from '../records.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { StoredResult } from './results.js';
 import type { StepDuty, Effect, StepProgress } from './step.js';
@@ -214,6 +226,10 @@ export class History {
   get abortReason(): string | undefined {
     const reason = this.#marks.get(ABORT);
     return reason && (JSON.parse(reason) as string);
+  }
+
+  get traceparent(): string | undefined {
+    return this.#marks.get(TRACE);
   }
 
   get isInboxClosed(): boolean {

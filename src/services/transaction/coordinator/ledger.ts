@@ -66,6 +66,8 @@ export class SagaLedger {
   storeFailure: { readonly error: unknown } | null = null;
   /** Whether this claim has added a record. */
   hasProgress = false;
+  /** The trace context of the steps that run under this claim. */
+  traceparent: string | undefined;
   /** When the transaction was created, by the clock of this process. */
   readonly #createdAt: number;
   /** The records of a write that the store refused, perhaps because of an abort. */
@@ -142,7 +144,7 @@ export class SagaLedger {
     });
   }
 
-  /** Buffers the completion markers of compensations for the next write. */
+  /** Buffers markers, such as those of completed compensations, for the next write. */
   addMarks(marks: readonly StepRecord[]): void {
     this.history.addMarks(marks);
     this.#records.push(...marks);

@@ -17,6 +17,7 @@ import {
 import { updateAndWake } from '../store/wakes.js';
 import type { PauseRecord } from './history.js';
 import type { CoordinatorSettings } from './options.js';
+import { traceRecords } from './traced.js';
 
 /**
  * Stores a transaction for another process to run, with a record that no step has begun. Without that record a worker
@@ -28,11 +29,13 @@ export async function enqueue(
   { store, leaseMs }: CoordinatorSettings,
   transaction: Omit<NewTransaction, 'dueInMs'>,
   sagaTimeoutMs?: number,
+  traceparent?: string,
 ): Promise<TransactionRecord | null> {
   const existing = await store.create({ ...transaction, dueInMs: leaseMs });
   if (existing !== null) return existing;
   const steps = [
     { name: `${PAUSE}1`, value: JSON.stringify({ attempts: 0, steps: [], sagaTimeoutMs } satisfies PauseRecord) },
+    ...traceRecords(traceparent),
   ];
   // On failure, the transaction starts when the lease expires.
   await updateAndWake(store, transaction.id, 1, { steps, dueInMs: 0 }).catch(() => {});

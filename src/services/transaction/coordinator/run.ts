@@ -32,6 +32,7 @@ import { GRACE_MS, MAX_IN_MEMORY_WAIT_MS, mayHaveHappened, type ExecutedStep } f
 import { reportUnreadEvents } from './unread-events.js';
 import { unrecordedSteps } from './unrecorded.js';
 import { collectVotes, isHeld, withdrawVotes } from './votes.js';
+import { traceRun } from './traced.js';
 
 /**
  * How a run ended: the transaction finished (`ended`), awaits its next attempt (`waits`) or was released on shutdown
@@ -129,8 +130,16 @@ export class SagaRun {
     await this.#stopIfAborted();
   }
 
-  /** Runs the transaction until it ends, must wait, or loses its lease. Never rejects. */
-  async run(): Promise<RunEnd> {
+  /**
+   * Runs the transaction until it ends, must wait, or loses its lease. Never rejects.
+   *
+   * @param traceparent - the trace context of a transaction that this process has just started
+   */
+  run(traceparent?: string): Promise<RunEnd> {
+    return traceRun(this.#definition.name, this.#ledger, traceparent, () => this.#runOrHandOver());
+  }
+
+  async #runOrHandOver(): Promise<RunEnd> {
     const ledger = this.#ledger;
     try {
       return await this.#run().catch((error: unknown) => this.#rerunIfNotCommitted(error));

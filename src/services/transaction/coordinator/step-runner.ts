@@ -30,6 +30,7 @@ import {
   type Effect,
   type ExecutedStep,
 } from './step.js';
+import { traceStep } from './traced.js';
 
 /** The parts of an `Execution` that the step runner uses. */
 export interface StepRunnerHost extends CompensationHost {
@@ -121,7 +122,8 @@ export class StepRunner {
       if (previousEffect === 'none' && !ledger.history.hasGaps) firstCalls.add(context);
       step.effect = 'unanswered';
       try {
-        return await this.#attempt(step, beginRecord, work, context);
+        const traced = { saga: this.#definition.name, step: step.name, operation: 'run' } as const;
+        return await traceStep(ledger, traced, () => this.#attempt(step, beginRecord, work, context));
       } catch (error) {
         if (error instanceof ClaimLostError || error instanceof NotCommittedError) throw error;
         if (host.signal.aborted) return; // the abort may be the only cause of the error

@@ -11,6 +11,7 @@ import { backOffMs, holdProcess, sleepInBackground, waitAtMost, WakeablePause } 
 import { Batch } from '../../../base/waiting/batch.js';
 import { Attempt, checkMaxStuck, Runner } from '../../../base/waiting/runner.js';
 import { addWork, drainBackground } from '../../../base/waiting/work.js';
+import { outsideTrace } from '../../../io/requests/traced.js';
 import { SendScheduler, type MessageGroup } from './send-scheduler.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import { randomId } from './message.js';
@@ -157,7 +158,9 @@ export class Relay implements AsyncDisposable {
     });
     this.#finished = new Batch(BATCH_SIZE, (messages) => this.#write(() => work.finish(messages)));
     const isBusy = (): boolean => !this.#closing.signal.aborted && this.#groups.size > 0;
-    this.#end = this.#run().finally(addWork({ kind: 'background', isBusy, drain: (ended) => this.#drain(ended) }));
+    this.#end = outsideTrace(() => this.#run()).finally(
+      addWork({ kind: 'background', isBusy, drain: (ended) => this.#drain(ended) }),
+    );
   }
 
   /** Checks for messages now. Call it when you learn of new messages another way, such as PostgreSQL's LISTEN. */

@@ -1,7 +1,7 @@
 /** The replicated state machine that stores transactions and their step records, as an alternative to SQL tables. */
 import { map } from '../../../replication/state/collections/map.js';
 import { orderedMap } from '../../../replication/state/collections/ordered-map.js';
-import { defineState, type CommandState, type QueryState } from '../../../replication/state/define.js';
+import { defineBuiltInState, type CommandState, type QueryState } from '../../../replication/state/define.js';
 import { parseStoredName } from '../records.js';
 import { matchesFilter, selectsEnded, takePage } from './browse.js';
 import {
@@ -92,7 +92,7 @@ const untypedQueries = {
  * Transactions as a replicated state: `openMember({ id, members, directory, state: transactionState })` opens a member,
  * and `replicatedTransactions(member.state)` is the store.
  */
-export const transactionState = /* @__PURE__ */ defineState(
+export const transactionState = /* @__PURE__ */ defineBuiltInState(
   collections,
   {
     /** Adds a transaction. Returns `false` if its id already exists. */

@@ -5,6 +5,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import { checkSignal, sleepInBackground, withTimeout } from '../../../base/waiting/index.js';
+import { outsideTrace } from '../../../io/requests/traced.js';
 import { gauge, type Metric } from '../metric.js';
 
 /** Options of `appMetrics`, `jobMetrics` and `streamMetrics`. `onError` and `log` get the reason when a count fails. */
@@ -64,7 +65,7 @@ export function countInBackground<Counts>(
       await sleepInBackground(clock, intervalMs, signal);
     }
   };
-  run().catch(() => (lastCount = null));
+  outsideTrace(run).catch(() => (lastCount = null));
   return () => {
     const ageMs = lastCount === null ? Infinity : clock.now() - lastCount.at;
     // Discard stale counts. Every count finishes or times out sooner than this, unless the process was frozen.

@@ -1,5 +1,6 @@
 import { ClosedError } from '../../../base/core/errors.js';
-import type { Coordinator, CoordinatorStatus } from '../../../services/transaction/coordinator/coordinator.js';
+import type { Coordinator } from '../../../services/transaction/coordinator/coordinator.js';
+import type { CoordinatorStatus } from '../../../services/transaction/coordinator/status.js';
 import type { TransactionCount } from '../../../services/transaction/store/store.js';
 import { gauge, type Metric, type MetricRow } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';

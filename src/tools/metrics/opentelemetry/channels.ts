@@ -5,10 +5,17 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { isError, reasonOf } from '../../../base/core/reason.js';
-import type { TracedProposal, TracedRequest, TracedService, TracedWork } from '../../../io/requests/traced.js';
+import type {
+  TracedBackground,
+  TracedProposal,
+  TracedRequest,
+  TracedService,
+  TracedWork,
+} from '../../../io/requests/traced.js';
 import type { TracedCall } from '../../../replication/state/caller.js';
 import type { TracedAdd, TracedAttempt } from '../../../services/jobs/traced.js';
 import type { TracedAppend, TracedHandling } from '../../../services/stream/traced.js';
+import type { TracedSaga, TracedStep } from '../../../services/transaction/coordinator/traced.js';
 import type { TracedMessage } from '../../../services/transaction/messages/message.js';
 import {
   checkOpenTelemetry,
@@ -50,14 +57,16 @@ interface SpanPlan {
 /** The channel of `quorate/rpc`. It is skipped here because `callSpans` traces it. */
 const RPC = 'rpc';
 
+const STEP_SPAN_NAMES = { run: 'step', cancel: 'compensate', confirm: 'confirm' };
+
 /**
- * Creates OpenTelemetry spans for calls to states and stores, requests between processes, proposals, jobs, stream
- * records, and outbox and inbox messages. Call it once per process, after the SDK has started. For Node.js. For calls
- * of `quorate/rpc`, use {@link callSpans}.
+ * Creates OpenTelemetry spans for calls to states and stores, requests between processes, proposals, jobs, sagas,
+ * stream records, and outbox and inbox messages. Call it once per process, after the SDK has started. For Node.js. For
+ * calls of `quorate/rpc`, use {@link callSpans}.
  *
  * Traces continue from client to leader, from `add` to each attempt of a job, from `append` to each attempt at a
- * record, and from an outbox with `traces` to the inbox. Requests and proposals get a span only inside a trace, so
- * background traffic such as keep-alives creates no spans.
+ * record, from a saga's start to its steps, and from an outbox with `traces` to the inbox. Requests, proposals and calls
+ * to the library's own states get a span only inside a trace, so polls and keep-alives create no spans.
  *
  * @returns a function that stops the tracing
  * @throws InvalidOptionError
@@ -83,6 +92,12 @@ export function channelSpans(api: OpenTelemetryApi, options?: OpenTelemetryOptio
     on('job-run', (attempt: TracedAttempt) => spans.attempt(attempt)),
     on('stream-append', (appended: TracedAppend) => spans.send(appended.stream, appended)),
     on('stream-handle', (handling: TracedHandling) => spans.handle(handling)),
+    on('saga-start', (saga: TracedSaga) => spans.saga('start', saga)),
+    on('saga-run', (saga: TracedSaga) => spans.saga('run', saga)),
+    on('saga-step', (step: TracedStep) => spans.step(step)),
+    subscribe('tracing:quorate:background:start', (work: TracedBackground) => {
+      work.around = (start) => spans.inRootContext(start);
+    }),
   ];
   return () => {
     for (const unsubscribe of unsubscribers) unsubscribe();
@@ -110,9 +125,15 @@ class SpanFactory {
     this.#tracer = api.trace.getTracer('quorate');
   }
 
-  call({ name }: TracedCall): SpanWrapper | undefined {
+  inRootContext<Result>(run: () => Result): Result {
+    return this.#api.context.with(this.#api.ROOT_CONTEXT, run);
+  }
+
+  call({ name, isBuiltIn }: TracedCall): SpanWrapper | undefined {
+    const parent = this.#api.context.active();
+    if (isBuiltIn === true && !this.#hasLiveSpan(parent)) return undefined;
     const attributes = { 'quorate.function': name };
-    return this.#span({ name, kind: 'internal', attributes, parent: this.#api.context.active() });
+    return this.#span({ name, kind: 'internal', attributes, parent });
   }
 
   request(request: TracedRequest): SpanWrapper | undefined {
@@ -194,6 +215,28 @@ class SpanFactory {
       'messaging.destination.partition.id': String(record.partition),
       'quorate.stream.offset': record.offset,
       'quorate.stream.attempt': attempt,
+    });
+  }
+
+  saga(operation: 'start' | 'run', work: TracedSaga): SpanWrapper {
+    const isStart = operation === 'start';
+    return this.#span({
+      name: `${operation} ${work.saga}`,
+      kind: isStart ? 'producer' : 'consumer',
+      attributes: { 'quorate.saga.name': work.saga, 'quorate.saga.id': work.id },
+      parent: isStart ? this.#api.context.active() : this.#extractContext(work.traceparent),
+      carrier: work,
+      recordsError: true,
+    });
+  }
+
+  step({ saga, id, step, operation, traceparent }: TracedStep): SpanWrapper {
+    return this.#span({
+      name: `${STEP_SPAN_NAMES[operation]} ${step}`,
+      kind: 'internal',
+      attributes: { 'quorate.saga.name': saga, 'quorate.saga.id': id, 'quorate.saga.step': step },
+      parent: this.#extractContext(traceparent),
+      recordsError: true,
     });
   }
 

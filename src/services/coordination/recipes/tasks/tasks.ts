@@ -4,6 +4,7 @@ import { checkHandler } from '../../../../base/core/callback-results.js';
 import { createWarnOnce, type LogOptions, type Report, type WarnOnce } from '../../../../base/core/report.js';
 import { systemRandom } from '../../../../base/core/system.js';
 import { checkSignal, deferred, holdProcessUntil } from '../../../../base/waiting/index.js';
+import { outsideTrace } from '../../../../io/requests/traced.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
 import { logOf, randomOf, reporterOf } from '../../background.js';
 import { requireFencing } from '../../checks.js';
@@ -208,7 +209,10 @@ export class Tasks<Input = unknown, Result = unknown> {
     const run = handler as (task: Task<never, never>) => unknown;
     const common = { table: this.#table, rules: this.#rules, ttlMs, report: this.#report, random, ...this.#warnings };
     const worker = new TaskWorker({ ...common, handler: (task) => run(task as never), concurrency, timeoutMs, stop });
-    await holdProcessUntil(this.#store.clock, worker.run());
+    await holdProcessUntil(
+      this.#store.clock,
+      outsideTrace(() => worker.run()),
+    );
   }
 
   /** Returns the status of a task; `null` if it does not exist or is no longer kept. */
