@@ -97,7 +97,7 @@ function problemsOfJobs({
     const remedy = 'run or cancel the job that holds it, which quorate jobs list --key shows';
     problems.push({ reason: 'blocked-key', message: `${symptom}; ${remedy}` });
   }
-  if (problems.length === 0 && oldestDueMs > MAX_DUE_MS) {
+  if (problems.every(({ reason }) => reason === 'failing') && oldestDueMs > MAX_DUE_MS) {
     const symptom = `a job of ${name} has been due for ${durationText(oldestDueMs)}`;
     problems.push({ reason: 'backlog', message: `${symptom}; add workers, or raise their concurrency or the limits` });
   }

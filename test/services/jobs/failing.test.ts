@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { RetryLaterError, type QueueOptions } from 'quorate/jobs';
+import { problemsOf } from '../../../src/services/jobs/problems.js';
 import { openIncident } from '../../tools/inspect/incident.js';
 
 /** A queue whose jobs fail as often as their input says. */
@@ -62,4 +63,12 @@ it('does not count postponements as failures', async () => {
   await queue.add(1);
   await runSeconds(90);
   expect(await queue.health()).not.toHaveProperty('failing');
+});
+
+it('reports a backlog beside a failing job', async () => {
+  const { queue, add, runSeconds } = await openQueue();
+  await add(1, 1000);
+  await runSeconds(75);
+  const report = { name: 'mail', ...(await queue.counts()), ...(await queue.health()), overdueSchedule: null };
+  expect(problemsOf({ ...report, oldestDueMs: 3_600_000 }).map(({ reason }) => reason)).toEqual(['failing', 'backlog']);
 });

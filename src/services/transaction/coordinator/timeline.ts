@@ -80,7 +80,10 @@ function finalEntries(transaction: TransactionHistory, history: History, labels:
     if (operation === 'confirm') return !isAbort && state !== 'open' && effect === 'done';
     return effect !== 'none' && (isAbort || history.outcomeOf(label)?.error !== undefined);
   };
-  const unmarked = hasEnded(state) ? 'done or settled' : isAbort && attempts > 0 ? 'retrying' : 'pending';
+  // While a step has no outcome, the failed attempts of a saga that is past its pivot are that step's.
+  const isFinishing =
+    isAbort || (state === 'committing' && labels.every((label) => history.outcomeOf(label) !== undefined));
+  const unmarked = hasEnded(state) ? 'done or settled' : isFinishing && attempts > 0 ? 'retrying' : 'pending';
   const entriesOf = (operation: 'confirm' | 'cancel', type: TimelineEntry['type']): TimelineEntry[] =>
     labels.flatMap((name) => {
       if (history.isFinished(operation, name)) return { type, name, status: 'done' };

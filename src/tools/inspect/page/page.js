@@ -90,7 +90,9 @@ function verdictsOf({ clusters, status }) {
   const clusterVerdicts = second
     ? clusters.map((cluster) => ({ ...cluster, verdict: `${cluster.part}: ${cluster.verdict}` }))
     : clusters;
-  const partVerdicts = Object.values(status.parts).flatMap(({ verdict }) => verdict ?? []);
+  const partVerdicts = Object.entries(status.parts).flatMap(([name, { verdict, error }]) =>
+    error ? { level: 'warning', verdict: `The status of ${name} cannot be read.` } : (verdict ?? []),
+  );
   return [...clusterVerdicts, ...partVerdicts.filter(({ level }) => !first || level !== 'well')];
 }
 

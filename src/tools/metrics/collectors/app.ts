@@ -17,7 +17,7 @@ import { jobMetrics, workerMetrics } from './jobs.js';
 import { limitMetrics } from './policies.js';
 import { raftMetrics, sessionMetrics, storeMetrics } from './raft.js';
 import { consumerMetrics, streamMetrics } from './streams.js';
-import { transactionMetrics } from './transactions.js';
+import { coordinatorGauges, countStore, storeGauges } from './transactions.js';
 
 /**
  * Collects the metrics of all parts of an app: its member, store, queues, streams, sagas, workers, consumers and rate
@@ -40,7 +40,7 @@ export function appMetrics(app: Pick<App, 'store' | 'jobs' | 'streams'>, options
     ...(member
       ? [raftMetrics(member), sessionMetrics(member), capacityMetrics(member), storeMetrics(store as StoreMember)]
       : []),
-    ...(engine.transactions ? [sagaMetrics(parts)] : []),
+    ...sagaMetrics(parts, countingOptions),
     jobMetrics(jobs, countingOptions),
     streamMetrics(streams, countingOptions),
     collectEach(workerMetrics, ['queue'], targetsOf(jobs.engine)),
@@ -49,17 +49,20 @@ export function appMetrics(app: Pick<App, 'store' | 'jobs' | 'streams'>, options
   ] as Collector[]);
 }
 
-/** Collects saga metrics. Reports no values until the app first uses `sagas`. */
-function sagaMetrics(parts: AppParts): Collector {
-  let delegate = parts.coordinator && transactionMetrics(parts.coordinator);
-  const { metrics } = transactionMetrics(undefined as never) as Collector; // the metric definitions need no coordinator
-  return collector<unknown>(
-    () => (delegate ??= parts.coordinator && transactionMetrics(parts.coordinator))?.read(),
-    metrics.map((metric): Metric => ({
-      ...metric,
-      read: (status) => (status === undefined ? [] : metric.read(status)),
-    })),
-  );
+/** Collects the counts of the stored sagas, and the coordinator's metrics once the app first uses `sagas`. */
+function sagaMetrics(parts: AppParts, options: CountingOptions): Collector[] {
+  const { transactions, store } = parts.engine;
+  if (transactions === undefined) return [];
+  const timing = { ...pickOptions(options, 'everyMs signal'), clock: options.clock ?? store.clock };
+  const readCounts = countStore(transactions, () => parts.isDrained === true, timing);
+  const onceStarted = (coordinatorGauges() as Metric[]).map((metric): Metric => ({
+    ...metric,
+    read: (status) => (status === undefined ? [] : metric.read(status)),
+  }));
+  return [
+    collector<unknown>(() => parts.coordinator?.status(), onceStarted),
+    collector<unknown>(() => ({ store: readCounts() }), storeGauges() as Metric[]),
+  ];
 }
 
 function combineCollectors(collectors: readonly Collector[]): Collector {

@@ -1,16 +1,16 @@
 import { ClosedError } from '../../../base/core/errors.js';
 import type { Coordinator } from '../../../services/transaction/coordinator/coordinator.js';
 import type { CoordinatorStatus } from '../../../services/transaction/coordinator/status.js';
-import type { TransactionCount } from '../../../services/transaction/store/store.js';
+import type { TransactionCount, TransactionStore } from '../../../services/transaction/store/store.js';
 import { gauge, type Metric, type MetricRow } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';
-import { countInBackground } from './counting.js';
+import { countInBackground, type CountingOptions } from './counting.js';
 
 interface StoreCounts {
   readonly counts: readonly TransactionCount[];
 }
 
-interface Reading extends CoordinatorStatus {
+interface StoreReading {
   /** `null` if there is no recent count; absent if the store is not being counted. */
   readonly store?: StoreCounts | null | undefined;
 }
@@ -21,43 +21,54 @@ interface Reading extends CoordinatorStatus {
  * transactions if that is longer.
  */
 export function transactionMetrics(coordinator: { status(): CoordinatorStatus }): Collector<CoordinatorStatus> {
-  const read = 'lifetime' in Object(coordinator) ? countStore(coordinator as Coordinator) : undefined;
-  return collector<Reading>(
+  const read = 'lifetime' in Object(coordinator) ? countStoreOf(coordinator as Coordinator) : undefined;
+  return collector<CoordinatorStatus & StoreReading>(
     () => ({ ...coordinator.status(), ...(read && { store: read() }) }),
-    [
-      gauge('quorate_transactions_running', 'Transactions that run here.', ({ running }) => running),
-      gauge('quorate_transactions_waiting', 'Calls that wait for the end of a transaction.', ({ waiting }) => waiting),
-      gauge(
-        'quorate_transactions_missing',
-        'Kinds of transactions that are due, but that no process defines.',
-        ({ missing }) => missing.length,
-      ),
-      gauge(
-        'quorate_transactions_store_up',
-        'Whether the last call to the store was answered.',
-        ({ storeProblem }) => storeProblem === null,
-      ),
-      gauge('quorate_transactions_counted', 'Whether the store could be counted.', ({ store }) =>
-        store === undefined ? undefined : store !== null,
-      ),
-      byName('quorate_transactions_open', 'Transactions that have not ended.', ({ open }) => open),
-      byName('quorate_transactions_stuck', 'Transactions that need attention.', ({ stuck }) => stuck),
-      byName('quorate_transactions_suspended', 'Sagas that sleep or wait for an event.', ({ waiting = 0 }) => waiting),
-      byName(
-        'quorate_transactions_oldest_seconds',
-        'The age of the oldest open transaction.',
-        ({ oldestMs }) => oldestMs / 1000,
-      ),
-      byName(
-        'quorate_transactions_overdue_seconds',
-        'The longest wait of a due transaction for a coordinator.',
-        ({ overdueMs }) => overdueMs / 1000,
-      ),
-    ],
+    [...coordinatorGauges(), ...storeGauges()],
   );
 }
 
-function byName(name: string, help: string, read: (count: TransactionCount) => number): Metric<Reading> {
+/** The metrics of one coordinator. */
+export function coordinatorGauges(): Metric<CoordinatorStatus>[] {
+  return [
+    gauge('quorate_transactions_running', 'Transactions that run here.', ({ running }) => running),
+    gauge('quorate_transactions_waiting', 'Calls that wait for the end of a transaction.', ({ waiting }) => waiting),
+    gauge(
+      'quorate_transactions_missing',
+      'Kinds of transactions that are due, but that no process defines.',
+      ({ missing }) => missing.length,
+    ),
+    gauge(
+      'quorate_transactions_store_up',
+      'Whether the last call to the store was answered.',
+      ({ storeProblem }) => storeProblem === null,
+    ),
+  ];
+}
+
+/** The metrics of all transactions in a store. */
+export function storeGauges(): Metric<StoreReading>[] {
+  return [
+    gauge('quorate_transactions_counted', 'Whether the store could be counted.', ({ store }) =>
+      store === undefined ? undefined : store !== null,
+    ),
+    byName('quorate_transactions_open', 'Transactions that have not ended.', ({ open }) => open),
+    byName('quorate_transactions_stuck', 'Transactions that need attention.', ({ stuck }) => stuck),
+    byName('quorate_transactions_suspended', 'Sagas that sleep or wait for an event.', ({ waiting = 0 }) => waiting),
+    byName(
+      'quorate_transactions_oldest_seconds',
+      'The age of the oldest open transaction.',
+      ({ oldestMs }) => oldestMs / 1000,
+    ),
+    byName(
+      'quorate_transactions_overdue_seconds',
+      'The longest wait of a due transaction for a coordinator.',
+      ({ overdueMs }) => overdueMs / 1000,
+    ),
+  ];
+}
+
+function byName(name: string, help: string, read: (count: TransactionCount) => number): Metric<StoreReading> {
   return gauge(
     name,
     help,
@@ -66,25 +77,30 @@ function byName(name: string, help: string, read: (count: TransactionCount) => n
   );
 }
 
-/**
- * Counts the store's open transactions in the background, until the coordinator is closed. Returns a function that
- * reads the latest counts.
- */
-function countStore(coordinator: Coordinator): () => Reading['store'] {
+function countStoreOf(coordinator: Coordinator): () => StoreReading['store'] {
+  return countStore(coordinator.operator, () => coordinator.lifetime.isClosed, { clock: coordinator.lifetime.clock });
+}
+
+/** Counts a store's open transactions in the background. Returns a function that reads the latest counts. */
+export function countStore(
+  store: Pick<TransactionStore, 'count'>,
+  isClosed: () => boolean,
+  options: Pick<CountingOptions, 'clock' | 'everyMs' | 'signal'>,
+): () => StoreReading['store'] {
   const read = countInBackground<StoreCounts>(
     {
       functionName: 'transactionMetrics',
       label: 'transactions',
       engine: 'the store',
       async count() {
-        if (coordinator.lifetime.isClosed) throw new ClosedError('the coordinator');
-        return { counts: await coordinator.operator.count() };
+        if (isClosed()) throw new ClosedError('the coordinator');
+        return { counts: await store.count() };
       },
       // A count may read every open transaction, so the interval grows with their number.
       minPauseMs: ({ counts }) => counts.reduce((sum, { open }) => sum + open, 0),
     },
-    // Ignore errors: the coordinator already reports store failures.
-    { clock: coordinator.lifetime.clock, onError: () => {} },
+    // Ignore errors: coordinators report store failures, and `quorate_transactions_counted` shows them.
+    { ...options, onError: () => {} },
   );
-  return () => (coordinator.lifetime.isClosed ? undefined : read());
+  return () => (isClosed() ? undefined : read());
 }
