@@ -10,7 +10,6 @@ import {
   saga,
   transactionState,
   TransactionTable,
-  type Step,
 } from '../../../src/entries/transaction.js';
 import { StateCluster } from '../../replication/state/cluster.js';
 import { inCluster } from '../../services/app/embedded/cluster.js';
@@ -20,7 +19,7 @@ import { Traces } from './real-opentelemetry.js';
 
 const RUN = 'request > start order > run order';
 const noop = (): void => {};
-const order = saga('order', async (step: Step) => {
+const order = saga('order', async (step) => {
   await step('reserve', { run: noop, confirm: noop, cancel: noop });
   await step.sleep('delay', 10_000);
   await step('charge', noop);
@@ -51,7 +50,7 @@ describe('a traced saga', () => {
 
   it('records failed attempts and compensations after an event from another trace', async () => {
     const [scene, traces] = [new Scene(), new Traces()];
-    const failing = saga('order', async (step: Step) => {
+    const failing = saga('order', async (step) => {
       await step('reserve', { run: noop, cancel: noop });
       await step.event('approved');
       await step('charge', () => Promise.reject(new Error('declined')), { maxAttempts: 2, undo: noop });
@@ -79,7 +78,7 @@ describe('a traced saga', () => {
     [103, 2],
   ])('spreads %i runs over %i traces', async (runs, count) => {
     const [scene, traces] = [new Scene(), new Traces()];
-    const loop = saga('loop', async (step: Step, run: number) => {
+    const loop = saga('loop', async (step, run: number) => {
       if (run < runs) await step.continueAsNew(run + 1);
     });
     await scene.settle(scene.open([loop]).run(loop, '1', 1));
@@ -105,7 +104,7 @@ onSqlite('a traced saga in an SQL store', (fixture) => {
     ];
     await store.createTables();
     await fence.createTable();
-    const joint = saga('order', async (step: Step) => {
+    const joint = saga('order', async (step) => {
       for (const name of ['debit', 'credit']) await step(name, inDatabase(fence, { run: noop, cancel: noop }));
     });
     await using worker = openCoordinator({ store, transactions: [joint] });

@@ -49,7 +49,7 @@ export function openTestApp<Result = unknown>(
  * @throws whatever `main` throws
  */
 export function openTestApp<State extends AnyState = AnyState, Result = unknown>(
-  options?: TestAppOptions<State, Result>,
+  options?: TestAppOptions<State, Result> & { readonly database?: undefined },
   main?: TestProgram<State, Result>['start'],
 ): Promise<TestApp<State, Result>>;
 export async function openTestApp(given: object = {}, main?: unknown): Promise<unknown> {
