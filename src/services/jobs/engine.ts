@@ -385,6 +385,11 @@ export interface JobEngine {
   counts(queue: string, options?: CallOptions & { readonly keyConcurrency?: number | undefined }): Promise<JobCounts>;
   /** For `Queue.health`. Reports what holds up a queue. It may cost as much as `counts`. */
   stalls?(queue: string, options?: CallOptions): Promise<JobStalls>;
+  /** The fields of `counts` and `stalls` that explain a wait, at a constant cost. @internal */
+  holds?(
+    queue: string,
+    options?: CallOptions,
+  ): Promise<{ readonly now: number; readonly isPaused: boolean; readonly isRateLimited: boolean }>;
   /**
    * Returns the sorted names of the queues, up to the first 1,000. A queue may be left out only if it has no jobs and
    * no schedules, and is not paused.

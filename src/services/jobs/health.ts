@@ -154,13 +154,6 @@ async function mostStarved(
   return worst;
 }
 
-/** Why a waiting job is not due; `undefined` if it is. */
-export function whyNotDue({ runAt, attempts }: JobInfo, now: number): WaitReason | undefined {
-  if (runAt === null) return 'children';
-  if (runAt <= now) return undefined;
-  return attempts > 0 ? 'retry' : 'delay';
-}
-
 /** Implements `Queue.whyWaiting`, without retries. */
 export async function waitReasonsOf(
   { engine, clock }: JobsLink,
@@ -170,8 +163,11 @@ export async function waitReasonsOf(
 ): Promise<(WaitReason | null)[]> {
   const waiting = jobs.filter(({ state }) => state === 'waiting');
   if (waiting.length === 0) return jobs.map(() => null);
-  const { isPaused } = await engine.counts(name, { signal });
-  const { now = clock.wall(), isRateLimited } = (await ifSupported(engine.stalls?.(name, { signal }))) ?? {};
+  const holds = (await engine.holds?.(name, { signal })) ?? {
+    ...(await engine.counts(name, { signal })),
+    ...(await ifSupported(engine.stalls?.(name, { signal }))),
+  };
+  const { now = clock.wall(), isPaused, isRateLimited } = holds;
   const keys = [...new Set(waiting.flatMap(({ key }) => key ?? []))];
   const keyPages = await countInBatches(keys, signal, async (key) => {
     const keyPage = await ifSupported(engine.listKey?.(name, { key, after: null, limit: 1 }, { signal }));
@@ -188,8 +184,8 @@ export async function waitReasonsOf(
   };
   return jobs.map((job) => {
     if (job.state !== 'waiting') return null;
-    const notDue = whyNotDue(job, now);
-    if (notDue !== undefined) return notDue;
+    if (job.runAt === null) return 'children';
+    if (job.runAt > now) return job.attempts > 0 ? 'retry' : 'delay';
     if (isBehind(job)) return 'key';
     if (isPaused) return 'paused';
     return isRateLimited === true ? 'rate' : 'worker';

@@ -57,7 +57,7 @@ const kinds: readonly Kind[] = [
  * @throws InvalidOptionError
  */
 function extendPart(name: string, part: Part | Jobs | Streams, clock: Clock): ExtendedPart {
-  if (isJobs(part)) return withExtensions(jobsPart(part, clock), { views: jobViews(part, clock) });
+  if (isJobs(part)) return withExtensions(jobsPart(part, clock), { views: jobViews(part) });
   if (isStreams(part)) return withExtensions(streamsPart(part, clock), { views: streamViews(part) });
   if (!hasMethods<Part>(part, 'status')) {
     if (hasMethods<CoordinationStore>(part, 'list', 'openSession')) return withExtensions(coordinationPart(part), {});

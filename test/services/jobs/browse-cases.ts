@@ -3,7 +3,7 @@ import type { Jobs } from 'quorate/jobs';
 
 const HOUR = 3_600_000;
 
-/** Registers the tests of an engine's `browse`. */
+/** Registers the tests of an engine's reads for the status page. */
 export function browseCases(open: () => Jobs | Promise<Jobs>): void {
   async function idsIn(state: 'waiting' | 'delayed', limit: number): Promise<string[]> {
     const jobs = await open();
@@ -26,6 +26,14 @@ export function browseCases(open: () => Jobs | Promise<Jobs>): void {
 
   it.each([1, 2])('lists each waiting job once, in pages of %i', async (limit) => {
     expect((await idsIn('waiting', limit)).sort().join(' ')).toBe('a b c d e f late soon urgent');
+  });
+
+  it('explains that a job waits for a paused queue', async () => {
+    await using jobs = await open();
+    const queue = jobs.queue('paused');
+    await queue.add(1);
+    await queue.pause();
+    expect(await queue.whyWaiting((await queue.list('waiting')).jobs)).toEqual(['paused']);
   });
 
   it.each([1, 2])('lists the delayed jobs by due time, in pages of %i', async (limit) => {

@@ -86,7 +86,7 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
     await page.click('a:text-is("30")');
     await page.click('text=Next page');
     await page.waitForSelector('text=First page');
-    expect(await page.locator('tbody tr').count()).toBe(5);
+    expect(await page.locator('td a').count()).toBe(5);
     await page.fill('#find input', '17');
     await page.click('#find button');
     await page.waitForSelector('pre:has-text("<b>ann</b>")');

@@ -13,6 +13,7 @@ import {
   type JobCounts,
   type JobEngine,
   type JobPage,
+  type JobStalls,
   type JobState,
   type StoredJob,
 } from '../engine.js';
@@ -161,21 +162,34 @@ export async function counts(session: JobSession, queue: string, keyConcurrency 
   return { ...counts, delayed: counts.delayed + Number(held!['number']) };
 }
 
-export async function stalls(session: JobSession, queue: string): EngineResult<'stalls'> {
+export async function holds(
+  session: JobSession,
+  queue: string,
+): Promise<Omit<JobStalls, 'blocked'> & { readonly isPaused: boolean }> {
   const { now } = session;
   // In `rates`, `line` is a token bucket's name. Only the queue's own buckets have no slash in it, unlike those of
   // keys.
   const refillingBuckets = sql`SELECT line FROM ${session.table('rates', 'by_order')} WHERE queue = ${queue} AND full_at > ${now} AND line NOT LIKE '%/%'`;
   const [row] =
-    await session.run`SELECT ${now} AS now, ${session.firstTime(queue, RUNNING)} AS lease, ${session.count(refillingBuckets)} AS debts`;
+    await session.run`SELECT ${now} AS now, ${session.firstTime(queue, RUNNING)} AS lease, ${session.count(refillingBuckets)} AS debts,
+      (SELECT paused FROM ${session.table('queues')} WHERE queue = ${queue}) AS paused`;
+  return {
+    now: Number(row!['now']),
+    isPaused: Number(row!['paused']) === 1,
+    firstLeaseEndsAt: numberOrNull(row!['lease']),
+    isRateLimited: Number(row!['debts']) > 0,
+  };
+}
+
+export async function stalls(session: JobSession, queue: string): EngineResult<'stalls'> {
+  const { now } = session;
+  const { isPaused: _, ...rest } = await holds(session, queue);
   const [blocked] = await session.run`SELECT job_key, run_at FROM ${session.table('jobs')} job
     WHERE queue = ${queue} AND stage <= ${HELD} AND run_at <= ${now}
       AND EXISTS (SELECT 1 FROM ${session.table('jobs', 'by_line')} WHERE line = job.line AND standing = ${STARTED})
     ORDER BY run_at, seq LIMIT 1`;
   return {
-    now: Number(row!['now']),
-    firstLeaseEndsAt: numberOrNull(row!['lease']),
-    isRateLimited: Number(row!['debts']) > 0,
+    ...rest,
     blocked: blocked === undefined ? null : { key: textOf(blocked['job_key']), dueAt: Number(blocked['run_at']) },
   };
 }

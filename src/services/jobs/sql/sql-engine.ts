@@ -267,6 +267,11 @@ export class SqlEngine implements InternalEngine {
     return this.access.read(signal, (session) => reads.browse(session, queue, page));
   }
 
+  /** @internal */
+  holds(queue: string, { signal }: CallOptions = {}): EngineResult<'holds'> {
+    return this.access.read(signal, (session) => reads.holds(session, queue));
+  }
+
   listKey(queue: string, page: Page<'listKey'>, { signal }: CallOptions = {}): EngineResult<'listKey'> {
     return this.access.read(signal, (session) => reads.listKey(session, queue, page));
   }

@@ -39,10 +39,15 @@ export function buttonFactory(name, commands) {
 /**
  * @param {readonly string[]} names
  * @param {readonly (readonly Child[])[]} rows
+ * @param {readonly string[]} [notes] - for each row, a text to show below it across all columns
  */
-export function renderTable(names, rows) {
+export function renderTable(names, rows, notes = []) {
   const head = names.map((name) => element('th', { scope: 'col' }, name));
-  const body = rows.map((row) => element('tr', {}, ...row.map((cell) => element('td', {}, cell))));
+  const body = rows.flatMap((row, index) => [
+    element('tr', {}, ...row.map((cell) => element('td', {}, cell))),
+    notes[index] &&
+      element('tr', { class: 'note' }, element('td', { colspan: names.length }, element('bdi', {}, notes[index]))),
+  ]);
   const table = element('table', {}, element('thead', {}, element('tr', {}, head)), element('tbody', {}, body));
   return element('div', { class: 'wide' }, table);
 }

@@ -90,8 +90,3 @@ export function renderPage(route, table, next) {
     element('nav', { 'aria-label': 'Pages' }, links),
   );
 }
-
-/** A user's text that may take a few lines of a table cell. @param {string} text */
-export function wrapped(text) {
-  return text !== '' && element('bdi', { class: 'wrapped' }, text);
-}

@@ -1,6 +1,6 @@
 import { element } from './dom.js';
 import { renderCounts, formatTimestamp, renderMore, buttonFactory, shortened, renderTable } from './counts.js';
-import { link, renderFacts, renderPage, renderStateFilter, renderText, renderTitle, wrapped } from './details.js';
+import { link, renderFacts, renderPage, renderStateFilter, renderText, renderTitle } from './details.js';
 import { capitalize, duration, round } from './words.js';
 
 /** @typedef {import('../kinds/jobs.js').QueueView} QueueView */
@@ -85,18 +85,19 @@ function renderJobList({ name: queue, jobs = [], running, waiting, done }, conte
 function renderJobTable(queue, jobs, { route: { part }, button }) {
   const rows = jobs.map((job) => [
     link({ part, view: 'job', queue, id: job.id }, shortened(job.id)),
-    job.state,
+    job.isDelayed ? 'delayed' : job.state,
     shortened(job.key ?? ''),
     round(job.attempts),
     formatTimestamp(job.finishedAt ?? job.runAt),
     job.waitsFor,
     shortened(job.progress),
-    wrapped(job.error),
+
     ...jobButtons(queue, job, button),
   ]);
   return renderTable(
-    ['job', 'state', 'key', 'attempts', 'due or done', 'waits for', 'progress', 'last error', '', ''],
+    ['job', 'state', 'key', 'attempts', 'due or done', 'waits for', 'progress', '', ''],
     rows,
+    jobs.map(({ error }) => error),
   );
 }
 
@@ -193,7 +194,7 @@ export function renderJob(job, { route: { part, queue }, button }) {
     renderTitle('Job', id, ...jobButtons(target.queue, job, button), button('remove', target)),
     renderFacts({
       Queue: link({ part, view: 'jobs', queue, state }, queue),
-      State: state,
+      State: job.isDelayed ? 'delayed' : state,
       'Waits for': job.waitsFor,
       Attempts: round(job.attempts),
       Key: job.key,

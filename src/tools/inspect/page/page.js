@@ -73,7 +73,12 @@ function render(view) {
   const verdicts = verdictsOf(last);
   const [worst, ...rest] = verdicts.sort((a, b) => levels.indexOf(b.level) - levels.indexOf(a.level));
   const more = rest.filter(({ level }) => level !== 'well' || worst?.level === 'well').map(({ verdict }) => verdict);
-  announce(worst?.level ?? 'well', worst?.verdict ?? 'This process answers.', more.join(' '));
+  announce(
+    worst?.level ?? 'well',
+    worst?.verdict ?? 'This process answers.',
+    more.join(' '),
+    !view && renderProblemLinks(status),
+  );
   show(byId('find'), renderSearchField(status.parts));
   show(byId('content'), view ?? [...clusters.map(renderCluster), eventList(), ...renderOtherParts(status, clusters)]);
 }
@@ -102,13 +107,22 @@ function verdictsOf({ clusters, status }) {
  * @param {string} level
  * @param {string} headline
  * @param {string} [more]
+ * @param {import('./dom.js').Child} [links]
  */
-function announce(level, headline, more) {
+function announce(level, headline, more, links) {
   document.body.dataset['level'] = level;
   document.title = `${{ warning: '! ', down: '!! ' }[level] ?? ''}${headline}`;
   // The word joiner prevents line breaks inside an id.
   const heading = element('h1', {}, headline.replace(/-(?=\S)/g, '-\u2060'));
-  show(byId('verdict'), heading, more && element('p', {}, more));
+  show(byId('verdict'), heading, more && element('p', {}, more), links);
+}
+
+/** Links to the sections that explain the headline. @param {Status} status */
+function renderProblemLinks({ parts }) {
+  const links = Object.entries(parts)
+    .filter(([, { verdict }]) => verdict && verdict.level !== 'well')
+    .map(([name, part]) => element('a', { href: `#part-${name}` }, `${headingOf(name, part, parts)} ↓`));
+  return links.length > 0 && element('nav', { 'aria-label': 'Problems' }, links);
 }
 
 /** @param {ClusterView} cluster */
@@ -176,7 +190,7 @@ function renderOtherParts({ parts }, clusters) {
       const content = part.error ? element('p', { class: 'error' }, part.error.message) : renderStatus(name, part);
       const head = element('h2', {}, headingOf(name, part, parts), ' ', commandMenuButton(name, { [name]: part }, ''));
       const hasWideTable = [...content.querySelectorAll('tr')].some((row) => row.children.length > 4);
-      return element('section', { class: hasWideTable ? 'wide-part' : null }, head, content);
+      return element('section', { id: `part-${name}`, class: hasWideTable ? 'wide-part' : null }, head, content);
     });
 }
 

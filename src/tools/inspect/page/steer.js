@@ -205,7 +205,7 @@ function setUpOverrides(form, args, submit) {
 function describeRepair(command, result) {
   if (command !== 'skip' && command !== 'replay-dead') return null;
   if (result?.isDone === false) return 'Requested. No consumer has finished it yet.';
-  return result?.dead > 0 ? `Replayed ${result.replayed}. Dead letters now: ${result.dead}.` : null;
+  return result?.dead > 0 ? `Tried ${result.replayed} again. Dead letters that remain: ${result.dead}.` : null;
 }
 
 /** @param {string} text */

@@ -1,6 +1,6 @@
 import { element } from './dom.js';
 import { renderCounts, formatTimestamp, renderMore, buttonFactory, renderTable, shortened } from './counts.js';
-import { link, renderFacts, renderPage, renderText, renderTitle, wrapped } from './details.js';
+import { link, renderFacts, renderPage, renderText, renderTitle } from './details.js';
 import { bytes, duration, round } from './words.js';
 
 /** @typedef {import('../kinds/streams.js').StreamsView} StreamsView */
@@ -178,14 +178,15 @@ export function renderGroup(status, { route, button }) {
  */
 export function renderDeadLetterPage({ letters, next }, { route, button }) {
   const [stream, group] = [`${route['stream']}`, `${route['group']}`];
-  const rows = letters.map(({ id, key, attempts, deadAt, error }) => [
+  const rows = letters.map(({ id, key, attempts, deadAt }) => [
     link({ ...route, view: 'dead-letter', id }, shortened(id)),
     shortened(key ?? ''),
     round(attempts),
     formatTimestamp(deadAt),
-    wrapped(error),
+
     button('replay-dead', { stream, group, id }, 'Replay'),
   ]);
+  const errors = letters.map(({ error }) => error);
   const groupLink = link({ ...route, view: 'group', after: null }, `${group} of ${stream}`);
   return [
     renderTitle(
@@ -195,7 +196,7 @@ export function renderDeadLetterPage({ letters, next }, { route, button }) {
     ),
     renderPage(
       route,
-      rows.length > 0 && renderTable(['record', 'key', 'attempts', 'dead since', 'error', ''], rows),
+      rows.length > 0 && renderTable(['record', 'key', 'attempts', 'dead since', ''], rows, errors),
       next,
     ),
   ];

@@ -38,7 +38,7 @@ export function renderTransactions(part, { status: { store }, commands }) {
 
 /**
  * @param {readonly TransactionRow[]} transactions
- * @param {ViewContext['route'][string]} part
+ * @param {string} part
  */
 function renderProblems(transactions, part) {
   return transactions.map(
@@ -53,7 +53,8 @@ function renderProblems(transactions, part) {
  * @param {ViewContext} context
  * @param {number} readAt
  */
-function renderTransactionTable(transactions, { route: { part }, button }, readAt) {
+function renderTransactionTable(transactions, { route: { part, view }, button }, readAt) {
+  const notes = view ? transactions.map(({ problem }) => problem ?? '') : []; // the overview shows them above
   const rows = transactions.map((transaction) => {
     const { id, name: saga, state, ageMs, attempts } = transaction;
     return [
@@ -66,7 +67,7 @@ function renderTransactionTable(transactions, { route: { part }, button }, readA
       ...transactionButtons(transaction, button),
     ];
   });
-  return renderTable(['transaction', 'saga', 'state', 'age', 'attempts', 'waits for', '', ''], rows);
+  return renderTable(['transaction', 'saga', 'state', 'age', 'attempts', 'waits for', '', ''], rows, notes);
 }
 
 /**
@@ -105,7 +106,6 @@ export function renderTransactionPage({ transactions, next }, context) {
     renderTitle('Sagas', ''),
     renderStateFilter(route, STATES),
     renderPage(route, transactions.length > 0 && renderTransactionTable(transactions, context, Date.now()), next),
-    ...renderProblems(transactions, route['part']),
   ];
 }
 

@@ -1,10 +1,9 @@
 /** The views of job queues: the jobs in a state, one job, and the search for an id. */
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
-import type { Clock } from '../../../base/core/clock.js';
 import { countInBatches } from '../../../services/engine-client/operate.js';
 import { checkLabel } from '../../../services/engine-client/strings.js';
 import { MAX_BATCH, type JobPage } from '../../../services/jobs/engine.js';
-import { ifSupported, whyNotDue } from '../../../services/jobs/health.js';
+import { ifSupported } from '../../../services/jobs/health.js';
 import type { Jobs } from '../../../services/jobs/jobs.js';
 import {
   describeWait,
@@ -29,16 +28,15 @@ export interface JobDetails extends JobRow, Pick<ExplainedJob, 'priority' | 'add
   readonly result: string | null;
 }
 
-export function jobViews(jobs: Jobs, clock: Clock): Views {
+export function jobViews(jobs: Jobs): Views {
   return {
-    jobs: (request) => listJobs(jobs, request, clock.wall()),
+    jobs: (request) => listJobs(jobs, request),
     job: (request) => readJob(jobs, request),
     find: (request) => findJobs(jobs, request),
   };
 }
 
-/** Does not say why a due job waits, because an engine may read the whole queue to find out. */
-async function listJobs(jobs: Jobs, { query, signal }: ViewRequest, now: number): Promise<JobPage<JobRow>> {
+async function listJobs(jobs: Jobs, { query, signal }: ViewRequest): Promise<JobPage<JobRow>> {
   const state = parameter(query, 'state', [...LISTED_STATES, 'delayed']);
   const { name } = await requireQueue(jobs, parameter(query, 'queue'), { signal });
   const range = { after: query.get('after'), limit: PAGE_SIZE };
@@ -48,10 +46,7 @@ async function listJobs(jobs: Jobs, { query, signal }: ViewRequest, now: number)
     : await ifSupported(jobs.engine.browse?.(name, { ...range, state }, { signal }));
   const page =
     indexed ?? (await jobs.engine.list(name, { ...range, state: state === 'delayed' ? 'waiting' : state }, { signal }));
-  const rows = page.jobs.map(infoOf).map((job) => {
-    const waitsFor = job.state === 'waiting' && whyNotDue(job, now);
-    return rowOf(waitsFor ? { ...job, waitsFor } : job);
-  });
+  const rows = (await explainJobs(jobs.queue(name), page.jobs.map(infoOf), { signal })).map(rowOf);
   return { jobs: state === 'delayed' && !indexed ? rows.filter(({ isDelayed }) => isDelayed) : rows, next: page.next };
 }
 

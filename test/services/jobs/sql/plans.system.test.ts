@@ -72,9 +72,11 @@ describe.runIf(isInstalled('postgres'))("the job engine's prepared statements", 
     const { jobs, prefix, ask } = await open('url');
     for (const part of range(20))
       await jobs.queue('q').addMany(range(1000).map((input) => ({ input, priority: part % 2 })));
+    const { jobs: first } = await jobs.queue('q').list('waiting', { limit: 1 });
     await ask('SELECT pg_stat_statements_reset()');
     const { next } = await jobs.engine.browse!('q', { state: 'waiting', after: null, limit: 5 });
     await jobs.engine.browse!('q', { state: 'waiting', after: next, limit: 5 });
+    expect(await jobs.queue('q').whyWaiting(first)).toEqual(['worker']);
     const [cost] = await ask(
       `SELECT sum(shared_blks_hit + shared_blks_read)::int AS blocks FROM pg_stat_statements WHERE query ~ '${prefix}_jobs'`,
     );
