@@ -73,6 +73,7 @@ describe.runIf(isInstalled('postgres'))("the job engine's prepared statements", 
     for (const part of range(20))
       await jobs.queue('q').addMany(range(1000).map((input) => ({ input, priority: part % 2 })));
     const { jobs: first } = await jobs.queue('q').list('waiting', { limit: 1 });
+    await jobs.queue('q').whyWaiting(first); // the first plan also reads the catalog
     await ask('SELECT pg_stat_statements_reset()');
     const { next } = await jobs.engine.browse!('q', { state: 'waiting', after: null, limit: 5 });
     await jobs.engine.browse!('q', { state: 'waiting', after: next, limit: 5 });
