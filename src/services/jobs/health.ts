@@ -30,7 +30,8 @@ export interface QueueHealth {
   /**
    * Present if attempts keep failing: an unfinished job has failed 10 times, or no job has succeeded for a minute while
    * one has failed 5 times or several 20 times in all. It names the job that has failed most, with its last error. Only
-   * 100 each of the waiting, delayed and running jobs are examined.
+   * 100 each of the waiting, delayed and running jobs are examined. Repeated crashes count as failures. If no done job
+   * is stored, only jobs with at least 4 failures count.
    */
   readonly failing?: { readonly id: string; readonly attempts: number; readonly error: string };
 }

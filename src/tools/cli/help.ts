@@ -136,7 +136,8 @@ const JOBS = `  quorate jobs [queues [QUEUE]]
       Lists the queues with their counts. "delayed" is included in "waiting", and "oldest" is how long a due job has
       waited.
   quorate jobs check [QUEUE]
-      Exits with 1, and says why, if a queue has no worker, a blocked key, an overdue schedule or an old backlog.
+      Exits with 1, and says why, if a queue has failing or starved jobs, no worker, a blocked key, an overdue schedule
+      or an old backlog.
   quorate jobs list QUEUE [--state dead|running|waiting|done] [--key KEY] [--limit NUMBER]
       Lists jobs with their progress and what they are waiting for. By default, lists up to 100 jobs across all states,
       in the order shown above. Finished jobs come newest first.

@@ -43,6 +43,8 @@ it('reports a job with ten failures while others succeed, until it succeeds too'
 
 it('reports many jobs that have failed once, until another job succeeds', async () => {
   const { add, failingAfter } = await openQueue({ backoffMs: 3_600_000 });
+  await add(1, 0);
+  await failingAfter(2);
   await add(20, 1);
   expect(await failingAfter(61)).toMatchObject({ attempts: 1 });
   await add(1, 0);
@@ -71,4 +73,46 @@ it('reports a backlog beside a failing job', async () => {
   await runSeconds(75);
   const report = { name: 'mail', ...(await queue.counts()), ...(await queue.health()), overdueSchedule: null };
   expect(problemsOf({ ...report, oldestDueMs: 3_600_000 }).map(({ reason }) => reason)).toEqual(['failing', 'backlog']);
+});
+
+it('does not report ordinary retries in a queue that keeps no done jobs', async () => {
+  const { app, runSeconds } = await openIncident();
+  const queue = app.jobs.queue<number>('mail', { backoffMs: 600_000, keep: { done: { maxCount: 0 } } });
+  queue.work(({ input }) => (input % 2 === 0 ? Promise.reject(new Error('busy')) : undefined));
+  await queue.addMany(Array.from({ length: 50 }, (_, input) => ({ input, delayMs: input * 1000 })));
+  await runSeconds(90);
+  expect(await queue.counts()).toMatchObject({ done: 0, delayed: 25 });
+  expect(await queue.health()).not.toHaveProperty('failing');
+});
+
+it('reports many jobs that have failed four times in a queue without done jobs', async () => {
+  const { add, failingAfter } = await openQueue({ backoffMs: 10_000 });
+  await add(5, 1000);
+  expect(await failingAfter(72)).toBeDefined();
+});
+
+it('reports jobs that keep losing their workers, but not after two crashes', async () => {
+  const { app, runSeconds } = await openIncident();
+  const queue = app.jobs.queue<number>('mail');
+  const worker = queue.work(() => {});
+  await queue.add(0);
+  await runSeconds(1);
+  await worker.close();
+  await queue.addMany(Array.from({ length: 20 }, (_, input) => ({ input })));
+  const reported = [];
+  for (const id of ['a', 'b', 'c', 'd']) {
+    await app.jobs.engine.claim('mail', { id, isRepeat: false, maxJobs: 20, ttlMs: 30_000, limits: {} });
+    await runSeconds(31);
+    reported.push((await queue.health()).failing?.attempts);
+  }
+  expect(reported).toEqual([undefined, undefined, undefined, 3]);
+});
+
+it('reports a job that keeps timing out', async () => {
+  const { app, runSeconds } = await openIncident();
+  const queue = app.jobs.queue('mail', { timeoutMs: 1000 });
+  queue.work(({ signal }) => new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason))));
+  await queue.add(1, { id: 'a' });
+  await runSeconds(75);
+  expect((await queue.health()).failing).toMatchObject({ id: 'a' });
 });
