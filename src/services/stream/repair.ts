@@ -4,8 +4,8 @@
  */
 import { QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import { MAX_RECORDS, type GroupRequest } from './engine.js';
-import { decodeDeadLetter } from './groups/dead-letters.js';
+import { MAX_RECORDS, type GroupRequest, type StoredRecord } from './engine.js';
+import { causeOfCopy, decodeDeadLetter } from './groups/dead-letters.js';
 import { findDeadRange, pollUntilFound, type StuckRecord } from './groups/group.js';
 import type { Log } from './log.js';
 import { scanDeadLetters } from './operate.js';
@@ -67,9 +67,29 @@ export async function replayDeadLetters(
   const { until, only } =
     id === undefined ? { ...range, only: undefined } : await selectLetter(stream, group, id, range, signal);
   const streamId = await log.call(signal, async (info) => info.id);
-  await send(stream.parts.appender.log, group, { type: 'replay', id: log.link.newId(), streamId, until, only }, signal);
+  const request = { type: 'replay', id: log.link.newId(), streamId, until, only: only?.offset } as const;
+  await send(stream.parts.appender.log, group, request, signal);
   const isDone = await waitBriefly(log, signal, async () => (await readRange()).from >= until);
+  if (isDone && (await wasCopied(stream, group, only, signal)))
+    throw new QuorateError('conflict', `${subject} ran another replay instead; try again`, { outcome: 'unknown' });
   return { replayed: id === undefined ? range.count : 1, dead: (await readRange()).count, isDone };
+}
+
+/** Whether a concurrent replay of another letter has copied `only`, or without it any letter, instead of trying it. */
+async function wasCopied(
+  stream: Stream,
+  group: string,
+  only: StoredRecord | undefined,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const wanted = only && { ...decodeDeadLetter(only), ...causeOfCopy(only) };
+  let isFound = false;
+  await scanDeadLetters(stream, group, { signal }, (letter) => {
+    const { record, deadAt } = decodeDeadLetter(letter); // only a copy has `deadAt`
+    isFound = wanted ? record.id === wanted.record.id && deadAt === wanted.deadAt : deadAt !== undefined;
+    return isFound;
+  });
+  return isFound;
 }
 
 /**
@@ -82,17 +102,17 @@ async function selectLetter(
   id: string,
   range: { readonly until: number; readonly count: number },
   signal: AbortSignal | undefined,
-): Promise<{ readonly until: number; readonly only: number }> {
-  let only: number | undefined;
+): Promise<{ readonly until: number; readonly only: StoredRecord }> {
+  let only: StoredRecord | undefined;
   let visited = 0;
   const next = await scanDeadLetters(stream, group, { signal }, (letter) => {
     visited++;
-    if (decodeDeadLetter(letter).record.id === id) only = letter.offset;
+    if (decodeDeadLetter(letter).record.id === id) only = letter;
     return only !== undefined;
   });
   if (only === undefined && next === null) throw noSuchLetterError(stream, group, id);
-  if (only !== undefined && visited === 1) return { until: only + 1, only };
-  if (only !== undefined && range.count <= MAX_RECORDS) return { until: Math.max(range.until, only + 1), only };
+  if (only !== undefined && visited === 1) return { until: only.offset + 1, only };
+  if (only !== undefined && range.count <= MAX_RECORDS) return { until: Math.max(range.until, only.offset + 1), only };
   const problem = `${subjectOf(stream, group)} has too many dead letters to replay one from the middle`;
   throw new QuorateError('too-large', `${problem}; replay the oldest, or all`);
 }

@@ -8,6 +8,7 @@ import { findDeadLetter, pageDeadLetters, readRecordAt } from '../../../src/serv
 import { replayDeadLetters, skipStuckRecord } from '../../../src/services/stream/repair.js';
 import { test as testOnKafka } from './kafka/engine-fixtures.js';
 import { failWhen, numberStream } from './number-stream.js';
+import { overlay } from './world.js';
 
 const RETRYING = { maxAttempts: Infinity, backoffMs: 20_000, maxBackoffMs: 20_000, ttlMs: 300_000 };
 
@@ -203,4 +204,76 @@ describe('repairing a group', () => {
     expect(await replay()).toMatchObject({ isDone: false });
     await expect(replay()).rejects.toMatchObject({ code: 'conflict' });
   });
+});
+
+describe('a group whose consumers crash', () => {
+  /** Runs a consumer that commits nothing more once it has begun record 1, as if its process had died there. */
+  async function crash({ world, consume, wait }: Awaited<ReturnType<typeof setUp>>, meanwhile?: () => unknown) {
+    let isAlive = true;
+    const groups = overlay(world.engine.groups, {
+      join(info, group, member, options) {
+        const run: typeof member.run = (assignment) =>
+          member.run({ ...assignment, commit: async (...args) => (isAlive ? assignment.commit(...args) : undefined) });
+        return world.engine.groups.join(info, group, { ...member, run }, options);
+      },
+    });
+    const handle = async (n: number, signal: AbortSignal) => {
+      if (n !== 1) return;
+      isAlive = false;
+      await world.sleep(Infinity, signal);
+      signal.throwIfAborted();
+    };
+    await wait(1000);
+    const consumer = consume(handle, { ...RETRYING, drainMs: 0 }, { groups });
+    await wait(25_000);
+    await meanwhile?.();
+    await world.end(consumer.close());
+  }
+
+  it('shows the record as stuck, and skips it at the next start', async () => {
+    const all = await setUp();
+    for (let count = 0; count < 5; count++) await crash(all);
+    expect(await all.stuck()).toMatchObject([{ offset: 1, attempts: 4 }]);
+    expect(await all.skip(1)).toEqual({ isDone: false });
+    await crash(all);
+    expect(await all.letters()).toMatchObject([{ data: 1 }]);
+    expect([await all.stuck(), await all.offset()]).toEqual([undefined, 4]);
+  });
+
+  it('finishes the replay of one letter on other consumers, and keeps each other letter once', async () => {
+    const all = await setUp({ failing: [0, 1, 2], keys: 3 });
+    await all.world.end((await all.start({ maxAttempts: 1 }, 2000)).close());
+    const before = await all.letters();
+    await crash(all, () => all.replay(before[1]!.id));
+    all.bad.clear();
+    all.consume();
+    await all.start();
+    expect(await all.letters()).toEqual([before[0], before[2]]);
+    expect(all.seen).toEqual([3, 1]);
+  });
+});
+
+it.each([2, undefined])('a replay of letter %s beside that of another succeeds only if it was tried', async (other) => {
+  const { world, stream, start, letters, bad, seen, wait } = await setUp({ failing: [0, 1, 2] });
+  await start({ maxAttempts: 1 }, 2000);
+  const before = await letters();
+  bad.clear();
+  const replays = [1, other].map((n) =>
+    replayDeadLetters(stream, 'g', { id: before.find(({ data }) => data === n)?.id }),
+  );
+  const results = await world.end(Promise.allSettled(replays));
+  await wait();
+  expect(results.map(({ status }) => status === 'fulfilled')).toEqual([seen.includes(1), seen.includes(2)]);
+  expect([...seen, ...(await letters()).map(({ data }) => data)].sort((a, b) => a - b)).toEqual([0, 1, 2, 3]);
+});
+
+it('a requested replay that a paused seek has prevented runs when the group resumes', async () => {
+  const { world, group, start, replay, wait, bad, letters, seen } = await setUp({ hasDatabase: true });
+  await start({ maxAttempts: 1 }, 2000);
+  await world.end(group.pause().then(() => group.seek('start')));
+  bad.clear();
+  expect(await replay()).toMatchObject({ isDone: false });
+  await world.end(group.resume());
+  await wait();
+  expect([await letters(), seen.filter((n) => n === 1)]).toEqual([[], [1]]);
 });

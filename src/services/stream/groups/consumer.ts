@@ -241,7 +241,11 @@ export class Consumer implements AsyncDisposable {
     for (const request of requests) {
       if (request.type !== 'replay' || request.id === this.#replayId || signal.aborted) continue;
       this.#replayId = request.id;
-      this.#track(this.#replay(signal, request).catch((error: unknown) => signal.aborted || this.#report(error)));
+      const onFailure = (error: unknown): void => {
+        if (this.#replayId === request.id) this.#replayId = undefined; // the next delivery, as on `resume`, tries again
+        if (!signal.aborted) this.#report(error);
+      };
+      this.#track(this.#replay(signal, request).catch(onFailure));
     }
   }
 
