@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import { RetryLaterError, type QueueOptions } from 'quorate/jobs';
+import type { StoredJob } from '../../../src/services/jobs/engine.js';
+import { judgeFailures } from '../../../src/services/jobs/failing.js';
 import { problemsOf } from '../../../src/services/jobs/problems.js';
 import { openIncident } from '../../tools/inspect/incident.js';
 
@@ -115,4 +117,20 @@ it('reports a job that keeps timing out', async () => {
   await queue.add(1, { id: 'a' });
   await runSeconds(75);
   expect((await queue.health()).failing).toMatchObject({ id: 'a' });
+});
+
+const failedJob = (id: string, attempts: number, runAt = 200_000) =>
+  ({ id, attempts, runAt, addedAt: 0, state: 'waiting', outcome: '{"error":{"message":"down"}}' }) as StoredJob;
+
+it.each([
+  ['keep failing after the last success', 2, 200_000, 1000, true],
+  ['wait behind a backlog after one failure', 1, 2000, 1000, true],
+  ['fail while another has just succeeded', 2, 200_000, 99_000, false],
+])('judges twenty old jobs that %s', (_, attempts, runAt, succeededAt, isFailing) => {
+  const failed = Array.from({ length: 20 }, (_, id) => failedJob(`${id}`, attempts, runAt));
+  expect(judgeFailures(failed, succeededAt, 100_000) !== undefined).toBe(isFailing);
+});
+
+it('names the job that has failed most', () => {
+  expect(judgeFailures([failedJob('a', 1), failedJob('b', 10)], 0, 0)).toMatchObject({ id: 'b' });
 });

@@ -112,6 +112,27 @@ describe('saga views', () => {
     ]);
   });
 
+  it('show each event after the wait that read it, in whatever order the store returns records', async () => {
+    const { app, view, runSeconds } = await openIncident();
+    const cart = saga('cart', async (step) => {
+      await step.event('item');
+      await step.event('item');
+      await step.select({ events: ['pay', 'cancel'] });
+    });
+    app.sagas.work([cart]);
+    await app.sagas.start(cart, 'c', undefined);
+    for (const [index, name] of ['item', 'item', 'pay'].entries())
+      await app.sagas.send('c', name, index, { id: `${index}` });
+    await runSeconds(5);
+    const { store } = app.sagas.operator;
+    const stored = (await store.get('c'))!;
+    store.get = async () => ({ ...stored, steps: [...stored.steps].reverse() });
+    const { timeline } = await view('sagas/transaction?id=c');
+    expect(
+      timeline.map(({ name, status, value }: Record<string, string>) => (value ? `${status} ${value}` : name)),
+    ).toEqual(['item', 'read 0', 'item', 'read 1', 'pay or cancel', 'read 2']);
+  });
+
   it('hide inputs and step results without a token', async () => {
     const { app, get, runSeconds } = await openIncident({});
     app.sagas.work([order]);
@@ -187,6 +208,11 @@ it.each([
 
 it('a view needs the token', async () => {
   expect((await ask((await openIncident()).inspection, '/views/jobs/find?id=1')).status).toBe(401);
+});
+
+it('finished views do not count toward the limit', async () => {
+  const { get } = await openIncident();
+  for (let count = 0; count < 20; count++) expect((await get('/views/jobs/find?id=1')).status).toBe(200);
 });
 
 it('at most 16 views wait for a slow engine', async () => {
