@@ -111,12 +111,10 @@ export class Points {
     this.#nodes = nodes;
     // One index entry per two to four points keeps a search within one cache line.
     const bits = Math.max(1, 30 - Math.clz32(length));
-    this.#shift = 32 - bits;
-    this.#starts = new Uint32Array(2 ** bits);
-    for (let start = 0, point = 0; start < this.#starts.length; start++) {
-      while (point < length && hashes[point]! >>> this.#shift < start) point++;
-      this.#starts[start] = point;
-    }
+    const shift = (this.#shift = 32 - bits);
+    const starts = (this.#starts = new Uint32Array(2 ** bits + 1));
+    for (let point = 0; point < length; point++) starts[(hashes[point]! >>> shift) + 1]!++;
+    for (let prefix = 1; prefix < starts.length; prefix++) starts[prefix]! += starts[prefix - 1]!;
   }
 
   /** The number of the node of a point. */
@@ -153,19 +151,27 @@ export class Points {
     const hashes = new Uint32Array(maxLength);
     const nodes = new Uint32Array(maxLength);
     let length = 0;
-    for (let point = 0, other = 0; ; length++) {
-      while (point < this.length && numbers[this.#nodes[point]!] === REMOVED) point++;
-      if (point === this.length && other === others.length) break;
-      const hash = point < this.length ? this.#hashes[point]! : Infinity;
-      const node = point < this.length ? numbers[this.#nodes[point]!]! : REMOVED;
-      const otherHash = other < others.length ? others.#hashes[other]! : Infinity;
-      const otherNode = other < others.length ? otherNumbers[others.#nodes[other]!]! : REMOVED;
-      const isOwnPointFirst = hash < otherHash || (hash === otherHash && node < otherNode);
-      hashes[length] = isOwnPointFirst ? hash : otherHash;
-      nodes[length] = isOwnPointFirst ? node : otherNode;
-      if (isOwnPointFirst) point++;
-      else other++;
+    const ownHashes = this.#hashes;
+    const ownNodes = this.#nodes;
+    for (let point = 0, other = 0; ; other++) {
+      // After the last of the other points, `REMOVED` sorts behind all remaining points.
+      const isPastEnd = other === others.length;
+      const otherHash = isPastEnd ? REMOVED : others.#hashes[other]!;
+      const otherNode = isPastEnd ? REMOVED : otherNumbers[others.#nodes[other]!]!;
+      for (; point < ownHashes.length; point++) {
+        const hash = ownHashes[point]!;
+        const node = numbers[ownNodes[point]!]!;
+        if (node === REMOVED) continue;
+        if (hash > otherHash || (hash === otherHash && node >= otherNode)) break;
+        hashes[length] = hash;
+        nodes[length++] = node;
+      }
+      if (isPastEnd) break;
+      hashes[length] = otherHash;
+      nodes[length++] = otherNode;
     }
+    // Copy only if that frees more than 1 % of the memory.
+    if (length > 0.99 * maxLength) return new Points(hashes.subarray(0, length), nodes.subarray(0, length));
     return new Points(hashes.slice(0, length), nodes.slice(0, length));
   }
 }
