@@ -3,6 +3,7 @@
  * and `line` is the path of its key. `Backlog` is thrown when committed records still need offsets.
  */
 import { QuorateError } from '../../../base/core/errors.js';
+import { markPrepared } from '../../../io/sql/prepared.js';
 import type { Row } from '../../../io/sql/query.js';
 import { NOTHING } from '../../../io/sql/session.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
@@ -68,6 +69,9 @@ export async function bounds(
 
 /**
  * Reads one page of a partition, starting at the offset `from`.
+ *
+ * @param isCatchingUp - whether the last page was full. Only then is the statement prepared, because a plan made on a
+ * small table would scan all of it.
  * @throws Backlog if committed records still need offsets, unless `mayLag` is set
  */
 export async function read(
@@ -75,15 +79,19 @@ export async function read(
   stream: Engine.StreamInfo,
   { partition, from }: { readonly partition: number; readonly from: number },
   mayLag: boolean,
+  isCatchingUp = false,
 ): Promise<Engine.RecordPage> {
   const part = partOf(stream, partition);
-  const rest = sql`${session.table('records', 'PRIMARY')} WHERE part = ${part} AND place >= ${from}`;
+  const isPrepared = isCatchingUp && session.dialect === 'postgres';
+  // A number would become part of the statement's text. The subquery hides the value from the planner.
+  const first = isPrepared ? sql`(SELECT ${String(from)}::text::bigint)` : from;
+  const rest = sql`${session.table('records', 'PRIMARY')} WHERE part = ${part} AND place >= ${first}`;
   const sizes = session.first(Engine.MAX_RECORDS, sql`SELECT place AS turn, bytes FROM ${rest} ORDER BY place`);
   // An extra row without an id returns the partition's state from the same snapshot.
   const rows =
     await session.run`${withPageRows(sizes)} ${pageOf(session, OFFSET_COLUMN, rest, OFFSET_COLUMN, pageEndOf(sizes))}
     UNION ALL SELECT start_at, end_at, ${hasPending(session)}, NULL, NULL, NULL, NULL
-    FROM ${session.table('partitions')} p WHERE part = ${part}`;
+    FROM ${session.table('partitions')} p WHERE part = ${part}${isPrepared ? raw(markPrepared('')) : NOTHING}`;
   const head = rows.find((row) => row['id'] === null);
   if (head === undefined) throw streamDeleted(stream);
   const { place: start, appended_at: endAt, version: pending } = head;

@@ -8,6 +8,7 @@ import { WakeNotifier } from '../../../io/sql/wake-notifier.js';
 import { storeSchemaOf } from '../../coordination/sql/tables.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import type * as Engine from '../engine.js';
+import { MAX_RECORDS } from '../engine.js';
 import { streamDeleted } from '../errors.js';
 import { positionSchemaOf } from '../groups/position-table.js';
 import { storeGroups } from '../groups/store-groups.js';
@@ -48,6 +49,7 @@ export class SqlStreamEngine implements Engine.StreamEngine {
   readonly #ownStore: CoordinationStore | undefined;
   readonly #notifier: WakeNotifier;
   readonly #lockedKeys: LockedKeys;
+  #isCatchingUp = false;
   #closing: Promise<void> | undefined;
 
   /** @param ownsStore - whether the store has its tables under the same prefix, and is closed with the engine */
@@ -178,7 +180,11 @@ export class SqlStreamEngine implements Engine.StreamEngine {
     from: number,
     { signal }: CallOptions = {},
   ): Promise<Engine.RecordPage> {
-    return this.#runRead(stream, signal, (session, mayLag) => reads.read(session, stream, { partition, from }, mayLag));
+    return this.#runRead(stream, signal, async (session, mayLag) => {
+      const page = await reads.read(session, stream, { partition, from }, mayLag, this.#isCatchingUp);
+      this.#isCatchingUp = page.records.length === MAX_RECORDS && page.next < page.end;
+      return page;
+    });
   }
 
   bounds(stream: Engine.StreamInfo, { signal }: CallOptions = {}): EngineResult<'bounds'> {
