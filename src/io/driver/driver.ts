@@ -15,6 +15,7 @@ import {
 import type { NodeId } from '../../base/core/node-id.js';
 import { inMicrotask } from '../../base/core/microtask.js';
 import { soon } from '../../base/waiting/index.js';
+import { scheduleTurn } from './shared-turn.js';
 
 /** How many messages may wait for the disk: about one second of a machine's replies under heavy load. */
 const MAX_HELD_MESSAGES = 65_536;
@@ -100,7 +101,7 @@ export class Driver<Message, Command, Output, Write, State> {
     this.#inbox.push(input);
     if (this.#scheduled) return;
     this.#scheduled = true;
-    soon(this.#options.clock, this.#runTurn);
+    scheduleTurn(this.#options.clock, this.#runTurn);
   }
 
   /** Stops permanently: nothing more is sent. Safe to call twice. */
