@@ -6,8 +6,10 @@ import { copyBytes } from '../../base/core/bytes.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { QuorateError } from '../../base/core/errors.js';
 import { isPromise } from '../../base/core/callback-results.js';
-import { Interruptible, onDeadline, soon } from '../../base/waiting/index.js';
+import { mayLoseTimers, systemClock } from '../../base/core/system.js';
+import { Interruptible, onDeadline, sleep, soon } from '../../base/waiting/index.js';
 import { checkChunk, iteratorOf, type Chunks } from './snapshot-contract.js';
+import { SnapshotPacer } from './snapshot-pacer.js';
 
 /**
  * The maximum size of the chunks that are copied but not yet written to the journal. The last chunk may exceed the
@@ -47,6 +49,7 @@ export class LocalSnapshot {
   bytes = 0;
   /** Whether the snapshot was aborted for lack of progress. */
   hasStalled = false;
+  readonly pacer: SnapshotPacer;
   readonly #options: LocalSnapshotOptions;
   readonly #source: ReturnType<typeof iteratorOf>;
   readonly #copier = new Interruptible();
@@ -64,6 +67,7 @@ export class LocalSnapshot {
   constructor(index: number, chunks: Chunks, options: LocalSnapshotOptions) {
     this.#options = options;
     this.index = index;
+    this.pacer = new SnapshotPacer(options.clock);
     this.#source = iteratorOf(chunks);
   }
 
@@ -147,12 +151,18 @@ export class LocalSnapshot {
   async *chunksWithHeader(header: Uint8Array): AsyncGenerator<Uint8Array> {
     yield header;
     const chunks = this.#state === 'direct' ? this.#source : this.#buffered();
+    const { clock } = this.#options;
+    // A copied snapshot blocks commands until it is written, and a test's timer may never fire.
+    const isPaced = this.#state === 'direct' && clock === systemClock;
     for (;;) {
+      const startedAt = clock.now();
       const next = await this.#writer.wait(() => chunks.next());
       if (next.done === true) return;
       this.bytes += checkChunk(next.value).length;
       this.#stalledMs = 0;
+      const pauseMs = isPaced ? this.pacer.pauseMsAfter(startedAt) : 0;
       yield next.value;
+      if (pauseMs > 0 && !mayLoseTimers()) await sleep(clock, pauseMs);
     }
   }
 

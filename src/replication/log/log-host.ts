@@ -161,7 +161,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   }
 
   #openSnapshots(): SnapshotTaking {
-    const { machine, events } = this.#options;
+    const { machine, events, currentMembers, transport } = this.#options;
     return new SnapshotTaking({
       ...this.#options,
       appliedIndex: () => this.log.snapshotIndex,
@@ -170,6 +170,10 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       run: (job) => this.log.run(job),
       isDiskLow: () => internalsOf(this.#options.events).diskGuard?.isLow() === true,
       hasBacklog: () => this.log.hasBacklog,
+      memberRank() {
+        const members = currentMembers();
+        return members.filter(({ id }) => id < transport.id).length / Math.max(1, members.length);
+      },
       submit: (index) => this.driver.command({ type: 'snapshot', index }),
       failed: (error) => callListeners(() => events.emit('snapshotFailed', error) || this.reportUnhandled(error)),
       fail: (error) => this.driver.fail(error),

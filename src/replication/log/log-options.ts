@@ -40,7 +40,8 @@ export interface LogNodeOptions<Result = unknown, Machine = StateMachine<Result>
    */
   readonly callTimeoutMs?: number;
   /**
-   * The number of applied entries that triggers a snapshot and log compaction; 0 for never.
+   * The number of applied entries that triggers a snapshot and log compaction; 0 for never. Above 10,000 entries or
+   * 32 MiB, members start up to a quarter earlier, so that they rarely take snapshots at the same time.
    * @defaultValue 100000: replaying that many entries takes a fraction of a second
    */
   readonly snapshotEveryEntries?: number;

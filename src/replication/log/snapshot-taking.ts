@@ -20,6 +20,11 @@ const MIN_STALLED_MS = 5000;
 /** The stall timeout grows by at most this factor, because a snapshot that hangs blocks commands for all of it. */
 const MAX_STALL_FACTOR = 16;
 
+/** The largest share by which a member lowers its thresholds, and the log sizes below which it does not. */
+const MAX_STAGGER = 0.25;
+const MIN_STAGGERED_ENTRIES = 10_000;
+const MIN_STAGGERED_BYTES = 32 * 2 ** 20;
+
 /** Options of {@link SnapshotTaking}. @group Inner */
 export interface SnapshotTakingOptions extends LogOptions {
   readonly stateMachine: StateMachine;
@@ -32,6 +37,8 @@ export interface SnapshotTakingOptions extends LogOptions {
   readonly snapshotEveryBytes: number;
   /** Whether disk space is so low that a snapshot keeps no entries. @internal */
   readonly isDiskLow?: () => boolean;
+  /** The share of the members whose ids sort before this node's. @internal */
+  readonly memberRank?: () => number;
   /** The last index that the state machine has applied. */
   appliedIndex(): number;
   /** The index of the last snapshot that the machine knows of. */
@@ -130,6 +137,23 @@ export class SnapshotTaking {
   applied(bytes: number): void {
     this.#bytesSince += bytes;
     if (this.#pending === null && this.#isDue()) this.#schedule();
+    // A snapshot stops pausing once the next is half due, so that the log stays within its limits.
+    else if (this.#snapshot !== null && !this.#hasReached(0.5)) this.#snapshot.pacer.markBusy();
+  }
+
+  /** Whether the entries or bytes since the last snapshot have reached a share of their thresholds. */
+  #hasReached(share: number): boolean {
+    const { snapshotEveryEntries, snapshotEveryBytes } = this.#options;
+    return (
+      isDue(this.#entriesSince(), share * snapshotEveryEntries) || isDue(this.#bytesSince, share * snapshotEveryBytes)
+    );
+  }
+
+  /** Whether this member's thresholds are reached. They differ, so that members rarely take snapshots together. */
+  #isLogLong(): boolean {
+    if (!this.#hasReached(1 - MAX_STAGGER)) return false;
+    const isLarge = this.#entriesSince() >= MIN_STAGGERED_ENTRIES || this.#bytesSince >= MIN_STAGGERED_BYTES;
+    return this.#hasReached(isLarge ? 1 - MAX_STAGGER * (this.#options.memberRank?.() ?? 0) : 1);
   }
 
   /**
@@ -140,8 +164,8 @@ export class SnapshotTaking {
     const { snapshotEveryEntries, snapshotEveryBytes, maxTrailingEntries } = this.#options;
     const entries = this.#entriesSince();
     const bytes = this.#bytesSince;
-    const isLong = isDue(entries, snapshotEveryEntries) || isDue(bytes, snapshotEveryBytes);
-    if (entries === 0 || !(isLong || this.#wantedKeepFrom() > this.#keepFrom)) return false;
+
+    if (entries === 0 || !(this.#isLogLong() || this.#wantedKeepFrom() > this.#keepFrom)) return false;
     if (!hasSnapshots(this.#options.stateMachine)) return false;
     const isOverdue = entries >= snapshotEveryEntries + maxTrailingEntries || isDue(bytes, 2 * snapshotEveryBytes);
     return isOverdue || !this.#options.isSending();

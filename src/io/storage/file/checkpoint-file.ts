@@ -18,6 +18,9 @@ const BLOCK_BYTES = 64 * 1024;
 /** The size of one read or write. With one system call per block, the calls would dominate the cost. */
 const BATCH_BYTES = 4 * BLOCK_BYTES;
 
+/** A checkpoint is synced in steps of this size. Appends would wait behind one large sync at its end. */
+const SYNC_BYTES = 8 * BATCH_BYTES;
+
 const MAGIC = 0x50434a51;
 const TRAILER_BYTES = 12;
 const NAME = /^checkpoint-(\d{10})-([a-z0-9_%-]+)$/;
@@ -153,6 +156,7 @@ export class CheckpointDataWriter {
     await this.#file.write(this.#batch.subarray(0, this.#filled), this.#written);
     this.#written += this.#filled;
     this.#filled = 0;
+    if (this.#written % SYNC_BYTES === 0) await this.#file.sync('checkpoint-file');
   }
 }
 
