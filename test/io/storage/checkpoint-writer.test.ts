@@ -54,3 +54,16 @@ it('a journal grants one final checkpoint for each segment after the first', asy
     expect([journal.claimFinalCheckpoint(), journal.claimFinalCheckpoint()]).toEqual([true, false]);
   }
 });
+
+it('a large checkpoint is synced in steps before its end', async () => {
+  const faults: Record<string, () => Promise<void>> = {};
+  const journal = await openForTest(await temporaryDirectory(), { fileLayer: faultyLayer(nodeFileLayer, faults) });
+  let syncs = 0;
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    faults['sync'] = async () => void syncs++;
+    yield new Uint8Array(5 * 2 ** 20);
+    delete faults['sync'];
+  }
+  await journal.checkpoint('g', chunks(), { keepFrom: 1, carry: [] });
+  expect(syncs).toBe(2);
+});

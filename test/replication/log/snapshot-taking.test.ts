@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
-import type { Journal, JournalRecord } from '../../../src/entries/core.js';
+import { systemClock, type Journal, type JournalRecord } from '../../../src/entries/core.js';
 import { withSessions } from '../../../src/entries/host/sessions.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
@@ -84,6 +84,40 @@ describe('taking snapshots', () => {
     expect(await host.taking.take()).toBe(3);
     expect(await host.taking.take()).toBe(3);
     expect(host.asked).toEqual([3]);
+  });
+
+  it.each([
+    [100_000, 0, 100_000],
+    [100_000, 0.4, 90_000],
+    [100_000, 0.8, 80_000],
+    [1000, 0.8, 1000],
+  ])('with a threshold of %i and the member rank %d, begins at entry %i', (snapshotEveryEntries, rank, index) => {
+    const host = new Host(undefined, { snapshotEveryEntries, memberRank: () => rank });
+    while (host.asked.length === 0) {
+      host.applied += 100;
+      host.taking.applied(1000);
+    }
+    expect(host.asked).toEqual([index]);
+  });
+
+  it.each([
+    ['pauses a frozen snapshot while commands are applied', true, 1, true],
+    ['does not pause the snapshot of an idle node', true, 0, false],
+    ['does not pause a snapshot once the next is half due', true, 5, false],
+    ['does not pause a snapshot that blocks commands', false, 1, false],
+  ])('%s', async (_, snapshotIsFrozen, commands, pauses) => {
+    let now = 0;
+    vi.spyOn(systemClock, 'now').mockImplementation(() => ++now);
+    const after = vi.spyOn(systemClock, 'after');
+    onTestFinished(() => void vi.restoreAllMocks());
+    const stateMachine = { apply: () => [], snapshot: () => [Uint8Array.of(1)], async restore() {}, snapshotIsFrozen };
+    const host = new Host(undefined, { clock: systemClock, stateMachine });
+    await host.apply(1);
+    const taken = host.taking.take();
+    host.applied += commands;
+    if (commands > 0) host.taking.applied(10);
+    await taken;
+    expect(after.mock.calls.some(([ms]) => ms < 10)).toBe(pauses);
   });
 
   it('counts `snapshotEveryEntries` from the snapshot restored at startup', async () => {
