@@ -27,6 +27,8 @@ interface CaseBase {
   readonly peer?: string;
   /** The cases of one stage run all their rounds, and are closed, before the next stage begins. */
   readonly stage?: string;
+  /** Ends the case's processes between two blocks of rounds. The next round starts new ones. */
+  restart?(): void | Promise<void>;
   /** Releases the case's resources. Called once, after the last round. */
   close?(): void | Promise<void>;
 }
@@ -76,6 +78,11 @@ interface RunOptions {
   readonly rounds: number;
   /** The maximum number of uncounted warm-up rounds. A case stops warming up once it is steady. @defaultValue 0 */
   readonly warmUp?: number;
+  /**
+   * Divides the rounds into blocks, each with new processes and its own warm-up, if a case can restart. A process keeps
+   * its compiled code and heap layout, good or bad, so its rounds alone understate the noise. @defaultValue 1
+   */
+  readonly blocks?: number;
   /** Called after each round of each comparison, with the progress of its stage. */
   readonly progress?: (done: number, total: number, what: string) => void;
 }
@@ -83,7 +90,10 @@ interface RunOptions {
 /** A case and its samples so far. */
 interface Series {
   readonly of: Case;
+  /** The very first round, and the counted rounds. */
   readonly samples: Sample[];
+  /** The warm-up of the current block. */
+  warmUpValues: number[];
 }
 
 /**
@@ -102,22 +112,39 @@ export async function runSuite(suite: string, cases: readonly Case[], options: R
 async function runStage(suite: string, cases: readonly Case[], options: RunOptions): Promise<Result[]> {
   const { rounds, seconds, warmUp = 0, progress } = options;
   const comparisons = [...new Set(cases.map(({ name }) => name))].map((name) =>
-    cases.filter((benchCase) => benchCase.name === name).map((of): Series => ({ of, samples: [] })),
+    cases.filter((benchCase) => benchCase.name === name).map((of): Series => ({ of, samples: [], warmUpValues: [] })),
   );
   const pace = new Map<TimedCase, number>();
+  const blocks = cases.some((benchCase) => 'restart' in benchCase) ? Math.min(options.blocks ?? 1, rounds) : 1;
+  const startOf = (block: number): number => Math.floor((block * rounds) / blocks);
   let done = 0;
-  for (let round = -warmUp; round < rounds; round++) {
+  async function runRound(round: number, isCounted: boolean): Promise<void> {
     for (const comparison of comparisons) {
-      const isSkipped = round < 0 && comparison.every(isWarm);
-      for (const { of, samples } of isSkipped ? [] : orderForRound(comparison, Math.max(round, 0))) {
+      const isSkipped = !isCounted && comparison.every(isWarm);
+      for (const series of isSkipped ? [] : orderForRound(comparison, round)) {
+        const { of } = series;
         const value = await ('measure' in of ? of.measure(seconds) : timeRound(of, seconds, pace));
-        samples.push(typeof value === 'number' ? { value, details: [] } : value);
+        const sample = typeof value === 'number' ? { value, details: [] } : value;
+        if (isCounted || series.samples.length === 0) series.samples.push(sample);
+        if (!isCounted) series.warmUpValues.push(sample.value);
       }
-      progress?.(++done, (warmUp + rounds) * comparisons.length, comparison[0]!.of.name);
+      progress?.(++done, (blocks * warmUp + rounds) * comparisons.length, comparison[0]!.of.name);
     }
+  }
+  for (let block = 0; block < blocks; block++) {
+    if (block > 0) await restart(comparisons.flat());
+    for (let round = 0; round < warmUp; round++) await runRound(0, false);
+    for (let round = startOf(block); round < startOf(block + 1); round++) await runRound(round, true);
   }
   for (const benchCase of cases) await benchCase.close?.();
   return comparisons.flatMap((comparison) => resultsOf(suite, comparison, rounds));
+}
+
+async function restart(all: readonly Series[]): Promise<void> {
+  for (const series of all) {
+    await series.of.restart?.();
+    series.warmUpValues = [];
+  }
 }
 
 /** A balanced Latin square: over the rounds, each contender runs in each position, and after each of the others. */
@@ -128,8 +155,8 @@ function orderForRound(comparison: readonly Series[], round: number): Series[] {
 }
 
 /** Whether the last three rounds agree within 5 %. A case with a `total` would count its warm-up, so it gets none. */
-function isWarm({ of, samples }: Series): boolean {
-  const last = samples.slice(-3).map(({ value }) => value);
+function isWarm({ of, warmUpValues }: Series): boolean {
+  const last = warmUpValues.slice(-3);
   return 'total' in of || (last.length === 3 && Math.max(...last) <= 1.05 * Math.min(...last));
 }
 

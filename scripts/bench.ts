@@ -10,7 +10,8 @@ interface Flags {
   readonly seconds?: number;
   readonly rounds?: number;
   readonly warmUp?: number;
-  readonly only?: string;
+  readonly blocks?: number;
+  readonly only?: readonly string[];
   readonly json: boolean;
 }
 
@@ -31,17 +32,18 @@ async function main(): Promise<void> {
   const file = new URL(`../bench/suites/${suite}.ts`, import.meta.url);
   process.env['NODE_ENV'] = 'production'; // otherwise replicated commands run twice, as a check
   const { default: makeCases, report = table, defaults = DEFAULTS } = (await import(file.href)) as SuiteModule;
-  const { seconds = defaults.seconds, rounds = defaults.rounds, warmUp = Math.min(rounds - 1, 6), only = '' } = flags;
+  const { seconds = defaults.seconds, rounds = defaults.rounds, warmUp = Math.min(rounds - 1, 6), only = [''] } = flags;
+  const { blocks = Math.min(Math.ceil(rounds / 6), 3) } = flags;
   const bar = new SingleBar({ format: '{bar} {percentage} % {what}', stream: process.stderr, clearOnComplete: true });
   const all = await makeCases();
-  const cases = all.filter(({ name }) => name.includes(only));
+  const cases = all.filter(({ name }) => only.some((text) => name.includes(text)));
   bar.start(1, 0, { what: '' });
   const progress = (done: number, total: number, what: string): void => bar.update(done / total, { what });
-  const results = await runSuite(suite, cases, { seconds, rounds, warmUp, progress });
+  const results = await runSuite(suite, cases, { seconds, rounds, warmUp, blocks, progress });
   for (const one of all) if (!cases.includes(one)) await one.close?.();
   bar.stop();
   if (cases.length === 0) {
-    process.stderr.write(`No case of ${suite} has "${only}" in its name.\n`);
+    process.stderr.write(`No case of ${suite} has "${only.join('" or "')}" in its name.\n`);
     process.exit(2);
   }
   process.stderr.write(noiseOf(results.filter((result) => cases.some(({ name }) => name === result.case))));
@@ -58,7 +60,12 @@ function parseArguments(): { suite: string; flags: Flags } {
     .option('--seconds <s>', 'about how long one round of one case takes', atLeast(0.001))
     .option('--rounds <n>', 'rounds, of which the median counts', atLeast(1))
     .option('--warm-up <n>', 'the most warm-up rounds (default: one fewer than --rounds, at most 6)', atLeast(0))
-    .option('--only <text>', 'only the cases whose name contains this text')
+    .option(
+      '--blocks <n>',
+      'blocks of rounds, each in new processes (default: one per 6 rounds, at most 3)',
+      atLeast(1),
+    )
+    .option('--only <text...>', 'only the cases whose name contains one of these texts')
     .option('--json', 'one JSON object a line', false)
     .exitOverride();
   try {

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import type { NodeId } from 'quorate/core';
 import type { ClientLoadResult, LoadResult, Run } from './client.js';
 import { Clients } from './clients.js';
+import { direct, type Route } from './route.js';
 import { Scratch } from './scratch.js';
 import type { CaughtUp, FromServer, ServerOptions, ToServer } from './server.js';
 
@@ -32,6 +33,8 @@ export class Cluster {
   readonly #options: ServerOptions;
   readonly #servers = new Map<NodeId, ChildProcess>();
   readonly #addresses: Record<NodeId, string> = {};
+  /** The addresses at which the servers reach each other. */
+  readonly #members: Record<NodeId, string> = {};
   readonly #clients = new Clients();
   readonly #leaderKnown: Promise<void>;
   #resolveLeaderKnown!: () => void;
@@ -43,10 +46,11 @@ export class Cluster {
   }
 
   /** Starts all servers, with journals in a new folder, and waits for a leader. */
-  static async start(size = 3, options: ServerOptions = {}): Promise<Cluster> {
+  static async start(size = 3, options: ServerOptions = {}, route: Route = direct): Promise<Cluster> {
     const cluster = new Cluster(options);
     const ids = Array.from({ length: size }, (_, i) => String.fromCharCode(97 + i));
     await Promise.all(ids.map((id) => cluster.#listen(id)));
+    for (const id of ids) cluster.#members[id] = await route(cluster.#addresses[id]!);
     for (const id of ids) cluster.#join(id);
     await cluster.#leaderKnown;
     return cluster;
@@ -107,6 +111,24 @@ export class Cluster {
       }
     }
     return () => urls.get(this.#leader!)!;
+  }
+
+  /** The options with which a client connects. */
+  get clientOptions(): { cluster: string; members: Readonly<Record<NodeId, string>> } {
+    return { cluster: 'bench', members: this.#addresses };
+  }
+
+  /** Takes a snapshot on the leader, or on all servers at once. Requires an engine on Raft. */
+  async snapshot(where: 'leader' | 'all'): Promise<void> {
+    const servers = where === 'all' ? [...this.#servers.values()] : [this.#servers.get(this.#leader!)!];
+    await Promise.all(
+      servers.map(async (server) => {
+        send(server, { type: 'snapshot' });
+        for await (const [message] of on(server, 'message', { close: ['exit'] }) as AsyncIterable<[FromServer]>)
+          if (message.type === 'snapshot-taken') return;
+        throw new Error('a server ended during its snapshot');
+      }),
+    );
   }
 
   /** Stops the current load. Clients finish their in-flight puts. */
@@ -171,7 +193,7 @@ export class Cluster {
       this.#leader = id;
       this.#resolveLeaderKnown();
     });
-    send(server, { type: 'join', members: this.#addresses, options: this.#options });
+    send(server, { type: 'join', members: this.#members, options: this.#options });
   }
 }
 

@@ -19,7 +19,7 @@ import { puts } from './put-state.js';
 /** The node options that a benchmark may set. */
 export interface ServerOptions extends Pick<
   RaftNodeOptions,
-  'snapshotEveryEntries' | 'trailingEntries' | 'maxTrailingEntries'
+  'snapshotEveryEntries' | 'snapshotEveryBytes' | 'trailingEntries' | 'maxTrailingEntries'
 > {
   /**
    * The replication protocol. `typed` is a replicated state on Raft, and `store` is the store from
@@ -47,6 +47,7 @@ export type ToServer =
   | { readonly type: 'join'; readonly members: Readonly<Record<NodeId, string>>; readonly options: ServerOptions }
   | { readonly type: 'catch-up'; readonly of: NodeId }
   | { readonly type: 'inspect' }
+  | { readonly type: 'snapshot' }
   | { readonly type: 'cpu' };
 
 /** How a follower caught up. */
@@ -62,6 +63,7 @@ export type FromServer =
   | { readonly type: 'listening'; readonly address: string }
   | { readonly type: 'leading' }
   | { readonly type: 'inspected'; readonly url: string }
+  | { readonly type: 'snapshot-taken' }
   | CaughtUp
   /** The CPU time since the server started. */
   | { readonly type: 'cpu'; readonly us: number };
@@ -138,8 +140,9 @@ async function openPrimaryOrBackup(
 /** A member opens its own transport, so this first closes the transport that reserved the address. */
 async function openAsMember(engine: 'typed' | 'store', members: Members, options: NodeOptions): Promise<Node> {
   const { id } = transport;
+  const at = parseAddress('address', transport.address!);
   await transport.close();
-  const nodeOptions = { ...options, id, cluster: 'bench', members, directory };
+  const nodeOptions = { ...options, id, cluster: 'bench', members, directory, listen: at };
   return engine === 'typed'
     ? (await openMember({ ...nodeOptions, state: puts })).node
     : (await openStore(nodeOptions)).node;
@@ -161,6 +164,11 @@ async function inspect(): Promise<void> {
   send({ type: 'inspected', url: await openInspected(node as RaftNode, journal, transport) });
 }
 
+async function takeSnapshot(): Promise<void> {
+  await (node as RaftNode).snapshot();
+  send({ type: 'snapshot-taken' });
+}
+
 function cpuUs(): number {
   const { user, system } = process.cpuUsage();
   return user + system;
@@ -175,6 +183,7 @@ async function handleMessage(message: ToServer): Promise<void> {
   else if (message.type === 'join') await join(message);
   else if (message.type === 'cpu') send({ type: 'cpu', us: cpuUs() });
   else if (message.type === 'inspect') await inspect();
+  else if (message.type === 'snapshot') await takeSnapshot();
   else watchFollower(message.of, false);
 }
 

@@ -9,6 +9,12 @@ import type { Question } from './subject.js';
 /** Many short rounds cancel out drift in machine speed better than a few long rounds. */
 export const SHORT_ROUNDS = { seconds: 0.3, rounds: 12 };
 
+/**
+ * Every round allocates the same amount. On a small heap, a full collection can therefore hit the same case in each
+ * round, and look like a cost of that case. A contender's child processes inherit the flag.
+ */
+const ROOMY_HEAP = '--initial-old-space-size=256';
+
 /** The work of one case. Every contender gets the same number of operations. */
 export interface Workload<Load extends string> {
   readonly load: Load;
@@ -32,9 +38,9 @@ export class Contender<Setup extends string> {
     program: URL,
     readonly setup: Setup,
     readonly peer?: string,
-    flags?: readonly string[],
+    flags: readonly string[] = [],
   ) {
-    this.#child = new Child(program, flags);
+    this.#child = new Child(program, [ROOMY_HEAP, ...flags]);
   }
 
   caseOf(title: string, { load, perSecond, priming = 0, unit = 'ops/s' }: Workload<string>): MeasuredCase {
@@ -45,11 +51,14 @@ export class Contender<Setup extends string> {
       unit,
       ...(peer !== undefined && { peer }),
       measure: (seconds) => this.#child.ask({ setup, load, unit, priming, count: Math.ceil(perSecond * seconds) }),
-      close: async () => {
-        if (this.#child.isRunning) await this.#child.ask('close');
-        this.#child.close();
-      },
+      restart: () => this.#stop(),
+      close: () => this.#stop(),
     };
+  }
+
+  async #stop(): Promise<void> {
+    if (this.#child.isRunning) await this.#child.ask('close');
+    this.#child.close();
   }
 }
 

@@ -22,6 +22,7 @@ export interface Timing {
   readonly opsPerSecond?: number;
   readonly p50Ms?: number;
   readonly p99Ms?: number;
+  readonly details?: readonly Detail[];
 }
 
 /** One round of `count` operations. */
@@ -66,7 +67,9 @@ async function measureRound(load: Load, targetCount: number, unit: Unit): Promis
     { name: 'CPU', unit: 'ns/op', value: (1e9 * (own + others)) / count },
     { name: 'CPU of child processes', unit: 'ns/op', value: (1e9 * others) / count },
   ];
+  if (p50Ms !== undefined && unit !== 'ms') details.push({ name: 'p50', unit: 'ms', value: p50Ms });
   if (p99Ms !== undefined) details.push({ name: 'p99', unit: 'ms', value: p99Ms });
+  details.push(...(timing.details ?? []));
   for (const [name, value] of Object.entries(await readCounters()))
     details.push({ name, unit: 'ratio', value: (value - counters[name]!) / count });
   await load.after?.();

@@ -18,7 +18,10 @@ export function serverOf(name: ContenderName): Server {
   return {
     address: () => (address ??= child.ask({ serve: name }) as Promise<string>),
     cpuNs: () => child.ask({ cpu: true }) as Promise<number>,
-    close: () => child.close(),
+    close() {
+      address = undefined;
+      child.close();
+    },
   };
 }
 
@@ -55,6 +58,7 @@ export class Pair {
   }
 
   async close(): Promise<void> {
+    this.#isWarm = false;
     this.#client.close();
     await this.#server.close();
   }

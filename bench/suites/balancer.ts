@@ -50,6 +50,7 @@ function casesOf([name, subject, peerName]: (typeof SUBJECTS)[number], part: Que
     unit: 'ns/op',
     ...(peerName === undefined ? {} : { peer: peer(peerName) }),
     measure: (seconds) => child.ask({ subject, part, nodes, seconds }),
+    restart: () => child.close(),
     close: () => child.close(),
   }));
 }

@@ -34,6 +34,7 @@ function casesOf([suffix, subject, peerName]: (typeof SUBJECTS)[number]): Case[]
       unit: 'ns/op',
       ...(peerName === undefined ? {} : { peer: peer(peerName) }),
       measure: (seconds) => child.ask({ subject, what, expire, seconds }),
+      restart: () => child.close(),
       close: () => child.close(),
     };
   });

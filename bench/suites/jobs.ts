@@ -14,7 +14,8 @@ export { SHORT_ROUNDS as defaults } from '../compare/contender.js';
 const WORK: Workload<LoadName> = { load: 'work', perSecond: 10_000 };
 const LATENCY: Workload<LoadName> = { load: 'from add to an idle handler', perSecond: 60, unit: 'ms' };
 const ALL: readonly Workload<LoadName>[] = [
-  { load: 'add', perSecond: 3000 },
+  // A round is only a few batches for us, and hundreds of requests for a peer, whose code is thus optimized sooner.
+  { load: 'add', perSecond: 3000, priming: 10 },
   { load: 'add, 1,000 in a call', perSecond: 6666 },
   WORK,
   { load: 'from add to done', perSecond: 3000 },

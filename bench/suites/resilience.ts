@@ -44,6 +44,7 @@ const suite: Suite = () =>
           if (subject.startsWith('bytes ')) child.close(); // start the next round in a fresh process
         }
       },
+      restart: () => child.close(),
       close: () => child.close(),
     };
   });

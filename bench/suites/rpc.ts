@@ -24,7 +24,13 @@ const suite: Suite = () => {
   });
   const cases = [1, 64, 1000].flatMap((calls) =>
     pairs.flatMap(({ pair, by }): Case[] => [
-      { ...by, name: `${calls} at a time`, unit: 'ops/s', measure: (seconds) => pair.load(calls, seconds) },
+      {
+        ...by,
+        name: `${calls} at a time`,
+        unit: 'ops/s',
+        measure: (seconds) => pair.load(calls, seconds),
+        restart: () => pair.close(),
+      },
       { ...by, name: `${calls} at a time, p99`, unit: 'ms', measure: () => pair.p99Ms },
       { ...by, name: `${calls} at a time, processor time`, unit: 'ns/op', measure: () => costOf(pair) },
     ]),
@@ -35,6 +41,7 @@ const suite: Suite = () => {
     name: '1 at a time',
     unit: 'ops/s',
     measure: (seconds) => echo.load(1, seconds),
+    restart: () => echo.close(),
   };
   const socket = new Pair('socket');
   const name = 'pieces of 64 kB in a stream';
@@ -45,7 +52,7 @@ const suite: Suite = () => {
     { pair: pairs[0]!.pair, by: {} },
     { pair: socket, by: { peer: 'a plain socket' } },
   ].flatMap(({ pair, by }): Case[] => [
-    { ...by, name, unit: 'ops/s', measure: (seconds) => pair.load('stream', seconds) },
+    { ...by, name, unit: 'ops/s', measure: (seconds) => pair.load('stream', seconds), restart: () => pair.close() },
     { ...by, name: `${name}, processor time`, unit: 'ns/op', measure: () => costOf(pair) },
   ]);
   return [baseline, ...cases, { ...streams[0]!, close }, ...streams.slice(1)];

@@ -14,7 +14,8 @@ const program = new URL('../shared-limits/subject.ts', import.meta.url);
 
 function casesOn(server: 'Redis' | 'PostgreSQL', sequentialRate: number, concurrentRate: number) {
   const workloads = [
-    { load: 'many keys, 1 at a time', perSecond: sequentialRate },
+    // The concurrent loads warm up only the peer's path for a single call, because ours sends them in batches.
+    { load: 'many keys, 1 at a time', perSecond: sequentialRate, priming: Math.ceil(20_000 / sequentialRate) },
     { load: 'one key, 64 at a time', perSecond: concurrentRate },
     { load: 'many keys, 64 at a time', perSecond: concurrentRate },
   ];

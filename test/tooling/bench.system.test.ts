@@ -59,6 +59,21 @@ describe('runSuite', () => {
     expect(await runSuite('some', cases, { rounds: 1, seconds: 1, warmUp })).toMatchObject([{ first: 900, value }]);
   });
 
+  it('restarts a case between blocks, and counts none of the warm-up that follows', async () => {
+    const calls: string[] = [];
+    const one = { ...measured('a', [900, 1, 800, 3], calls), restart: () => void calls.push('restart') };
+    const results = await runSuite('some', [one], { rounds: 2, seconds: 1, warmUp: 1, blocks: 2 });
+    expect(calls).toEqual(['a', 'a', 'restart', 'a', 'a', 'close a']);
+    expect(results).toMatchObject([{ first: 900, value: 2 }]);
+  });
+
+  it('warms up only once if no case can restart', async () => {
+    const cases = [measured('a', [900, 1, 3], [])];
+    expect(await runSuite('some', cases, { rounds: 2, seconds: 1, warmUp: 1, blocks: 2 })).toMatchObject([
+      { value: 2 },
+    ]);
+  });
+
   it("reports a round's `details` as extra results and compares them between contenders", async () => {
     const withCommits = (value: number, peer?: string): MeasuredCase => ({
       ...measured('a', [], [], peer),

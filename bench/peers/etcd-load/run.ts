@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type { LoadResult } from '../../cluster/client.js';
 import type { LoadOptions } from '../../cluster/cluster.js';
+import { direct, type Route } from '../../cluster/route.js';
 import { Scratch } from '../../cluster/scratch.js';
 import { freePorts } from '../../ports.js';
 
@@ -31,11 +32,11 @@ export class Etcd {
   }
 
   /** Starts a cluster, if {@link prepare} succeeds. */
-  static async start(): Promise<Etcd | null> {
+  static async start(route?: Route): Promise<Etcd | null> {
     const name = await Etcd.prepare();
     if (name === null) return null;
     const etcd = new Etcd(name);
-    etcd.#leader = await findLeader((await startEtcdMembers(etcd.#scratch)).addresses);
+    etcd.#leader = await findLeader((await startEtcdMembers(etcd.#scratch, route)).addresses);
     return etcd;
   }
 
@@ -59,17 +60,22 @@ export class Etcd {
 }
 
 /** Starts three members, which are killed when `scratch` ends. `addresses` are their client addresses. */
-export async function startEtcdMembers(scratch: Scratch): Promise<{ members: ChildProcess[]; addresses: string[] }> {
+export async function startEtcdMembers(
+  scratch: Scratch,
+  route: Route = direct,
+): Promise<{ members: ChildProcess[]; addresses: string[] }> {
   const ports = await freePorts(6);
   const urls = [0, 1, 2].map((i) => ({
     peer: `http://127.0.0.1:${ports[2 * i]}`,
     client: `127.0.0.1:${ports[2 * i + 1]}`,
   }));
-  const initialCluster = urls.map(({ peer }, i) => `m${i}=${peer}`).join();
+  const advertised = await Promise.all(urls.map(async ({ peer }) => `http://${await route(new URL(peer).host)}`));
+  const initialCluster = advertised.map((url, i) => `m${i}=${url}`).join();
   const members = urls.map(({ peer, client }, i) => {
     const flags = [
       ...['--name', `m${i}`, '--data-dir', join(scratch.directory, `m${i}`), '--log-level', 'error'],
-      ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer, '--initial-cluster', initialCluster],
+      ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', advertised[i]!],
+      ...['--initial-cluster', initialCluster],
       ...['--listen-client-urls', `http://${client}`, '--advertise-client-urls', `http://${client}`],
     ];
     return spawn('etcd', flags, { stdio: 'ignore' });
