@@ -93,7 +93,7 @@ function queueMetrics(): Metric<JobsReading>[] {
     ),
     gauge(
       'quorate_jobs_failing',
-      '1 while attempts keep failing; otherwise absent.',
+      'Whether attempts keep failing. Absent if not.',
       ['queue'],
       (reading) => reading?.queues.flatMap(({ name, failing }): MetricRow[] => (failing ? [[name, 1]] : [])) ?? [],
     ),
