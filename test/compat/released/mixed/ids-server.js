@@ -7,7 +7,9 @@ import { MEMBER, serve } from './member.js';
 
 const { url, aheadMs = 0 } = settings;
 const clock = { ...systemClock, wall: () => Date.now() + aheadMs };
-const streams = await (url ? connectRedisStreams({ url }) : openStreams({ ...MEMBER, clock, timeoutMs }));
+// Snapshots are taken only on request: one that 0.4.0 takes by itself would drop the given ids from its log.
+const options = { ...MEMBER, snapshotEveryEntries: 0, clock, timeoutMs };
+const streams = await (url ? connectRedisStreams({ url }) : openStreams(options));
 const stream = streams.stream('sales', { versioned: true });
 const questions = {
   append: async (ids) => (await stream.append(Array.from(ids, (id) => ({ id, key: 'ann', data: 30 })))).added,
