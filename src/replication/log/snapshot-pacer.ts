@@ -4,9 +4,12 @@
  */
 import type { Clock } from '../../base/core/clock.js';
 
-/** After this much work on chunks, the snapshot pauses. So it takes at most about three times as long. */
+/** After this much work on chunks, the snapshot pauses. */
 const WORK_MS = 1;
-const PAUSE_MS = 2;
+
+/** A pause lasts this multiple of the work before it. It is capped, since a slow chunk probably waited for I/O. */
+const PAUSE_FACTOR = 2.5;
+const MAX_PAUSE_MS = 5;
 
 /** A node that has applied nothing for this long is idle, and its snapshot does not pause. */
 const IDLE_MS = 50;
@@ -31,7 +34,8 @@ export class SnapshotPacer {
     const now = this.#clock.now();
     this.#workMs += now - startedAt;
     if (this.#workMs < WORK_MS) return 0;
+    const pauseMs = Math.min(PAUSE_FACTOR * this.#workMs, MAX_PAUSE_MS);
     this.#workMs = 0;
-    return now < this.#busyUntil ? PAUSE_MS : 0;
+    return now < this.#busyUntil ? pauseMs : 0;
   }
 }

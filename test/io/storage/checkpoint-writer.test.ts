@@ -67,3 +67,11 @@ it('a large checkpoint is synced in steps before its end', async () => {
   await journal.checkpoint('g', chunks(), { keepFrom: 1, carry: [] });
   expect(syncs).toBe(2);
 });
+
+it.each([3, 5])('a checkpoint of %i MiB fails if only its first sync does', async (mebibytes) => {
+  const faults: Record<string, () => Promise<void>> = {};
+  const journal = await openForTest(await temporaryDirectory(), { fileLayer: faultyLayer(nodeFileLayer, faults) });
+  faults['sync'] = () => (delete faults['sync'], Promise.reject(systemError('EIO')));
+  const checkpoint = journal.checkpoint('g', source('x'.repeat(mebibytes * 2 ** 20)), { keepFrom: 1, carry: [] });
+  await expect(checkpoint).rejects.toMatchObject({ code: 'journal-failed' });
+});

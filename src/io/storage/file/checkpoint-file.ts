@@ -124,6 +124,11 @@ export class CheckpointDataWriter {
   #filled = 0;
   /** The bytes written to the file so far. */
   #written = 0;
+  /**
+   * The last step's sync, which runs while the next step is written. It must end before the write that precedes another
+   * sync, because a file skips a sync unless it was written since the previous one ended.
+   */
+  #syncing: Promise<void> | undefined;
 
   constructor(file: OpenFile) {
     this.#file = file;
@@ -147,16 +152,21 @@ export class CheckpointDataWriter {
     const rest = this.#filled % BLOCK_BYTES;
     if (rest > 0) this.#blocks.push(crc32(this.#batch.subarray(this.#filled - rest, this.#filled)));
     if (this.#filled > 0) await this.#flush();
+    await this.#syncing; // a later sync would not report its error again
     const complete = { ...footer, size: this.#written, blocks: this.#blocks };
     await this.#file.write(encodeFooter(complete, format), complete.size);
     return complete;
   }
 
   async #flush(): Promise<void> {
+    const endsStep = (this.#written + this.#filled) % SYNC_BYTES === 0;
+    if (endsStep) await this.#syncing;
     await this.#file.write(this.#batch.subarray(0, this.#filled), this.#written);
     this.#written += this.#filled;
     this.#filled = 0;
-    if (this.#written % SYNC_BYTES === 0) await this.#file.sync('checkpoint-file');
+    if (!endsStep) return;
+    this.#syncing = this.#file.sync('checkpoint-file');
+    this.#syncing.catch(() => undefined); // the error surfaces when it is awaited
   }
 }
 
