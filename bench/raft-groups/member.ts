@@ -22,7 +22,7 @@ interface Proposals {
 export type Question = Opening | Proposals;
 
 const VALUE = new Uint8Array(128);
-const nodes: RaftNode[] = [];
+const nodes: RaftNode<null>[] = [];
 
 async function open({ id, members, directory, groups }: Opening): Promise<number> {
   const transport = await openTcpTransport({ id, cluster: 'bench', listen: parseAddress('address', members[id]!) });
@@ -37,7 +37,7 @@ async function open({ id, members, directory, groups }: Opening): Promise<number
 }
 
 async function propose({ callers, entriesPerCaller }: Proposals): Promise<number> {
-  const caller = async (node: RaftNode, key: string): Promise<void> => {
+  const caller = async (node: RaftNode<null>, key: string): Promise<void> => {
     for (let entry = 0; entry < entriesPerCaller; entry++) await node.propose(put(key, VALUE));
   };
   const running = nodes

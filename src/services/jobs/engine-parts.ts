@@ -1,14 +1,29 @@
 /** Types and helpers shared by the built-in engines. */
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
-import type { CancelMode, JobEngine, UpsertedJob } from './engine.js';
+import type { CancelMode, JobEngine, JobPage, JobState, StoredJob, UpsertedJob } from './engine.js';
 
-type Methods = Required<Omit<JobEngine, 'name' | 'caps'>>;
+type Methods = Required<Omit<InternalEngine, 'name' | 'caps'>>;
 
 /** An engine with the methods that only built-in engines have. */
 export interface InternalEngine extends JobEngine {
   /** Adds jobs in the user's transaction, as `add` does, and applies their `ifWaiting` after the commit. */
   upsertIn?(query: DriverQuery, jobs: readonly UpsertedJob[], options?: CallOptions): Promise<readonly boolean[]>;
+  /**
+   * Like `list` for unfinished jobs, but in the order of an index, so that the cost does not grow with the queue.
+   * A job whose due time changes may move between pages. `delayed` jobs are the waiting jobs that are not due yet, the
+   * soonest of each priority first.
+   */
+  browse?(
+    queue: string,
+    page: { readonly state: 'waiting' | 'delayed' | 'running'; readonly after: string | null; readonly limit: number },
+    options?: CallOptions,
+  ): Promise<JobPage<StoredJob>>;
+  /** The fields of `counts` and `stalls` that explain a wait, at a constant cost. */
+  holds?(
+    queue: string,
+    options?: CallOptions,
+  ): Promise<{ readonly now: number; readonly isPaused: boolean; readonly isRateLimited: boolean }>;
 }
 
 /** The return type of an engine method. */

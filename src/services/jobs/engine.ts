@@ -356,18 +356,6 @@ export interface JobEngine {
     options?: CallOptions,
   ): Promise<JobPage<StoredJob>>;
   /**
-   * Like {@link list} for unfinished jobs, but in the order of an index, so that the cost does not grow with the queue.
-   * A job whose due time changes may move between pages. `delayed` jobs are the waiting jobs that are not due yet, the
-   * soonest of each priority first.
-   *
-   * @internal
-   */
-  browse?(
-    queue: string,
-    page: { readonly state: 'waiting' | 'delayed' | 'running'; readonly after: string | null; readonly limit: number },
-    options?: CallOptions,
-  ): Promise<JobPage<StoredJob>>;
-  /**
    * Lists up to `limit` of the unstarted jobs of a key, in the order in which they will start. `started` counts the
    * other unfinished jobs of the key, which run or wait for a retry. The cost must not grow with the backlog.
    */
@@ -385,11 +373,6 @@ export interface JobEngine {
   counts(queue: string, options?: CallOptions & { readonly keyConcurrency?: number | undefined }): Promise<JobCounts>;
   /** For `Queue.health`. Reports what holds up a queue. It may cost as much as `counts`. */
   stalls?(queue: string, options?: CallOptions): Promise<JobStalls>;
-  /** The fields of `counts` and `stalls` that explain a wait, at a constant cost. @internal */
-  holds?(
-    queue: string,
-    options?: CallOptions,
-  ): Promise<{ readonly now: number; readonly isPaused: boolean; readonly isRateLimited: boolean }>;
   /**
    * Returns the sorted names of the queues, up to the first 1,000. A queue may be left out only if it has no jobs and
    * no schedules, and is not paused.

@@ -1,6 +1,7 @@
 import { isQuorateError } from '../../base/core/errors.js';
 import { countInBatches } from '../engine-client/operate.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type NewJob, type StoredJob } from './engine.js';
+import type { InternalEngine } from './engine-parts.js';
 import { failuresOf, judgeFailures } from './failing.js';
 import type { JobsLink } from './link.js';
 import type { QueueRules } from './rules.js';
@@ -91,7 +92,7 @@ export async function healthOf(
 
 /** Samples the unfinished jobs for failures. Without the engine's time, only a job's own attempts count. */
 async function findFailing(
-  engine: JobEngine,
+  engine: InternalEngine,
   queue: string,
   {
     counts,
@@ -164,7 +165,7 @@ export async function waitReasonsOf(
 ): Promise<(WaitReason | null)[]> {
   const waiting = jobs.filter(({ state }) => state === 'waiting');
   if (waiting.length === 0) return jobs.map(() => null);
-  const holds = (await engine.holds?.(name, { signal })) ?? {
+  const holds = (await (engine as InternalEngine).holds?.(name, { signal })) ?? {
     ...(await engine.counts(name, { signal })),
     ...(await ifSupported(engine.stalls?.(name, { signal }))),
   };

@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import type { Jobs } from 'quorate/jobs';
+import type { InternalEngine } from '../../../src/services/jobs/engine-parts.js';
 
 const HOUR = 3_600_000;
 
@@ -17,7 +18,7 @@ export function browseCases(open: () => Jobs | Promise<Jobs>): void {
       ...[...'def'].map((id, index) => ({ id, input: 1, priority: index % 2 })),
     ]);
     const read = async (after: string | null): Promise<string[]> => {
-      const page = await jobs.engine.browse!(queue.name, { state, after, limit });
+      const page = await (jobs.engine as InternalEngine).browse!(queue.name, { state, after, limit });
       expect(page.jobs.length).toBeLessThanOrEqual(limit);
       return [...page.jobs.map(({ id }) => id), ...(page.next === null ? [] : await read(page.next))];
     };

@@ -42,6 +42,7 @@ import {
   type TransactionState,
   type TransactionStore,
 } from './store.js';
+import { recordOf } from './table-row.js';
 
 /** Options of {@link TransactionTable}. */
 export interface TransactionTableOptions {
@@ -480,22 +481,4 @@ function placeholders(items: readonly unknown[], first: number): string {
 function transitionCondition(state: TransactionState | undefined): string {
   if (state === undefined) return 'due > 0';
   return `state IN (${statesBefore[state].map((before) => `'${before}'`).join(', ')})`;
-}
-
-function recordOf(row: Row): TransactionRecord {
-  const now = Number(row['now_ms']);
-  const due = Number(row['due']);
-  return {
-    id: row['id'] as string,
-    name: row['name'] as string,
-    state: row['state'] as TransactionState,
-    token: Number(row['token']),
-    owner: row['owner'] as string | null,
-    input: row['input'] as string,
-    output: row['output'] as string | null,
-    attempts: Number(row['attempts']),
-    problem: row['problem'] as string | null,
-    ageMs: now - Number(row['began']),
-    dueInMs: due > 0 ? due - now : null,
-  };
 }

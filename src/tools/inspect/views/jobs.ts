@@ -3,6 +3,7 @@ import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { countInBatches } from '../../../services/engine-client/operate.js';
 import { checkLabel } from '../../../services/engine-client/strings.js';
 import { MAX_BATCH, type JobPage } from '../../../services/jobs/engine.js';
+import type { InternalEngine } from '../../../services/jobs/engine-parts.js';
 import { ifSupported } from '../../../services/jobs/health.js';
 import type { Jobs } from '../../../services/jobs/jobs.js';
 import {
@@ -39,13 +40,12 @@ export function jobViews(jobs: Jobs): Views {
 async function listJobs(jobs: Jobs, { query, signal }: ViewRequest): Promise<JobPage<JobRow>> {
   const state = parameter(query, 'state', [...LISTED_STATES, 'delayed']);
   const { name } = await requireQueue(jobs, parameter(query, 'queue'), { signal });
+  const engine: InternalEngine = jobs.engine;
   const range = { after: query.get('after'), limit: PAGE_SIZE };
   const isFinished = state === 'done' || state === 'dead';
-  const indexed = isFinished
-    ? undefined
-    : await ifSupported(jobs.engine.browse?.(name, { ...range, state }, { signal }));
+  const indexed = isFinished ? undefined : await ifSupported(engine.browse?.(name, { ...range, state }, { signal }));
   const page =
-    indexed ?? (await jobs.engine.list(name, { ...range, state: state === 'delayed' ? 'waiting' : state }, { signal }));
+    indexed ?? (await engine.list(name, { ...range, state: state === 'delayed' ? 'waiting' : state }, { signal }));
   const rows = (await explainJobs(jobs.queue(name), page.jobs.map(infoOf), { signal })).map(rowOf);
   return { jobs: state === 'delayed' && !indexed ? rows.filter(({ isDelayed }) => isDelayed) : rows, next: page.next };
 }

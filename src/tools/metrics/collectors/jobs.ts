@@ -41,9 +41,10 @@ export function jobMetrics(jobs: Pick<Jobs, 'engine'>, options: CountingOptions 
   return collector<JobsReading>(read, queueMetrics());
 }
 
+const perQueue = (read: (queue: QueueCounts) => number | boolean) => (reading: JobsReading) =>
+  reading?.queues.map((queue): MetricRow => [queue.name, read(queue)]) ?? [];
+
 function queueMetrics(): Metric<JobsReading>[] {
-  const perQueue = (read: (queue: QueueCounts) => number | boolean) => (reading: JobsReading) =>
-    reading?.queues.map((queue): MetricRow => [queue.name, read(queue)]) ?? [];
   return [
     ...countingMetrics('jobs'),
     gauge(

@@ -75,8 +75,8 @@ describe.runIf(isInstalled('postgres'))("the job engine's prepared statements", 
     const { jobs: first } = await jobs.queue('q').list('waiting', { limit: 1 });
     await jobs.queue('q').whyWaiting(first); // the first plan also reads the catalog
     await ask('SELECT pg_stat_statements_reset()');
-    const { next } = await jobs.engine.browse!('q', { state: 'waiting', after: null, limit: 5 });
-    await jobs.engine.browse!('q', { state: 'waiting', after: next, limit: 5 });
+    const { next } = await (jobs.engine as SqlEngine).browse('q', { state: 'waiting', after: null, limit: 5 });
+    await (jobs.engine as SqlEngine).browse('q', { state: 'waiting', after: next, limit: 5 });
     expect(await jobs.queue('q').whyWaiting(first)).toEqual(['worker']);
     const [cost] = await ask(
       `SELECT sum(shared_blks_hit + shared_blks_read)::int AS blocks FROM pg_stat_statements WHERE query ~ '${prefix}_jobs'`,

@@ -1,0 +1,21 @@
+import type { Row } from '../../../io/sql/query.js';
+import type { TransactionRecord, TransactionState } from './store.js';
+
+/** Converts a row of a `TransactionTable`, which was selected with the database's time as `now_ms`. */
+export function recordOf(row: Row): TransactionRecord {
+  const now = Number(row['now_ms']);
+  const due = Number(row['due']);
+  return {
+    id: row['id'] as string,
+    name: row['name'] as string,
+    state: row['state'] as TransactionState,
+    token: Number(row['token']),
+    owner: row['owner'] as string | null,
+    input: row['input'] as string,
+    output: row['output'] as string | null,
+    attempts: Number(row['attempts']),
+    problem: row['problem'] as string | null,
+    ageMs: now - Number(row['began']),
+    dueInMs: due > 0 ? due - now : null,
+  };
+}
