@@ -18,7 +18,7 @@ import { failureOf, type NamedPart } from './parts.js';
 import type { PartCommand } from './part.js';
 import type { PeerAnswer, PeerRequest, Peers } from './peers.js';
 import { toJson, type Json } from './to-json.js';
-import { ViewReader } from './views/view.js';
+import { ViewReader, type ViewRequest } from './views/view.js';
 
 /** The dependencies of the {@link Api}. */
 export interface ApiDependencies {
@@ -33,7 +33,7 @@ export interface ApiDependencies {
 
 /** A request over HTTP, or from another member. Members do not forward the query. */
 interface ApiRequest extends PeerRequest {
-  readonly query?: URLSearchParams;
+  readonly query?: ViewRequest['query'];
 }
 
 interface JsonResponse {

@@ -62,8 +62,8 @@ export const hashingMutants: readonly Mutant[] = [
     name: 'a virtual node collision is won by the node that was added first',
     suite: 'test/base/hashing/ring-changes.system.test.ts',
     file: 'base/hashing/points.ts',
-    find: 'hash < otherHash || (hash === otherHash && node < otherNode)',
-    replace: 'hash <= otherHash',
+    find: 'hash > otherHash || (hash === otherHash && node >= otherNode)',
+    replace: 'hash > otherHash',
   },
   {
     name: 'oversized weights create virtual nodes until memory runs out',

@@ -18,7 +18,7 @@ const READ_TIMEOUT_MS = 4500;
 
 /** A request for a view. */
 export interface ViewRequest {
-  readonly query: URLSearchParams;
+  readonly query: { get(name: string): string | null };
   readonly signal: AbortSignal;
   /** Whether the reader sent a token. Other readers see the inputs of dead work only, and no results. */
   readonly hasToken: boolean;
@@ -62,7 +62,7 @@ export class ViewReader {
 
 /** Returns a required query parameter. @throws InvalidOptionError */
 export function parameter<Value extends string = string>(
-  query: URLSearchParams,
+  query: ViewRequest['query'],
   name: string,
   choices?: readonly Value[],
 ): Value {
