@@ -158,7 +158,7 @@ export default {
       },
       storeGroups: {
         waits: Object.fromEntries(
-          'join list get setPaused seek remove'.split(' ').map((name) => [name, 'it makes calls of the store']),
+          'join list get setPaused seek request remove'.split(' ').map((name) => [name, 'it makes calls of the store']),
         ),
       },
     },
