@@ -344,4 +344,15 @@ export const ACCEPTED: readonly Accepted[] = [
       },
     ],
   },
+  {
+    reason: 'internal or wording',
+    change: "The release's guide lacks the new metrics `quorate_jobs_failing` and `quorate_stream_group_stuck`.",
+    tests: [
+      {
+        file: 'tools/metrics/guide.test.ts',
+        name: "the guide has an up-to-date row for every metric under its collector's heading",
+        failsWith: 'jobMetrics',
+      },
+    ],
+  },
 ];
