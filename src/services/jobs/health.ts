@@ -165,7 +165,7 @@ export async function waitReasonsOf(
 ): Promise<(WaitReason | null)[]> {
   const waiting = jobs.filter(({ state }) => state === 'waiting');
   if (waiting.length === 0) return jobs.map(() => null);
-  const holds = (await (engine as InternalEngine).holds?.(name, { signal })) ?? {
+  const holds = (await engine.holds?.(name, { signal })) ?? {
     ...(await engine.counts(name, { signal })),
     ...(await ifSupported(engine.stalls?.(name, { signal }))),
   };
