@@ -39,7 +39,7 @@ export function buttonFactory(name, commands) {
 /**
  * @param {readonly string[]} names
  * @param {readonly (readonly Child[])[]} rows
- * @param {readonly string[]} [notes] - for each row, a text to show below it across all columns
+ * @param {readonly string[]} [notes] - one note per row, shown below that row
  */
 export function renderTable(names, rows, notes = []) {
   const head = names.map((name) => element('th', { scope: 'col' }, name));
