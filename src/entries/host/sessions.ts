@@ -7,8 +7,10 @@
 export { resultOf, SessionExpiredError } from '../../replication/sessions/answer.js';
 export type { SessionAnswer, SessionRefusal } from '../../replication/sessions/answer.js';
 export { isWorthRepeating, type Proposer, type RepeatOptions } from '../../replication/sessions/retrying-call.js';
-export { inBatches, LeaderRoute, serveClients } from '../../replication/sessions/leader-route.js';
-export type { AskOptions, InBatchesOptions, LeaderRouteOptions } from '../../replication/sessions/leader-route.js';
+export { inBatches } from '../../replication/sessions/compat.js';
+export type { InBatchesOptions } from '../../replication/sessions/compat.js';
+export { LeaderRoute, serveClients } from '../../replication/sessions/leader-route.js';
+export type { AskOptions, LeaderRouteOptions } from '../../replication/sessions/leader-route.js';
 export type { SessionLimits } from '../../replication/sessions/limits.js';
 export { openSession, type Session, type SessionStatus } from '../../replication/sessions/session.js';
 export { plainCommand, sessionLimits, sessionRules } from '../../replication/sessions/session-command.js';

@@ -42,6 +42,8 @@ const MAX_LOCAL_HINT_TRIES = 3;
 /** The maximum number of waiting leader polls: a quarter of the default limit on concurrent requests. */
 const MAX_LEADER_POLLS = 1024;
 
+type RequestKind = 'command' | 'query';
+
 /** Options of a request to the leader. */
 export interface AskOptions extends RequestOptions {
   /**
@@ -122,17 +124,6 @@ export function noBatchesError(): QuorateError {
   return new QuorateError('no-batches', 'this member takes one command in each request');
 }
 
-/** Options of {@link inBatches}. @deprecated these options have no effect */
-export interface InBatchesOptions {
-  /** Has no effect. */
-  readonly clock?: Clock;
-}
-
-/** Returns the given route unchanged. @deprecated open the session on the route itself */
-export function inBatches<Result>(route: LeaderRoute<Result>, _options: InBatchesOptions = {}): Proposer<Result> {
-  return route;
-}
-
 /**
  * Sends commands to the leader, and follows leader and membership changes. Open a session on it in a process that is
  * not a member. Each call makes one attempt, plus one more if a member names another leader; retries are left to the
@@ -166,8 +157,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   #sentToOthers = 0;
   /** How often the route has tried the local member's leader since a leader was last confirmed. */
   #localHintTries = 0;
-  /** For each member, a controller that aborts its idempotent requests when another member turns out to lead. */
-  readonly #requestControllers = new Map<NodeId, AbortController>();
+  /** For each member, the controllers that abort its idempotent requests when another member turns out to lead. */
+  readonly #requestControllers = new Map<NodeId, Record<RequestKind, AbortController>>();
   readonly #addresses: RouteAddresses;
   /**
    * Polls the members for a new leader. `null` if a member in this process reports the leader instead, or with a custom
@@ -356,7 +347,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
       const answer = self(body, options.signal, options.timeoutMs);
       // Stop waiting when the leader changes: a deposed leader learns the outcome of its proposals only from a later
       // entry.
-      return isBytes(body) ? unlessAborted(answer, this.#signalFor(id)) : answer;
+      return isBytes(body) ? unlessAborted(answer, this.#signalFor(id, 'command')) : answer;
     }
     this.#sentToOthers++;
     if (this.#isHandshakeDone) return this.#send(id, body, options, idempotent, call);
@@ -372,7 +363,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     const send = (settings: RequestOptions): Promise<unknown> =>
       (call && this.#memberRequests?.send(id, body, settings, call)) ?? requests.request(id, body, settings);
     if (!idempotent) return send(options);
-    const signals = [options.signal, this.#signalFor(id)];
+    const signals = [options.signal, this.#signalFor(id, isBytes(body) ? 'command' : 'query')];
     return withAnySignal(signals, (signal) => send({ ...options, signal }));
   }
 
@@ -429,9 +420,10 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     for (const route of this.#siblings) if (route.#leader !== this.#leader) route.follow(this.#leader);
   }
 
-  #signalFor(id: NodeId): AbortSignal {
-    if (!this.#requestControllers.has(id)) this.#requestControllers.set(id, new AbortController());
-    return this.#requestControllers.get(id)!.signal;
+  #signalFor(id: NodeId, kind: RequestKind = 'query'): AbortSignal {
+    if (!this.#requestControllers.has(id))
+      this.#requestControllers.set(id, { command: new AbortController(), query: new AbortController() });
+    return this.#requestControllers.get(id)![kind].signal;
   }
 
   #markLeaderKnown(): void {
@@ -444,9 +436,13 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
 
   /** Aborts the pending idempotent requests to a member. */
   #abortRequests(id: NodeId, reason: QuorateError): void {
-    const controller = this.#requestControllers.get(id);
+    const controllers = this.#requestControllers.get(id);
     this.#requestControllers.delete(id);
-    controller?.abort(reason);
+    controllers?.query.abort(reason);
+    const abort = (): void => controllers?.command.abort(reason);
+    const graceMs = this.#search?.graceMs ?? 0;
+    if (graceMs > 0) clockOf(this.#options.requests).after(graceMs, abort);
+    else abort();
   }
 
   /**

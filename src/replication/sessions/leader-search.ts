@@ -50,6 +50,9 @@ const LATE_MS = 40;
  */
 const AFTER_FAILURE_MS = 2000;
 
+/** How long after its last response a member is expected to answer its other requests too, in milliseconds. */
+const RESPONSIVE_MS = 200;
+
 /** The interval between pings to a member that has late requests, in milliseconds. */
 const PING_MS = 1500;
 /** How long to wait for the reply to a ping, in milliseconds. */
@@ -84,6 +87,8 @@ export class LeaderSearch {
   #cancelCheck: Cancel | null = null;
   /** When a request last failed. Reset by the next successful request. */
   #failedAt = -Infinity;
+  /** When a request last succeeded. Reset by the next failure. */
+  #answeredAt = -Infinity;
   /** The leader that the search found last. */
   #lastLeader: NodeId | null = null;
   /**
@@ -122,12 +127,22 @@ export class LeaderSearch {
     else this.#lateCount--;
     if (outcome === 'answered') {
       this.#failedAt = -Infinity;
+      this.#answeredAt = this.#clock.now();
       this.#repeatCount = 0;
       this.#hasResponse = true;
     } else if (outcome === 'missed') {
       this.#failedAt = this.#clock.now();
+      this.#answeredAt = -Infinity;
       this.#scheduleCheck();
     }
+  }
+
+  /**
+   * How long to wait before abandoning the commands sent to a former target. An abandoned command has an unknown outcome,
+   * whereas a responsive follower is about to reject it.
+   */
+  get graceMs(): number {
+    return this.#answeredAt + RESPONSIVE_MS - this.#clock.now();
   }
 
   #scheduleCheck(): void {

@@ -71,6 +71,30 @@ describe('LeaderRoute', () => {
     expect(await settled(clock, waiting)).toMatchObject({ code: 'not-leader', outcome: 'unknown' });
   });
 
+  it.each([
+    ['redirects a command that a responsive follower refuses', true, 'b'],
+    ['abandons a command at a follower that has just fallen silent', false, 'unknown'],
+  ])('%s, if the leader is found meanwhile', async (_, isResponsive, expected) => {
+    const clock = new VirtualClock();
+    const network = new MemoryNetwork({ clock });
+    const open = (transport: Transport) => openRequests(transport.channel('clients'), { clock });
+    open(network.transport('a')).serve((body) => {
+      if (typeof body === 'string') return {};
+      route.follow('b');
+      return isResponsive ? Promise.reject(new NotLeaderError('b')) : new Promise(() => {});
+    });
+    open(network.transport('b')).serve((body) => (body === 'members' ? {} : 'b'));
+    const transport = network.transport('client');
+    const route = new LeaderRoute({ transport, requests: open(transport), members: ['a', 'b'] });
+    const onResult = vi.fn();
+    void route
+      .ask('query')
+      .then(() => route.propose(new Uint8Array(1)))
+      .then(onResult, ({ outcome }: { outcome: string }) => onResult(outcome));
+    await clock.run(400);
+    expect(onResult).toHaveBeenCalledWith(expected);
+  });
+
   it('deduplicates added members', () => {
     const { route } = start(() => 'a', { a: null });
     route.addMembers(['b', 'a', 'b']);

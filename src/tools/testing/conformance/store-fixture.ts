@@ -1,8 +1,12 @@
 /** The fixture that the conformance cases for coordination stores share. */
 import type { Clock } from '../../../base/core/clock.js';
+import { systemClock } from '../../../base/core/system.js';
 import type { Entry } from '../../../services/coordination/entry.js';
 import type { CoordinationStore, WatchEvent } from '../../../services/coordination/store.js';
 import { assert, type ConformanceCase } from './case.js';
+
+/** The longest timer that fires on a stopped clock, in milliseconds. */
+const MAX_BACKOFF_MS = 50;
 
 /** How {@link storeCases} makes stores. */
 export interface StoreSetup {
@@ -34,8 +38,15 @@ export interface StorePlace {
   remove?(): void | Promise<void>;
 }
 
-/** A stopped clock. Sessions that use it are never renewed. */
-const stoppedClock: Clock = { now: () => 0, wall: () => 0, after: () => () => {} };
+/**
+ * Returns a stopped clock, on which sessions are never renewed. Timers far shorter than a renewal interval still fire,
+ * because an engine may back off within a call, as after a transaction conflict.
+ */
+function stoppedClock(ttlMs: number): Clock {
+  const after: Clock['after'] = (ms, run) =>
+    ms <= Math.min(MAX_BACKOFF_MS, ttlMs / 10) ? systemClock.after(ms, run) : () => {};
+  return { now: () => 0, wall: () => 0, after };
+}
 
 /** The stores of one case. */
 export class StoreFixture {
@@ -64,7 +75,7 @@ export class StoreFixture {
 
   /** Connects a client whose sessions are never renewed. */
   openNonRenewing(): Promise<CoordinationStore> {
-    return this.open(stoppedClock);
+    return this.open(stoppedClock(this.ttlMs));
   }
 
   /** Starts watching a prefix, and resolves after the initial listing. */

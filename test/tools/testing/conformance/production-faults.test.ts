@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createStore, type EngineSession, type StoreEngine } from '../../../../src/entries/coordination.js';
-import { systemClock } from '../../../../src/entries/core.js';
+import { systemClock, type Clock } from '../../../../src/entries/core.js';
 import { productionCases, type DisruptedPlace } from '../../../../src/entries/testing.js';
 import { MemoryEngine } from '../../../../src/services/coordination/memory-engine.js';
 import { clientOf } from '../../../services/coordination/owners.js';
@@ -28,6 +28,19 @@ describe('productionCases', () => {
 
   it('returns only the cases for the configured conditions', () => {
     expect(productionCases({ leavingAgent: endingSessions }).map((one) => one.name)).toEqual([name]);
+  });
+
+  it('passes an engine that backs off on its clock, as after a transaction conflict', async () => {
+    const engine = new MemoryEngine(systemClock);
+    function open(clock: Clock = systemClock) {
+      async function openSession(ttlMs: number) {
+        await new Promise<void>((resolve) => clock.after(2, resolve));
+        return engine.openSession(ttlMs);
+      }
+      return createStore({ ...clientOf(engine, clock), openSession }, quiet);
+    }
+    const [one] = productionCases({ operatorSettings: () => ({ open, remove: () => engine.close() }), ttlMs: 2000 });
+    await expect(one!.run()).resolves.toBeUndefined();
   });
 
   it('detects a lock that has two owners', async () => {

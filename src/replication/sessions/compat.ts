@@ -1,0 +1,15 @@
+/** Deprecated exports of `quorate/host/sessions`. */
+import type { Clock } from '../../base/core/clock.js';
+import type { LeaderRoute } from './leader-route.js';
+import type { Proposer } from './retrying-call.js';
+
+/** Options of {@link inBatches}. @deprecated these options have no effect */
+export interface InBatchesOptions {
+  /** Has no effect. */
+  readonly clock?: Clock;
+}
+
+/** Returns the given route unchanged. @deprecated open the session on the route itself */
+export function inBatches<Result>(route: LeaderRoute<Result>, _options: InBatchesOptions = {}): Proposer<Result> {
+  return route;
+}
