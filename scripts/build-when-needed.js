@@ -1,6 +1,7 @@
 /**
- * Builds the package unless it is up to date, and exits with the build's status. As npm's `prepare` script, it makes a
- * git dependency usable, and does nothing if the build tools are not installed.
+ * Builds the package unless it is up to date, and exits with the build's status. As npm's `postprepare` script, it makes
+ * a git dependency usable, and does nothing if the build tools are not installed. A `prepare` script would run at the
+ * same time, but makes npm warn everyone who installs the tarball.
  *
  * The type declarations take ten times as long as the code. `--code` skips them, and so does `npm ci` in this checkout.
  * They are built on packing and by `npm run build`.
@@ -24,7 +25,8 @@ const scripts = [
 /** A lock file with the pid of the building process. Other processes wait, then find the package built. */
 const lock = join(tmpdir(), `quorate-build-${root.replaceAll(/\W+/g, '-')}`);
 const { npm_lifecycle_event: event, npm_command: command, npm_config_local_prefix: project } = process.env;
-const isCleanInstall = event === 'prepare' && command === 'ci' && project === resolve(root);
+const isInstalling = event?.endsWith('prepare') === true;
+const isCleanInstall = isInstalling && command === 'ci' && project === resolve(root);
 const isCodeEnough = isCleanInstall || process.argv.includes('--code');
 
 /** @param {string} path @returns {number} the modification time; 0 if the file does not exist */
@@ -77,5 +79,5 @@ function build() {
   }
 }
 
-const cannotBuild = event === 'prepare' && !existsSync(`${root}/node_modules/tsup`);
+const cannotBuild = isInstalling && !existsSync(`${root}/node_modules/tsup`);
 if (!cannotBuild && !isBuilt()) process.exitCode = build();

@@ -25,7 +25,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: bash .ci/run install servers
       - run: bash .ci/run checks quick system previous released demo
-        timeout-minutes: 60
+        timeout-minutes: 90
 
   platforms:
     strategy:

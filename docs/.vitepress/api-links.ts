@@ -6,7 +6,8 @@ interface Page {
 }
 
 /** Links a guide to the API reference: to its modules below the title, and to each of their names where the text has it as code. */
-export function linkToApi(markdown: MarkdownRenderer, index: readonly ApiItem[]): void {
+export function linkToApi(markdown: MarkdownRenderer, index: readonly ApiItem[], base: string): void {
+  const hrefOf = (item: ApiItem): string => base + linkOf(item).slice(1); // VitePress leaves raw HTML as it is
   markdown.core.ruler.push('api-links', ({ tokens, Token, env }) => {
     const { api = [] } = (env as Page).frontmatter ?? {};
     const modules = api.flatMap((name) => modulesOf(index).filter(({ title }) => title === name));
@@ -23,11 +24,11 @@ export function linkToApi(markdown: MarkdownRenderer, index: readonly ApiItem[])
         const isName = child.type === 'code_inline' && !isInLink && /[A-Z]/.test(child.content);
         const name = isName ? names.find(({ title }) => title === child.content.replace(/\(\)$/, '')) : undefined;
         if (name === undefined) return [child];
-        return [html('html_inline', `<a class="name" href="${linkOf(name)}">`), child, html('html_inline', '</a>')];
+        return [html('html_inline', `<a class="name" href="${hrefOf(name)}">`), child, html('html_inline', '</a>')];
       });
     }
 
-    const links = modules.map((module) => `<a href="${linkOf(module)}">${importPathOf(module)}</a>`).join(' ');
+    const links = modules.map((module) => `<a href="${hrefOf(module)}">${importPathOf(module)}</a>`).join(' ');
     const title = tokens.findIndex(({ type }) => type === 'heading_close');
     tokens.splice(title + 1, 0, html('html_block', `<div class="related"><p>API ${links}</p></div>`));
   });

@@ -13,6 +13,8 @@ import { readApiIndex } from './api-index.js';
 import { linkToApi } from './api-links.js';
 import { sidebars } from './sidebars.js';
 
+/** The path under which the site is served, with a slash at both ends. */
+const base = process.env['SITE_BASE'] ?? '/';
 const index = readApiIndex();
 const fromFolder = readFileSync('docs/.vitepress/from-folder.js', 'utf8');
 const keywords = parseKeywords(readFileSync('docs/.vitepress/keywords.yaml', 'utf8'));
@@ -38,17 +40,18 @@ export default defineConfig({
   title: 'quorate',
   description: 'Distributed-systems primitives for TypeScript',
   lang: 'en',
+  base,
   srcDir: '.vitepress/pages',
   outDir: 'site',
   metaChunk: true,
-  head: [['link', { rel: 'icon', href: '/logo.svg' }]],
+  head: [['link', { rel: 'icon', href: `${base}logo.svg` }]],
   transformHead: ({ page }) => [
     ['script', { 'data-root': `.${'/..'.repeat(page.split('/').length - 1)}` }, fromFolder],
   ],
   markdown: {
     anchor: { slugify },
     attrs: { disable: true },
-    config: (markdown) => linkToApi(markdown, index),
+    config: (markdown) => linkToApi(markdown, index, base),
   },
   vite: { build: { chunkSizeWarningLimit: 8000 } }, // the index of the search, which is loaded when it is used
   themeConfig: {

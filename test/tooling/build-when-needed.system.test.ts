@@ -87,6 +87,7 @@ describe('build-when-needed', () => {
 
   it.each([
     ['npm ci', { npm_command: 'ci' }, 'ran-for-code'],
+    ['npm ci, after `prepare`', { npm_command: 'ci', npm_lifecycle_event: 'postprepare' }, 'ran-for-code'],
     ['npm ci in a dependent project', { npm_command: 'ci', npm_config_local_prefix: tmpdir() }, 'ran'],
     ['npm pack', { npm_command: 'pack' }, 'ran'],
   ])('skips type declarations only for npm ci in this repository: %s', (_, variables, trace) => {

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { entries } from '../../scripts/entries.js';
+import { describeStability, knownLimits } from '../../scripts/stability.js';
 
 const rows = [...readFileSync('docs/guide/stability.md', 'utf8').matchAll(/^\| `(.+)` +\| (.*?) *\|$/gm)];
 
@@ -10,4 +11,16 @@ it('the stability table lists each import path in `exports` once, in alphabetica
 
 it('the stability table labels each import path as stable or beta', () => {
   expect(rows.filter(([, , label]) => label !== 'stable' && label !== 'beta')).toEqual([]);
+});
+
+it('each known limit names import paths that exist', () => {
+  const section = readFileSync('docs/guide/stability.md', 'utf8').split('## Known limits')[1]!;
+  expect(knownLimits).toHaveLength(section.match(/^- /gm)!.length);
+  expect(entries.map(({ name }) => name)).toEqual(expect.arrayContaining(knownLimits.flatMap(({ paths }) => paths)));
+});
+
+it("an API page gets its path's label and only its own limits", () => {
+  for (const [, path, label] of rows) expect(describeStability(path!).toLowerCase()).toContain(`**${label}.**`);
+  expect(describeStability('quorate/quorum')).toContain('sloppyQuorum');
+  expect(describeStability('quorate/quorum/analysis')).not.toContain('sloppyQuorum');
 });
