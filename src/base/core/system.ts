@@ -136,6 +136,20 @@ export function createAsyncStorage<Value>(): AsyncStorage<Value> | undefined {
   return storage;
 }
 
+/** The subset of `AsyncResource` that this library uses. */
+interface AsyncContext {
+  runInAsyncScope(work: () => void): void;
+}
+
+let AsyncResource: (new (type: string) => AsyncContext) | undefined;
+
+/** Captures the current values of all `AsyncLocalStorage` instances; `undefined` if the platform cannot. */
+export function captureAsyncContext(): AsyncContext | undefined {
+  const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
+  AsyncResource ??= process?.getBuiltinModule?.('node:async_hooks')?.AsyncResource;
+  return AsyncResource && new AsyncResource('quorate');
+}
+
 /** In a worker thread of Node.js, the pid and start time of its process; otherwise `undefined`. */
 export function processOfWorkerThread():
   | { readonly pid: number | undefined; readonly startTimeUs: number }

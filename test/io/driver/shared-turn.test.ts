@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect, it } from 'vitest';
 import { systemClock } from '../../../src/entries/core.js';
 import { scheduleTurn } from '../../../src/io/driver/shared-turn.js';
@@ -13,4 +14,12 @@ it('runs all due turns before their microtasks, and a turn that they schedule af
     scheduleTurn(systemClock, () => order.push('second'));
   });
   expect(order).toEqual(['first', 'second', 'write', 'later']);
+});
+
+it('runs each turn in the async context that scheduled it', async () => {
+  const tenant = new AsyncLocalStorage<string>();
+  const readInTurn = () => new Promise((resolve) => scheduleTurn(systemClock, () => resolve(tenant.getStore())));
+  const seen = await Promise.all([tenant.run('a', readInTurn), tenant.run('b', readInTurn), readInTurn()]);
+  tenant.disable();
+  expect(seen).toEqual(['a', 'b', undefined]);
 });
