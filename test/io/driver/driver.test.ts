@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { NOTHING, type Clock, type Effects, type Input, type Machine } from '../../../src/entries/core.js';
+import { NOTHING, systemClock, type Clock, type Effects, type Input, type Machine } from '../../../src/entries/core.js';
 import { Driver } from '../../../src/entries/host.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { CountingClock } from './counting-clock.js';
@@ -631,4 +631,15 @@ it('`Driver` processes an input that arrives during a step that produces no effe
   harness.driver.start();
   await harness.settle();
   expect(harness.left).toEqual(['late']);
+});
+
+it('drivers on the system clock all send before a transport flushes in a microtask', async () => {
+  const harnesses = [new Harness(systemClock), new Harness(systemClock)];
+  await new Promise<unknown>((resolve) => {
+    for (const harness of harnesses) {
+      harness.onSend = resolve;
+      harness.driver.input({ type: 'command', command: { messages: [{ to: 'b', message: 'ping', after: 0 }] } });
+    }
+  });
+  expect(harnesses.map(({ left }) => left)).toEqual([['ping to b'], ['ping to b']]);
 });

@@ -23,3 +23,12 @@ it('runs each turn in the async context that scheduled it', async () => {
   tenant.disable();
   expect(seen).toEqual(['a', 'b', undefined]);
 });
+
+it('keeps the turns on a custom clock separate', () => {
+  const callbacks: (() => void)[] = [];
+  const clock = { ...systemClock, soon: (callback: () => void) => void callbacks.push(callback) };
+  const order: string[] = [];
+  for (const name of ['first', 'second']) scheduleTurn(clock, () => order.push(name));
+  for (const callback of callbacks.reverse()) callback();
+  expect(order).toEqual(['second', 'first']);
+});

@@ -1,5 +1,8 @@
 import { readdir } from 'node:fs/promises';
-import { expect, it } from 'vitest';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { CheckpointDataWriter } from '../../../src/io/storage/file/checkpoint-file.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { faultyLayer, systemError } from './faulty-layer.js';
 import { entry, replayed, source } from './records.js';
@@ -74,4 +77,20 @@ it.each([3, 5])('a checkpoint of %i MiB fails if only its first sync does', asyn
   faults['sync'] = () => (delete faults['sync'], Promise.reject(systemError('EIO')));
   const checkpoint = journal.checkpoint('g', source('x'.repeat(mebibytes * 2 ** 20)), { keepFrom: 1, carry: [] });
   await expect(checkpoint).rejects.toMatchObject({ code: 'journal-failed' });
+});
+
+it('writes the footer only after the sync of a step has ended, so that the final sync is not skipped', async () => {
+  const file = await nodeFileLayer.open(join(await temporaryDirectory(), 'checkpoint'), 'create');
+  onTestFinished(() => file.close());
+  const synced = deferred<void>();
+  vi.spyOn(file, 'sync').mockReturnValue(synced.promise);
+  const writer = new CheckpointDataWriter(file);
+  await writer.write(new Uint8Array(2 * 2 ** 20));
+  const write = vi.spyOn(file, 'write');
+  const finished = writer.finish({ group: 'g', sequence: 1, boundary: 0, first: 1, last: 0, next: null, carry: [] }, 1);
+  await file.size();
+  expect(write).not.toHaveBeenCalled();
+  synced.resolve();
+  await finished;
+  expect(write).toHaveBeenCalledOnce();
 });

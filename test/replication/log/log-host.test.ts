@@ -24,6 +24,16 @@ describe.each<[string, (options: Options) => Promise<Node>]>([
     expect(node.status()).toMatchObject({ problems: [], metrics: { leaderChanges: 1 } });
   });
 
+  it('takes a snapshot of a long log earlier if its id sorts later', async () => {
+    const cluster = await startLogCluster<Node, Options>(open, { ids: ['a', 'b'], snapshotEveryEntries: 12_000 });
+    const snapshots = ['a', 'b'].map((id) => vi.spyOn(cluster.get(id).notebook, 'snapshot'));
+    const { node } = await cluster.leader();
+    for (let batch = 0; batch < 11; batch++)
+      await cluster.settled(Promise.all(Array.from({ length: 1000 }, () => node.propose(line('x')))));
+    await cluster.run(50);
+    expect(snapshots.map(({ mock }) => mock.calls.length)).toEqual([0, 1]);
+  });
+
   it('lists its problems when `ready()` times out', async () => {
     const { cluster, node } = await start(withAbsentMember);
     expect(await cluster.failure(node.ready({ timeoutMs: 15 }))).toMatchObject({

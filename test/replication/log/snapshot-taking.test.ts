@@ -120,6 +120,19 @@ describe('taking snapshots', () => {
     expect(after.mock.calls.some(([ms]) => ms < 10)).toBe(pauses);
   });
 
+  it('lowers a large `snapshotEveryBytes` by the member rank', () => {
+    const host = new Host(undefined, {
+      snapshotEveryEntries: 0,
+      snapshotEveryBytes: 64 * 2 ** 20,
+      memberRank: () => 0.5,
+    });
+    while (host.asked.length === 0) {
+      host.applied++;
+      host.taking.applied(2 ** 20);
+    }
+    expect(host.asked).toEqual([56]);
+  });
+
   it('counts `snapshotEveryEntries` from the snapshot restored at startup', async () => {
     const host = new Host();
     host.applied = host.known = 95;

@@ -1,8 +1,10 @@
 import pg from 'pg';
 import postgres from 'postgres';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { postgresDatabase } from '../../../../src/entries/sql.js';
 import { connectPostgresStreams, sqlStreams } from '../../../../src/entries/stream/sql.js';
+import type { RecordPage } from '../../../../src/services/stream/engine.js';
+import { SqlStreamEngine } from '../../../../src/services/stream/sql/sql-engine.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.js';
 import { begin, dataOf, intercepted, newName, streamOn } from './fixtures.js';
@@ -34,6 +36,28 @@ describe.runIf(isInstalled('postgres'))('streams on PostgreSQL', () => {
     await stream.group('g').untilCaughtUp();
     await consumer.close();
     expect(await dataOf(stream)).toEqual(['a', 'b']);
+  });
+
+  it.each(['pg', 'postgres'])('prepares one statement for all pages after a full page, with %s', async (driver) => {
+    const database = open(driver, 1);
+    const stream = await streamOn(database);
+    const listPrepared = () =>
+      database.transaction((query) =>
+        query("SELECT name FROM pg_prepared_statements WHERE statement LIKE '%turns AS%'", []),
+      );
+    const data = Array.from({ length: 3100 }, (_, index) => String(index));
+    const append = (values: string[]) => Promise.all(values.map((value) => stream.append({ data: value })));
+    await append(data.slice(0, 3));
+    for (let round = 0; round < 2; round++) await dataOf(stream);
+    expect(await listPrepared()).toHaveLength(0);
+    await append(data.slice(3));
+    const read = vi.spyOn(SqlStreamEngine.prototype, 'read');
+    onTestFinished(() => read.mockRestore());
+    expect(await dataOf(stream)).toEqual(data);
+    expect(await listPrepared()).toHaveLength(1);
+    // A reader's pages overlap by one record, which would hide a page that starts one record late.
+    const firstOffsets = read.mock.settledResults.map(({ value }) => (value as RecordPage).records[0]?.offset);
+    expect(firstOffsets).toEqual(read.mock.calls.map(([, , from]) => from));
   });
 
   it('avoids a deadlock with a transaction that locks the same keys in another order', async () => {
