@@ -23,7 +23,12 @@ afterAll(() => {
   rmSync(project, { recursive: true, force: true });
 });
 
-function manifest(): { version: string; bin: { quorate: string }; dependencies: Record<string, string> } {
+function manifest(): {
+  scripts: object;
+  version: string;
+  bin: { quorate: string };
+  dependencies: Record<string, string>;
+} {
   return JSON.parse(readFileSync(join(packed, 'package.json'), 'utf8')) as ReturnType<typeof manifest>;
 }
 
@@ -116,6 +121,10 @@ describe('the packed tarball', () => {
     const files = new Set<string>();
     for (const start of ['entries/app.js', engine]) reachable(join(dist, start), files);
     expect(files.size).toBeLessThan(90);
+  });
+
+  it.each(['preinstall', 'install', 'postinstall', 'prepare'])('has no `%s` script for npm to warn about', (name) => {
+    expect(manifest().scripts).not.toHaveProperty(name);
   });
 
   it('imports no package but its runtime dependencies', () => {
