@@ -348,3 +348,12 @@ it('`read` returns the remaining entries of a range that exceeds the log at both
   await journal.checkpoint('g', source('state'), { keepFrom: 2, carry: [] });
   expect((await journal.read('g', 1, 9, { maxBytes: 50 })).map(({ index }) => index)).toEqual([2, 3]);
 });
+
+it('`read` does not mix old and new entries when an append truncates the log during the call', async () => {
+  const { journal } = encrypted();
+  const entries = (indexes: number[], term: number) =>
+    indexes.map((index) => ({ group: 'g', index, data: Uint8Array.of(term) }));
+  await journal.append(entries([1, 2, 3], 1));
+  const [records] = await Promise.all([journal.read('g', 1, Infinity), journal.append(entries([2, 3, 4], 2))]);
+  expect(records.map(({ data }) => data[0])).toEqual([1, 1, 1]);
+});

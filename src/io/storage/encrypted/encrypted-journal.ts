@@ -15,6 +15,7 @@ import { readHeader } from './checkpoint-cipher.js';
 import { Ciphers } from './decrypt.js';
 import { keyIdOf } from './format.js';
 import type { EncryptionOptions } from './keyring.js';
+import { RECORD_OVERHEAD } from './record-cipher.js';
 
 /**
  * A {@link Journal} that wraps another journal and encrypts the data of records and checkpoints with AES-256-GCM. It
@@ -100,16 +101,21 @@ export class EncryptedJournal implements Journal {
     const records: JournalRecord[] = [];
     // Read in a loop: `maxBytes` limits the plaintext, but the wrapped journal counts the longer ciphertext and so may
     // return too few records.
-    for (let next = from, remainingBytes = maxBytes; remainingBytes >= 0 && (next <= to || records.length === 0);) {
-      const stored = await this.#journal.read(group, next, to, { maxBytes: remainingBytes, signal });
-      if (records.length > 0 && stored[0]?.index !== next) break; // a checkpoint may have discarded entries meanwhile
+    let remainingBytes = maxBytes;
+    let stored = await this.#journal.read(group, from, to, { maxBytes, signal });
+    while (stored.length > 0) {
       for (const record of stored.map((sealed) => this.#ciphers.records.open(sealed))) {
         remainingBytes -= record.data.length;
         if (records.length > 0 && remainingBytes < 0) return records;
         records.push(record);
-        next = record.index + 1;
       }
-      if (stored.length === 0) break;
+      const last = stored.at(-1)!;
+      if (remainingBytes < 0 || last.index >= to) break;
+      // Reads overlap by one entry, which shows whether a checkpoint or a truncation has changed the log in between.
+      const limit = last.data.length + remainingBytes + RECORD_OVERHEAD;
+      const [overlap, ...rest] = await this.#journal.read(group, last.index, to, { maxBytes: limit, signal });
+      if (overlap?.index !== last.index || Buffer.compare(overlap.data, last.data) !== 0) break;
+      stored = rest;
     }
     return records;
   }

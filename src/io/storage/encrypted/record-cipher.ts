@@ -17,7 +17,7 @@ const COUNTER_BYTES = 6;
 const BODY_OFFSET = COUNTER_OFFSET + COUNTER_BYTES;
 
 /** How many bytes longer a record is when it is encrypted. */
-const RECORD_OVERHEAD = BODY_OFFSET + TAG_BYTES;
+export const RECORD_OVERHEAD = BODY_OFFSET + TAG_BYTES;
 
 /**
  * Encrypts each record with a unique counter as its nonce, under a key derived for this instance. The group and index
