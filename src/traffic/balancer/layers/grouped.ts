@@ -11,7 +11,7 @@ import { withView, type PickView } from '../pick-view.js';
 import { DOWN, DRAINED, EJECTED, isUp, pendingReasons, setReasons, useDerivedWeights } from '../reasons.js';
 import type { Reasons, ServerState } from '../reasons.js';
 import { effectiveState } from './effective-state.js';
-import { LayerOrderError, walkLayers, type Layer } from './layer.js';
+import { isRescaling, LayerOrderError, walkLayers, type Layer } from './layer.js';
 import { shareQueue } from './server-queue.js';
 
 /**
@@ -201,8 +201,9 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
    */
   add(node: string, weight = 1): void {
     checkNode(node, weight);
-    const key = this.keyOf(node);
     const before = this.#groupOf.get(node);
+    // Slow start can rescale a server that discovery has just dropped, and whose group the user no longer knows.
+    const key = before && isRescaling(node) ? before.key : this.keyOf(node);
     const group = this.#groups.get(key) ?? new Group(key, this.#createBalancer());
     const reasons = before?.stateOf(node)?.reasons ?? 0;
     group.add(node, weight, reasons === 0, this.partOf(node), reasons);

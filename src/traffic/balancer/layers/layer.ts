@@ -28,6 +28,13 @@ interface LayerServer {
   readonly inner: { weight: number; reasons: Reasons };
 }
 
+let rescaledNode: string | undefined;
+
+/** Whether the `add` call in progress only applies a layer's `factor` to this server. */
+export function isRescaling(node: string): boolean {
+  return node === rescaledNode;
+}
+
 /**
  * A balancer that wraps another one, and can override the availability and weight of servers. A server can be picked
  * only if every layer allows it, and its weight is multiplied by each layer's factor. Add servers to the outermost
@@ -114,7 +121,15 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     const state = this.#servers.get(node);
     if (state === undefined) return;
     const weight = state.weight * this.factor(node);
-    if (weight !== state.inner.weight) this.#setInnerWeight(node, state, weight);
+    if (weight !== state.inner.weight) {
+      const outerNode = rescaledNode;
+      rescaledNode = node;
+      try {
+        this.#setInnerWeight(node, state, weight);
+      } finally {
+        rescaledNode = outerNode;
+      }
+    }
     state.inner.reasons = state.reasons | (this.allows(node) ? 0 : this.ownReasonBit(node));
     setReasons(this.inner, node, state.inner.reasons);
     this.onTold?.();
