@@ -78,6 +78,7 @@ export class Monitor {
     this.full = state.full ?? false;
     this.#tickMs = Math.ceil(options.intervalMs / TICKS_PER_INTERVAL);
     this.#queue = new DeadlineQueue(this.#tickMs);
+    this.#refineQueue(options.firstHeartbeatMs);
     for (const peer of state.peers) this.#restore(peer);
   }
 
@@ -211,7 +212,7 @@ export class Monitor {
     peer.disturbed = true;
   }
 
-  /** Makes the deadline queue precise enough for a peer with this interval. */
+  /** Makes the deadline queue precise enough for a wait of this length, such as the interval of a peer. */
   #refineQueue(intervalMs: number): void {
     const tickMs = Math.max(MIN_PEER_TICK_MS, Math.ceil(intervalMs / TICKS_PER_INTERVAL));
     if (2 * tickMs > this.#tickMs) return;

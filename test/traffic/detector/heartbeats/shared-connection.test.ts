@@ -134,6 +134,13 @@ describe('a monitor', () => {
     expect(await run(20_000)).toEqual(Array(3).fill({ type: 'request' }));
   });
 
+  it('asks and suspects an awaited peer on time when its own interval far exceeds `firstHeartbeatMs`', async () => {
+    const { heartbeats, run, condition } = await start({ intervalMs: 3_600_000, firstHeartbeatMs: 10_000 });
+    heartbeats.watch('b');
+    expect(await run(10_500)).toEqual(Array(3).fill({ type: 'request' }));
+    expect(condition()).toBe('suspected');
+  });
+
   it('asks a trusted peer for no heartbeat', async () => {
     const { send, run } = await start();
     send(BEAT);
