@@ -1,11 +1,14 @@
 /** Conversions between bytes, base64 and binary strings, which hold one byte per character. */
-import { decoder, encoder } from './utf8.js';
+import { createDecoder, encoder } from './utf8.js';
 
 /** The number of arguments that is safe to pass in one call on all engines. */
 const MAX_ARGUMENTS = 8192;
 
 /** From this length on, the native TextDecoder is faster. */
 const MIN_NATIVE_BYTES = 65;
+
+/** Keeps a leading byte-order mark, which is part of a key. */
+const decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
 
 const ASCII = /^[\0-\x7F]*$/;
 

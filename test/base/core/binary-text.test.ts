@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { toBinary } from '../../../src/base/core/binary-text.js';
+import { keyText, toBinary } from '../../../src/base/core/binary-text.js';
 
 describe.each([1, 64, 65, 8192, 8193])('toBinary with %i bytes', (length) => {
   const endingWith = (last: number) => Uint8Array.from({ length }, (_, at) => (at === length - 1 ? last : at % 0x80));
@@ -8,4 +8,8 @@ describe.each([1, 64, 65, 8192, 8193])('toBinary with %i bytes', (length) => {
     const bytes = endingWith(last);
     expect(toBinary(bytes)).toBe(Buffer.from(bytes).toString('latin1'));
   });
+});
+
+it('`keyText` keeps a byte-order mark at the start of a key', () => {
+  expect(keyText(toBinary('\uFEFFid'))).toBe('\uFEFFid');
 });
