@@ -7,7 +7,7 @@ import { compareBallots, type Ballot } from '../ballot.js';
 import { isDiskBehind, send, write, type Context } from './context.js';
 import { contentOf, NOTHING_ACCEPTED, type OfRegister, type Proposal } from './messages.js';
 import { fromPatch, hasLargeTable } from './patches.js';
-import { fail } from './round.js';
+import { fail, finishWatchingReads } from './round.js';
 import { observe, promisedFor } from './state.js';
 import { getOwn, sizeOf } from './value.js';
 
@@ -46,6 +46,7 @@ export function handleAccept(context: Context, from: NodeId, proposal: Proposal)
     const whole = fromPatch(proposal, getOwn(state.registers, key) ?? NOTHING_ACCEPTED);
     if (whole === undefined) return send(context, from, 'refused', { key, ballot, promised: ballot, patches: false });
     write(context, { type: 'accepted', key, accepted: ballot, ...contentOf(whole), next });
+    finishWatchingReads(context, whole);
   } else if (next !== null && compareBallots(next, promisedFor(state, key)) > 0) {
     // This node already has the value, copied from another member during recovery, but has not promised the `next`
     // ballot. The proposer counts the reply as that promise, so store it now.

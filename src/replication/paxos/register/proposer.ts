@@ -91,11 +91,23 @@ export function handleReport(context: Context, from: NodeId, report: Report): vo
   if (order > 0) round.holders = {};
   if (order > 0 || (order === 0 && report.replies !== undefined)) round.found = { accepted, ...contentOf(report) };
   if (order >= 0) round.holders[from] = true;
+  if (accepted === null && round.question!.type === 'read') round.hasEmptyReport = true;
   if (tally(context.options.quorums.phase1, round.votes) !== 'won') return;
   if (round.question!.type === 'prepare') propose(context, key, round, round.question!.item);
-  else if (isChosen(context, round)) {
+  else if (isChosen(context, round) && !mayBeCollected(round)) {
     finish(context, key, round, applyChanges(context, round.found, round.batch).results);
-  } else prepare(context, key, round);
+  } else {
+    round.watch = { oldest: round.found.accepted };
+    prepare(context, key, round);
+  }
+}
+
+/**
+ * Whether an empty report may hide a deletion of the value found. A read makes no promises, so the tombstone can be
+ * collected between two reports, and with flexible quorums the earlier reports may all have missed that tombstone.
+ */
+function mayBeCollected({ hasEmptyReport, found }: Round): boolean {
+  return hasEmptyReport === true && found.accepted !== null;
 }
 
 /**

@@ -3,7 +3,7 @@
  * state, and the functions that queue changes and report their outcome.
  */
 import type { NodeId } from '../../../base/core/node-id.js';
-import type { Ballot } from '../ballot.js';
+import { compareBallots, type Ballot } from '../ballot.js';
 import type { Attempt, Change, Result } from './changes.js';
 import { output, type Context } from './context.js';
 import { NOTHING_ACCEPTED, type Accepted, type RegisterItems } from './messages.js';
@@ -37,6 +37,13 @@ export interface Round {
   known?: Accepted;
   /** The members that reported `found`. */
   holders: Record<NodeId, boolean>;
+  /** Whether an acceptor has answered this round's read with no accepted value. */
+  hasEmptyReport?: boolean;
+  /**
+   * Set if a read quorum has not decided a batch of reads. `oldest` is the highest ballot that the quorum reported, and
+   * `proposal` the latest proposal from that ballot on that this node has accepted since.
+   */
+  watch?: { readonly oldest: Ballot | null; proposal?: RegisterItems['accept'] };
   /** Whether an acceptor replied with `undecided`, so that the register must not be garbage-collected yet. */
   mustStay: boolean;
   /** How many times this round has backed off after a refusal. */
@@ -103,6 +110,21 @@ export function finish(context: Context, key: string, round: Round, results: rea
   endRound(context, key, round);
 }
 
+/**
+ * Answers waiting reads from the proposals that this node accepts, since a busy proposer that is nearer to a quorum
+ * preempts every write-back. A proposer uses a proposal's `next` ballot only after that proposal is chosen.
+ */
+export function finishWatchingReads(context: Context, accepted: RegisterItems['accept']): void {
+  const { key, ballot } = accepted;
+  const round = getOwn(context.state.rounds, key);
+  if (round?.watch === undefined || compareBallots(ballot, round.watch.oldest) < 0) return;
+  const previous = round.watch.proposal;
+  round.watch.proposal = accepted;
+  if (previous === undefined || compareBallots(previous.next, ballot) !== 0) return;
+  const results = round.batch.map(() => ({ value: previous.value, failure: null, cause: null }));
+  finish(context, key, round, results);
+}
+
 /** The reasons for abandoning an undecided change. */
 type AbandonReason = 'timeout' | 'exhausted' | 'full';
 
@@ -142,6 +164,8 @@ export function endRound({ state, turn }: Context, key: string, round: Round): v
   round.question = null;
   round.votes = {};
   round.refusals = 0;
+  delete round.watch;
+  delete round.hasEmptyReport;
   turn.ready.push(key);
 }
 

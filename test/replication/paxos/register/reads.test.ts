@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { RegisterItems } from '../../../../src/entries/paxos/core.js';
+import { choose } from '../../../../src/entries/quorum.js';
 import { ballot, ScriptedNode } from './script.js';
 
 const NOTHING = { accepted: null, value: null, applied: {} };
@@ -44,5 +45,72 @@ describe('a read', () => {
     const { node, id } = startRead('nothing');
     node.wake(10_000);
     expect(node.takeOutputs()).toEqual([{ type: 'failed', id, reason: 'timeout', cause: null }]);
+  });
+});
+
+describe('a read with flexible quorums', () => {
+  it('does not return a deleted value if the tombstone is collected between two reports', () => {
+    const members = ['a', 'b', 'c', 'd'];
+    const node = new ScriptedNode({
+      members,
+      quorums: { phase1: choose(3, ...members), phase2: choose(2, ...members) },
+    });
+    node.receive('b', 'accept', { key: 'k', ballot: ballot(1, 'b'), ...SEVEN, next: null });
+    const id = node.read('k'); // c and d have already chosen the deletion
+    const about = node.items('read')[0]!;
+    node.stored();
+    node.receive('b', 'report', { ...about, ...SEVEN });
+    const deletion = { key: 'k', ballot: ballot(2, 'c') };
+    node.receive('c', 'accept', { ...deletion, ...NOTHING, next: null });
+    node.receive('c', 'collect', deletion);
+    node.receive('c', 'report', { ...about, ...NOTHING });
+    expect(node.takeOutputs()).toEqual([]);
+    node.stored();
+    const prepare = node.items('prepare')[0]!;
+    for (const from of ['b', 'c']) node.receive(from, 'report', { ...prepare, ...NOTHING });
+    expect(node.takeOutputs()).toEqual([{ type: 'done', id, value: null }]);
+  });
+});
+
+describe('a read while another node keeps changing the register', () => {
+  /** Starts a read whose quorum reports round 20 of `b`. */
+  function startContendedRead(): { node: ScriptedNode; id: number } {
+    const { node, id, about } = startRead('seven');
+    node.receive('b', 'report', { ...about, accepted: ballot(20, 'b'), value: 20, applied: {} });
+    return { node, id };
+  }
+
+  /** Delivers proposals of `b`, whose values are their rounds. */
+  function accept(node: ScriptedNode, ...rounds: number[]): void {
+    for (const value of rounds)
+      node.receive('b', 'accept', {
+        key: 'k',
+        ballot: ballot(value, 'b'),
+        value,
+        applied: {},
+        next: ballot(value + 1, 'b'),
+      });
+  }
+
+  it('returns the value of a proposal once its next ballot is used', () => {
+    const { node, id } = startContendedRead();
+    accept(node, 20, 21);
+    expect(node.takeOutputs()).toEqual([{ type: 'done', id, value: 20 }]);
+  });
+
+  it.each([
+    { what: 'is older than the reports', rounds: [18, 19, 20] },
+    { what: 'may not be chosen', rounds: [20, 22] },
+  ])('ignores a proposal that $what', ({ rounds }) => {
+    const { node } = startContendedRead();
+    accept(node, ...rounds);
+    expect(node.takeOutputs()).toEqual([]);
+  });
+
+  it('does not answer a later read from the reports of an earlier read', () => {
+    const { node, id } = startContendedRead();
+    node.read('k');
+    accept(node, 20, 21, 22, 23);
+    expect(node.takeOutputs()).toEqual([{ type: 'done', id, value: 20 }]);
   });
 });
