@@ -34,6 +34,7 @@ export interface SendWindowOptions {
 export type WindowOf = (transfer: object) => SendWindow;
 
 interface SentMessage {
+  readonly start: number;
   readonly end: number;
   readonly bytes: number;
   /** The bytes in flight once this message was sent, including its own. */
@@ -43,6 +44,10 @@ interface SentMessage {
   readonly round: number;
   /** The delay of a repeat is not measured, since the answer may be to either copy (Karn's algorithm). */
   readonly isRepeat: boolean;
+  /** Whether the member has reported that this message arrived after a gap. */
+  wasEarly: boolean;
+  /** Whether an empty message was sent at `start` too, so that such a report may be about either. */
+  readonly followsEmpty: boolean;
 }
 
 /**
@@ -68,6 +73,9 @@ export class SendWindow {
   /** Whether a message has ever arrived after a sign of its loss. */
   #hasSeenDelay = false;
   #promptRepeats = 0;
+  /** The position of the last heartbeat or commit notice. */
+  #lastEmpty = -1;
+  #hasDroppedEarly = false;
   /** The first copy of the message that is being repeated. */
   #presumedLost: SentMessage | null = null;
   #bytesPerMs = INITIAL_BYTES_PER_MS;
@@ -110,14 +118,22 @@ export class SendWindow {
     if (this.#inflight.length === 0) this.#waitingSince = now;
     this.#bytes += bytes;
     this.#inflight.push({
+      start,
       end,
       bytes,
       inflightBytes: this.#bytes,
       at: now,
       round,
       isRepeat: start < this.#highestSent,
+      wasEarly: false,
+      followsEmpty: start === this.#lastEmpty,
     });
     this.#highestSent = Math.max(this.#highestSent, end);
+  }
+
+  /** Records a message without entries. */
+  sentEmpty(position: number): void {
+    this.#lastEmpty = position;
   }
 
   /** Records that the member has everything up to `position`. */
@@ -140,6 +156,19 @@ export class SendWindow {
     this.#waitingSince = now;
     this.#presumedLost = this.#deadline = null;
     this.#backoff = 1;
+  }
+
+  /** Records that the message that begins at `start` has reached the member after a gap. */
+  markEarly(start: number): void {
+    const message = this.#inflight.find((sent) => sent.start === start);
+    if (message !== undefined) message.wasEarly = true;
+  }
+
+  /** Whether the gap before an early message has closed, but the member has not kept that message, as in 0.4.0. */
+  detectDrop(): boolean {
+    const oldest = this.#inflight[0];
+    if (oldest?.wasEarly !== true || oldest.start !== this.#acknowledged) return false;
+    return (this.#hasDroppedEarly ||= !oldest.followsEmpty);
   }
 
   /** Handles the member's report of a gap, which may be a message that was overtaken. See {@link detectLoss}. */

@@ -36,6 +36,26 @@ describe('a leader with send windows', () => {
     expect(indexes(reject(server, 3, 2))).toEqual([2]);
   });
 
+  it.each([
+    ['repeats an early entry at once if the follower has dropped it', 2, [3]],
+    ['repeats nothing if the follower has kept an early entry', 3, []],
+  ])('%s', (_, matchIndex, repeated) => {
+    const server = leader().lead();
+    server.propose(2, 3, 4);
+    reject(server, 2, 2);
+    expect(indexes(server.accept('b', matchIndex))).toEqual(repeated);
+  });
+
+  it('does not take an early commit notice for a dropped entry', () => {
+    const server = leader().lead();
+    server.propose(2);
+    server.stored();
+    expect(server.accept('c', 2).sent('appendEntries', 'b')).toMatchObject([{ prevLogIndex: 2, entries: [] }]);
+    server.propose(3);
+    reject(server, 2, 2);
+    expect(indexes(server.accept('b', 2))).toEqual([]);
+  });
+
   it('continues after the entries that the follower kept, even if a heartbeat overtakes the repeat', () => {
     const server = repeating();
     server.pass(10);

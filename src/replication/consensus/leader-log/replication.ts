@@ -187,7 +187,7 @@ function sendAppend(server: Server, peer: PeerState, entries: readonly Entry[], 
     peer.inflightBytes.push(bytes);
     server.windowOf?.(peer).sent(prevLogIndex, last, bytes, server.now, state.round);
     if (peer.flow === 'replicate') peer.nextIndex = last + 1;
-  }
+  } else server.windowOf?.(peer).sentEmpty(prevLogIndex);
   send(server, peer.id, {
     type: 'appendEntries',
     term: state.currentTerm,
@@ -208,6 +208,10 @@ export function handleAppendEntriesReply(server: Server, peer: PeerState, messag
   }
   if (message.success) handleAccepted(server, peer, message);
   else handleRejected(server, peer, message);
+  if (peer.flow === 'replicate' && server.windowOf?.(peer).detectDrop() === true) {
+    startProbing(peer);
+    peer.nextIndex = peer.matchIndex + 1;
+  }
 }
 
 function handleAccepted(server: Server, peer: PeerState, message: AppendAccepted): void {
@@ -237,6 +241,7 @@ function handleRejected(server: Server, peer: PeerState, message: AppendRejected
   // Lower `matchIndex` if a rejected heartbeat shows fewer entries than the follower acknowledged, as after a lost
   // journal. If the reply was merely delayed, the only cost is one extra probe.
   if (round > 0) peer.matchIndex = Math.min(peer.matchIndex, conflictIndex - 1);
+  if (round === 0) server.windowOf?.(peer).markEarly(prevLogIndex);
   // Ignore stale rejections: only the reply to an outstanding append may move nextIndex.
   const isOutstanding = peer.flow === 'probe' ? prevLogIndex === peer.nextIndex - 1 : prevLogIndex > peer.matchIndex;
   if (peer.flow === 'snapshot' || !isOutstanding) return;

@@ -51,6 +51,7 @@ export interface FollowEndpointsOptions extends LogOptions {
 /**
  * Keeps a balancer's servers in sync with a source: adds new servers, removes missing ones, and sets weights.
  * A weight that you set yourself, such as 0 to drain a server, stays until the source changes that server's weight.
+ * That needs the balancer's `stateOf`: a bare hash, such as a `HashRing`, gets the source's weights with each list.
  * The source is `dnsEndpoints` from `quorate/health/node`, or any async iterable that yields the whole list each time,
  * as names or {@link Endpoint}s.
  *
