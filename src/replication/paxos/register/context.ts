@@ -146,6 +146,12 @@ export function smallestLimit({ state }: Context): number {
 }
 
 /**
+ * How many of this node's replies to itself may wait for the disk, beyond one per pending operation. Further replies
+ * count as lost, and their requests are resent.
+ */
+const MAX_SPARE_REPLIES = 65_536;
+
+/**
  * Sends an item, batched with this turn's other items of the same type and receiver. An acceptor's reply waits until
  * all earlier writes are durable, even if the proposer is on the same node.
  */
@@ -157,8 +163,9 @@ export function send<Type extends ItemType>(
   bytes = bytesOf(item),
 ): void {
   if (to === options.id) {
-    if (isReply(type)) state.ownAnswers.push({ after: state.writeCount, type, item });
-    else turn.loopbackRequests.push({ type, item });
+    if (!isReply(type)) turn.loopbackRequests.push({ type, item });
+    else if (state.ownAnswers.length < state.pending + MAX_SPARE_REPLIES)
+      state.ownAnswers.push({ after: state.writeCount, type, item });
     return;
   }
   let bundle = turn.bundles.findLast((other) => other.to === to && other.type === type);

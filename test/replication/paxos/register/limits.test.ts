@@ -76,3 +76,22 @@ it.each([
   node.completeAccept(node.completePrepare({ accepted: ballot(1, 'A'), value: 1, applied }));
   expect(node.takeOutputs()).toMatchObject([output]);
 });
+
+it("a node's replies to itself stop accumulating while its disk hangs, and are repeated afterwards", () => {
+  const node = new ScriptedNode();
+  const { ownAnswers } = node.machine.state();
+  const repeat = (times: number): void => {
+    for (let n = 0; n < times; n++) node.wake(100);
+  };
+  for (let n = 0; n < 1000; n++) node.read(`k${n}`);
+  repeat(70);
+  const { length } = ownAnswers;
+  repeat(5);
+  expect(ownAnswers.length).toBe(length);
+  node.sent();
+  const id = node.read('late');
+  node.receive('b', 'report', { ...node.items('read')[0]!, accepted: null, value: null, applied: {} });
+  node.stored();
+  repeat(2);
+  expect(node.takeOutputs()).toEqual([{ type: 'done', id, value: null }]);
+});
