@@ -34,7 +34,7 @@ export type {
   VersionedStep,
   WorkflowStep,
 } from '../services/transaction/coordinator/saga.js';
-export type { SagaEvent, SelectOptions } from '../services/transaction/coordinator/select.js';
+export type { SagaEvent, SagaSelectOptions } from '../services/transaction/coordinator/select.js';
 export type { DecisionStore } from '../services/transaction/decision.js';
 export { BranchFence, Fence } from '../services/transaction/fence.js';
 export type {

@@ -263,7 +263,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'stale-token': OUTDATED, // The fencing token is stale: a later lock holder has written. Acquire the lock again.
   'store-full': { ...BROKEN, grpc: 8 }, // The store reached its size limit. Delete keys.
   'task-failed': REFUSED, // The task failed permanently. The message includes its last error.
-  'went-back': BROKEN, // The store is repeating earlier numbers, for example after a restore. Pass a higher `first`.
+  'went-back': BROKEN, // The store has lost writes, as after a restore. Fencing tokens and ids may repeat.
   'wrong-server': BROKEN, // A different kind of server answers at this address. Check the address and the port.
 
   // ## Transactions
@@ -297,7 +297,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   settled: REFUSED, // The transaction was already settled manually. The message says how.
   'table-in-use': OTHER, // Open transactions have changed the table. Try again when they have ended.
   'time-limit': { ...OTHER, grpc: 4 }, // The transaction timed out. The message names the steps.
-  'transaction-aborted': { ...REFUSED, grpc: 10 }, // The transaction was rolled back. `cause` and `step` say why.
+  'transaction-aborted': { ...REFUSED, grpc: 10 }, // The transaction was rolled back. `cause` and `step` say why. The outcome is unknown if a step without a compensation may have happened.
   'transaction-over': WRONG_CALL, // A statement was issued after its transaction ended. Await all statements.
   undecided: REFUSED, // The transaction is still open. Abort it, or let it continue.
   'undo-refused': REFUSED, // The database refused to restore a row. Repair it manually.

@@ -27,7 +27,7 @@ export interface ReadingState {
   askCount: number;
   /** When this node last sent a read request to the leader. */
   askedAt: number;
-  /** Identifies this run in read requests if the option `incarnation` is not set. */
+  /** @internal Identifies this run in read requests if the option `incarnation` is not set. */
   defaultIncarnation?: number;
 }
 

@@ -10,9 +10,9 @@ export interface Preferences {
    */
   readonly spreads: boolean;
   /** Whether all of the member's work is failing. */
-  readonly fails?: boolean;
+  readonly isFailing?: boolean;
   /** Whether some of that work runs for a minute or more between failures, and so may be useful. */
-  readonly failsSlowly?: boolean;
+  readonly isFailingSlowly?: boolean;
   /** Whether any of the member's work has recently failed after running for a minute or more. */
   readonly hadSlowFailure?: boolean;
   /** The member's {@link PROTOCOL_VERSION}. Release 0.4.0 writes none. */

@@ -135,7 +135,7 @@ export class MemberTerm {
   /** A fault that all members share is no reason to move shards. Declining them would outlast the fault. */
   #resetIfAllFail(): void {
     for (const { prefers } of this.#settings.view.members.values())
-      if (prefers?.fails !== true || (prefers.failsSlowly === true && !this.#failures.isSlow)) return;
+      if (prefers?.isFailing !== true || (prefers.isFailingSlowly === true && !this.#failures.isSlow)) return;
     this.#failures.reset();
   }
 
@@ -229,13 +229,13 @@ export class MemberTerm {
     const key = `members/${this.record.term}`;
     const stored = view.members.get(this.record.term);
     if (this.#isLeaving) return stored === undefined ? [] : [this.#delete(key)];
-    const fails = this.#failsEntirely(assigned);
+    const isFailing = this.#failsEntirely(assigned);
     const prefers = {
       declines: this.#failures.declined(),
       waits: this.#joinDelayLeftMs() > 0,
       spreads,
-      fails,
-      failsSlowly: fails && this.#failures.isSlow,
+      isFailing,
+      isFailingSlowly: isFailing && this.#failures.isSlow,
       hadSlowFailure: this.#failures.slowFailureLeftMs > 0,
       version: PROTOCOL_VERSION,
     };

@@ -266,7 +266,7 @@ export interface StreamEngine {
    *
    * @defaultValue two minutes with the capability `deduplicates`, otherwise 0
    */
-  idWindowMs?(stream: StreamInfo, options?: CallOptions): Promise<number>;
+  deduplicationWindowMs?(stream: StreamInfo, options?: CallOptions): Promise<number>;
   /**
    * Reads the records of a key in a versioned stream after a version, and the key's current version. The cost must not
    * depend on the records of other keys. With `query`, the result includes the records that this transaction has
@@ -362,12 +362,14 @@ export interface Assignment {
 export type GroupRequest =
   | { readonly type: 'skip'; readonly partition: number; readonly offset: number; readonly since: number }
   | {
-      readonly type: 'replay';
+      readonly type: 'replay-dead';
       readonly id: string;
-      /** The id of the dead-letter stream, to which the offsets `until` and `only` refer. */
-      readonly streamId: string;
-      readonly until: number;
-      readonly only: number | undefined;
+      /** The id of the dead-letter stream, to which both offsets refer. */
+      readonly deadLetterStreamId: string;
+      /** The replay ends before this offset. */
+      readonly untilOffset: number;
+      /** If set, only the letter at this offset is handled. The others stay dead. */
+      readonly onlyOffset: number | undefined;
     };
 
 /** A process in a group. */

@@ -196,7 +196,7 @@ export class MemoryStreamEngine implements Engine.StreamEngine {
     return this.#find(stream).partitions[partition]!.trimmedTime;
   }
 
-  async idWindowMs(stream: Engine.StreamInfo): Promise<number> {
+  async deduplicationWindowMs(stream: Engine.StreamInfo): Promise<number> {
     this.#find(stream);
     return givenIdWindowMs(this.#givenIds.evictedAt, this.#clock.wall());
   }

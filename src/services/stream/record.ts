@@ -26,7 +26,7 @@ export interface RecordDraft<Data = unknown> {
   /**
    * The record's id, up to 255 bytes. Give one if your program may append the record again: a record with a known id is
    * dropped. Without `expected`, that holds even if its key or data differ, so give each record its own id. After
-   * two minutes, a repeat must also have the same key and data; see `idWindowMs` in the stream's status.
+   * two minutes, a repeat must also have the same key and data; see `deduplicationWindowMs` in the stream's status.
    *
    * @defaultValue a new id
    */

@@ -66,8 +66,14 @@ export async function replayDeadLetters(
   const range = await readRange();
   const { until, only } =
     id === undefined ? { ...range, only: undefined } : await selectLetter(stream, group, id, range, signal);
-  const streamId = await log.call(signal, async (info) => info.id);
-  const request = { type: 'replay', id: log.link.newId(), streamId, until, only: only?.offset } as const;
+  const deadLetterStreamId = await log.call(signal, async (info) => info.id);
+  const request = {
+    type: 'replay-dead',
+    id: log.link.newId(),
+    deadLetterStreamId,
+    untilOffset: until,
+    onlyOffset: only?.offset,
+  } as const;
   await send(stream.parts.appender.log, group, request, signal);
   const isDone = await waitBriefly(log, signal, async () => (await readRange()).from >= until);
   if (isDone && (await wasCopied(stream, group, only, signal)))

@@ -62,7 +62,7 @@ export interface StreamStatus extends StreamInfo {
    *
    * @defaultValue always set by `status`
    */
-  readonly idWindowMs?: number;
+  readonly deduplicationWindowMs?: number;
 }
 
 /** The internals that a stream's handle shares with its groups. */
@@ -253,14 +253,14 @@ export class Stream<Input = unknown, Data = Input> {
     return this.#log.call(signalOf('status', options, this.#log.link.reporting), async (info, signal) => {
       const { engine } = this.#log.link;
       const bounds = await engine.bounds(info, { signal });
-      const idWindowMs = await engine.idWindowMs?.(info, { signal });
+      const deduplicationWindowMs = await engine.deduplicationWindowMs?.(info, { signal });
       const { maxBytes, maxAgeMs } = (await this.#log.stored(signal)) ?? info;
       return {
         ...info,
         maxBytes,
         maxAgeMs,
         bounds,
-        idWindowMs: idWindowMs ?? (engine.caps.deduplicates ? DEDUPE_WINDOW_MS : 0),
+        deduplicationWindowMs: deduplicationWindowMs ?? (engine.caps.deduplicates ? DEDUPE_WINDOW_MS : 0),
         end: toPosition(info, new Map(bounds.map(({ end }, partition) => [partition, end]))),
       };
     });

@@ -34,7 +34,7 @@ async function checkMembers(cluster) {
   await restart('new', 'old', 'old');
   await cluster.lead('old');
   await ask('a', 'append', 'abc');
-  assert.equal(await ask('a', 'idWindowMs'), 120_000, 'the window under an old leader');
+  assert.equal(await ask('a', 'deduplicationWindowMs'), 120_000, 'the window under an old leader');
   await requireRecords('oabc');
   await cluster.askServers('snapshot');
 
@@ -45,7 +45,7 @@ async function checkMembers(cluster) {
     [0, 1],
     'a new leader drops repeats',
   );
-  assert.ok((await ask('a', 'idWindowMs')) > HOUR);
+  assert.ok((await ask('a', 'deduplicationWindowMs')) > HOUR);
   await cluster.lead('old');
   assert.equal(await ask('a', 'append', 'c'), 1, 'an old leader stores a late repeat');
   await requireRecords('oabcdc');

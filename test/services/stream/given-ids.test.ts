@@ -66,7 +66,7 @@ describe.each(['in memory', 'in the log of a member', 'in the snapshot of a memb
     const { world, stream, append, wait } = await setUp();
     await append(sale('a'));
     await wait(WEEK - HOUR);
-    expect(await world.run(stream().status())).toMatchObject({ idWindowMs: WEEK });
+    expect(await world.run(stream().status())).toMatchObject({ deduplicationWindowMs: WEEK });
     expect(await append(sale('a'))).toMatchObject({ added: 0 });
     await wait(2 * HOUR);
     expect(await append(sale('a'))).toMatchObject({ added: 1 });
@@ -90,7 +90,7 @@ describe('given ids of trimmed records on SQL', () => {
     for (let round = 0; round < 2; round++) {
       expect(await stream.append(sale('a'))).toMatchObject({ added: 1 });
       await trimAfter(WEEK - HOUR);
-      expect(await stream.status()).toMatchObject({ idWindowMs: WEEK });
+      expect(await stream.status()).toMatchObject({ deduplicationWindowMs: WEEK });
       expect(await stream.append(sale('a'))).toMatchObject({ added: 0 });
       clock.advance(2 * HOUR);
     }
@@ -103,7 +103,7 @@ describe('given ids of trimmed records on SQL', () => {
     await run(`UPDATE quorate_stream_versions SET version = ${2 ** 20} WHERE path LIKE '%/tcount'`);
     await stream.append([sale('c'), { data: 'a generated id takes no room' }]);
     await trimAfter(HOUR);
-    expect(await stream.status()).toMatchObject({ idWindowMs: 2 * HOUR });
+    expect(await stream.status()).toMatchObject({ deduplicationWindowMs: 2 * HOUR });
     expect(await stream.append([sale('b'), sale('c')])).toMatchObject({ added: 0 });
     expect(await stream.append(sale('a'))).toMatchObject({ added: 1 });
   });
@@ -125,9 +125,9 @@ describe('given ids of trimmed records on SQL', () => {
     await stream.append(sale('a'));
     await trimAfter(HOUR);
     await run("DELETE FROM quorate_stream_versions WHERE path NOT LIKE '%/tstart' AND path NOT LIKE '%/ttime'");
-    expect(await stream.status()).toMatchObject({ idWindowMs: HOUR });
+    expect(await stream.status()).toMatchObject({ deduplicationWindowMs: HOUR });
     await stream.append(sale('b'));
     await trimAfter(HOUR);
-    expect(await stream.status()).toMatchObject({ idWindowMs: 2 * HOUR });
+    expect(await stream.status()).toMatchObject({ deduplicationWindowMs: 2 * HOUR });
   });
 });

@@ -156,7 +156,10 @@ export interface SendingSnapshot {
   patienceMs: number;
   /** The size of the snapshot in bytes, once its last chunk was read. */
   size?: number;
-  /** The offset of the chunk that is being read, or is read next. Set only while the follower allows pipelining. */
+  /**
+   * @internal The offset of the chunk that is being read, or is read next. Set only while the follower allows
+   * pipelining.
+   */
   next?: number | undefined;
 }
 

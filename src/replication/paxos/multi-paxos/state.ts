@@ -47,7 +47,10 @@ export interface MultiPaxosState extends LogMachineState {
 
   /** The pending answer to a phase 1 request, while its votes are read from the journal. */
   telling: { readonly to: NodeId; readonly ballot: Ballot; readonly from: number } | null;
-  /** The election in which this acceptor reports its votes, until a leader appears or the election timer fires. */
+  /**
+   * @internal The election in which this acceptor reports its votes, until a leader appears or the election timer
+   * fires.
+   */
   reporting?: {
     /** The first log index that the candidate asked for. */
     readonly start: number;
@@ -60,9 +63,12 @@ export interface MultiPaxosState extends LogMachineState {
     /** If that page is large: how often the candidate has asked for it again. Otherwise `null`. */
     repeats: number | null;
   } | null;
-  /** The chosen entries from `index` on have at least this many bytes, as measured for the candidate of `ballot`. */
+  /**
+   * @internal The chosen entries from `index` on have at least this many bytes, as measured for the candidate of
+   * `ballot`.
+   */
   measuredLag?: { readonly ballot: Ballot; readonly index: number; readonly bytes: number } | null;
-  /** On candidates, until a quorum has granted the pre-vote: the acceptors that have granted it. */
+  /** @internal On candidates, until a quorum has granted the pre-vote: the acceptors that have granted it. */
   preVotes?: NodeId[] | null;
   /** On candidates: the promises received so far. */
   promises: PromiseState[];
@@ -124,7 +130,7 @@ export interface KnownMembership {
 /** A requested membership change. @group Machine */
 export interface PendingChange extends Membership {
   readonly id: number;
-  /** The request. Until the first step, the target members are computed from it again. */
+  /** @internal The request. Until the first step, the target members are computed from it again. */
   readonly request?: MembershipChange;
   /** Whether a step of the change was proposed. */
   begun: boolean;

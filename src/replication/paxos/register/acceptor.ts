@@ -44,7 +44,8 @@ export function handleAccept(context: Context, from: NodeId, proposal: Proposal)
     if (compareBallots(ballot, promisedFor(state, key)) < 0) return refuse(context, from, key, ballot);
     if (!hasCapacity(context, key) || sizeOf(value) > options.maxValueBytes || isDiskBehind(context)) return;
     const whole = fromPatch(proposal, getOwn(state.registers, key) ?? NOTHING_ACCEPTED);
-    if (whole === undefined) return send(context, from, 'refused', { key, ballot, promised: ballot, patches: false });
+    if (whole === undefined)
+      return send(context, from, 'refused', { key, ballot, promised: ballot, acceptsPatches: false });
     write(context, { type: 'accepted', key, accepted: ballot, ...contentOf(whole), next });
     finishWatchingReads(context, whole);
   } else if (next !== null && compareBallots(next, promisedFor(state, key)) > 0) {
@@ -54,14 +55,21 @@ export function handleAccept(context: Context, from: NodeId, proposal: Proposal)
     write(context, { type: 'promised', key, ballot: next });
   }
   const undecided = from !== options.id && (getOwn(state.rounds, key)?.attempts.length ?? 0) > 0;
-  const patches = hasLargeTable(state.registers[key]!);
-  send(context, from, 'accepted', { key, ballot, undecided, ...(patches && { patches }) });
+  const acceptsPatches = hasLargeTable(state.registers[key]!);
+  send(context, from, 'accepted', { key, ballot, undecided, ...(acceptsPatches && { acceptsPatches }) });
 }
 
 function sendReport(context: Context, to: NodeId, key: string, ballot: Ballot, known?: Ballot): void {
   const register = getOwn(context.state.registers, key) ?? NOTHING_ACCEPTED;
   if (known !== undefined && compareBallots(known, register.accepted) === 0)
-    return send(context, to, 'report', { key, ballot, ...NOTHING_ACCEPTED, accepted: known, known, patches: true });
+    return send(context, to, 'report', {
+      key,
+      ballot,
+      ...NOTHING_ACCEPTED,
+      accepted: known,
+      known,
+      acceptsPatches: true,
+    });
   send(context, to, 'report', { key, ballot, accepted: register.accepted, ...contentOf(register) });
 }
 

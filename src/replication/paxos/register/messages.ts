@@ -45,7 +45,7 @@ export interface OfRegister {
   /** In a read or prepare: a ballot whose content the sender has. A report that echoes it omits the content. */
   readonly known?: Ballot;
   /** In an answer: `true` if the sender accepts patches, and `false` if it could not apply this ballot's patch. */
-  readonly patches?: boolean;
+  readonly acceptsPatches?: boolean;
 }
 
 /** Phase 2: asks an acceptor to accept this value. @group Machine */
@@ -58,7 +58,7 @@ export interface Proposal extends OfRegister, Omit<Accepted, 'accepted'> {
   readonly patch?: {
     readonly base: Ballot;
     /** A checksum of the keys of the base's `applied`, in the sender's order. */
-    readonly order: number;
+    readonly keysChecksum: number;
     readonly applied: readonly ({ readonly client: string; readonly value: number } | [number, number])[];
     readonly replies: readonly ({ readonly client: string; readonly value?: unknown } | [number, number])[];
   };

@@ -85,7 +85,7 @@ function proposal(raw: unknown): RegisterItems['accept'] | undefined {
   const item = parseFields({ ...fields, applied: {} }, PROPOSAL);
   const patch = parseFields<NonNullable<RegisterItems['accept']['patch']>>(fields['patch'], {
     base: parseBallot,
-    order: (checksum) => (isCount(checksum) ? checksum : undefined),
+    keysChecksum: (checksum) => (isCount(checksum) ? checksum : undefined),
     applied: (list) => parseEdits(list, appliedRow),
     replies: (list) => parseEdits(list, reply),
   });
@@ -95,8 +95,8 @@ function proposal(raw: unknown): RegisterItems['accept'] | undefined {
 /** Adds the optional fields `known` and `patches` to an item. */
 function withHints<Item extends object>(item: Item | undefined, raw: unknown): Item | undefined {
   if (item === undefined) return undefined;
-  const { known, patches } = raw as Record<string, unknown>;
-  const hinted = typeof patches === 'boolean' ? { ...item, patches } : item;
+  const { known, acceptsPatches } = raw as Record<string, unknown>;
+  const hinted = typeof acceptsPatches === 'boolean' ? { ...item, acceptsPatches } : item;
   if (known === undefined) return hinted;
   const ballot = parseBallot(known);
   return ballot && { ...hinted, known: ballot };

@@ -31,7 +31,12 @@ export function toPatch(proposal: Proposal, base: Accepted): Proposal | undefine
   if (base.accepted === null || replies === undefined || !hasLargeTable(base)) return undefined;
   const applied = diff(rowsOf(base), rowsOf(proposal));
   if (2 * applied.length > Object.keys(proposal.applied).length) return undefined;
-  const patch = { base: base.accepted, order: orderOf(base), applied, replies: diff(base.replies!, replies) };
+  const patch = {
+    base: base.accepted,
+    keysChecksum: keysChecksumOf(base),
+    applied,
+    replies: diff(base.replies!, replies),
+  };
   return { ...rest, applied: PATCHED, patch };
 }
 
@@ -40,7 +45,7 @@ export function fromPatch(proposal: Proposal, base: Accepted): Proposal | undefi
   if (proposal.patch === undefined) return proposal;
   const { patch, ...rest } = proposal;
   if (base.replies === undefined || compareBallots(base.accepted, patch.base) !== 0) return undefined;
-  if (orderOf(base) !== patch.order) return undefined;
+  if (keysChecksumOf(base) !== patch.keysChecksum) return undefined;
   const applied = Object.fromEntries(expand(rowsOf(base), patch.applied).map(({ client, value }) => [client, value]));
   const replies = expand(base.replies, patch.replies);
   return Math.max(Object.keys(applied).length, replies.length) > MAX_APPLIED
@@ -49,7 +54,7 @@ export function fromPatch(proposal: Proposal, base: Accepted): Proposal | undefi
 }
 
 /** Slices rely on the order of the keys, which differs between nodes if their codec sorts keys. */
-function orderOf({ applied }: Content): number {
+function keysChecksumOf({ applied }: Content): number {
   return crc32(encoder.encode(Object.keys(applied).join('\n')));
 }
 

@@ -23,7 +23,7 @@ const MAX_DOUBLINGS = 6;
  * two proposers from preempting each other forever.
  */
 export function handleRefused(context: Context, from: NodeId, refusal: Refusal): void {
-  if (refusal.patches === false) return resendWhole(context, from, refusal);
+  if (refusal.acceptsPatches === false) return resendWhole(context, from, refusal);
   const { state, options, now } = context;
   const round = roundOf(context, refusal);
   observe(state, refusal.promised);

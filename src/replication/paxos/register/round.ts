@@ -33,15 +33,15 @@ export interface Round {
   votes: Record<NodeId, boolean>;
   /** The value with the highest ballot among the acceptors' reports. */
   found: Accepted;
-  /** The local content whose ballot the request names as `known`. */
+  /** @internal The local content whose ballot the request names as `known`. */
   known?: Accepted;
   /** The members that reported `found`. */
   holders: Record<NodeId, boolean>;
-  /** Whether an acceptor has answered this round's read with no accepted value. */
+  /** @internal Whether an acceptor has answered this round's read with no accepted value. */
   hasEmptyReport?: boolean;
   /**
-   * Set if a read quorum has not decided a batch of reads. `oldest` is the highest ballot that the quorum reported, and
-   * `proposal` the latest proposal from that ballot on that this node has accepted since.
+   * @internal Set if a read quorum has not decided a batch of reads. `oldest` is the highest ballot that the quorum
+   * reported, and `proposal` the latest proposal from that ballot on that this node has accepted since.
    */
   watch?: { readonly oldest: Ballot | null; proposal?: RegisterItems['accept'] };
   /** Whether an acceptor replied with `undecided`, so that the register must not be garbage-collected yet. */

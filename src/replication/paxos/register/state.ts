@@ -82,9 +82,11 @@ export interface RegisterState {
   pending: number;
   /** The maximum bytes in one message, by receiving member, where the host has set a limit. */
   limits?: Record<NodeId, number>;
-  /** How many more proposals each member may be sent as patches. Its replies renew the number. */
+  /** @internal How many more proposals each member may be sent as patches. Its replies renew the number. */
   patchCredit?: Record<NodeId, number>;
-  /** The deleted registers that are kept to detect retries: the ballot of each, and when it may be forgotten. */
+  /**
+   * @internal The deleted registers that are kept to detect retries: the ballot of each, and when it may be forgotten.
+   */
   retained?: Record<string, { readonly accepted: Ballot; readonly until: number }>;
   /** This node's answers to its own requests. Each waits for a write; they are in the order of those writes. */
   ownAnswers: OwnAnswer[];

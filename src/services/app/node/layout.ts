@@ -221,7 +221,7 @@ async function createStore(
 function layoutWarningOf({ mainSchema, store, others, shadowed }: SchemaScan, naming: TableNaming): string | undefined {
   const guide = 'docs/guide/engines/app-sql.md';
   if (shadowed !== undefined && hasApp(mainSchema))
-    return `this app has tables in two schemas: it uses those in ${mainSchema.name}, and does not see the jobs, records and sagas in ${shadowed.name}; follow "Recover a split app" in ${guide}`;
+    return `this app has tables in two schemas: it uses those in ${mainSchema.name}, and does not see the jobs, records and sagas in ${shadowed.name}; follow "Recover a split app" in docs/guide/upgrading.md`;
   const visibleApp = others.find(({ position, personal }) => position !== null || personal);
   if (visibleApp !== undefined && !hasPart(mainSchema, 'jobs') && naming.schema === undefined)
     return `a new app is created in the schema ${mainSchema.name}, separate from the app in ${visibleApp.name}; if they should be one, name its schema as ${guide} shows`;

@@ -135,10 +135,10 @@ export class EmbeddedEngine implements Engine.StreamEngine {
     return bounds[partition]!.time ?? null; // a member of 0.2.0 sends none
   }
 
-  async idWindowMs({ name, id }: Engine.StreamInfo, options?: CallOptions): Promise<number> {
-    const request = { $stream: 'bounds', name, id, withIdWindow: true } as const;
-    const [first] = await this.#request<{ idWindowMs?: number }[]>(request, options);
-    return first!.idWindowMs ?? Engine.DEDUPE_WINDOW_MS; // a member of 0.4.0 sends none
+  async deduplicationWindowMs({ name, id }: Engine.StreamInfo, options?: CallOptions): Promise<number> {
+    const request = { $stream: 'bounds', name, id, withDeduplicationWindow: true } as const;
+    const [first] = await this.#request<{ deduplicationWindowMs?: number }[]>(request, options);
+    return first!.deduplicationWindowMs ?? Engine.DEDUPE_WINDOW_MS; // a member of 0.4.0 sends none
   }
 
   async readKey(

@@ -45,7 +45,11 @@ export type StreamsRequest =
   /** A member asks for a new data key. `madeFor` is the key's label; see `DataKey`. */
   | { readonly $stream: 'rekey'; readonly madeFor: string }
   | { readonly $stream: 'list'; readonly only?: string }
-  | ({ readonly $stream: 'bounds'; readonly withTimes?: boolean; readonly withIdWindow?: boolean } & StreamRef)
+  | ({
+      readonly $stream: 'bounds';
+      readonly withTimes?: boolean;
+      readonly withDeduplicationWindow?: boolean;
+    } & StreamRef)
   | ({ readonly $stream: 'sweep' } & StreamRef)
   | ({ readonly $stream: 'read'; readonly from: number } & PartitionRef & WithPayloadLimit)
   | ({ readonly $stream: 'offsetAt'; readonly time: number } & PartitionRef)

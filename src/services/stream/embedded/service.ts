@@ -254,7 +254,9 @@ export class StreamsService {
           end: end.offset,
           bytes,
           ...(request.withTimes === true && { time: start.time }),
-          ...(request.withIdWindow === true && { idWindowMs: state.idWindowMs(this.#deps.stamp().time) }),
+          ...(request.withDeduplicationWindow === true && {
+            deduplicationWindowMs: state.deduplicationWindowMs(this.#deps.stamp().time),
+          }),
         }));
       case 'read':
         return readPage(info, partition(request), request.partition, request.from, request.roomBytes, decrypt(request));

@@ -123,7 +123,7 @@ export class StreamsState {
   }
 
   /** The deduplication window that holds for given ids, in milliseconds. */
-  idWindowMs(now: number): number {
+  deduplicationWindowMs(now: number): number {
     const recentMs = Math.min(Engine.DEDUPE_WINDOW_MS, givenIdWindowMs(this.#recentIds.evictedAt, now, 0));
     return givenIdWindowMs(this.#givenIds.evictedAt, now, recentMs);
   }

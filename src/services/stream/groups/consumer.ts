@@ -25,7 +25,7 @@ import { registerLocalConsumer } from './progress.js';
 import { RestoreWatch } from './reconcile.js';
 import { resolveConsumerRules, type ConsumeOptions, type FailedRecord } from './rules.js';
 
-type ReplayRequest = Extract<GroupRequest, { type: 'replay' }>;
+type ReplayRequest = Extract<GroupRequest, { type: 'replay-dead' }>;
 
 /** A consumer's current activity, and its counters since it started. */
 export interface ConsumerStatus {
@@ -239,7 +239,7 @@ export class Consumer implements AsyncDisposable {
     this.#requests = requests;
     for (const run of this.#runs) run.failures?.accept(requests);
     for (const request of requests) {
-      if (request.type !== 'replay' || request.id === this.#replayId || signal.aborted) continue;
+      if (request.type !== 'replay-dead' || request.id === this.#replayId || signal.aborted) continue;
       this.#replayId = request.id;
       const onFailure = (error: unknown): void => {
         if (this.#replayId === request.id) this.#replayId = undefined; // the next delivery, as on `resume`, tries again
@@ -252,12 +252,12 @@ export class Consumer implements AsyncDisposable {
   async #replay(signal: AbortSignal, request?: ReplayRequest): Promise<number> {
     const { link, group, dead } = this.#processor.parts;
     const range = (await findDeadRange(dead.log, group, signal)) ?? { count: 0, from: 0, until: 0 };
-    const { until } = request ?? range;
+    const until = request?.untilOffset ?? range.until;
     if (range.count === 0 || until <= range.from || until > range.until) return 0;
     const [origin, opened] = await link.call(signal, (signal) =>
       Promise.all([this.#parts.appender.log.open(signal), dead.log.open(signal)]),
     );
-    if (request !== undefined && request.streamId !== opened.info.id) return 0;
+    if (request !== undefined && request.deadLetterStreamId !== opened.info.id) return 0;
     await this.#restores?.beforeReplay(this.#parts.appender.log, origin.info, signal);
     const source = { ...sourceOf(dead.log, opened, 'start'), origin: origin.info, originalOf: decodeDeadLetter };
     await this.#serve(
@@ -337,10 +337,11 @@ async function startsAtEnd(log: Log, info: StreamInfo, group: string, signal: Ab
 }
 
 /** A requested replay tries each letter once, so that the operator sees the outcome without waiting for retries. */
-function replayRulesOf({ only }: ReplayRequest): Pick<ConsumerSource, 'originalOf' | 'keptCauseOf'> {
+function replayRulesOf({ onlyOffset }: ReplayRequest): Pick<ConsumerSource, 'originalOf' | 'keptCauseOf'> {
   return {
     originalOf: (letter) => ({ ...decodeDeadLetter(letter), hasOneAttempt: true }),
-    keptCauseOf: (letter) => (only === undefined || letter.offset === only ? undefined : causeOfCopy(letter)),
+    keptCauseOf: (letter) =>
+      onlyOffset === undefined || letter.offset === onlyOffset ? undefined : causeOfCopy(letter),
   };
 }
 

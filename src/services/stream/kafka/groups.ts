@@ -99,11 +99,11 @@ export class KafkaGroups implements GroupEngine {
   /** Kafka cannot pass messages to a group, so a request reaches only the members in this process. */
   async request(stream: StreamInfo, group: string, request: GroupRequest): Promise<void> {
     const receiver = this.#localMembers(stream, group).find(
-      ({ ownedPartitions }) => request.type === 'replay' || ownedPartitions.has(request.partition),
+      ({ ownedPartitions }) => request.type === 'replay-dead' || ownedPartitions.has(request.partition),
     );
     if (receiver !== undefined) return receiver.member.onRequests?.([request]);
     const problem = `Kafka cannot reach the consumers of the group ${group} of the stream ${stream.name} from outside`;
-    const where = request.type === 'replay' ? 'has a consumer' : `owns partition ${request.partition}`;
+    const where = request.type === 'replay-dead' ? 'has a consumer' : `owns partition ${request.partition}`;
     throw new QuorateError('not-supported', `${problem}; run this command in a process that ${where}`);
   }
 

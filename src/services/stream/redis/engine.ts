@@ -148,7 +148,7 @@ export class RedisStreamEngine implements Engine.StreamEngine {
     return this.#run(stream, [partition], ['trimmed_time', stream.id], options);
   }
 
-  async idWindowMs(stream: Engine.StreamInfo, options?: CallOptions): Promise<number> {
+  async deduplicationWindowMs(stream: Engine.StreamInfo, options?: CallOptions): Promise<number> {
     const [evictedAt, now] = await this.#run<[number, number]>(stream, [], ['evicted_at', stream.id], options);
     return givenIdWindowMs(evictedAt, now);
   }

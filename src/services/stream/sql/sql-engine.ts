@@ -21,7 +21,7 @@ import { Backlog, LockedPartitions } from './partitions.js';
 import * as reads from './reads.js';
 import { beyondRetention, drop, findPartsToSweep, erase, trimmedTime, type DropRule } from './removal.js';
 import { partOf, partsOf, schemaOf, type StreamSession } from './tables.js';
-import { idWindowMs } from './trimmed-ids.js';
+import { deduplicationWindowMs } from './trimmed-ids.js';
 import { unlessRowLocked } from './versions.js';
 
 /** How long `close` waits for the last wake-up notifications to be sent. */
@@ -201,8 +201,8 @@ export class SqlStreamEngine implements Engine.StreamEngine {
     return this.access.read(options?.signal, (session) => trimmedTime(session, partOf(stream, partition)));
   }
 
-  idWindowMs(stream: Engine.StreamInfo, options?: CallOptions): Promise<number> {
-    return this.access.read(options?.signal, (session) => idWindowMs(session, stream));
+  deduplicationWindowMs(stream: Engine.StreamInfo, options?: CallOptions): Promise<number> {
+    return this.access.read(options?.signal, (session) => deduplicationWindowMs(session, stream));
   }
 
   async readKey(

@@ -50,7 +50,7 @@ async function readQueues(
   });
 }
 
-export async function idWindowMs(session: StreamSession, stream: StreamInfo): Promise<number> {
+export async function deduplicationWindowMs(session: StreamSession, stream: StreamInfo): Promise<number> {
   const newest = Math.max(...(await readQueues(session, partsOf(stream))).map(({ evictedAt }) => evictedAt));
   const [row] = await session.run`SELECT ${session.now} AS now`;
   return givenIdWindowMs(newest < 0 ? null : newest, Number(row!['now']));

@@ -4,7 +4,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import type { LogOptions } from '../../../base/core/report.js';
 import { encodeResult } from './results.js';
 import type { EventOptions, FunctionStepOptions, WorkflowStep } from './saga.js';
-import type { SelectOptions } from './select.js';
+import type { SagaSelectOptions } from './select.js';
 import { StepPromise } from './compat-step-promise.js';
 import { checkStepName } from './step.js';
 import { checkSelect, checkWait, CLOSE_INBOX, type Wait } from './wait-call.js';
@@ -52,7 +52,7 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
         );
         waitForEvent(call, checkWait('event', name, timeoutMs));
       }),
-    select: (options: SelectOptions) =>
+    select: (options: SagaSelectOptions) =>
       promiseOf((call) => {
         checkOptionKeys('select', checkOptions('options', options), 'events timeoutMs untilAgeMs', logging);
         const resolve = (events: unknown): void => call.resolve((events as unknown[])[0] ?? null);

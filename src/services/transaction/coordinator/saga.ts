@@ -12,7 +12,7 @@ import {
 import { checkName } from '../../../io/sql/table.js';
 import type { Branch, BranchContext } from '../branch.js';
 import { storedName } from '../records.js';
-import type { SagaEvent, SelectOptions } from './select.js';
+import type { SagaEvent, SagaSelectOptions } from './select.js';
 
 /** The context passed to a step's function. */
 export interface StepContext extends BranchContext {
@@ -139,9 +139,9 @@ export interface WorkflowStep<Input = unknown> extends VersionedStep<Input> {
    */
   readonly select: {
     <Events = Record<string, unknown>>(
-      options: SelectOptions<Events> & { readonly timeoutMs?: undefined; readonly untilAgeMs?: undefined },
+      options: SagaSelectOptions<Events> & { readonly timeoutMs?: undefined; readonly untilAgeMs?: undefined },
     ): Promise<SagaEvent<Events>>;
-    <Events = Record<string, unknown>>(options: SelectOptions<Events>): Promise<SagaEvent<Events> | null>;
+    <Events = Record<string, unknown>>(options: SagaSelectOptions<Events>): Promise<SagaEvent<Events> | null>;
   };
   /**
    * Makes `send` resolve with `false` for all further events, and takes the unread ones, oldest first. `continueAsNew`

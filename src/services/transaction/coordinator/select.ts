@@ -15,7 +15,7 @@ export type SagaEvent<Events = Record<string, unknown>> = {
 }[keyof Events & string];
 
 /** Options of `step.select`. If both time limits are given, the earlier one applies. */
-export interface SelectOptions<Events = Record<string, unknown>> {
+export interface SagaSelectOptions<Events = Record<string, unknown>> {
   /** The names of the events to wait for, from 1 to 100. Events with other names stay in the inbox. */
   readonly events: readonly (keyof Events & string)[];
   /**

@@ -3,7 +3,7 @@ import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { LIKELY_TIMESTAMP_MS } from '../../../base/waiting/retry-decision.js';
 import type { StepPromise } from './compat-step-promise.js';
-import type { SelectOptions } from './select.js';
+import type { SagaSelectOptions } from './select.js';
 import { checkStepName, type ExecutedStep } from './step.js';
 
 /** The most event names in one `select`. */
@@ -41,7 +41,7 @@ export function checkWait(type: 'sleep' | 'event', name: string, ms: number): Wa
 }
 
 /** All selects share one name, so that a new release can add an event to a select of open sagas. @throws InvalidOptionError */
-export function checkSelect({ events, timeoutMs = Infinity, untilAgeMs = Infinity }: SelectOptions): Wait {
+export function checkSelect({ events, timeoutMs = Infinity, untilAgeMs = Infinity }: SagaSelectOptions): Wait {
   const names = [...new Set(Array.isArray(events) ? (events as string[]) : [])];
   if (names.length === 0 || names.length > MAX_SELECTED)
     throw new InvalidOptionError('events', events, `a list of 1 to ${MAX_SELECTED} event names`);

@@ -70,7 +70,7 @@ export interface PaxosCommitState {
   remembered: CommitHistory<true>;
   /** The most recent transactions that this node was asked to commit, and that the acceptors aborted. */
   aborted?: CommitHistory<true>;
-  /** The most recent outcomes that this node learned as a participant or an acceptor. */
+  /** @internal The most recent outcomes that this node learned as a participant or an acceptor. */
   witnessed?: CommitHistory<CommitDecision>;
   /** The time of each transaction's next timer, by transaction name. */
   readonly timers: Record<string, number>;

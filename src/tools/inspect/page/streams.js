@@ -164,7 +164,7 @@ export function renderGroup(status, { route, button }) {
       'Dead letters': link({ ...route, view: 'dead-letters' }, round(dead)),
     }),
     ...records,
-    renderMore(status.moreStuck),
+    renderMore(status.omittedStuck),
     element('h3', {}, 'Partitions'),
     renderPartitionTable(status.partitions),
   ];

@@ -116,7 +116,7 @@ export function renderTransactionPage({ transactions, next }, context) {
  * @param {ViewContext} context
  */
 export function renderTransaction(transaction, { route: { part }, button }) {
-  const { id, name, state, attempts, timeline, earlierEntries } = transaction;
+  const { id, name, state, attempts, timeline, omittedEntries } = transaction;
   const startedAt = Date.now() - transaction.ageMs;
   const entries = timeline.map((entry) => renderTimelineEntry(entry, startedAt));
   return [
@@ -131,7 +131,7 @@ export function renderTransaction(transaction, { route: { part }, button }) {
     }),
     renderText('Needs attention', transaction.problem ?? ''),
     renderText('Reason for the abort', transaction.error),
-    element('h3', {}, earlierEntries > 0 ? `Timeline, after ${round(earlierEntries)} earlier entries` : 'Timeline'),
+    element('h3', {}, omittedEntries > 0 ? `Timeline, after ${round(omittedEntries)} earlier entries` : 'Timeline'),
     entries.length > 0
       ? element('ol', { class: 'timeline' }, entries)
       : element('p', { class: 'none' }, 'No steps are stored.'),

@@ -24,7 +24,7 @@ interface RecordContent {
 /** A group, with the first records that it is stuck on. */
 export interface GroupDetails extends GroupStatus {
   readonly stuck: readonly (StuckRecord & RecordContent)[];
-  readonly moreStuck: number;
+  readonly omittedStuck: number;
 }
 
 type DeadLetterRow = Omit<DeadLetter, keyof RecordContent>;
@@ -59,7 +59,7 @@ async function readGroup(streams: Streams, request: ViewRequest): Promise<GroupD
     if (!hasToken) return { ...record, data: null, headers: null };
     return { ...record, ...contentOf((await readRecordAt(stream, record.partition, record.offset, { signal })) ?? {}) };
   });
-  return { ...status, stuck, moreStuck: all.length - stuck.length };
+  return { ...status, stuck, omittedStuck: all.length - stuck.length };
 }
 
 async function listDeadLetters(streams: Streams, request: ViewRequest): Promise<DeadLetterPage> {

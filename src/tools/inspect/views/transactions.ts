@@ -49,7 +49,7 @@ export interface TransactionDetails extends TransactionRow {
   readonly error: string;
   readonly timeline: readonly (TimelineEntry & { readonly value: string | null })[];
   /** How many entries come before those of `timeline`. */
-  readonly earlierEntries: number;
+  readonly omittedEntries: number;
 }
 
 export function transactionViews(store: TransactionStore): Views {
@@ -113,7 +113,7 @@ async function readTransaction(store: TransactionStore, { query, hasToken }: Vie
     timeline: timeline
       .slice(-MAX_ENTRIES)
       .map((entry) => ({ ...entry, error: truncate(entry.error), value: show(entry.value, MAX_VALUE_LENGTH) })),
-    earlierEntries: Math.max(0, timeline.length - MAX_ENTRIES),
+    omittedEntries: Math.max(0, timeline.length - MAX_ENTRIES),
   };
 }
 

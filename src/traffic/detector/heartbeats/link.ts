@@ -9,12 +9,12 @@ const STATUS_REUSE_MS_PER_PEER = 0.01;
 
 /**
  * The heartbeat channel of a transport. On a busy connection, heartbeats wait behind other messages, so a monitor takes
- * those messages as signs of life. A sender that ends its heartbeats must therefore say so: see `Heartbeat.continues`.
+ * those messages as signs of life. A sender that ends its heartbeats must therefore say so: see `Heartbeat.announcesSilence`.
  */
 export class HeartbeatLink implements LinkStatus {
   readonly #channel: Channel;
   readonly #transport: Partial<Pick<Transport, 'status'>>;
-  /** The peers that got a heartbeat with `continues`, and no notice of silence since. */
+  /** The peers that got a heartbeat with `announcesSilence`, and no notice of silence since. */
   readonly #expectingPeers = new Set<NodeId>();
   #received = new Map<NodeId, number>();
   #receivedValidUntil = -Infinity;
@@ -34,7 +34,7 @@ export class HeartbeatLink implements LinkStatus {
     // early. It ignores this type.
     const isLate = (message.offsetMs ?? 0) > MAX_SKEW_MS / 2;
     const isSent = this.#channel.send(to, isLate ? { ...message, type: 'late-beat' } : message);
-    if (isSent && message.continues === true) this.#expectingPeers.add(to);
+    if (isSent && message.announcesSilence === true) this.#expectingPeers.add(to);
     return isSent;
   }
 

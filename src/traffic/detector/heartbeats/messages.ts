@@ -35,7 +35,7 @@ export interface Heartbeat {
    * If `true`, the sender gives notice when it ends or withholds heartbeats. Until then, its other messages show that
    * it is alive.
    */
-  readonly continues?: boolean;
+  readonly announcesSilence?: boolean;
 }
 
 /** Announces that this run stops on purpose, and sends no more heartbeats. @group Machine */
@@ -81,14 +81,14 @@ export function parseMessage(value: unknown): HeartbeatMessage | undefined {
 }
 
 function parseBeat(run: string, fields: Fields): Heartbeat | undefined {
-  const { sequence, sentAt, intervalMs, load, metadata, offsetMs, continues } = fields;
+  const { sequence, sentAt, intervalMs, load, metadata, offsetMs, announcesSilence } = fields;
   if (typeof sequence !== 'number' || typeof sentAt !== 'number' || typeof intervalMs !== 'number') return undefined;
   if (!(intervalMs >= 1 && intervalMs <= MAX_INTERVAL_MS) || !Number.isFinite(sentAt)) return undefined;
   if (!Number.isSafeInteger(sequence) || sequence < 0 || sequence * intervalMs > MAX_AGE_MS) return undefined;
   if (load !== undefined && !Number.isFinite(load)) return undefined;
   if (metadata !== undefined && !isMetadata(metadata)) return undefined;
   const beat = newHeartbeat({ run, sequence, sentAt, intervalMs }, load as number | undefined, metadata);
-  if (typeof continues === 'boolean') beat.continues = continues;
+  if (typeof announcesSilence === 'boolean') beat.announcesSilence = announcesSilence;
   if (Number.isFinite(offsetMs)) beat.offsetMs = offsetMs as number;
   return beat;
 }

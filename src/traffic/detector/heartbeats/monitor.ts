@@ -129,7 +129,7 @@ export class Monitor {
   receive(from: NodeId, message: HeartbeatMessage, now: number): void {
     const peer = this.#peers.get(from) ?? this.#admitGuest(from, message, now);
     if (peer === undefined) return;
-    peer.continues = false; // a rejected message must not count as a sign of life
+    peer.announcesSilence = false; // a rejected message must not count as a sign of life
     const verdict = classifyIncarnation(peer, message);
     if (verdict === 'begins') this.#startIncarnation(peer, message.run, now);
     else if (verdict !== 'current') return void this.#counters[verdict]++;
@@ -140,13 +140,13 @@ export class Monitor {
   /** Stops taking a peer's other messages as signs of life, until its next heartbeat. */
   recordSilence(id: NodeId): void {
     const peer = this.#peers.get(id);
-    if (peer !== undefined) peer.continues = false;
+    if (peer !== undefined) peer.announcesSilence = false;
   }
 
   /** Handles the loss of the connection to a peer. */
   disconnected(id: NodeId, now: number): void {
     const peer = this.#peers.get(id);
-    if (peer !== undefined) peer.continues = false;
+    if (peer !== undefined) peer.announcesSilence = false;
     if (peer?.trusted !== true || !this.#options.suspectOnDisconnect) return;
     if (now >= this.graceUntil) return this.#suspect(peer, 'disconnected', now);
     // A pause of this process may have broken the connection, so suspect the peer only if it has not reconnected by
@@ -202,7 +202,8 @@ export class Monitor {
 
   /** Restarts a peer's timeout if other messages have arrived from it since its heartbeat became overdue. */
   #allowForBusyLink(peer: Peer, now: number): void {
-    if (this.#link === undefined || !peer.continues || !peer.trusted || now < overdueAt(peer, peer.deadline)) return;
+    if (this.#link === undefined || !peer.announcesSilence || !peer.trusted || now < overdueAt(peer, peer.deadline))
+      return;
     if (now - peer.heardAt > Math.max(MAX_BUSY_MS, MAX_BUSY_INTERVALS * peer.intervalMs)) return;
     const before = peer.traffic;
     peer.traffic = this.#link.status.receivedFrom(peer.id, now);
@@ -294,7 +295,7 @@ export class Monitor {
   #onHeartbeat(peer: Peer, beat: Heartbeat, now: number): void {
     const verdict = peer.detector === null ? 'renumbered' : peer.classify(beat, now);
     if (verdict === 'early') peer.earlySequence = beat.sequence;
-    else peer.continues = beat.continues === true && beat.sequence >= peer.last;
+    else peer.announcesSilence = beat.announcesSilence === true && beat.sequence >= peer.last;
     if (verdict === 'stale' || verdict === 'early') return void this.#counters[verdict]++;
     if (verdict === 'renumbered') {
       peer.resetSequence(beat, this.#options.detector(peer.id, beat.intervalMs));
@@ -343,7 +344,7 @@ export class Monitor {
   #earlyCheckAt(peer: Peer, deadline: number, now: number): number {
     const { firstHeartbeatMs, intervalMs } = this.#options;
     if (!peer.trusted) return this.#link === undefined ? Infinity : now + firstHeartbeatMs / CHECKS_WHILE_AWAITED;
-    if (!peer.continues && peer.intervalMs >= intervalMs) return Infinity;
+    if (!peer.announcesSilence && peer.intervalMs >= intervalMs) return Infinity;
     const at = overdueAt(peer, deadline);
     return at > now ? at : now + peer.intervalMs;
   }

@@ -51,7 +51,7 @@ export class Peer {
   disturbed = false;
   earlySequence: number | null = null;
   /** Whether the peer's other messages count as signs of life. Like `traffic`, it is not saved. */
-  continues = false;
+  announcesSilence = false;
   /** The transport's count of the peer's messages at the last check; `null` until a heartbeat is overdue. */
   traffic: number | null = null;
   /** The peer's most recent incarnations that have ended. */

@@ -155,7 +155,7 @@ export class Sender {
       this.#load ?? undefined,
       this.#metadata ?? undefined,
     );
-    if (this.#link?.status.isOrdered === true) beat.continues = true;
+    if (this.#link?.status.isOrdered === true) beat.announcesSilence = true;
     return beat;
   }
 }

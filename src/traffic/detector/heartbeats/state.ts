@@ -75,9 +75,12 @@ export interface PeerState {
   guest?: boolean;
   /** When the peer became suspected or stopped; `Infinity` if it is neither. */
   goneAt?: number;
-  /** Whether a pause or a busy link has disturbed arrival times, so that the detector must not learn from them. */
+  /**
+   * @internal Whether a pause or a busy link has disturbed arrival times, so that the detector must not learn from
+   * them.
+   */
   disturbed?: boolean;
-  /** The sequence number of the latest heartbeat, if it was ignored as early; otherwise `null`. */
+  /** @internal The sequence number of the latest heartbeat, if it was ignored as early; otherwise `null`. */
   earlySequence?: number | null;
   /** When the peer is checked next, at the latest when it is due to be suspected; `Infinity` for never. */
   lookAt: number;

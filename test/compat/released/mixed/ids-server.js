@@ -18,7 +18,7 @@ const questions = {
     for await (const record of stream.read()) records.push(record);
     return records;
   },
-  idWindowMs: async () => (await stream.status()).idWindowMs,
+  deduplicationWindowMs: async () => (await stream.status()).deduplicationWindowMs,
   snapshot: () => streams.member.node.snapshot(),
   delete: () => stream.delete(),
 };

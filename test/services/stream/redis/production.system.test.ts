@@ -179,10 +179,10 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     const add = (batch: number) => stream.append(drafts(1000).map(({ data }) => ({ id: `${batch} ${data}`, data })));
     for (let batch = 0; batch < 20; batch++) await add(batch);
     await fill(stream, 2);
-    expect([await thousands(), (await stream.status()).idWindowMs]).toEqual([20, 604_800_000]);
+    expect([await thousands(), (await stream.status()).deduplicationWindowMs]).toEqual([20, 604_800_000]);
     await add(20);
     await fill(stream, 1);
-    expect([await thousands(), (await stream.status()).idWindowMs]).toEqual([20, 120_000]);
+    expect([await thousands(), (await stream.status()).deduplicationWindowMs]).toEqual([20, 120_000]);
     await server.call('CONFIG', 'SET', 'maxmemory', '1');
     await expect(add(21)).rejects.toMatchObject({ code: 'stream-full' });
     expect(await thousands()).toBe(17);

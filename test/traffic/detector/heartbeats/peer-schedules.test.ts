@@ -173,9 +173,9 @@ describe('a monitor', () => {
     expect(suspectedAt(run)).toEqual(near(500));
   });
 
-  it('ignores `continues` if it has no transport', () => {
+  it('ignores `announcesSilence` if it has no transport', () => {
     const run = new MachineRun({ watchAll: true });
-    run.beat('b', { continues: true });
+    run.beat('b', { announcesSilence: true });
     expect(suspectedAt(run)).toEqual(near(5000));
   });
 });

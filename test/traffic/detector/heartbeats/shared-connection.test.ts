@@ -5,7 +5,7 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { gpidOf, runOf } from './any-message.js';
 
-const BEAT = { type: 'beat', run: runOf(2, 1), sequence: 0, sentAt: 0, intervalMs: 1000, continues: true };
+const BEAT = { type: 'beat', run: runOf(2, 1), sequence: 0, sentAt: 0, intervalMs: 1000, announcesSilence: true };
 
 /** `Heartbeats` on the node a, whose peer b is driven by hand. */
 async function start(options: Partial<HeartbeatsOptions> = {}) {
@@ -92,7 +92,7 @@ describe('a peer that sends data but no more heartbeats', () => {
 
   it.each([
     ['a notice of silence', { type: 'silence' }],
-    ['a heartbeat without `continues`', { ...BEAT, sequence: 2, continues: undefined }],
+    ['a heartbeat without `announcesSilence`', { ...BEAT, sequence: 2, announcesSilence: undefined }],
     ['a heartbeat with an old number', BEAT],
     ['a heartbeat of an older run', { ...BEAT, run: runOf(2, 0) }],
   ])('is suspected after %s', async (_, message) => {
@@ -170,7 +170,7 @@ describe('a sender', () => {
     heartbeats.beatTo('b');
     await run(2289);
     send({ type: 'request' });
-    expect(await run()).toMatchObject([{ type: 'beat', sequence: 2, offsetMs: 300, continues: true }]);
+    expect(await run()).toMatchObject([{ type: 'beat', sequence: 2, offsetMs: 300, announcesSilence: true }]);
     heartbeats.report({ load: 1 });
     expect(await run()).toEqual([]);
   });
@@ -207,6 +207,9 @@ describe('a sender', () => {
   });
 });
 
-it.each([NaN, '5', null])('`parseMessage` drops an `offsetMs` or `continues` of %s', (value) => {
-  expect(parseMessage({ ...BEAT, offsetMs: value, continues: value })).toEqual({ ...BEAT, continues: undefined });
+it.each([NaN, '5', null])('`parseMessage` drops an `offsetMs` or `announcesSilence` of %s', (value) => {
+  expect(parseMessage({ ...BEAT, offsetMs: value, announcesSilence: value })).toEqual({
+    ...BEAT,
+    announcesSilence: undefined,
+  });
 });

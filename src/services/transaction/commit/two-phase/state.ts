@@ -50,7 +50,7 @@ export interface TwoPhaseState {
   readonly joined: Record<string, TwoPhaseParticipantEntry>;
   /** The attempt numbers of the most recent transactions that were committed and have ended. */
   remembered: CommitHistory<number>;
-  /** The most recent commits that other nodes coordinated. */
+  /** @internal The most recent commits that other nodes coordinated. */
   witnessed?: CommitHistory<CommitDecision>;
   /** Whether the local participant has ever voted read-only. */
   votesReadOnly: boolean;
