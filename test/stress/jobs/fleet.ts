@@ -40,7 +40,9 @@ export class Fleet {
   /** Adds jobs at a multiple of the capacity. Returns the jobs done meanwhile, as a share of what was possible. */
   async offer(load: number): Promise<number> {
     const slots = CONCURRENCY * this.processes.length;
-    const rounds = Math.max(2, Math.ceil(10 / this.processes.length));
+    // Short jobs can wait a whole round in a prefetch buffer. Over few rounds, that delay would look like lost capacity.
+    const isBuffered = this.#prefetch > 0 && this.#jobMs < 100;
+    const rounds = isBuffered ? 10 : Math.max(2, Math.ceil(10 / this.processes.length));
     const [before, durationMs] = [this.#finished.size, 10 * this.#jobMs];
     let offered = 0;
     for (let round = 0; round < rounds; round++) {

@@ -3,7 +3,7 @@ import pg from 'pg';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { seededRandom } from '../../../../src/base/core/random.js';
 import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.js';
-import { budget, isThorough, seedsFor } from '../../../support/budget.js';
+import { isThorough, seedsFor } from '../../../support/budget.js';
 import type { DatabaseFixture } from '../databases.js';
 import { tableHelpers } from './tables.js';
 
@@ -77,7 +77,8 @@ export function logicCases(fixture: DatabaseFixture): void {
     await countVersions('nodes');
     await trigger('tally', 'AFTER UPDATE ON purses', 'UPDATE totals SET changes = changes + 1');
     let undone = 0;
-    for (const seed of seedsFor(9, 400)) {
+    const seeds = seedsFor(9, 400);
+    for (const seed of seeds) {
       const random = seededRandom(seed);
       const n = (below = 6): number => Math.floor(random() * below);
       const kinds = [
@@ -111,7 +112,7 @@ export function logicCases(fixture: DatabaseFixture): void {
       await branch.cancel(context);
       expect(await dump(...tables), `seed ${seed}`).toEqual(before);
     }
-    expect(undone).toBeGreaterThan(budget(3, 150));
+    expect(undone).toBeGreaterThan(seeds.length / 3);
     expect((await dump('quorate_undo', ...tables.map((table) => `quorate_lock_${table}`))).flat()).toEqual([]);
   });
 

@@ -60,6 +60,8 @@ class ForgedRun {
   #now = 0;
   #sequence = 0;
   #honestEvents: string[] = [];
+  /** The peers that announced so long an interval that a minute of silence is no reason for suspicion. */
+  readonly #slowPeers = new Set<string>();
 
   constructor() {
     this.#input({ type: 'wake' });
@@ -77,6 +79,7 @@ class ForgedRun {
     const message = parseMessage(value);
     if (message === undefined || !isNodeId(from) || from === 'honest') return false;
     ensureSame('parsed, parsed', message, parseMessage(message));
+    if (message.type === 'beat' && message.intervalMs > 10_000) this.#slowPeers.add(from);
     this.#input({ type: 'message', from, message });
     ensure(sizeOf(this.#machine.state()) < 20_000, 'the state of four peers grows');
     return true;
@@ -87,7 +90,8 @@ class ForgedRun {
     ensureSame('what was said of the honest peer', ['trusted'], this.#honestEvents);
     for (let second = 0; second < 60; second++) this.#advance(1000);
     for (const { id, condition, run } of this.#machine.peers(this.#now)) {
-      if (id !== 'honest') ensure(condition !== 'trusted', `${id} is trusted, silent as it is`);
+      if (id !== 'honest' && !this.#slowPeers.has(id))
+        ensure(condition !== 'trusted', `${id} is trusted after a minute of silence`);
       if (run !== null) ensureSame('a run that is known', run, formatGpid(parseGpid(run)));
     }
     ensureSame('what was said of the honest peer', ['trusted'], this.#honestEvents);

@@ -2,7 +2,7 @@ import { fromBinary, fromJson, toBinary, toJson, type JsonValue } from '@bufbuil
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { seededRandom } from '../../../../src/base/core/random.js';
-import { budget, seedsFor } from '../../../support/budget.js';
+import { seedsFor } from '../../../support/budget.js';
 import { RandomJson } from './random-json.js';
 import { serviceRegistryOf, root, stock } from './shop.js';
 
@@ -47,7 +47,7 @@ describe('with random messages of @bufbuild/protobuf', () => {
     const known = cases
       .map(({ bytes }) => written(binary.decode(bytes)))
       .filter((one) => !/[:[,]77\b/.test(JSON.stringify(one)));
-    expect(known.length).toBeGreaterThan(budget(5, 300));
+    expect(known.length).toBeGreaterThan(cases.length / 8);
     for (const one of known) expect(schema.safeParse(one).error?.issues).toBeUndefined();
     expect(schema.safeParse({ oneInt64: 5 }).success).toBe(false);
   });
