@@ -28,7 +28,7 @@ export interface ServerStoreOptions extends StoreOptions {
   readonly lazyConnect?: boolean;
 }
 
-/** The keys of {@link ServerStoreOptions} that streams on a server take too. */
+/** The keys of {@link ServerStoreOptions} that stream clients accept too: all except `lazyConnect`. */
 export const SERVER_KEYS = 'callTimeoutMs clock tls onError log random';
 
 /** Returns a store for an engine once its first request has succeeded. Closes the engine if that request fails. */
@@ -56,7 +56,10 @@ export async function startStore(
   }
 }
 
-/** Like {@link startStore}, for an engine that needs the server to be created. */
+/**
+ * Like {@link startStore}, for an engine that can be constructed only after connecting to its server. With
+ * `lazyConnect`, `outline` describes the engine until then.
+ */
 export async function openAndStartStore(
   outline: EngineOutline,
   options: ServerStoreOptions,

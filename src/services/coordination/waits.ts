@@ -72,8 +72,8 @@ export async function withLockOptions<Result>(
 }
 
 /**
- * Rethrows a lock's timeout with "was not acquired" in place of "had no answer". If the store reported no error, the
- * lock was just busy, and the default message would suggest an outage.
+ * Rethrows the error of a wait for a lock. A timeout without a `cause` means that the lock was merely busy. Its message
+ * is changed to "was not acquired", because the default, "had no answer", would suggest an outage.
  */
 function throwAsBusy(what: string, error: unknown): never {
   if (error instanceof TimeoutError && error.cause === undefined) {

@@ -142,8 +142,8 @@ export class Link<Engine extends LinkedEngine> {
   }
 
   /**
-   * Makes a part's reporter for background calls to the engine. An outage fails the calls of all parts, so it is
-   * reported to each log only once a minute. `onError` gets every failure.
+   * Creates the error reporter for the background calls of a component, such as a worker. An outage fails the calls of
+   * all components, so it is written to each log only once a minute. `onError` gets every failure.
    *
    * @internal
    */

@@ -2,7 +2,10 @@ import { OverloadedError } from '../../base/core/errors.js';
 
 const MAX_ITEMS = 100_000;
 
-/** Limits the jobs or records that callers have handed over and that the engine has not answered yet. */
+/**
+ * Limits the number and total size of the jobs or records that callers have submitted and that the engine has not yet
+ * acknowledged.
+ */
 export class SendBuffer {
   readonly #noun: string;
   readonly #maxMib: number;

@@ -110,7 +110,10 @@ export class Adder {
     }
   }
 
-  /** The requests that share a key with the slow lane, or with an earlier request that does. */
+  /**
+   * Returns the requests that must follow others into the slow lane, because they share a job key with them. Adds their
+   * keys to `#slowKeys`.
+   */
   #blockedBySlowLane(requests: readonly AddRequest[]): Set<AddRequest> {
     const blocked = new Set<AddRequest>();
     if (this.#slowKeys.size === 0) return blocked;

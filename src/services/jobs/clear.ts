@@ -1,4 +1,7 @@
-/** Implements `Queue.clear`. Engines list a prefetched job as running, but `clear` must treat it as waiting. */
+/**
+ * Implements `Queue.clear`. Workers prefetch jobs: they claim a few before they can start them. Engines list a
+ * prefetched job as running, but `clear` must treat it as waiting.
+ */
 import { sleep } from '../../base/waiting/index.js';
 import { batchesOf, countChanged } from './batches.js';
 import type { JobState, StoredJob } from './engine.js';
@@ -21,7 +24,8 @@ export async function clearJobs(target: Target, state: JobState): Promise<number
   if (state === 'waiting' || state === 'running') await link.returnPrefetched(queue);
   if (state !== 'waiting') return clearListed();
 
-  // A job that runs in another process may only be prefetched. If so, it soon returns to the queue.
+  // A job that is listed as running may merely be prefetched by another process, which will soon start it or return it
+  // to the queue. Poll these jobs until the deadline, and remove each job that is returned.
   const running = await mapById({ ...target, state: 'running' }, ({ attempts, runAt }) => ({ attempts, runAt }));
   const deadline = link.clock.now() + RETURN_TIMEOUT_MS;
   let count = await clearListed();
@@ -42,7 +46,11 @@ export async function clearJobs(target: Target, state: JobState): Promise<number
   return count;
 }
 
-/** Whether a job waits again without having failed or been postponed. Not every engine keeps a returned job's `runAt`. */
+/**
+ * Whether a job that was listed as running has returned to the queue without being started. Returning a job lowers its
+ * attempt count, but so does a handler that postpones it. A postponed job has a new `runAt` and a `putOffUntil` time.
+ * Both are checked, since some engines change `runAt` on a return too.
+ */
 function wasReturned(job: StoredJob, before: Pick<StoredJob, 'attempts' | 'runAt'> | undefined): boolean {
   if (before === undefined || job.attempts >= before.attempts) return false;
   return job.runAt === before.runAt || outcomeOf(job).putOffUntil === undefined;

@@ -177,7 +177,10 @@ function wouldDelay(value: unknown, clock: Clock): boolean {
   return amount > (isTime ? clock.wall() : 0);
 }
 
-/** Reads `runAt`, and refuses times that would start the job earlier than was meant. */
+/**
+ * Returns `runAt` in milliseconds, or 0 if it is not set. Throws for two mistakes that would start the job too early: a
+ * time in seconds, and the delay option of another library.
+ */
 function runAtOf(options: WithIsoTime<JobOptions>, clock: Clock): number {
   const { runAt, delayMs } = options;
   if (runAt === undefined) {

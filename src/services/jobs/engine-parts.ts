@@ -19,7 +19,10 @@ export interface InternalEngine extends JobEngine {
     page: { readonly state: 'waiting' | 'delayed' | 'running'; readonly after: string | null; readonly limit: number },
     options?: CallOptions,
   ): Promise<JobPage<StoredJob>>;
-  /** The fields of `counts` and `stalls` that explain a wait, at a constant cost. */
+  /**
+   * Returns whether the whole queue is held back by a pause or by its rate limit. `counts` and `stalls` give the same
+   * facts, but this method takes constant time.
+   */
   holds?(
     queue: string,
     options?: CallOptions,

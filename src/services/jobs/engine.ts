@@ -68,9 +68,9 @@ export interface NewJob extends JobFields {
    */
   readonly children: { readonly group: string; readonly jobs: readonly NewJob[] } | null;
   /**
-   * For `quorate jobs move`, on an engine with `takesHistory`: the job's past on another engine. It is added in that
-   * state, and a running job with an expired lease under the claim `moved`. With `holdsKey` it counts as a started job
-   * of its key.
+   * The state that the job had on the engine from which `quorate jobs move` migrates it. Needs the capability
+   * `takesHistory`. The job is added in that state; a running job gets an expired lease and the claim id `moved`. With
+   * `holdsKey`, the job counts as a started job of its key.
    *
    * @internal
    */
@@ -150,7 +150,10 @@ export interface Claimed {
   readonly nextInMs: number | null;
 }
 
-/** A worker's report on a job. Omitted strings stay. With `keepsRunAt`, the job should keep its place in the queue. */
+/**
+ * A worker's report on a job. If `progress`, `checkpoint` or `outcome` is omitted, its stored value is kept. With
+ * `keepsRunAt`, the job should keep its position in the queue.
+ */
 export type Settlement = {
   readonly id: string;
   /** The id of the claim that gave it the job. */

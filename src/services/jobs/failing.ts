@@ -1,4 +1,4 @@
-/** Tells a queue whose attempts keep failing from one with a few ordinary retries, using only the stored jobs. */
+/** Decides from the stored jobs whether a queue is failing persistently, or just has a few ordinary retries. */
 import type { StoredJob } from './engine.js';
 import type { QueueHealth } from './health.js';
 import { outcomeOf } from './values.js';
@@ -6,21 +6,30 @@ import { outcomeOf } from './values.js';
 /** A job with this many failed attempts is failing, even if other jobs succeed. */
 const MAX_JOB_FAILURES = 10;
 
-/** After this long without a success, fewer failures of one job are enough, or many failures of different jobs. */
+/** A queue in which no job has succeeded for this long is in an outage, and the two thresholds below apply. */
 const OUTAGE_MS = 60_000;
 const MAX_JOB_FAILURES_IN_OUTAGE = 5;
 const MAX_TOTAL_FAILURES_IN_OUTAGE = 20;
 
-/** Without a done job, retention may have removed recent successes. Then only jobs with this many failures count. */
+/**
+ * If no done job is stored, jobs may have succeeded and been deleted, so an outage is uncertain. A job then counts
+ * towards an outage only after this many failures.
+ */
 const MIN_FAILURES_WITHOUT_DONE_JOB = 4;
 
-/** Fewer lost leases prove nothing, since one killed process costs each of its jobs an attempt. */
+/**
+ * How many attempts must end without a stored error (a crash) before they count as failures. A few crashes are normal:
+ * killing a worker costs each of its running jobs an attempt.
+ */
 const MIN_CRASHES = 3;
 const CRASH_MESSAGE = 'its worker died, froze or could not reach the engine';
 
 const MAX_ERROR_LENGTH = 300;
 
-/** The failed attempts of an unfinished job; 0 while it is postponed. An attempt that crashed leaves no error. */
+/**
+ * Counts the failed attempts of an unfinished job. Returns 0 while its handler has postponed it (`putOffUntil`), or if
+ * it has only crashed fewer than `MIN_CRASHES` times.
+ */
 export function failuresOf(job: StoredJob): number {
   const { error, putOffUntil } = outcomeOf(job);
   const failures = putOffUntil === undefined ? job.attempts - Number(job.state === 'running') : 0;
@@ -34,7 +43,8 @@ export function failuresOf(job: StoredJob): number {
  * @param succeededAt - when the newest done job finished; `-Infinity` if none is stored
  */
 export function judgeFailures(failed: readonly StoredJob[], succeededAt: number, now: number): QueueHealth['failing'] {
-  // The time of a failure is not stored. A job in its first backoff may have failed before the last success.
+  // Only failures after the last success indicate an outage, but failure times are not stored. So exclude a job that
+  // was added before that success and is still in its first backoff: it may have failed earlier.
   const isInOutage = ({ addedAt, attempts, runAt }: StoredJob): boolean =>
     now - Math.max(addedAt, succeededAt) >= OUTAGE_MS && (addedAt > succeededAt || attempts > 1 || runAt! <= now);
   const minFailures = succeededAt === -Infinity ? MIN_FAILURES_WITHOUT_DONE_JOB : 1;

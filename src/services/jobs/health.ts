@@ -90,7 +90,10 @@ export async function healthOf(
   return { oldestDueMs, unattendedMs, blockedKey, ...(starved && { starved }), ...(failing && { failing }) };
 }
 
-/** Samples the unfinished jobs for failures. Without the engine's time, only a job's own attempts count. */
+/**
+ * Samples the unfinished jobs for failures. If `now` is unknown, the time since the last success is unknown too, so
+ * only each job's own failure count is judged.
+ */
 async function findFailing(
   engine: InternalEngine,
   queue: string,

@@ -6,7 +6,7 @@ import type { JobRun } from './run.js';
 
 /** How long a call waits for prefetched jobs to return to their queue. */
 export const RETURN_TIMEOUT_MS = 1000;
-/** How long a result waits for the local worker that stored it. */
+/** How long `Queue.result` waits for a worker of this process to count and report the end of the job. */
 const RECORD_TIMEOUT_MS = 250;
 
 /**
@@ -18,7 +18,7 @@ export type JobsOptions = LinkOptions;
 /** A worker of this process, as seen by the calls of its queue. */
 interface LocalWorker {
   readonly queue: string;
-  /** Each promise resolves once the run's result is stored. */
+  /** The worker's current job attempts, each with a promise that resolves once its result is stored. */
   readonly runs: ReadonlyMap<JobRun, Promise<void>>;
   readonly prefetched: PrefetchBuffer | undefined;
 }
@@ -47,8 +47,8 @@ export class JobsLink extends EngineLink<InternalEngine> {
   }
 
   /**
-   * Waits until a local worker has counted and reported the end of a job. A reader can see that end first, since the
-   * worker's response also waits for its next claim.
+   * Waits until a local worker has counted and reported the end of a job. `Queue.result` can see the finished job
+   * before the worker does, because the request that stores the result also claims new jobs, which delays its response.
    */
   async untilRecorded(queue: string, id: string): Promise<void> {
     for (const { runs } of this.#workersOf(queue))

@@ -34,13 +34,17 @@ export function effectivePrefetch({ concurrency, rate, keyRate }: JobLimits, pre
 
 interface Waiter {
   readonly resolve: (hasSlot: boolean) => void;
-  /** Set once the run has found no free slot. So even a blocked event loop starts some jobs of each claim. */
+  /**
+   * When the job returns to the queue if it still has no slot. The time counts from the first attempt to assign a slot,
+   * not from the claim, so that a blocked event loop cannot make all claimed jobs time out.
+   */
   deadline: number;
 }
 
 /**
- * Under a `keyConcurrency` above 1, a later job could overtake a returned job of its key. So jobs with a key do not time
- * out. Instead, they need a new claim response, which shows whether the queue is paused.
+ * Given if `keyConcurrency` is above 1. A job with a key must then not return to the queue on a timeout, because a
+ * later job of its key could overtake it. Instead, the buffer requests a claim to check that the queue is not paused,
+ * and then extends the job's deadline.
  */
 interface KeyOrder {
   readonly requestClaim: () => void;
@@ -76,8 +80,8 @@ export class PrefetchBuffer {
   }
 
   /**
-   * How many jobs are worth prefetching: as many as start during a claim and half of {@link MAX_PREFETCH_MS}. After a
-   * job was returned, it is 0 until a handler ends.
+   * How many jobs to prefetch: the number expected to start within one claim's round trip plus half of {@link
+   * MAX_PREFETCH_MS}. After a job has returned to the queue, the limit is 0 until a handler ends.
    */
   get limit(): number {
     return this.#limit;
@@ -107,7 +111,8 @@ export class PrefetchBuffer {
     this.#running.delete(run);
     const ms = this.#clock.now() - startedAt;
     this.#averageMs = ms * SMOOTHING + (this.#averageMs ?? ms) * (1 - SMOOTHING);
-    // However slow a claim is, only the running and the prefetched jobs can end meanwhile.
+    // Cap the claim's duration, so that one slow claim does not inflate the limit. While it is pending, the worker can
+    // only finish the jobs that it already has.
     const claimMs = Math.min(this.#claimMs, Math.max(this.#averageMs, MAX_PREFETCH_MS));
     this.#limit = Math.floor((this.#slots * (claimMs + MAX_PREFETCH_MS / 2)) / Math.max(this.#averageMs, 0));
     this.#fillSlots();
@@ -152,7 +157,10 @@ export class PrefetchBuffer {
     }
   }
 
-  /** Returns an overdue job, and the later jobs too, so that they do not overtake it. */
+  /**
+   * Called when the first waiting job is overdue. Returns that job to the queue along with the later jobs, so that they
+   * do not overtake it. See {@link KeyOrder} for the exception.
+   */
   #timeOut(): void {
     for (const run of this.#waiting.keys())
       if (this.#keyOrder === undefined || run.stored.key === null) this.#resolve(run, false);

@@ -164,7 +164,8 @@ export class JobRun extends Attempt {
       },
       checkpoint: async (value: unknown) => {
         const text = encode('the checkpoint', value, MAX_TEXT_BYTES);
-        // The worker's loop sends this write, so the engine cannot attribute it to the handler.
+        // Report the write to any observer here, in the handler's async context. The actual request is sent later by
+        // the worker's loop, where it could not be attributed to the handler.
         const wasStored = await writeObserved(link.clock, 'job.checkpoint', () => {
           this.#unsent.checkpoint = text;
           return write(this);

@@ -59,7 +59,7 @@ export class Worker implements AsyncDisposable {
   readonly #waitSeconds = new Histogram(BUCKET_BOUNDS_SECONDS);
   readonly #runSeconds = new Histogram(BUCKET_BOUNDS_SECONDS);
   readonly #release: (() => void)[];
-  /** Whether the last claim left jobs behind. */
+  /** Whether the queue may have had more ready jobs than the last claim returned. */
   #hasMore = true;
   // `#start` recreates these fields when the worker resumes.
   #leases!: Leases;
@@ -276,7 +276,8 @@ export class Worker implements AsyncDisposable {
     if (key !== null) this.#lastOfKey.set(key, run);
     this.#leases.hold(run);
     this.#counts.running++;
-    // The engine has freed the key, but the handler that lost it may still be cleaning up.
+    // If the previous run of this key was aborted and lost its lease, its handler may still be cleaning up. Wait for
+    // it, so that the two do not overlap.
     if (previous?.reason !== undefined && previous.released.aborted) await this.#runs.get(previous);
     const result = await this.#attempt(run, wasLost);
     run.nextState = this.#endingOf(run, result.nextState);
@@ -335,7 +336,8 @@ export class Worker implements AsyncDisposable {
     if (crashes + 1 >= maxCrashes) return this.#tryIsolated(run, crashes);
     if (this.#isSuspect(run, wasLost)) return this.#tryIsolated(run);
     const start = (): AttemptResult | Promise<AttemptResult> => this.#runner.schedule(() => this.#tryInSlot(run));
-    return countsCrash ? this.#leases.write(run).then(start) : start(); // stores the count before the next crash
+    // Store the crash count before starting the handler, which may crash the process again.
+    return countsCrash ? this.#leases.write(run).then(start) : start();
   }
 
   /**
@@ -362,7 +364,9 @@ export class Worker implements AsyncDisposable {
       return { nextState: { type: 'retry', delayMs, isUncounted: true } };
     }
     link.runsSuspect = true;
-    await this.#leases.write(run); // also requeues the other suspects, before this job can crash
+    // Flush the pending writes before the handler can crash the process. They include the postponements of the other
+    // suspect jobs.
+    await this.#leases.write(run);
     return this.#tryInSlot(run).finally(() => (link.runsSuspect = false));
   }
 
@@ -415,8 +419,9 @@ export class Worker implements AsyncDisposable {
   #failed({ stored }: JobRun, thrown: unknown): AttemptResult {
     const { isDead, backoffMs, postponeMs } = decideRetry(thrown, stored.attempts, this.#rules, this.#link.random);
     if (postponeMs !== undefined) {
-      // `putOffUntil` is when the first postponement ended, so that the starvation check excludes earlier time in a
-      // backlog. The engine computes that time, so it is copied from `runAt` at the second postponement.
+      // The health check measures starvation from `putOffUntil`, the end of the job's first postponement, so that
+      // earlier time in a backlog does not count. Only the engine knows that time. So the first postponement stores
+      // `null`, and the second copies the time from `runAt`.
       const { error, putOffUntil: previousDeadline } = outcomeOf(stored);
       const putOffUntil = previousDeadline === undefined ? null : (previousDeadline ?? stored.runAt);
       const outcome = JSON.stringify({ error, putOffUntil });

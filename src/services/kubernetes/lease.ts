@@ -1,4 +1,7 @@
-/** The Lease object of `coordination.k8s.io/v1`, and how an election changes it. No clock and no I/O. */
+/**
+ * Types and pure functions for the Kubernetes Lease object (`coordination.k8s.io/v1`): parsing it, and building the
+ * specs that acquire, renew and release it.
+ */
 import { describeValue, MalformedError, QuorateError } from '../../base/core/errors.js';
 import { isCount } from '../../base/core/parsing.js';
 import { dateAt } from '../../base/core/system.js';

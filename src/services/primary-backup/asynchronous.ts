@@ -95,7 +95,8 @@ function reportLoss(
   const { state } = member;
   const end = endOfEpoch(state, term);
   if (end === undefined && !knowsEpochEnds(state)) return;
-  // A redundant write. Its completion runs `trackAcknowledged` again, which clears the marker.
+  // The marker must be cleared only after the loss has been reported. Rewrite it here just to cause a journal write,
+  // whose completion runs `trackAcknowledged` again and so clears the marker.
   saveAcknowledged(member);
   state.acknowledged = null;
   if (end === undefined || end >= index) return;

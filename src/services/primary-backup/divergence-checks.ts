@@ -18,6 +18,10 @@ export function epochDivergenceChecks(state: PrimaryBackupState): DivergenceChec
   };
 }
 
+/**
+ * Whether the sender replicates entries in an epoch for which this server already has another primary's entries. In
+ * this protocol, `votedFor` stores the primary of the current epoch (`currentTerm`).
+ */
 function isSecondPrimary(
   { votedFor, currentTerm, log }: PrimaryBackupState,
   message: LeaderLogMessage,

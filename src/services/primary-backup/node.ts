@@ -300,6 +300,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   override status(): PrimaryBackupStatus {
     const { inSync = [], copies = 0 } = this.#state.store.record ?? {};
     const neededCopies = Math.min(minCopies(this.#settings.tuning), copies);
+    // A failover needs one surviving copy of each committed entry, and new commits need `neededCopies` members.
     const mayFail = Math.max(0, Math.min(copies - 1, inSync.length - neededCopies));
     return Object.assign(super.status(), { inSync: [...inSync], copies, mayFail });
   }

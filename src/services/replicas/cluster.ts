@@ -60,7 +60,8 @@ export class Cluster {
     const { clock, timeoutMs } = this.#settings;
     const pollers = [...this.#pollers.values()];
     await holdProcessUntil(clock, Promise.all(pollers.map((poller) => poller.poll())));
-    // Poll the primary again, so that a replica that is still ahead of it is known to have a different history.
+    // Poll the primary once more, so that its sample is the newest. A replica whose position is ahead of that sample
+    // must have a different history.
     if (this.topology.primary !== undefined) await this.sample(this.topology.primary.name);
     for (const poller of pollers) void poller.run(this.#closing.signal);
     const servers = [...this.topology.servers.values()];

@@ -95,14 +95,15 @@ export class PostgresEngine implements StoreEngine {
 
   async count(prefix: string, signal?: AbortSignal): Promise<number> {
     const keys = `SELECT count(*) AS keys FROM "${this.#settings.schema}".entries WHERE key >= $1 AND key < $2`;
-    // Treated as a write, because planning the statement can block on a table lock.
+    // Planning this query can block on a table lock. It is sent as a `write`, because that kind is not sent while an
+    // earlier statement is stuck.
     const [row] = await this.#tables.select('write', `SELECT * FROM (${keys}) AS counted`, rangeOf(prefix), signal);
     return Number(row!['keys']);
   }
 
   async sessionKeys(): Promise<readonly string[]> {
     const keys = `SELECT key FROM "${this.#settings.schema}".entries WHERE session IS NOT NULL`;
-    // Treated as a write, because planning can block on a table lock.
+    // Sent as a `write`, so that these queries do not pile up on the server if their planning blocks on a table lock.
     const rows = await this.#tables.select('write', `SELECT * FROM (${keys}) AS owned`, []);
     return rows.flatMap((row) => (row['key'] as string | null) ?? []);
   }

@@ -1,11 +1,13 @@
 /**
- * A restore from backup may roll the revision back, so each process raises it to the server's clock with its first
- * write. That would hide lost writes from the other processes, which look for a revision below the highest that they
- * have seen. So a raise records the gap that it skips. No write of this server has a revision inside a gap, so a
- * process that has seen such a revision knows that the write is lost.
+ * SQL that raises the store's revision counter, and records the range of revisions that it skipped (a gap).
  *
- * A gap is a row in `sessions` with the id `gap RANGE TAG`. That needs no new table or privilege, and every
- * release ignores the row until it expires.
+ * A restore from backup may roll the counter back, so each process raises it to the server's clock with its first
+ * write. But processes detect lost writes by finding the counter below the highest revision that they have seen, and
+ * the raise would hide that evidence. Recording the gap preserves it: this server has no write inside a gap, so a
+ * process that has seen a revision inside a gap knows that the write is lost.
+ *
+ * A gap is stored as a row in `sessions` with the id `gap RANGE TAG`. This needs no extra table or privilege, and all
+ * versions of the library leave the row alone until it expires.
  */
 import { NOW_MICROS_SQL } from '../../../io/sql/time.js';
 
@@ -17,7 +19,10 @@ export interface RaiseContext {
   readonly mayRecord: boolean;
 }
 
-/** Returns a `WITH` clause that defines `raised`. Of the raises with the same tag, only the first records its gap. */
+/**
+ * Returns a `WITH` clause whose query `raised` raises the revision to `target` if `condition` holds. At most one gap is
+ * recorded per `tag`. All three parameters are SQL expressions.
+ */
 function raiseSql(
   { schema, lockTimeoutMs, mayRecord }: RaiseContext,
   target: string,
@@ -36,9 +41,10 @@ function raiseSql(
 }
 
 /**
- * Returns a `WITH` clause whose query `raised` raises the revision to the current time in microseconds. Only the first
- * gap of each server incarnation can contain lost revisions. Compatibility: a store whose revisions began at 1 is not
- * raised, since users may keep its tokens in 32-bit columns.
+ * Returns a `WITH` clause whose query `raised` raises the revision to the current time in microseconds. It records one
+ * gap per server incarnation (the time between restarts or failovers), since only the first gap can contain lost
+ * revisions. Compatibility: a store whose revisions began at 1 is not raised, since users may keep its tokens in 32-bit
+ * columns.
  */
 export function raiseToClockSql(context: RaiseContext, conditionSql: string, incarnationSql: string): string {
   const now = NOW_MICROS_SQL.postgres;

@@ -169,7 +169,8 @@ export class StoreTables {
     this.#mayRecordGaps = store['may_record'] === true;
     if (highestSeen > 0n && (isReplaced || (await this.#isLost(send, highestSeen, store)))) {
       await this.#skipAhead(send, highestSeen);
-      // Move out of the gap, so that the next check does not report the same loss.
+      // `highestSeen` now lies in the range of skipped revisions. Record the new revision, so that the next check does
+      // not report the same loss again.
       this.recordRevision((await this.#readStore(send))['revision']);
     }
     await this.#warnOfRisks(send);
@@ -178,7 +179,7 @@ export class StoreTables {
     this.#incarnation = store['incarnation'] as string;
   }
 
-  /** Whether the server has not reached a revision, or has skipped it. */
+  /** Whether the write with this revision is lost: the server's revision is lower, or has jumped over it. */
   async #isLost(send: Send, revision: bigint, store: PostgresRow): Promise<boolean> {
     if (BigInt(store['revision'] as string) < revision) return true;
     const [row] = await send(isInGapSql(this.#settings.schema, revision));
@@ -207,7 +208,7 @@ export class StoreTables {
     await send(raiseToFloorSql(this.#raiseContext, floor));
   }
 
-  /** Keeps tokens rising on a server that has lost writes. */
+  /** Raises the revision of a server that has lost writes, so that fencing tokens keep rising, and reports the loss. */
   async #skipAhead(send: Send, highestSeen: bigint): Promise<void> {
     const { report } = this.#settings;
     await this.#raise(send, highestSeen + REVISION_JUMP);

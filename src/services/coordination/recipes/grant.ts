@@ -126,7 +126,9 @@ export class LockTicket implements Grant {
     this.#lost?.signal.throwIfAborted();
   }
 
-  /** Aborts the signal, if it is in use, but keeps the lock. */
+  /**
+   * Asks the holder to stop by aborting `signal`, without releasing the lock. Does nothing if `signal` was never read.
+   */
   interrupt(reason: Error): void {
     this.#lost?.abort(reason);
   }
@@ -200,7 +202,12 @@ export async function deleteTicket(
   await holdProcessUntil(store.clock, deletion).catch(() => {});
 }
 
-/** Releases a grant that arrives while the store closes, since its session is about to end. @throws ClosedError */
+/**
+ * Returns the grant, unless the store is closing. In that case it releases the grant and throws, since the session is
+ * about to end.
+ *
+ * @throws ClosedError
+ */
 export function unlessClosing<Held extends Pick<Grant, 'release'>>(store: CoordinationStore, grant: Held): Held {
   if (!holdersOf(store).refusesCaller) return grant;
   void grant.release();

@@ -14,6 +14,7 @@ interface HeldLock {
  * lock is held.
  */
 const heldLocks = /* @__PURE__ */ createAsyncStorage<readonly HeldLock[]>();
+/** The number of running lock callbacks, across all stores. */
 let runningCount = 0;
 
 /**
@@ -32,7 +33,10 @@ export class LockHolders {
     return this.#isDraining;
   }
 
-  /** Whether the store is closing, and would not wait for a lock that the caller takes now. */
+  /**
+   * Whether the caller may not take a new lock. While the store closes, only code inside a running lock callback may,
+   * because the store waits only for those callbacks.
+   */
   get refusesCaller(): boolean {
     return this.#isDraining && this.#callerTickets().length === 0;
   }
@@ -79,6 +83,7 @@ export class LockHolders {
     }
   }
 
+  /** Returns the locks of this store whose callbacks enclose the calling code. */
   #callerTickets(): readonly HeldLock[] {
     return heldLocks?.getStore()?.filter((ticket) => this.#running.has(ticket)) ?? [];
   }

@@ -61,7 +61,10 @@ export function parseCounter({ key, text }: Entry): number | null {
   return key.startsWith('ids/') && /^\d{1,16}$/.test(text) ? Number(text) : null;
 }
 
-/** How many ids a counter has yet to skip, because its store was restored from a backup since it was written. */
+/**
+ * Returns how many ids a counter must skip if the store was restored from a backup after the counter's last write, and
+ * 0 otherwise.
+ */
 export function skipAfterRestore({ engine }: CoordinationStore, revision: bigint, counter: Entry): number {
   const gap = Number(revision - counter.revision);
   return engine === 'quorate' && revision >= MIN_RESTORED_INDEX && gap >= RESTORE_GAP ? gap : 0;
@@ -189,8 +192,8 @@ export class IdBlocks {
   }
 
   /**
-   * Whether the counter may jump to ids of this magnitude. An explicit `first` forbids that, unless the counter has
-   * jumped there before.
+   * Whether the counter may skip ahead to ids of at least `magnitude`. If the user set `first`, that is allowed only if
+   * the counter has already jumped from below `magnitude` to such ids.
    */
   #mayJump(counter: number | null, magnitude: number): boolean {
     return !this.#hasFirst || (this.#first < magnitude && Math.max(counter ?? 0, this.#reservedEnd) >= magnitude);

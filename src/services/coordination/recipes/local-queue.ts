@@ -14,12 +14,16 @@ export const MAX_WAITERS = 100_000;
 const MAX_SHARED = 16;
 
 /**
- * After this many cancelled waits, a queue counts as overloaded, and a wait may pass to a call that is not next in
- * line. Otherwise, alternating readers and writers would cancel every wait.
+ * After this many waits were cancelled for lack of a successor, the queue counts as overloaded, and looks for a
+ * successor beyond the next waiter. Otherwise, with alternating readers and writers, the next waiter would never be of
+ * the same kind, and every wait would be cancelled.
  */
 const MAX_CANCELLED = 3;
 
-/** How many waiters an overloaded queue searches for a successor. */
+/**
+ * How many waiters an overloaded queue examines to find a successor: a call that takes over an aborted call's position
+ * in the store's queue.
+ */
 const MAX_SEARCHED = 16;
 
 interface Waiter {
@@ -109,7 +113,10 @@ export class LocalLockQueue {
     this.#unwatch.delete(waiter);
   }
 
-  /** Runs a waiter's `wait`, and gives the outcome to that waiter or to its last successor. */
+  /**
+   * Runs a waiter's `wait`. If the waiter aborts, a waiter of the same kind takes over the running `wait` and gets its
+   * outcome.
+   */
   async #admit(first: Waiter): Promise<void> {
     this.#admittedCount++;
     this.#admittedAreShared = first.isShared;
@@ -118,8 +125,8 @@ export class LocalLockQueue {
     let unwatch: Cancel | undefined;
     if (first.kind !== undefined && !signal.aborted) {
       const controller = new AbortController();
-      // Only calls that were waiting when the first gave up may take over. An endless wait would starve those that it
-      // alone blocks, such as the readers behind a writer.
+      // Only calls that were already waiting when the first call aborted may take over. Otherwise the key could stay in
+      // the store's queue forever and starve the calls behind it, such as the readers behind a waiting writer.
       let endIndex: number | undefined;
       const passOn = (): void => {
         unwatch?.();

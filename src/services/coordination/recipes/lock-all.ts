@@ -104,7 +104,10 @@ function kindOf(locks: readonly QueueLock[]): string {
   return kinds.join(' ');
 }
 
-/** Reads all locks, because taking the first while a later one is busy would refuse other callers for nothing. */
+/**
+ * Returns how many callers could take all the locks now. Checking first avoids briefly taking one lock, and blocking
+ * other callers, only to find that a later lock is busy.
+ */
 async function countFree(locks: readonly QueueLock[], signal: AbortSignal): Promise<number> {
   const counts = locks.map(async (lock) => lockInternals.get(lock)?.countFree(signal) ?? Infinity);
   return Math.min(...(await Promise.all(counts)));

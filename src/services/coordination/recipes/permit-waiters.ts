@@ -19,8 +19,9 @@ type TakeBatch = (waiters: PermitWaiters) => Promise<void>;
 const waitersByStore = /* @__PURE__ */ sharedWeakMap<object, Map<string, PermitWaiters>>('permitWaiters');
 
 /**
- * The calls of one process that wait for permits of the same semaphore. The process takes permits for all of them, and
- * gives each to the oldest call, so a call that gives up wastes no turn.
+ * The calls of one process that wait for permits of the same semaphore. The process takes permits on behalf of all
+ * these calls, and gives each permit to the oldest call. If a call aborts, the next call gets its permit without
+ * queuing in the store again.
  */
 export class PermitWaiters {
   readonly #waiters = new LinkedMap<Waiter, Waiter>();

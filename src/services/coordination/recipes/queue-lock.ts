@@ -32,6 +32,7 @@ export interface QueueLockOptions extends TicketKind {
 export interface LockInternals {
   readonly queue: Queue;
   readonly kind: TicketKind;
+  /** Returns how many callers could take the lock now: 0, 1, or `Infinity` for a free shared lock. */
   readonly countFree: (signal: AbortSignal) => Promise<number>;
   /** Like `lock`, for a wait that serves several callers. Each of them must call `unlessClosing` in its own context. */
   readonly wait: (signal: AbortSignal) => Promise<Grant>;

@@ -128,8 +128,9 @@ export class Queue {
   }
 
   /**
-   * Like `join`, for calls that do not wait: resolves with the ticket if `isGranted`, and otherwise with `null`. Call
-   * it only after a read has found room, because the ticket of a refused call makes the queue look full to others.
+   * Like `join`, for calls that do not wait: resolves with the ticket if `isGranted`, and otherwise with `null`. Check
+   * first that the lock looks free, because even a refused call briefly has a ticket, which can cause other calls to be
+   * refused.
    */
   tryJoin(
     isGranted: (position: QueuePosition) => Promise<boolean>,

@@ -30,6 +30,7 @@ export function endpointsOf(
   const instances = new Instances();
   /** Instances in their grace period, by address, in order of expiry. */
   const missing = new Map<string, MissingInstance>();
+  /** Whether `instances` is complete: false before the first event, and in the middle of a batch of events. */
   let isCurrent = false;
   let watchTask: Promise<void> | undefined;
   let cancelTimer: Cancel = () => {};

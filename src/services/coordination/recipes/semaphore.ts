@@ -21,8 +21,9 @@ const SHARED_TICKET = { isShared: true };
 const MAX_BATCH = 256;
 
 /**
- * How many free permits are kept for the processes in the turnstile. They pass it one at a time, so keeping a permit
- * for each would leave most permits unused for as long as calls keep arriving.
+ * The maximum number of free permits that new calls must leave for the processes that already wait in the turnstile
+ * queue. Those processes are served one at a time, so reserving a permit for each would leave most permits unused under
+ * constant load.
  */
 const MAX_RESERVED = 4;
 
@@ -40,7 +41,10 @@ export class Semaphore {
   readonly #permits: Queue;
   /** The queue of waiting processes. Only its head watches the permits, so a release wakes just one process. */
   readonly #turnstile: QueueLock;
-  /** Equal for the semaphores of a store whose permits are interchangeable. */
+  /**
+   * The key under which this process groups its waiting calls. Semaphores with the same key have interchangeable
+   * permits.
+   */
   readonly #kind: string;
 
   /**
@@ -114,7 +118,10 @@ export class Semaphore {
     }
   }
 
-  /** Writes up to `limit` tickets at once, and grants each as soon as it holds a permit. Returns whether all did. */
+  /**
+   * Adds up to `limit` tickets to the permit queue, and gives each ticket to a waiter as soon as it holds a permit.
+   * Returns whether every ticket got a permit.
+   */
   async #takeBatch(
     waiters: PermitWaiters,
     { limit, waits }: { readonly limit: number; readonly waits: boolean },

@@ -1,9 +1,13 @@
-/** Chooses the form in which `Settings` stores a value, so that every reader's `check` gives what the writer's gave. */
+/**
+ * Chooses the representation (the "form") in which `Settings` stores a value. The user's `check` function, such as a
+ * schema parser, may convert its input or fill in defaults, and it runs again in every reader. The form is chosen so
+ * that readers get the same result from `check` as the writer did.
+ */
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { isDate } from '../../../base/core/date.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 
-/** Returns what a reader gets for a stored form, or `undefined` if its `check` refuses that form. */
+/** Simulates a reader: sends a value through JSON and `check`. Returns `undefined` if `check` throws. */
 type Read = (form: unknown) => unknown;
 type Path = readonly string[];
 
@@ -41,7 +45,10 @@ function survivesJson(value: unknown): boolean {
   return Object(value) !== value || isDate(value) || value instanceof URL;
 }
 
-/** Deep equality that tells a date from its string, and a set from an empty set. */
+/**
+ * Tests deep equality. Unlike a comparison of JSON, it distinguishes a date from its string, and sets with different
+ * items.
+ */
 function isSame(a: unknown, b: unknown): boolean {
   if (isContainer(a) && isContainer(b)) return Object.keys({ ...a, ...b }).every((name) => isSame(a[name], b[name]));
   if (Object(a) !== a || Object(b) !== b) return a === b;
@@ -53,8 +60,9 @@ const fieldAt = (value: unknown, path: Path): unknown =>
   path.reduce((parent, name) => (isContainer(parent) ? parent[name] : undefined), value);
 
 /**
- * The defaults that each reader would generate again: those that differ between two results of `check`, and dates,
- * which are equal within a millisecond.
+ * Returns the paths of the defaults that `check` generates anew on each call, such as random ids. They are missing from
+ * `input`, and differ between two results of `check` (`first` and `second`). Dates always count, since two calls may
+ * fall in the same millisecond.
  */
 function generatedPaths(input: unknown, first: unknown, second: unknown, path: Path): Path[] {
   if (input === undefined) return isDate(first) || !isSame(first, second) ? [path] : [];

@@ -144,7 +144,10 @@ export class Settings<Value> {
     }
   }
 
-  /** Settings from a newer release may fail this release's `check`, which must not stop the process. */
+  /**
+   * Parses stored settings, or returns the last valid or cached settings if they are invalid. Settings from a newer
+   * release may fail this release's `check`, which must not stop the process.
+   */
   async #parseOrFallBack(text: string): Promise<SettingsVersion<Value>> {
     try {
       return this.#parseAndCache(text);
@@ -389,7 +392,9 @@ class LastSeenCache {
     try {
       const text = (await this.#cache?.load()) ?? null;
       if (this.#saved !== before) return this.#saved;
-      if (text !== null) this.#saved = text; // writing it back would briefly empty a file that others are reading
+      // Treat the loaded string as saved, so that `save` skips it. Rewriting a cache file would briefly empty it while
+      // other processes may be reading it.
+      if (text !== null) this.#saved = text;
       return text;
     } catch (error) {
       this.#report(error);

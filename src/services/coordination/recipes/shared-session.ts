@@ -55,7 +55,9 @@ export async function sharedSession(store: CoordinationStore, ttlMs: number, sig
   sessions.set(store, byTtl);
   const opening = byTtl.get(ttlMs) ?? openSharedSession(store, ttlMs, byTtl);
   return new Promise((resolve, reject) => {
-    opening.then(resolve, reject); // settles equally fast with or without a signal, so calls keep their order
+    // Resolve directly from `opening`, so that calls with and without a signal take the same number of microtasks and
+    // keep their order.
+    opening.then(resolve, reject);
     if (signal !== undefined) unlessAborted(opening, signal).catch(reject); // an abort does not affect other callers
   });
 }

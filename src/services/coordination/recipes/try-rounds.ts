@@ -1,6 +1,7 @@
 /**
- * Serves the calls of one process that do not wait, such as `tryLock`, in rounds. A round reads once, and only the
- * calls that fit write tickets. So refused calls neither fill the lock's queue nor overload the store.
+ * Batches the non-blocking lock calls of one process, such as `tryLock`, into rounds. Each round reads once how many
+ * more holders the lock admits, and lets only that many calls write a ticket (a key in the lock's queue). The other
+ * calls resolve with `null`, so they neither fill the queue nor overload the store.
  */
 import { sharedWeakMap } from '../../../base/core/copies.js';
 import { onAbort, waitAtMost } from '../../../base/waiting/index.js';
@@ -9,12 +10,15 @@ import type { CoordinationStore } from '../store.js';
 /** How long a round may delay the next, in milliseconds, so that a hung request does not block later calls. */
 const MAX_ROUND_MS = 100;
 
-/** A call that does not wait. */
+/** A non-blocking attempt to take a lock. */
 export interface Attempt<Result> {
   readonly signal: AbortSignal | undefined;
   /** Reads how many more callers the lock admits. */
   readonly countFree: (signal: AbortSignal) => Promise<number>;
-  /** Writes a ticket. Calls `onRefused` before any cleanup, which in an outage would delay the next round. */
+  /**
+   * Writes a ticket. If the lock is taken, calls `onRefused` before deleting the ticket, so that the next round does
+   * not wait for the deletion.
+   */
   readonly take: (onRefused: () => void) => Promise<Result | null>;
 }
 
@@ -25,7 +29,7 @@ interface Call extends Attempt<unknown> {
 }
 
 interface Round {
-  /** The calls that have neither an outcome nor a ticket. */
+  /** The calls that are not settled, and have not started to write a ticket. */
   readonly calls: Set<Call>;
   /** Cancels the read when all calls have left. */
   reading?: AbortController;
@@ -74,7 +78,8 @@ async function runRound(round: Round): Promise<void> {
     const [first] = calls;
     const free = await first!.countFree(round.reading.signal);
     const answered = await Promise.all([...calls].slice(0, free).map((call) => take(remove(round, call))));
-    // After a failed write the lock may still be free. The others try together, or slow failures would add up.
+    // If a write failed, the lock may still be free, so the remaining calls try too. They run concurrently, so that
+    // their timeouts do not add up.
     if (answered.includes(false)) await Promise.all([...calls].map((call) => take(remove(round, call))));
     for (const call of calls) remove(round, call).resolve(null);
   } catch (error) {

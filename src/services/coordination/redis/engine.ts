@@ -113,6 +113,7 @@ export class RedisEngine implements StoreEngine {
   }
 
   async sessionKeys(): Promise<readonly string[]> {
+    // Each item has the form `SESSION KEY`.
     return (await this.#run(undefined, 'owned')).map((pair) => textOf(pair).replace(/^\S+ /, ''));
   }
 

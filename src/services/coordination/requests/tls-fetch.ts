@@ -57,6 +57,7 @@ function createSecureContext(certificates: EngineTls): Tls.SecureContext {
 function toResponse(response: IncomingMessage): Response {
   const status = response.statusCode!;
   const headers = Object.entries(response.headers).map(([name, value]): [string, string] => [name, String(value)]);
+  // The `Response` constructor rejects a body for these statuses.
   if (![204, 205, 304].includes(status)) return new Response(toStream(response), { status, headers });
   response.resume();
   return new Response(null, { status, headers });

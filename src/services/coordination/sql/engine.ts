@@ -200,6 +200,7 @@ export class SqlStoreEngine implements StoreEngine {
       });
     const { listings, isStale } = await list();
     if (!isStale) return listings;
+    // The listings may include keys of expired sessions. `begin` deletes those keys.
     await this.access.transaction(signal, (tables) => tables.begin());
     return (await list()).listings;
   }

@@ -128,7 +128,8 @@ export class Connection {
    * newer data.
    */
   abandon(): void {
-    if (this.#isConnected || /^0*$/.test(this.id)) return; // a session that never started is not rejected
+    // An all-zero id means that the session never started, so the server has no reason to reject it.
+    if (this.#isConnected || /^0*$/.test(this.id)) return;
     this.#end(errorOf(SESSION_EXPIRED, this.#isOwner));
   }
 

@@ -189,8 +189,8 @@ export class ZooKeeperEngine implements StoreEngine {
   }
 
   /**
-   * Makes later reads current. Any server may serve a stale read, but a write makes it catch up, and later requests
-   * wait for that write.
+   * Ensures that later reads on this connection are not stale, by writing a dummy znode. A follower may lag behind the
+   * leader, but it must catch up to complete a write, and it handles a connection's requests in order.
    *
    * @returns the stat of the written znode, which has the store's revision
    */

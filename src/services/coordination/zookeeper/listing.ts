@@ -60,6 +60,8 @@ export async function listEntries(
     const next = stack.splice(-Math.min(needed + emptyFolders, READ_CONCURRENCY)).reverse();
     const firstFolder = next.findIndex(({ isFolder }) => isFolder);
     const keys = next.splice(0, Math.min(firstFolder < 0 ? next.length : firstFolder, needed));
+    // Read the leading keys, and replace the remaining folders with their children. With a limit, the folders wait for
+    // the next iteration, because the keys alone may reach the limit.
     const [read, rest] = await Promise.all([
       Promise.all(keys.filter(({ key }) => reader.only?.has(key) ?? true).map(({ key }) => readEntry(reader, key))),
       keys.length > 0 && limit < Infinity ? next : Promise.all(next.map(expand)),

@@ -115,6 +115,7 @@ function startJobs(
   const stats = writer.stats(queue);
   const slots = new KeySlots(state, scope);
   stats.windowMs = limits.rate?.windowMs;
+  // If the per-key limit has changed, re-evaluate whether the next job of each active key is ready.
   if (stats.keyConcurrency !== keyConcurrency) {
     stats.keyConcurrency = keyConcurrency;
     for (const queueKey of state.started.keys(prefixRange(queue)))
@@ -127,6 +128,7 @@ function startJobs(
     slots.take(row);
     start(row);
   }
+  // Release the jobs that were throttled under an earlier, stricter key rate.
   for (let remaining = MAX_BATCH, row; remaining > 0 && (row = firstOverThrottled(state, scope)); remaining--)
     writer.move(row, 'waiting', now);
   let priority = TOP_PRIORITY;

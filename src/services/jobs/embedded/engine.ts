@@ -73,7 +73,10 @@ export class EmbeddedEngine implements Engine.JobEngine {
   readonly #likelyReady = new Set<string>();
   /** The workers that use this engine. */
   readonly #workers = new Set<LocalWorker>();
-  /** Sends the add that is being held back until a woken worker claims. */
+  /**
+   * Sends the delayed `add` command, if any. The command waits briefly for a local worker's claim, so that both share
+   * one commit.
+   */
   #sendAdd: (() => void) | undefined;
   #retryExchangeAt = -Infinity;
   #closing: Promise<void> | undefined;

@@ -124,8 +124,9 @@ function evictionOrder(state: ReadableState): ('done' | 'dead')[] {
 }
 
 /**
- * Whether a queue may grow into the reserve. Errors and checkpoints are never refused, so they can take a large queue far
- * beyond the quota. Those bytes do not count against the reserve.
+ * Whether a queue may use the reserve: the space beyond `maxBytes` that only small queues get. The errors and
+ * checkpoints of large queues are left out of the total. They are always stored, even over quota, so they could
+ * otherwise use up the reserve.
  */
 function mayUseReserve(writer: JobWriter, maxBytes: number, totalBytes: number, queueBytes: number): boolean {
   if (fitsReserve(maxBytes, totalBytes, queueBytes)) return true;
@@ -141,13 +142,17 @@ function mayUseReserve(writer: JobWriter, maxBytes: number, totalBytes: number, 
     counted += bytes - exemptBytes;
     exempt += exemptBytes;
   }
-  // The exact total bounds the effect of a misleading sample.
+  // `counted` is only an estimate. In case it is too low, also check the exact total minus twice the estimated exempt
+  // bytes.
   const fitsWithout = (bytes: number): boolean =>
     fitsReserve(maxBytes, Math.max(counted, totalBytes - 2 * bytes), queueBytes);
   return fitsWithout(exempt) || fitsWithout(estimateOutcomes(state, largeQueues));
 }
 
-/** Estimates the size of these queues' outcomes from an evenly spread sample, since their first jobs may not have failed. */
+/**
+ * Estimates the total size of the stored results and errors of these queues. It samples evenly across all outcomes,
+ * because the first jobs of a queue, which `estimateSize` samples, may not have failed.
+ */
 function estimateOutcomes(state: ReadableState, queues: ReadonlySet<string>): number {
   const [last = -1] = state.outcome.keys({ reverse: true });
   let [bytes, sampled] = [0, 0];
@@ -159,7 +164,10 @@ function estimateOutcomes(state: ReadableState, queues: ReadonlySet<string>): nu
   return (bytes * state.outcome.size) / Math.max(sampled, 1);
 }
 
-/** Estimates from a sample the size of a queue's jobs, and the part of it that workers have stored. */
+/**
+ * Estimates the size of a queue's jobs from a sample. `reportedBytes` is the part that workers wrote: outcomes,
+ * checkpoints and progress.
+ */
 function estimateSize(
   state: ReadableState,
   queue: string,
@@ -194,8 +202,8 @@ function evict(
 }
 
 /**
- * A queue's oldest job that may be evicted. An explicit `keep.done` also protects cancelled jobs, since their ids
- * deduplicate too.
+ * Returns a queue's oldest evictable job as a list of zero or one rows. An explicit `keep.done` protects cancelled jobs
+ * as well as done jobs, because both prevent a job with the same id from being added again.
  */
 function oldestEvictable({ state, now }: JobWriter, list: 'done' | 'dead', queue: string, stats: QueueStats): Row[] {
   const { [list]: count, keepDone, keepsDead } = stats;

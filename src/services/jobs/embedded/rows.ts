@@ -22,7 +22,9 @@ export const collections = {
   progress: orderedMap<number, string>(),
   checkpoint: orderedMap<number, string>(),
   outcome: orderedMap<number, string>(),
-  /** The jobs that wait for nothing but a worker or a time: by priority, then by the time from which they can start. */
+  /**
+   * The waiting jobs that are not blocked by their key or their children, sorted by priority and then by start time.
+   */
   ready: orderedMap<string, number>(),
   /** The number of delayed jobs in `ready`, by start time. Past times are removed gradually. */
   delays: orderedMap<string, number>(),
@@ -95,7 +97,7 @@ export interface History {
   readonly since: number;
   /** The number of all finished jobs at the last update. */
   jobs: number;
-  /** The value of the queue's `finished` topic at the last update. */
+  /** A copy of `QueueStats.finished` (the index of the last command that finished a job) at the last update. */
   finished: number | undefined;
   /** The number of done jobs that `doneBytes` does not include. */
   uncountedDone: number;
@@ -161,8 +163,8 @@ export function isQueuedByKey({ key, claim }: Row): boolean {
 const STATES = ['waiting', 'running', 'done', 'dead'] as const;
 
 /**
- * Encodes a row as NUL-separated fields. `null` is an empty field. Times and `order` are stored as deltas, to save
- * space.
+ * Encodes a row as NUL-separated fields. `null` is an empty field, so nullable strings get the prefix `=`. Times and
+ * `order` are stored as deltas, to save space.
  */
 export function pack(row: Row): string {
   const { addedAt, runAt, at, key, claim, parent } = row;

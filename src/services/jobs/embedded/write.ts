@@ -71,8 +71,8 @@ export class JobWriter {
       const { waiting, running, done, dead, delayed, schedules, isPaused } = stats;
       stats.history!.jobs = done + dead;
       stats.history!.finished = stats.finished;
-      // Called for its side effect: it advances the `failedUntil` scan cursor. Eviction does that too, but its progress
-      // is rolled back when the add is rejected.
+      // Called only to advance `stats.failedUntil`, the cursor from which eviction searches the dead jobs for cancelled
+      // jobs. Eviction advances it too, but loses that progress if its command fails with `queue-full`.
       oldestCancelled(this.state, queue, stats);
       // Workers may be waiting for a slot under the queue's `concurrency`.
       if (waiting > 0 && running < statsOf(this.state, queue).running) this.wake(queue, 'ready');
@@ -245,8 +245,8 @@ export class JobWriter {
   }
 
   /**
-   * The next fencing token. Including the log index keeps it above tokens that this state never counted: those issued
-   * by version 0.2, or after a restored backup was taken.
+   * Returns the next fencing token. The counters alone could repeat a token that version 0.2 issued, or that was issued
+   * between a backup and its restore. The log index is included to stay above such tokens.
    */
   #nextToken({ key, token }: Row): number {
     const { index } = this.state.context;

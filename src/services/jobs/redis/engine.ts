@@ -328,6 +328,7 @@ function argumentsOfSettlement(settlement: Engine.Settlement): ScriptArgument[] 
 function argumentsOfClaim({ id, maxJobs, ttlMs, limits, keepDone, keepsDead }: Engine.Claim): ScriptArgument[] {
   const { concurrency, rate, keyConcurrency = 1, keyRate } = limits;
   const keyLimits = [keyConcurrency, keyRate?.limit, keyRate?.windowMs];
+  // The retention argument is `MAX_AGE_MS MAX_COUNT`, followed by `dead` if cancelled jobs must not be evicted.
   const doneRetention = `${keepDone?.maxAgeMs ?? 0} ${keepDone?.maxCount ?? 0}`;
   const retention = keepsDead ? [`${doneRetention} dead`] : keepDone ? [doneRetention] : [];
   return [id, maxJobs, ttlMs, concurrency, rate?.limit, rate?.windowMs, ...keyLimits, ...retention];

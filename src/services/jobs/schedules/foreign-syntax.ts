@@ -49,7 +49,8 @@ export function foreignSyntaxError(trigger: Trigger): InvalidOptionError | undef
   const { cron, zone } = trigger;
   const fields = cron.trim().split(/\s+/);
   const questionMarks = fields.flatMap((field, index) => (field === '?' ? [index] : [])).join();
-  // AWS needs one `?`, as the day or the weekday. With seconds first, those fields would be the hour and the month.
+  // An AWS expression has exactly one `?`: at index 2 (day) or 4 (weekday). In this library's six-field format, those
+  // indexes are the hour and the month, where `?` makes no sense.
   if ((questionMarks === '2' || questionMarks === '4') && isValidAwsCron(fields)) {
     const why = 'six fields begin with the second here, but end with the year in AWS';
     return new InvalidOptionError(

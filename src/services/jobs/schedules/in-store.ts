@@ -124,6 +124,7 @@ async function readSnapshot(
     text: entry?.text ?? null,
     stillOpen: async ({ open }) => open, // each run removes its own entry when it finishes
     async replace(advanced, slots) {
+      // An entry of `open` is `[slot, number of runs]`. In a store, each run has its own entry.
       const record = { ...advanced, open: [...advanced.open, ...slots.map((slot) => [slot, 1] as const)] };
       const isStored = await putRecord(store, key, record, { ifRevision: entry!.revision, signal });
       if (isStored) runs.runOpenSlots(record);

@@ -78,6 +78,7 @@ export function redefine(
   if (warning !== undefined) throw warning;
   const since = Math.max(now, old.last ?? 0); // the clock may have moved backwards
   const first = firstSlotOf(definition, since);
+  // The timing has changed. If slots of the old timing are already due, keep the latest, and count the rest as missed.
   if (old.next === null || old.next > now) return { record: { ...record, since, next: first } };
   const { count, slots } = dueAfter(old.next, old, now);
   const changed = { ...record, since, next: slots[0] ?? old.next, missed: old.missed + count };
@@ -137,6 +138,7 @@ export function advance(record: ScheduleRecord, timing: Timing, { now, startedAt
   const due = [first, ...later.slots].slice(-maxBacklog);
   const isInTime = (slot: number): boolean => slot >= startedAt && now - slot <= GRACE_MS;
   const latest = due.slice(-1);
+  // If the oldest due slot is late, the `missed` policy selects the slots to run.
   const wanted = isInTime(first) ? due : { all: due, latest, skip: latest.filter(isInTime) }[definition.missed];
   const backlog = open.reduce((sum, [, count]) => sum + count, 0);
   const capacity = (definition.overlap === 'skip' ? 1 : maxBacklog) - backlog;

@@ -39,7 +39,8 @@ export class ScheduleQuota {
       }
       const pending = write();
       this.#writes.push(pending.catch(() => {})); // the caller gets the error
-      return { written: pending }; // wrapped, so that the next write need not wait
+      // Wrap the promise in an object, so that the lock is released without waiting for the write.
+      return { written: pending };
     });
     return written;
   }

@@ -114,7 +114,8 @@ async function endJobs(session: JobSession, queue: string, ended: readonly Ended
   const newest = (stage: number) => sql`(${session.first(1, session.selectFinished(raw('moment'), queue, stage))})`;
   const [row] = await session.run`SELECT ${session.now} AS now, ${newest(DONE)} AS done, ${newest(DEAD)} AS dead`;
   const now = Number(row!['now']);
-  // Keeps the order of jobs that finish in the same millisecond.
+  // Finished jobs are sorted by a microsecond timestamp. Make it strictly increasing, to order the jobs that finish in
+  // the same millisecond.
   let micros = Math.max(now * 1000, Number(row!['done']), Number(row!['dead']));
   const changes = ended.flatMap(({ entry: { seq }, state, columns }) =>
     state === 'removed'
@@ -332,7 +333,8 @@ export async function reschedule(
     };
   });
   await session.update(changes);
-  // A single-statement claim skips a job that changes concurrently, and relies on this new wake-up row.
+  // Add a wake-up row for each job that is blocked by its key. A concurrent claim may have consumed the key's earlier
+  // wake-up row, but skipped the job because this transaction was changing it.
   const held = jobs.filter(({ entry }) => entry.stage <= HELD);
   await session.insert(
     'notes',

@@ -40,9 +40,12 @@ export class Exchanger {
   readonly #change: RunChange;
   readonly #plans = new PlanCache();
   readonly #hints = new BoundedCache<ClaimHints>();
-  /** The `seq` of the jobs that were claimed here, by their paths. Only for MySQL. */
+  /**
+   * The primary keys (`seq`) of the jobs that this process has claimed, by `queue/id`. On MySQL they allow a lease
+   * renewal without a prior read.
+   */
   readonly #seqs = new BoundedCache<number>();
-  /** The server whose token sequence was advanced to its clock. */
+  /** The id of the database server on which this process last raised the fencing token sequence to the current time. */
   #serverId: string | undefined;
 
   constructor(access: TableAccess<JobSession>, change: RunChange) {
@@ -144,7 +147,8 @@ export class Exchanger {
     const hints = this.#hintsOf(queue);
     const withKeys = hints.hasKeys;
     const serverId = withKeys ? await this.#advanceTokensOnce(signal) : undefined;
-    // The role may lack permission to see other sessions. The claim itself reports any other failure.
+    // Errors of the probe are ignored. The database role may not be allowed to inspect other sessions, and any other
+    // failure will also fail the claim below.
     const probe = () => this.#access.read(signal, (session) => probeSnapshot(session, queue)).catch(() => undefined);
     const floor = await hints.nextFloor(probe);
     const request = { queue, claim, settlements, withKeys, floor, serverId };
@@ -157,12 +161,18 @@ export class Exchanger {
     return { settled, served: { ...served, claimed: { jobs, nextInMs: Math.min(nextInMs ?? Infinity, FLOOR_MS) } } };
   }
 
-  /** Advances the token sequence in a short transaction of its own, unless that was done. Returns the server's id. */
+  /**
+   * Raises the fencing token sequence in a separate short transaction, unless this process already has. Returns the
+   * server's id.
+   */
   async #advanceTokensOnce(signal: AbortSignal | undefined): Promise<string> {
     return (this.#serverId ??= await this.#access.transaction(signal, (session) => this.#advanceTokens(session)));
   }
 
-  /** Advances the token sequence of a new server, which may be a replica or a restored backup. Returns its id. */
+  /**
+   * If the server has changed, raises its fencing token sequence to the current time: a promoted replica or a restored
+   * backup could otherwise repeat tokens. Returns the server's id.
+   */
   async #advanceTokens(session: JobSession): Promise<string> {
     const serverId = await readServerId(session);
     if (serverId !== this.#serverId) await advanceSerialsToClock(session);

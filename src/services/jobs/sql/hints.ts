@@ -68,6 +68,7 @@ export class ClaimHints {
 
 /** Looks for a long-lived MVCC snapshot in the database, and finds when the queue's oldest ready job became ready. */
 export async function probeSnapshot(session: JobSession, queue: string): Promise<SnapshotProbe> {
+  // The recursive query visits the first ready job of each priority. It starts at -32768, which is below every `tier`.
   const firstOfTier = session.first(
     1,
     session.selectByStage(sql`tier, moment`, queue, READY, sql`AND tier > tiers.tier`),

@@ -1,10 +1,14 @@
 /**
- * Implements `ifWaiting` in a user's transaction, which must not lock the queue or the waiting job. The transaction
- * inserts an ordinary job with the rule in its `meta`, and a merge request. After the commit, the reader of that request
- * merges the job into the previous job of its key.
+ * Implements the deduplication option `ifWaiting` for jobs that are added in a user's transaction, which must not lock
+ * the queue or the waiting job. The transaction inserts an ordinary job with the option in its `meta`, and a merge
+ * request. After the commit, the next transaction that reads the request merges the job into the previous job of its
+ * key.
  *
- * A merge request is a wake-up row with both a key (`line`) and a job (`path`). The `path` makes a single-statement
- * claim fall back to a transaction. Release 0.4.0 only wakes the key, so both jobs run.
+ * A merge request is a row in the table of wake-ups (`notes`) that names both a key (`line`) and a job (`path`). A
+ * single-statement claim that sees such a row falls back to a transaction. Release 0.4.0 treats it as a plain wake-up,
+ * so both jobs run.
+ *
+ * A job's `standing` is its position within its key, and `family` links it to its children; see `tables.ts`.
  */
 import type { Row } from '../../../io/sql/query.js';
 import { joinSql, raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
@@ -17,7 +21,10 @@ import { ENTRY_COLUMNS, entryOf, type JobEntry } from './rows.js';
 import type { JobSession } from './session.js';
 import { LATER, NEXT, qualify, STARTED } from './tables.js';
 
-/** The `moment` of a merge request. It is below every negated priority, so these rows are read first, in order. */
+/**
+ * The sort value (`moment`) of a merge request. It is lower than that of any other wake-up row, so merge requests are
+ * read first, in insertion order.
+ */
 const MERGE_MOMENT = -(2 ** 16);
 
 type MergeRule = Partial<Pick<UpsertedJob, 'ifWaiting' | 'maxDelayMs'>>;
@@ -37,7 +44,10 @@ interface Replacement {
   readonly source: number;
 }
 
-/** Locks jobs, and returns the replaceable ones. A claim without limits starts jobs without taking the queue lock. */
+/**
+ * Locks jobs, and returns those that `ifWaiting` may keep or replace. The queue lock is not enough, because a claim
+ * without limits starts jobs without taking it.
+ */
 export async function lockIfReplaceable(
   session: JobSession,
   jobs: readonly Pick<JobEntry, 'seq'>[],
@@ -54,7 +64,10 @@ export async function lockIfReplaceable(
     .filter(({ standing, parent, family }) => standing !== STARTED && (parent ?? family) === null);
 }
 
-/** Stores a job's rule in its `meta`. An upsert that overwrites the job before it is merged thus removes the rule. */
+/**
+ * Copies a job's `ifWaiting` and `maxDelayMs` into its `meta`. If an upsert overwrites the job before the merge, it
+ * overwrites these options too, which cancels the merge.
+ */
 export function withMergeRule(job: UpsertedJob): UpsertedJob {
   const { meta, ifWaiting, maxDelayMs } = job;
   return { ...job, meta: JSON.stringify({ ...(decode(meta) as Meta | undefined), ifWaiting, maxDelayMs }) };
@@ -100,7 +113,8 @@ export async function mergeRequested(session: JobSession, queue: string, wakeups
   const merged: JobEntry[] = [];
   for (const { seq } of queued.filter(({ seq }) => previousSeqs.has(seq))) {
     const [job, target] = [survivors.get(seq), survivors.get(previousSeqs.get(seq)!)];
-    // A retry has moved a cancelled job behind newer jobs, which it must not overwrite.
+    // A job that was cancelled and then retried is queued behind newer jobs. Do not merge it, or its old input would
+    // overwrite theirs.
     if (job === undefined || target === undefined || job.wasCancelled) continue;
     const { ifWaiting, maxDelayMs } = (decode(job.meta) ?? {}) as MergeRule;
     if (ifWaiting === undefined) continue;
@@ -139,7 +153,8 @@ async function overwrite(session: JobSession, queue: string, replacements: reado
 
 /** Maps the `seq` of each job to that of the unstarted job just before it in its key, if there is one. */
 async function findPrevious(session: JobSession, jobs: readonly JobEntry[]): Promise<Map<number, number>> {
-  // PostgreSQL needs a range (see `selectByKey`), but SQLite seeks to a `seq` only after an equality.
+  // To use the key index, PostgreSQL needs a range condition on `standing` (see `selectByKey`), while SQLite needs an
+  // equality.
   const has = (standing: number): Sql =>
     session.dialect === 'postgres' ? sql`standing BETWEEN ${standing} AND ${standing}` : sql`standing = ${standing}`;
   const select = (seq: Sql | number, key: Sql | string): Sql => {

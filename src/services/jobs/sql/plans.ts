@@ -37,7 +37,8 @@ export class PlanCache {
       SELECT (SELECT concat(${classes})) AS classes, ${selection} ${raw(markPrepared(`/* ${assumed} */`))}`;
     const found = (rows[0]?.['classes'] as string | undefined) ?? assumed;
     this.#sizeClasses = found;
-    // Vacuum has shrunk a table, so the statement for the large table may just have been planned on the small one.
+    // A table is smaller than assumed, because vacuum has shrunk it. A plan for the small table may now be cached under
+    // the larger size class, so discard the cached plans.
     if ([...found].some((digit, index) => digit < assumed[index]!)) await session.run`DISCARD PLANS`;
     return rows;
   }

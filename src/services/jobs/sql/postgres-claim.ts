@@ -42,7 +42,10 @@ interface ClaimRequest {
   readonly settlements: readonly Settlement[];
   /** Whether to handle keys too. Such a statement takes much longer to plan and to start. */
   readonly withKeys: boolean;
-  /** The server whose token sequence was advanced. On any other, a claim with keys needs a transaction. */
+  /**
+   * The id of the server whose fencing token sequence this process has raised. If another server answers, as after a
+   * failover, a claim with keys falls back to a transaction.
+   */
   readonly serverId?: string | undefined;
   /** If given, the claim ignores delays, leases, and jobs that were ready before this time. */
   readonly floor: number | undefined;
@@ -92,6 +95,7 @@ type Fallback = 'keys' | 'settling' | 'transaction';
 interface StatementResult {
   /** `false` if the queue is paused. */
   readonly isOpen: boolean;
+  /** The fallback that the claim needs; `null` if the statement has served it. */
   readonly need: Fallback | null;
   /** The time until the first delay or lease ends. */
   readonly waitMs: number | null;

@@ -156,12 +156,14 @@ export async function counts(session: JobSession, queue: string, keyConcurrency 
     if (stage === DELAYED || stage === READY) counts.oldestMs = Math.max(counts.oldestMs, Number(row['age']));
   }
   if (keyConcurrency === 1) return counts;
-  // Only a claim releases the held jobs whose key has a free slot.
+  // A job stays `HELD` until the next claim, even if its key has a free slot. Count such jobs as delayed if they are
+  // not due yet.
   const [held] = await session.run`SELECT count(*) AS number FROM ${jobs}
     WHERE queue = ${queue} AND stage = ${HELD} AND tier < ${keyConcurrency} AND run_at > ${now}`;
   return { ...counts, delayed: counts.delayed + Number(held!['number']) };
 }
 
+/** Reads the queue-wide reasons for jobs to wait (a pause or the rate limit), and the earliest lease expiry. */
 export async function holds(
   session: JobSession,
   queue: string,

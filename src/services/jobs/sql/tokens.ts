@@ -1,10 +1,12 @@
 /**
- * Fencing tokens of jobs. They follow the server's clock, so that they keep growing across a restore.
+ * Generates the fencing tokens of jobs. Tokens are tied to the server's clock, so that they keep growing after a
+ * restore from backup.
  *
- * Each start of a keyed job (its column `line` is set) inserts a wake-up row into the table `notes`, and the token
- * comes from that row's serial number. So it needs no lock, and no row that outlives the key. The token of any other
- * job is at least the number of seconds since {@link EPOCH_MS}. That fits the column `token`, from which workers of
- * older versions continue to count.
+ * For a job with a key (its column `line` is set), each start inserts a wake-up row into the table `notes`, and the
+ * token comes from that row's auto-increment number, its serial. This needs neither a lock nor a counter per key.
+ *
+ * For a job without a key, the token is at least the number of seconds since {@link EPOCH_MS}. That value fits the
+ * 32-bit column `token`, which workers of older versions simply increment.
  */
 import type { Row } from '../../../io/sql/query.js';
 import { NOTHING } from '../../../io/sql/session.js';

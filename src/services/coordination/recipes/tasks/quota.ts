@@ -50,6 +50,7 @@ export class TaskQuota {
     // Wait for pending writes, or the count would miss them and overestimate the free slots.
     await Promise.all(this.#pendingAdds);
     const freeSlots = this.#maxTasks - (await this.#table.count(this.#maxTasks));
+    // Use only a tenth of the free slots before counting again, because other processes add tasks too.
     this.#addsUntilRecount = Math.ceil(freeSlots / 10);
     if (freeSlots <= 0) this.#fullUntil = this.#table.store.clock.now() + RECOUNT_MS;
   }

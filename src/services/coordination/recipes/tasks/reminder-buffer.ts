@@ -65,8 +65,9 @@ export class ReminderBuffer {
   }
 
   /**
-   * Lists the earliest reminders. If the limit may have split the due reminders of one millisecond, they are dropped or
-   * more are read: keys within a millisecond are not in task order, so the first task could be missing.
+   * Lists the earliest reminders, in whole milliseconds where possible. Keys within a millisecond are not in task
+   * order, so a millisecond that `limit` cuts off may lack its first task. That millisecond is dropped from the result
+   * or, if nothing else was listed, read again with a higher limit.
    */
   async #list(limit: number, signal: AbortSignal): Promise<readonly Reminder[]> {
     const listed = await this.#table.reminders(limit, signal);

@@ -257,9 +257,9 @@ export class TaskRules {
   }
 
   /**
-   * Advances the count of finished parts, and requeues the task once all have finished. A finishing part calls this
-   * only if the count points at it. So the count must be written before the next part is read, or a part could be
-   * missed.
+   * Advances `partsOver`, the index of the first unfinished part, and requeues the task once all parts have finished. A
+   * part that finishes calls this method only if its index equals `partsOver`. So after writing `partsOver`, the loop
+   * reads that part again, in case it finished just before the write.
    *
    * @returns whether the task has stopped waiting for its parts
    */

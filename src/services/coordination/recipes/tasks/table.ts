@@ -35,9 +35,9 @@ export interface Reminder {
 }
 
 /**
- * Marks a running task whose reminder was long overdue when a worker postponed it. Either the queue has a backlog, or
- * that worker's clock is ahead, and then the new reminder comes far too late. Other workers list the marks
- * periodically, regardless of due times.
+ * A key under `late/` that marks a running task whose reminder looked long overdue to the worker that postponed it. The
+ * cause is either a backlog or a fast clock on that worker. With a fast clock, the new reminder lies far in the future,
+ * and the worker's death would go unnoticed. So other workers check marked tasks periodically, regardless of due times.
  */
 type LateMark = Pick<Entry, 'key' | 'revision'>;
 

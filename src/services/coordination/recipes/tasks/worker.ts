@@ -233,8 +233,8 @@ export class TaskWorker {
   }
 
   /**
-   * Another worker claimed the task first. If this worker has done work since its last read, the buffer is probably
-   * stale, so clear it.
+   * Handles a reminder that yielded no task, usually because another worker claimed it first. If this worker has done
+   * work since its last read, the rest of the buffer is probably stale too, so it is cleared.
    */
   #onMissed(reminder: Reminder): void {
     this.#buffer.markMissed(reminder);
@@ -264,7 +264,9 @@ export class TaskWorker {
     const claim = ({ task, reminder }: ReadyTask): Promise<StoredTask | null> =>
       rules.claim(task, reminder, identity.name, stop).catch((error: unknown) => {
         if (!this.#isTaskError(error)) throw error;
-        report(error); // do not postpone: a waiting task keeps its reminder, and would gain another each time
+        // The task is not postponed: a waiting task keeps its original reminder, so each postponement would add a
+        // duplicate.
+        report(error);
         return null;
       });
     const claims = await Promise.allSettled(ready.map(claim));
