@@ -34,7 +34,7 @@ interface StoredRecord {
 interface MemoryGroup {
   /** The live log entries, with contiguous indexes. */
   entries: StoredRecord[];
-  /** The live records with index 0. */
+  /** The live records that are not log entries, such as votes. Their index is 0. */
   unindexed: StoredRecord[];
   /** The highest index allowed for the next entry. */
   next: number;

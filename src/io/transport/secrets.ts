@@ -62,7 +62,10 @@ export function hasUnsetSecret(options: SecurityOptions): boolean {
   return 'secret' in options && options.secret === undefined;
 }
 
-/** Warns of `secret: undefined`, as from an unset variable, if other machines can connect without a certificate. */
+/**
+ * Warns if the options contain `secret: undefined`, which usually means an unset environment variable. There is no
+ * warning if the node listens only on loopback, or requires client certificates.
+ */
 export function warnOfUnsetSecret(options: SecurityOptions): void {
   if (!hasUnsetSecret(options)) return;
   const { host } = Object(options.listen) as { readonly host?: unknown };

@@ -1,12 +1,16 @@
 /**
- * How strategies handle servers that are full, or excluded by the request. Such servers stay in a strategy's schedule.
- * The strategy makes its usual choice, and looks at the other candidates only if that server cannot be picked.
+ * Helpers for load-balancing strategies that must skip a server (a `Member`) because it is full, or because the current
+ * request excludes it. Such servers stay in the strategy's schedule. The strategy makes its usual choice, and considers
+ * the other servers only if the chosen server cannot be picked.
  */
 import { NoNodeError } from './balancer.js';
 import type { Member } from './members.js';
 import type { TakesView } from './pick-view.js';
 
-/** Whether the current request may get this server. */
+/**
+ * Whether the current request may use this server. `reasons` is a bit mask of the reasons why the server is
+ * unavailable, and `pickView` holds the restrictions of the current request.
+ */
 export function canPick({ pickView }: TakesView, member: Member): boolean {
   return member.reasons === 0 && !pickView?.excluded.has(member.node);
 }
@@ -19,8 +23,8 @@ export function candidatesOf<M extends Member>(strategy: TakesView & { size: num
 }
 
 /**
- * Smooth weighted round robin over any subset of the servers. Weighted schedules use it for retries and in place of
- * full servers, so that those picks do not change the shares of the schedule itself.
+ * Picks one of the candidates by smooth weighted round robin. Weighted strategies use it for retries, and when the
+ * scheduled server is full. It keeps separate state (`credit`), so these picks do not disturb the main schedule.
  */
 export function takeTurn<M extends Member>(candidates: readonly M[]): M {
   const total = candidates.reduce((sum, { weight }) => sum + weight, 0);

@@ -132,7 +132,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     return home === undefined ? this.#pickOther(context, key, active) : this.#trackLease(home);
   }
 
-  /** Picks for a request that has no key, or whose own server cannot take it. */
+  /** Picks a server for a request that has no key, or whose preferred server cannot take it. */
   #pickOther(context: Context, key: Key, active: readonly UncountedMember[]): Lease {
     if (!active.some((member) => this.#isUsable(member))) {
       if (!active.some((member) => canPick(this, member))) throw new NoNodeError(this.size);
@@ -157,8 +157,10 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   }
 
   /**
-   * Keeps draining servers in the hash with the median weight of the others. In some hashes, any change of a weight
-   * moves keys between all servers. The former weight would be exact, but clients that start later do not know it.
+   * Gives each draining server (weight 0) the median weight of the other servers in the hash.
+   *
+   * In some algorithms, any weight change moves keys between all servers, so a draining server should keep its former
+   * weight. Clients that start later do not know that weight, so all clients estimate it with the median.
    *
    * @internal
    */
@@ -216,6 +218,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     });
   }
 
+  /** Tells the fallback balancer whether a server is down or full. `reasons` is a bit mask of such conditions. */
   #syncFallback(member: UncountedMember): void {
     if (this.memberOf(member.node) !== member) return; // the server was removed
     setReasons(this.#fallback, member.node, member.reasons | (this.#isFree(member) ? 0 : FULL));

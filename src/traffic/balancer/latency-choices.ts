@@ -27,7 +27,10 @@ const AWAITING_FIRST_SAMPLE = 1e300;
  */
 const RESCALE_AFTER_DECAYS = 300;
 
-/** What a success leaves of a server's `peak`. Penalties add up only if more than about 7 % of requests fail. */
+/**
+ * The factor by which each success multiplies a server's `peak`. A failure can double the peak, so it keeps growing
+ * only if more than about 7 % of requests fail.
+ */
 const PEAK_RETENTION = 0.95;
 
 /** Options of the strategies that pick by latency. */
@@ -139,7 +142,9 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
     const secondLoad = second.cost * (second.inFlight + 1);
     const firstLoad = first.cost * (first.inFlight + 1);
     const ratio = first.weight / second.weight;
-    // Of two equally fast idle servers, the lighter would never win. So it sometimes competes as an equal.
+    // If two servers are idle and equally fast, the server with the lower weight always loses. When a layer such as
+    // slow start sets the weights, that server must still get requests. So ignore the weights with a probability equal
+    // to their ratio.
     if (this.hasDerivedWeights && ratio !== 1 && this.draw() < Math.min(ratio, 1 / ratio))
       return secondLoad < firstLoad;
     return secondLoad * first.weight < firstLoad * second.weight;

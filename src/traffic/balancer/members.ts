@@ -15,9 +15,9 @@ export abstract class Member {
   declare readonly order: number;
   weight = 1;
   available = true;
-  /** Why the server is not available. */
+  /** A bit mask of the reasons why the server cannot be picked; 0 if it can be picked. */
   reasons: Reasons = 0;
-  /** The server's score in `takeTurn`. */
+  /** The server's running score in the fallback weighted round robin (`takeTurn`). */
   credit = 0;
   /** The number of open requests, if the strategy counts them. */
   inFlight = 0;
@@ -55,7 +55,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   #active: readonly M[] | undefined | null;
   /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
-  /** See `TakesView`. @internal */
+  /** The restrictions on the pick in progress, such as servers to exclude. @internal */
   pickView: PickView | undefined;
 
   /** Picks a server for a request. @throws NoNodeError when all servers are down or have weight 0 */
@@ -82,7 +82,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
 
   stateOf(node: string): NodeState | undefined {
     const member = this.#members.get(node);
-    // A subclass that picks by this state must not see an excluded server as available.
+    // Report a server that the current request excludes as unavailable, since a subclass may use `stateOf` in `pick`.
     return member && this.pickView?.excluded.has(node) ? { ...member, available: false } : member;
   }
 

@@ -89,7 +89,8 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
       const peer = this.#peerAt(hash % this.#totalWeight);
       if (canPick(this, peer)) return peer.lease();
     }
-    // Requests are not counted, so all servers tie, and take turns by weight.
+    // Fall back to weighted round robin, as nginx does. `breakTie` rotates among equally loaded servers, and here every
+    // load is 0.
     return breakTie(candidatesOf(this, active), active[0]!).lease();
   }
 

@@ -29,7 +29,7 @@ export class NginxLeastConnections extends Members<SmoothMember> {
     return this.leastBusyOf(this.pickView === undefined ? active : candidatesOf(this, active)).lease();
   }
 
-  /** The least busy of some servers, except full ones. @internal */
+  /** Returns the least loaded of `members`. Skips servers that are full, whose `reasons` are not 0. @internal */
   protected leastBusyOf(members: readonly SmoothMember[]): SmoothMember {
     let best = members[0]!;
     let ties = 0;

@@ -28,8 +28,11 @@ export class PeakEwma extends LatencyChoices<LatencyMember> {
   }
 
   /**
-   * Doubles the recent peak, once for all the requests that were in flight together. Doubling the estimate instead
-   * would let the rare failures of a busy server add up faster than they decay.
+   * Returns the latency to record for a failed request: twice the server's recent peak latency. Requests that were in
+   * flight together are penalized only once.
+   *
+   * The peak decays with each success, while the average decays only with time. If the average were doubled, a busy
+   * server's occasional failures would add up faster than they decay.
    *
    * @internal
    */

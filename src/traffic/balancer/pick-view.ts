@@ -1,8 +1,11 @@
-/** What one request adds to a pick. See docs/decisions/0047-reasons-and-views.md. */
+/**
+ * Applies one request's restrictions to a balancer's `pick`, such as "skip the servers already tried". A set of such
+ * restrictions is called a view. See docs/decisions/0047-reasons-and-views.md.
+ */
 import type { Balancer } from './balancer.js';
 import { EJECTED, EXCLUDED, setReasons } from './reasons.js';
 
-/** One request's own view of the servers. It applies to a single pick, and changes no server's state. */
+/** The restrictions of one request. They apply to a single pick, and do not change any server's state. */
 export interface PickView {
   /** The servers that the request must not get, usually because it has tried them. */
   readonly excluded: ReadonlySet<string>;
@@ -23,8 +26,8 @@ export interface TakesView {
 }
 
 /**
- * Runs a synchronous pick on a balancer with a request's view. The view travels beside the call, because a subclass
- * that overrides `pick` would drop a second argument.
+ * Runs a synchronous pick with a view applied. The view is stored on the balancer during the call. It is not passed as
+ * an argument, because a subclass that overrides `pick` would not forward it.
  */
 export function withView<T>(
   balancer: Balancer<never> & Partial<TakesView>,
@@ -34,19 +37,26 @@ export function withView<T>(
   if (view === undefined) return pick();
   if (!('pickView' in balancer)) return withAvailabilityOf(balancer, view, pick);
   const pickWithView = (): T => withBuiltInView(balancer, view, pick);
-  // A strategy that overrides `setAvailable` may keep a record of its own, as `ConsistentHashing` does in its fallback.
+  // A strategy that overrides `setAvailable` may track availability itself and ignore `pickView`. So also mark the
+  // excluded servers as unavailable during the pick.
   const base = membersPrototypeOf(balancer);
   const tracksAvailability = base !== null && balancer.setAvailable !== base.setAvailable;
   return tracksAvailability ? withAvailabilityOf(balancer, { excluded: view.excluded }, pickWithView) : pickWithView();
 }
 
-/** `Members.prototype` of the copy of the package that created a strategy; `null` for other balancers. */
+/**
+ * Finds the prototype of `Members`, the strategies' base class, in a balancer's prototype chain; `null` if it is
+ * absent. It checks for a method instead of using `instanceof`, because the package may be loaded twice.
+ */
 function membersPrototypeOf(balancer: Balancer<never>): Balancer<never> | null {
   const prototype = Object.getPrototypeOf(balancer) as Balancer<never> | null;
   return prototype === null || Object.hasOwn(prototype, 'memberOf') ? prototype : membersPrototypeOf(prototype);
 }
 
-/** Like {@link withView}, for a balancer in which the excluded servers are already unavailable, if it needs that. */
+/**
+ * Sets the balancer's `pickView`, if it has that field, during `pick`. Unlike {@link withView}, it does not mark the
+ * excluded servers as unavailable; the caller must do that if the balancer needs it.
+ */
 export function withBuiltInView<T>(
   balancer: Balancer<never> & Partial<TakesView>,
   view: PickView | undefined,
@@ -62,7 +72,9 @@ export function withBuiltInView<T>(
   }
 }
 
-/** A custom balancer knows only `setAvailable`, so a view changes its servers' availability for the one pick. */
+/**
+ * Emulates a view for a custom balancer: changes the servers' availability before the pick, and restores it afterwards.
+ */
 function withAvailabilityOf<T>(balancer: Balancer<never>, { excluded, lastResort }: PickView, pick: () => T): T {
   const blocked = [...excluded].filter((node) => isAvailable(balancer, node));
   const apply = (isOn: boolean): void => {

@@ -16,7 +16,9 @@ export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
     this.#random = checkFunction('random', random);
   }
 
-  /** See `SharesState`. @internal */
+  /**
+   * Called by layers that compute weights, such as slow start. Those weights must apply even to idle servers. @internal
+   */
   useDerivedWeights(): void {
     this.hasDerivedWeights = true;
   }

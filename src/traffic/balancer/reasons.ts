@@ -26,7 +26,10 @@ export interface ServerState {
 
 /** The internal members through which built-in balancers share state. Custom balancers have none of them. */
 export interface SharesState {
-  /** Announces that the library computes the weights, so they must take effect even while servers are idle. */
+  /**
+   * Tells a strategy that its weights are computed, for example by slow start. The strategy must then divide requests
+   * by weight even while all servers are idle.
+   */
   useDerivedWeights(): void;
 }
 
@@ -45,8 +48,9 @@ export function pendingReasons(node: string): Reasons {
 }
 
 /**
- * Sets a server's availability, with its reasons. They travel beside the call, because a subclass or wrapper with its
- * own `setAvailable` would drop a third argument.
+ * Calls `setAvailable`, and lets the callee read the reasons through `pendingReasons`. They are held in module
+ * variables during the call, because a subclass or wrapper that overrides `setAvailable` would not forward a third
+ * argument.
  */
 export function setReasons(balancer: Balancer<never>, node: string, reasons: Reasons): void {
   const outerNode = currentNode;

@@ -103,6 +103,6 @@ function rollBack(balancer: HasNodes, changes: readonly UndoRecord[], before: Re
 function isFull(error: unknown, node: string): boolean {
   if (!isQuorateError(error, 'invalid-option')) return isQuorateError(error, 'overloaded');
   const { option } = error as InvalidOptionError;
-  // The error of `NginxRing` for too much total weight names the server too, so it has a flag.
+  // `NginxRing` is an exception: when its total weight is too high, its error names the server, and sets `isFull`.
   return 'isFull' in error || (option !== 'node' && !option.endsWith(` of ${node}`));
 }

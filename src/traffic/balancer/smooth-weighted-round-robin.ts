@@ -28,6 +28,7 @@ export class SmoothWeightedRoundRobin extends UncountedMembers {
 
   pick(): Lease {
     const active = this.active();
+    // Bypass the schedule if the request has restrictions (`pickView`), or the scheduled server is unavailable.
     const scheduled = this.pickView === undefined ? active[this.#advance()] : undefined;
     return (scheduled?.reasons === 0 ? scheduled : takeTurn(candidatesOf(this, active))).lease();
   }

@@ -77,6 +77,7 @@ export class StaticRoundRobin extends Members<UncountedMember> {
       this.#next = this.#next + 1 === table.length ? 0 : this.#next + 1;
       if (member.reasons === 0) return member.lease();
     }
+    // The request has restrictions (`pickView`), or the scheduled server is unavailable, so bypass the table.
     return takeTurn(candidatesOf(this, active)).lease();
   }
 

@@ -294,7 +294,10 @@ class Load<Key, Value> implements LoadContext {
   readonly previous: Value | undefined;
   readonly startedAt: number;
   readonly result = deferred<Value | undefined>();
-  /** Other requests may join a load, so it must outlive the request that started it. */
+  /**
+   * On Cloudflare Workers, the HTTP request that started the load is kept alive until this is called, because other
+   * requests may be waiting for the load.
+   */
   readonly releaseRequest = holdRequest();
   /** The number of callers waiting for the result. */
   waiters = 0;
@@ -437,7 +440,10 @@ class SharedLoads<Key, Value> {
     return load.startedAt + this.#options.timeoutMs - this.#options.clock.now();
   }
 
-  /** Ends the loads whose timer was lost, so that they block neither their key nor `maxLoads`. */
+  /**
+   * Times out overdue loads on platforms that may discard timers. Otherwise such a load would block its key, and count
+   * towards `maxLoads`, forever.
+   */
   #timeOutOverdue(): void {
     if (!mayLoseTimers()) return;
     for (const load of this.#inFlight) {

@@ -24,7 +24,8 @@ export class CachedTime {
   }
 
   now(): number {
-    // Under fake timers and on Cloudflare Workers, the clock itself stands still within a turn, unless a test moves it.
+    // With fake timers or on Cloudflare Workers, the callback that clears the cached time might never run. Caching is
+    // unnecessary there, since those clocks do not advance by themselves within a turn.
     if (mayLoseTimers()) return (this.#now = this.#clock.now());
     if (!this.#isCached) return this.#read();
     if (++this.#uses === MAX_USES) inMicrotask(() => this.#read());

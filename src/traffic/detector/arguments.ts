@@ -1,4 +1,4 @@
-/** Validation of the arguments that all detectors take. */
+/** Validates the timestamps and saved states that are passed to failure detectors. */
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { CLOCKS_APART_MS, readTime } from './times.js';
 

@@ -146,7 +146,10 @@ abstract class PhiAccrual implements FailureDetector {
     this.intervalWindow.restore(numbers);
   }
 
-  /** Values that the format includes although they follow from the options. @internal */
+  /**
+   * Extra numbers that the saved state format requires. `restore` ignores them, since they derive from the options.
+   * @internal
+   */
   protected savedExtras(): number[] {
     return [];
   }
@@ -209,7 +212,10 @@ export class ExponentialPhi extends PhiAccrual {
     return Math.max(super.outlierLimitMs(), this.#maxIntervalMs);
   }
 
-  /** Drops an interval above `maxIntervalMs`, unless the detector has adapted to a sender that is so slow. @internal */
+  /**
+   * Records an interval. One above `maxIntervalMs` is dropped, unless the detector has adapted to a sender that slow.
+   * @internal
+   */
   protected override record(intervalMs: number): void {
     const hasRelearned = !this.#isLimited && this.intervalWindow.mean() > this.#maxIntervalMs;
     if (hasRelearned || intervalMs <= this.#maxIntervalMs) this.intervalWindow.add(intervalMs);

@@ -17,6 +17,7 @@ export class SampleWindow {
   #shift = 0;
   #sum = 0;
   #squares = 0;
+  /** Like `#sum` and `#squares`, but only over the samples added since the ring buffer last wrapped around. */
   #lapSum = 0;
   #lapSquares = 0;
 
@@ -69,7 +70,10 @@ export class SampleWindow {
     return this.#samples[index < 0 ? index + this.#samples.length : index]!;
   }
 
-  /** The window's part of a detector's state. The format has the detector's `extras` between the sums and the samples. */
+  /**
+   * Serializes the window for a failure detector's saved state. The layout is: counts and sums, `extras` (the
+   * detector's own values), then the samples.
+   */
   save(extras: readonly number[]): number[] {
     const sums = [this.#shift, this.#sum, this.#squares, this.#lapSum, this.#lapSquares];
     return [this.count, this.#nextIndex, ...sums, ...extras, ...this.#samples];

@@ -321,7 +321,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   }
 
   /**
-   * Sets no timers between checks. Call it before `add`.
+   * Switches to a mode without timers between checks, in which the caller starts the checks. Call it before `add`.
    *
    * @returns a function that starts the checks that are due
    * @internal
@@ -332,7 +332,9 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       const now = this.#clock.now();
       for (const server of this.#nodes.values()) {
         if (now < dueAt.get(server)!) continue;
-        server.cancel(); // in case the previous check was discarded with its request
+        // On Cloudflare Workers, the previous check may have been dropped, unfinished, with the request that started
+        // it.
+        server.cancel();
         dueAt.set(server, now + this.#settings.timeoutMs + this.#settings.intervalMs);
         this.#due.add(server);
       }

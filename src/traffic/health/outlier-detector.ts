@@ -285,7 +285,8 @@ export class OutlierDetector {
     const { size } = this.#ejected;
     const full = size / this.#nodes.size >= this.maxEjected || size + 1 >= this.#nodes.size;
     if (full || this.#ejected.has(server)) return;
-    // Slow or rare requests take many intervals to fail, so time without a success is no sign of recovery.
+    // If no request has succeeded since the last ejection, undo the multiplier's decay. The server has not recovered:
+    // with slow or rare requests, it just took several intervals to fail again.
     server.multiplier = Math.max(server.multiplier, server.unrecoveredMultiplier);
     if (server.multiplier * this.#baseEjectionMs < this.#maxEjectionMs) server.multiplier++;
     if (this.#options.intervalMs === undefined) server.unrecoveredMultiplier = server.multiplier;

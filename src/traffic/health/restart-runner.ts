@@ -43,7 +43,9 @@ type RestartMode = 'restart' | 'rollback' | 'repair';
 
 /** Runs the steps of one rolling restart. */
 export class RestartRunner {
-  /** Nodes that were drained, and neither stopped nor admitted since. They may run although they fail their checks. */
+  /**
+   * The nodes that are currently drained. Draining may make a node fail its health check although it is still running.
+   */
   readonly drained = new Set<string>();
   readonly #nodes: readonly string[];
   readonly #actions: RestartActions;
@@ -75,6 +77,7 @@ export class RestartRunner {
     return this.#actions.startPrevious !== undefined;
   }
 
+  /** Whether a node is still drained, and fails its health check. */
   async isLeftDrained(node: string): Promise<boolean> {
     return this.drained.has(node) && !(await this.#isHealthy(node));
   }
@@ -113,7 +116,8 @@ export class RestartRunner {
       await timed('drain', () => actions.drain(node)).catch(continueIfDown);
       this.drained.add(node);
       await step('idle', () => this.#untilIdle(node, signal)).catch(continueIfDown);
-      // Another server may have failed while this one was draining. Wait longer if giving up would leave it drained.
+      // Check the other servers again, since one may have failed during the drain. If the drain cannot be undone, wait
+      // longer before giving up, because this server would stay out of service.
       const canUndoDrain = actions.admit !== undefined || rollingBack || (this.canRollBack && done > 0);
       const recheckMs = canUndoDrain ? RECHECK_MS : Math.max(RECHECK_MS, healthyDeadlineMs);
       if (mode !== 'repair' || (await this.#isHealthy(node)))
@@ -187,7 +191,7 @@ export class RestartRunner {
   async #untilHealthy(node: string): Promise<void> {
     const { healthyDeadlineMs } = this.#times;
     await this.#untilCheckPasses(node, this.#clock.now() + healthyDeadlineMs);
-    let deadline: number | undefined; // shared by all relapses, so that a crash loop ends the wait
+    let deadline: number | undefined; // set only once, so that a crash-looping server eventually times out
     for (;;) {
       const { healthy, cause } = await this.#settle(node);
       if (healthy) return;

@@ -114,7 +114,8 @@ async function rollBack(
   const pending = new Set(
     restart.canRollBack ? [...(wasStopped ? [failed.node] : []), ...[...restarted].reverse()] : [],
   );
-  // A node that is unhealthy because it was left drained would block the others, and only a restart undoes its drain.
+  // Also roll back the failed node if it is still drained and therefore unhealthy. Only a restart undoes its drain, and
+  // the other rollbacks wait for it to be healthy.
   if (pending.size > 0 && (await restart.isLeftDrained(failed.node))) pending.add(failed.node);
   let retriesLeft = pending.size;
   while (pending.size > 0) {
@@ -127,7 +128,7 @@ async function rollBack(
       pending.delete(node);
     } catch (error) {
       if (!(error instanceof StepError)) throw error;
-      // If the release has crashed on another node in the meantime, that node goes first.
+      // If another node with the new version has crashed in the meantime, roll that node back first.
       if (error.step === 'check' && retriesLeft-- > 0 && (await restart.findDown(pending)) !== undefined) continue;
       notRolledBack.push({ node, cause: error.cause });
       break; // the same cause might take down the next server too

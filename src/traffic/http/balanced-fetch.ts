@@ -198,7 +198,8 @@ export class BalancedFetch implements AsyncDisposable {
       this.#deadlines.add(attempt, startedAt + ms);
     };
     if (request.keptBody === undefined) return expireAfter(pool.attemptMs(request, remainingMs));
-    // A body may turn out too large to resend, so `attemptTimeoutMs` starts once all of it is kept.
+    // The body is buffered for retries, and may turn out too large to resend. So apply the shorter `attemptTimeoutMs`
+    // only once the whole body is buffered and a retry is possible.
     expireAfter(remainingMs);
     request.keptBody.whenComplete(() => {
       const ms = pool.clock.now() - startedAt + pool.attemptMs(request, remainingMs);

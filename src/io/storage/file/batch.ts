@@ -54,7 +54,7 @@ export class Batch {
     this.length = 0;
     this.#frames = [];
     this.finished = deferred();
-    // No unhandled rejection: an append that spans batches awaits only the last.
+    // An append that spans several batches awaits only the last batch, so this promise may have no other handler.
     this.finished.promise.catch(() => undefined);
     if (this.#buffer.length > MAX_RETAINED_BYTES) this.#buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);
   }
@@ -72,6 +72,7 @@ export class Batch {
   publish(segment: Segment): void {
     let position = this.start;
     for (const { group, index, size } of this.#frames) {
+      // Index 0 marks a record that is not a log entry, such as a vote.
       if (index === 0) group.unindexed.put(group.unindexed.last + 1, position, size);
       else group.entries.put(index, position, size);
       group.queuedBytes -= size;

@@ -21,6 +21,7 @@ const BATCH_BYTES = 4 * BLOCK_BYTES;
 /** A checkpoint is synced in steps of this size. Appends would wait behind one large sync at its end. */
 const SYNC_BYTES = 8 * BATCH_BYTES;
 
+/** `QJCP` in ASCII, little-endian. */
 const MAGIC = 0x50434a51;
 const TRAILER_BYTES = 12;
 const NAME = /^checkpoint-(\d{10})-([a-z0-9_%-]+)$/;
@@ -125,8 +126,10 @@ export class CheckpointDataWriter {
   /** The bytes written to the file so far. */
   #written = 0;
   /**
-   * The last step's sync, which runs while the next step is written. It must end before the write that precedes another
-   * sync, because a file skips a sync unless it was written since the previous one ended.
+   * The background sync of the previous `SYNC_BYTES` of data, which runs while more data is written.
+   *
+   * A file marks itself clean when a sync ends, and skips syncs while it is clean. So this sync must end before the
+   * last write that the next sync has to cover.
    */
   #syncing: Promise<void> | undefined;
 

@@ -2,7 +2,7 @@ import zlib from 'node:zlib';
 import { crc32 as portable } from '../../../base/core/crc32.js';
 
 /**
- * CRC-32: the function of Node.js if there is one, because it is several times as fast as this library's. Node.js 21,
- * 22.0 and 22.1 lack it.
+ * Computes a CRC-32 with `zlib.crc32`, which is several times faster than this library's portable implementation. Falls
+ * back to the portable implementation on Node.js 21, 22.0 and 22.1, which lack `zlib.crc32`.
  */
 export const crc32: (bytes: Uint8Array, previous?: number) => number = (zlib as Partial<typeof zlib>).crc32 ?? portable;

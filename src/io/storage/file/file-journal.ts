@@ -42,7 +42,10 @@ export class FileJournal implements Journal {
   readonly #checkpoints: CheckpointWriter;
   readonly #limits: FileJournalLimits;
   readonly #unlock: () => Promise<void>;
-  /** The base of the last segment for which a final checkpoint was claimed. A journal of one segment needs none. */
+  /**
+   * The start position of the newest segment when `claimFinalCheckpoint` was last called. That method returns `true`
+   * once per new segment, and never for the first segment, which starts at 0.
+   */
   #claimedSegment = 0;
   #closing: Promise<void> | undefined;
 

@@ -129,7 +129,8 @@ async function captureFiles(
     if (ino !== currentInode) return void (await release(files, name));
     frozen.set(name, { handle, size, tail: await readTail(handle, isAttached(name) ? 0 : size) });
   }
-  // Windows cannot replace the metadata or a stub while it is open here. Such small files are in memory by now.
+  // On Windows, the live journal cannot replace its metadata file or a stub segment while this process has it open.
+  // Those files are small enough to be fully copied into `tail`, so close them now.
   if (process.platform === 'win32')
     await closeAll([...frozen.values()].filter(({ size, tail }) => size === tail.length));
   return frozenFiles(frozen);

@@ -60,6 +60,7 @@ function unneededRuns(store: JournalState): Segment[][] {
     if (segment.stub || !isNeeded(store.groups.values(), segment)) runs.at(-1)!.push(segment);
     else runs.push([]);
   }
+  // Skip a run that is already a single stub with no cleanup pending.
   return runs.filter(
     (run) => run.length > 1 || run.some(({ stub, pendingPaths }) => !stub || pendingPaths !== undefined),
   );

@@ -27,7 +27,7 @@ const mayBeInUse = (error: unknown): boolean => codeOf(error) === 'EBUSY' || cod
 /** Wraps a file layer that follows the rules of Windows. */
 export function adaptToWindows(inner: FileLayer): FileLayer {
   const rename = (from: string, to: string): Promise<void> => renameWithRetries(inner, from, to);
-  /** A file that is still in use stays until the directory is locked again. */
+  /** Deletes a file unless it is in use. The next call of `lock` deletes any leftovers. */
   const discard = (path: string): Promise<void> =>
     inner.remove(path).catch((error: unknown) => {
       if (!mayBeInUse(error)) throw error;
@@ -92,7 +92,7 @@ export async function lockByHandle(directory: string): Promise<() => Promise<voi
     throw new JournalError('journal-locked', message, { path: directory });
   }
   try {
-    // A runtime without libuv may ignore the flag.
+    // Verify the lock by opening the file again, which must fail. A runtime without libuv may ignore `UV_FS_O_EXLOCK`.
     const second = await tryOpen();
     if (second === null) return () => handle.close();
     await second.close();

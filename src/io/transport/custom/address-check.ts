@@ -1,6 +1,7 @@
 /**
- * Checks a stored address that differs from the address that the peer announces. Either the peer has moved, or the
- * stored address is a proxy. `send` may lose packets silently, so the transport probes, and the peer echoes each probe.
+ * Decides which address to use when a peer's stored address differs from the address that the peer announces. Either
+ * the peer has moved, or the stored address is a proxy. A custom transport may lose packets silently, so it sends
+ * probes to the stored address and to a fallback address, and the peer echoes each probe that arrives.
  */
 import { decoder, encoder } from '../../../base/core/utf8.js';
 
@@ -32,7 +33,10 @@ export class AddressCheck {
     return this.#isStoredConfirmed || this.#fallbackEchoes < ECHOES_TO_SWITCH ? this.stored : this.fallback;
   }
 
-  /** Probes with exponential backoff, counted in the peer's packets because the transport has no timers. */
+  /**
+   * Counts a packet from the peer, and probes if it is due. The transport has no timers, so the exponential backoff
+   * between probes is measured in packets.
+   */
   recordPacket(): void {
     if (++this.#packets < this.#probeAtPacket) return;
     this.#probeAtPacket = 1.5 * this.#packets;
@@ -51,7 +55,9 @@ export class AddressCheck {
     this.#sendProbe(this.fallback, encoder.encode(this.#fallbackProbe()));
   }
 
-  /** Includes the round, so that duplicate echoes count once. */
+  /**
+   * The body of a probe to the fallback address. It includes the echo count, so a duplicated echo is counted only once.
+   */
   #fallbackProbe(): string {
     return `${this.#fallbackEchoes} ${this.fallback}`;
   }

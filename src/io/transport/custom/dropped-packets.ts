@@ -29,6 +29,7 @@ export type DropKind = keyof typeof CODES;
  */
 export class DroppedPackets {
   readonly #report: Report;
+  /** The latest drop of each kind. `accepted` is the value of `#acceptedCount` at the time of the drop. */
   readonly #lastDrops = new Map<DropKind, { problem: PeerProblem; at: number; accepted: number }>();
   #acceptedCount = 0;
 

@@ -1,3 +1,4 @@
+/** The wire format of a custom transport: a format byte, the routing fields, and the encoded message. */
 import { ByteReader, ByteWriter } from '../../../base/codec/bytes.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { MAX_CLUSTER_BYTES } from '../cluster-name.js';
@@ -25,7 +26,7 @@ const FORMAT_WITH_CLUSTER = 2;
 
 const writer = /* @__PURE__ */ new ByteWriter();
 
-/** Returns the packet in a buffer of its own, which `send` may transfer. */
+/** Encodes a packet into a new buffer, so that the user's `send` function can transfer the buffer to another thread. */
 export function encodePacket({ cluster = null, from, replyTo, to, channel, body }: Packet): Uint8Array<ArrayBuffer> {
   writer.begin();
   writer.byte(cluster === null ? FORMAT_WITHOUT_CLUSTER : FORMAT_WITH_CLUSTER);

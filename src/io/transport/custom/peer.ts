@@ -9,8 +9,8 @@ import { RECENT_PROBLEM_MS, PROBLEM_RETENTION_MS } from './dropped-packets.js';
 import type { SendFailure } from './send-failure.js';
 
 /**
- * The smallest message size for which HTTP 413 (Content Too Large) sets a size limit. Later batches shrink to as little
- * as half of the rejected size, and below this they would be too small for log entries.
+ * HTTP 413 (Content Too Large) sets a size limit only if the rejected message had at least this many bytes. The limit
+ * may be as low as half the rejected size, and must still leave room for log entries.
  */
 const MIN_REFUSED_BYTES = 10_000;
 
@@ -50,8 +50,8 @@ export class Peer {
   }
 
   /**
-   * The current problem. It lingers if only smaller packets have succeeded since, so that heartbeats do not hide a size
-   * limit.
+   * The peer's current problem, if any. If only messages smaller than the failed message have succeeded since, the
+   * problem stays for `RECENT_PROBLEM_MS`. Otherwise small heartbeats would hide the failures of large messages.
    */
   get problem(): PeerProblem | undefined {
     if (this.#failure === null) return undefined;

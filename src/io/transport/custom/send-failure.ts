@@ -1,3 +1,4 @@
+/** Classifies the errors and HTTP responses that come from the user's `send` function in a custom transport. */
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { responseStatusOf } from '../../../base/core/http-status.js';

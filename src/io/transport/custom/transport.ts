@@ -61,7 +61,10 @@ export class CustomNode implements CustomTransport, PortHost {
   readonly #refused = new Counters();
   readonly #dropped: DroppedPackets;
   readonly #addresses: Map<NodeId, string>;
-  /** The addresses that did not come from a log. A peer's `replyTo` never replaces them. */
+  /**
+   * The addresses that the user configured, as opposed to addresses restored from a replicated log. They take
+   * precedence over the reply address (`replyTo`) in a peer's packets.
+   */
   readonly #userAddresses: Map<NodeId, string>;
   /** Known peers in LRU order, least recently used first. */
   readonly #peers = new LinkedMap<NodeId, Peer>();
@@ -147,14 +150,20 @@ export class CustomNode implements CustomTransport, PortHost {
       );
   }
 
-  /** Answers a probe, also at the fallback address, since both nodes may have moved. */
+  /**
+   * Echoes an address probe (see `AddressCheck`). The echo also goes to the sender's fallback address, in case the
+   * sender has moved too.
+   */
   #echo(probe: Packet): void {
     const peer = this.#recordSender(probe);
     for (const address of new Set([this.#addressOf(peer.id), peer.addressCheck?.fallback]))
       if (address !== undefined) void this.#sendControl(peer, address, ECHO_CHANNEL, probe.body);
   }
 
-  /** Sends a probe or an echo. Its failure says nothing about the address in use, so it is not reported. */
+  /**
+   * Sends an address probe or its echo. Failures are not reported, because the address being tested may not be the
+   * address that messages use.
+   */
   async #sendControl({ id, counts }: Peer, address: string, channel: string, body: Uint8Array): Promise<void> {
     if (counts.queuedBytes >= this.#options.maxQueuedBytes || body.length > MIN_CHARGED_BYTES) return;
     counts.queuedBytes += MIN_CHARGED_BYTES;

@@ -2,8 +2,8 @@ import type { GossipKeyring } from './keyring.js';
 import { Sealer } from './seal.js';
 
 /**
- * The protocol version, which is the first byte of each datagram and frame. Version 1 belongs to
- * `quorate/transport/udp`.
+ * The gossip transport's protocol version, which is the first byte of each datagram and frame. It starts at 2 because
+ * the packets of `quorate/transport/udp` begin with 1.
  */
 const VERSION = 2;
 

@@ -1,3 +1,4 @@
+/** The packet format of the gossip transport, before encryption. */
 import { isNodeId } from '../../../base/core/node-id.js';
 import { isChannelName } from '../port.js';
 import {

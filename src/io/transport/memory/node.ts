@@ -87,7 +87,7 @@ export class MemoryNode implements Transport, PortHost {
       this.linkChanged(id);
       this.#network.nodes.get(id)?.linkChanged(this.id);
     }
-    await Promise.resolve(); // listeners here learn that their peers are gone before this resolves
+    await Promise.resolve(); // Let this node's listeners receive the disconnect events before `close` resolves.
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -11,8 +11,9 @@ export interface MemoryPacket {
 }
 
 /**
- * Messages in flight from one node to another. All due messages arrive together: in the next microtask, or after their
- * transmission and the latency, timed by one timer.
+ * The messages in flight from one node to another in a `MemoryNetwork`. Without latency or a bandwidth limit, they are
+ * delivered in the next microtask. Otherwise a single timer delivers each message when its transmission time and the
+ * latency have passed.
  */
 export class DeliveryQueue {
   readonly #network: MemoryNetworkCore;
@@ -57,7 +58,8 @@ export class DeliveryQueue {
     this.#queue = [];
     this.#delivered = 0;
     if (this.#transmitter === null) return;
-    // The next message may be due long before the dropped messages were.
+    // Reset the link and cancel the timer. The timer is set for a dropped message, and would delay a new message that
+    // is due sooner.
     this.#transmitter = new Transmitter();
     this.#cancelTimer?.();
     this.#scheduled = false;

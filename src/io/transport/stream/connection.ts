@@ -25,7 +25,10 @@ import { SendBuffer } from './send-buffer.js';
  * were sent together, client and server would alternate, each idle half of the time.
  */
 const EARLY_FLUSH_MESSAGES = 32;
-/** After this many bytes without a reply, send a keep-alive: on a slow link, the peer's ping waits behind its data. */
+/**
+ * After receiving this many bytes without sending anything, this side sends a keep-alive unasked. On a slow link, the
+ * peer's ping is queued behind the peer's data, and might arrive too late.
+ */
 const MAX_UNANSWERED_BYTES = 4096;
 
 /** The first byte of a control frame, such as a hello or a channel name. */

@@ -1,3 +1,4 @@
+/** The reconnect loop of the TCP and WebSocket transports. */
 import pRetry, { type Options } from 'p-retry';
 import { systemClock } from '../../../base/core/system.js';
 import { backOffMs, holdProcess, sleepInBackground } from '../../../base/waiting/index.js';
@@ -27,7 +28,7 @@ export async function keepDialing(
   try {
     while ((await pRetry(attempt, options)) === 'again');
   } catch {
-    // the signal aborted: nothing else ends endless retries
+    // The retries are unlimited, so `pRetry` rejects only when the signal aborts.
   } finally {
     release();
   }

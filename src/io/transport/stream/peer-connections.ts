@@ -146,7 +146,8 @@ export class PeerConnections implements ConnectionOwner {
     else if (!peer?.connection || peer.hasMoved || connection.pongCount >= PONGS_TO_REPLACE) {
       connection.sendControl(connection.handshake.start(dialed));
     } else if (peer.connection.supportsPing) connection.ping();
-    else peer.connection.markReachable(); // the only sign of life from a peer without `ping`
+    // The peer does not support pings, so a successful connect is the only evidence that it is alive.
+    else peer.connection.markReachable();
   }
 
   livenessChanged(connection: Connection): void {
@@ -269,8 +270,10 @@ export class PeerConnections implements ConnectionOwner {
   }
 
   /**
-   * Keeps one dial with the full handshake timeout running beside the short attempts, which would all fail if the route
-   * or the name lookup has become slower. Longer attempts would instead delay reconnecting after a partition.
+   * Measures the connect time again, with an extra dial that gets the full handshake timeout.
+   *
+   * Regular dials use a short timeout based on the last connect time, so that they reconnect quickly after a partition.
+   * If the route or the DNS lookup has become slower, they all time out until this probe updates `connectMs`.
    */
   #probeConnectTime(peer: Peer, address: string): void {
     if (peer.probe?.connection.ended === false) return;
@@ -365,8 +368,8 @@ export class PeerConnections implements ConnectionOwner {
     this.#logThrottle.connected(connection.host);
     this.#listener.notify(peer.id, true);
     this.#redialSilentPeers(peer);
-    // Report that two clients (peers without an address) use the same id. For peers with an address `ready()` reports
-    // this, but it does not wait for clients.
+    // Report two clients (peers without an address) that use the same id. A cluster node's `ready()` reports such a
+    // clash between servers, but does not check clients.
     if (isNewClash && peer.address === null)
       this.#options.reportProblem(
         new QuorateError('same-id', `${peer.id}: ${SAME_ID.message}; ${SAME_ID.remedy}`),

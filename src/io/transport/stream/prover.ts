@@ -1,3 +1,7 @@
+/**
+ * Shared-secret authentication for the connection handshake. Each side proves that it knows the secret by sending an
+ * HMAC (the proof) of both sides' first frames (the hellos).
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { checkSecrets, secretVariants } from '../secrets.js';

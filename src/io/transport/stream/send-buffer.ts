@@ -18,7 +18,7 @@ export class SendBuffer {
     return this.#used;
   }
 
-  /** Appends a frame: a first byte and a body, which is copied. */
+  /** Appends a length-prefixed frame, copying `body`. `first` is the channel number, or 0 for a control frame. */
   append(first: number, body: Uint8Array): void {
     const length = 1 + body.length;
     const start = this.#reserve(LENGTH_BYTES + length);

@@ -65,7 +65,10 @@ export class TcpConnector implements SecureConnector {
     return new SocketStream(socket, keepAliveMs, true);
   }
 
-  /** Some routers need SNI, and others reject or misroute unknown names, so dials alternate until the peer responds. */
+  /**
+   * Switches SNI on or off for the next dial if this connection closes before the peer sends any data. Some proxies
+   * need the server name for routing, while others reject or misroute names that they do not know.
+   */
   #toggleServerNameOnFailure(socket: Socket, address: string): void {
     const toggle = (): void => {
       if (!this.#withoutServerName.delete(address)) this.#withoutServerName.add(address);

@@ -1,12 +1,17 @@
 import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
 
-/** The limit on running lookups of one host. The second lookup covers a lost DNS packet. */
+/**
+ * The maximum number of concurrent DNS lookups per host. Two are allowed so that one lost packet does not stall all
+ * dials.
+ */
 const MAX_RUNNING = 2;
 
 /**
- * Returns a `lookup` for one transport, which gives each result to all dials that wait for that host. A lookup cannot
- * be cancelled, so with slow DNS the lookups of abandoned dials would otherwise queue up in the thread pool forever.
+ * Creates a replacement for `dns.lookup` that shares each result among all connection attempts waiting for that host.
+ *
+ * A DNS lookup cannot be cancelled. If DNS is slow and each attempt had its own lookup, the lookups of timed-out
+ * attempts would pile up in the thread pool.
  */
 export function sharedLookup(): LookupFunction {
   const hosts = new Map<string, { running: number; readonly waiters: Parameters<LookupFunction>[2][] }>();

@@ -17,8 +17,8 @@ export class SocketStream implements ByteStream {
   #listener: ByteStreamListener | null = null;
 
   /**
-   * Dials without TLS, reading into a shared buffer, so a frame that spans reads is allocated once instead of twice.
-   * Node.js does not offer this for accepted sockets.
+   * Opens a plain TCP connection that reads into the shared buffer, which saves allocating a buffer for each read.
+   * Node.js offers the `onread` option only for outgoing sockets.
    */
   static dial(endpoint: TcpNetConnectOpts, keepAliveMs: number): SocketStream {
     const buffer = (sharedReadBuffer ??= new Uint8Array(65_536));

@@ -59,7 +59,10 @@ export class Target {
     return this.#endpoint;
   }
 
-  /** Looks a name up now. Resolves with each `host:port` that the socket reaches, or the last known ones on failure. */
+  /**
+   * Resolves the host name now, and returns every `host:port` that the socket can reach. If the lookup fails, returns
+   * the previous result.
+   */
   async addresses(): Promise<string[]> {
     if (this.#pendingLookup === null) this.#lookUp();
     await this.#pendingLookup;

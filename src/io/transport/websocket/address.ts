@@ -1,8 +1,8 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 
 /**
- * The default ping interval. Pings are needed because proxies close WebSockets that are idle for 30 to 60 s, and only
- * Node.js detects a lost connection by itself.
+ * The default ping interval. Pings stop proxies from closing a WebSocket after 30 to 60 s of idle time. They also
+ * detect lost connections outside Node.js, where TCP keep-alive cannot be enabled.
  */
 export const PING_INTERVAL_MS = 25_000;
 

@@ -4,7 +4,7 @@ import { readLength, writeLength } from '../stream/frame.js';
 
 /** The first byte of a packet. Each `postMessage` call carries one packet. */
 export const PacketKind = {
-  /** A hello in MessagePack follows. */
+  /** The handshake, which identifies the sender, follows in MessagePack. */
   hello: 0,
   /** An acknowledgement count follows, then messages. */
   messages: 1,

@@ -98,13 +98,19 @@ export async function followEndpoints(
   }
 }
 
-/** A server's weight in the source, and the weight that it got from that. They differ if a custom `add` scales it. */
+/**
+ * A server's weight as listed by the source, and as stored by the balancer. They differ if a custom balancer's `add`
+ * scales weights.
+ */
 interface SourceWeight {
   readonly listed: number;
   readonly applied: number | undefined;
 }
 
-/** Applies a list. A weight that the user has set stays while the listed weight is unchanged, so that a drain lasts. */
+/**
+ * Applies the source's servers and weights to the balancer. A weight that the user set directly, such as 0 to drain a
+ * server, is kept until the source changes that server's weight.
+ */
 function applyWeights(
   balancer: Pick<Balancer, 'nodes' | 'add' | 'stateOf'> & { remove(node: string): unknown },
   weights: ReadonlyMap<string, number>,

@@ -1,3 +1,7 @@
+/**
+ * Parses and formats the header of HAProxy's PROXY protocol, with which a proxy passes on the client's address. Version
+ * 1 is a line of text, and version 2 is binary.
+ */
 import { MalformedError } from '../../../base/core/errors.js';
 import { decoder, encoder } from '../../../base/core/utf8.js';
 import { canonicalIp } from '../../../base/id/ip.js';

@@ -175,8 +175,8 @@ export class AttemptTracker<Context> {
   #lastNode = '';
   #attemptCount = 0;
   /**
-   * Whether a connection error did not name the picked server. It may then have occurred after a redirect, in which
-   * case the picked server did handle the request, and the attempt must count.
+   * Set if a connection error does not mention the picked server. That server may have handled the request and
+   * redirected it to an unreachable host, so the attempt must count towards the limits.
    */
   #mayBeOtherHost = false;
   /** The number of attempts that count towards `maxAttempts`. */

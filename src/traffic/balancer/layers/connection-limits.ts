@@ -141,7 +141,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     return !this.#full.has(node);
   }
 
-  /** A server that only a subclass blocks counts as down. @internal */
+  /** Why this layer blocks a server. If the server is not full, a subclass's `allows` has blocked it. @internal */
   protected override ownReasonBit(node: string): Reasons {
     return this.#full.has(node) ? FULL : DOWN;
   }
@@ -163,11 +163,11 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     this.tell(node);
   }
 
-  /** Whether a server that the request may get is full, so that waiting can help. */
+  /** Whether any server that the request could use is merely full. If so, the request can wait for that server. */
   #isAnyFull(): boolean {
     for (const node of this.#full) {
       const { weight = 0, reasons = 0 } = this.innerStateOf(node) ?? {};
-      // An ejected server is worth waiting for too, as a last resort.
+      // Ignore ejection: once an ejected server has capacity, it can be picked as a last resort.
       if (weight > 0 && (reasons & ~EJECTED) === FULL && !this.pickView?.excluded.has(node)) return true;
     }
     return false;

@@ -34,7 +34,10 @@ interface HasAffinity<Context> {
   affinityKeyOf(context: Context): HashKey;
 }
 
-/** Finds the outermost strategy that picks by a key, which may be one that picks the groups of a `TwoLevels`. */
+/**
+ * Finds the outermost strategy that routes by a request's key, such as consistent hashing. It also searches the
+ * balancer with which a `TwoLevels` chooses its groups.
+ */
 function keyedStrategyOf<Context>(balancer: Balancer<Context>): HasAffinity<Context> | undefined {
   for (const layer of walkLayers(balancer)) {
     if ('affinityKeyOf' in layer) return layer as HasAffinity<Context>;
@@ -65,7 +68,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   partOf: (node: string) => number = () => 1;
   /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
-  /** See `TakesView`. @internal */
+  /** The restrictions on the pick in progress, such as servers to exclude. @internal */
   pickView: PickView | undefined;
   #hasDerivedWeights = false;
   /** The sample's outermost strategy that picks by a key. */
@@ -142,7 +145,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
    * @internal
    */
   protected attempt(group: Group<Key, Context> | undefined, context: Context): Lease | QuorateError | undefined {
-    // Asking a full group would create an error, which costs as much as many picks.
+    // Skip a group without free servers. Its `pick` would throw, and creating an error is slow.
     if (group === undefined || (group.free === 0 && !group.panics)) return undefined;
     try {
       return this.pickView === undefined ? group.balancer.pick(context) : this.#pickWithView(group.balancer, context);
@@ -182,12 +185,12 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     return [this.#sample, ...Array.from(this.#groups.values(), ({ balancer }) => balancer)];
   }
 
-  /** See `effectiveState`. @internal */
+  /** A server's state after all inner layers have been applied. @internal */
   innerStateOf(node: string): ServerState | undefined {
     return this.#groupOf.get(node)?.innerStateOf(node);
   }
 
-  /** See `SharesState`. @internal */
+  /** Tells each group's strategy that a layer, such as slow start, computes the weights. @internal */
   useDerivedWeights(): void {
     this.#hasDerivedWeights = true;
     for (const { balancer } of this.groups) useDerivedWeights(balancer);
@@ -202,7 +205,8 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   add(node: string, weight = 1): void {
     checkNode(node, weight);
     const before = this.#groupOf.get(node);
-    // Slow start can rescale a server that discovery has just dropped, and whose group the user no longer knows.
+    // Keep the group if an outer layer is only rescaling the weight. Discovery may have just dropped the server, and
+    // then the user's callback could not find its group.
     const key = before && isRescaling(node) ? before.key : this.keyOf(node);
     const group = this.#groups.get(key) ?? new Group(key, this.#createBalancer());
     const reasons = before?.stateOf(node)?.reasons ?? 0;
@@ -273,7 +277,7 @@ interface GroupServer {
    * the group's running total has no floating-point error.
    */
   part: number;
-  /** Whether the server has ever been out of the schedule. If not, its slow start is that of a new server. */
+  /** Whether the server has ever been down. In slow start, this tells a recovering server from a new server. */
   wasDown: boolean;
 }
 
@@ -300,8 +304,10 @@ export class Group<Key, Context> {
   }
 
   /**
-   * Like `available`, but a server in slow start counts as less than one. New servers only add capacity, so
-   * `ready / hosts` is measured against the group's size without them.
+   * The group's effective number of healthy servers, in which a server in slow start counts as a fraction.
+   *
+   * Callers use `ready / hosts` as the group's health. Adding a new server must not lower that ratio, so the result is
+   * scaled as if new servers were not counted in `hosts`.
    */
   get ready(): number {
     if (this.#joining === this.available) return this.#parts; // load moves gradually to a group of only new servers
@@ -350,7 +356,7 @@ export class Group<Key, Context> {
     return Math.min(sum, MAX_WEIGHT);
   }
 
-  /** See `effectiveState`. */
+  /** A server's state after panic mode and all inner layers have been applied. */
   innerStateOf(node: string): ServerState {
     const { weight, reasons } = this.#servers.get(node)!;
     const state = effectiveState(this.balancer, node) ?? { weight, reasons: this.#innerReasons(reasons) };
@@ -358,7 +364,7 @@ export class Group<Key, Context> {
     return this.available > 0 || this.#panics ? state : { weight: state.weight, reasons: state.reasons | reasons };
   }
 
-  /** Panic mode overrides only health. */
+  /** The reasons to pass to the group's balancer. In panic mode, being down or ejected does not block a server. */
   #innerReasons(reasons: Reasons): Reasons {
     return this.#panics ? reasons & ~(DOWN | EJECTED) : reasons;
   }
@@ -387,7 +393,10 @@ export class Group<Key, Context> {
     this.balancer.remove(node);
   }
 
-  /** Marks a server as available or down. Returns whether that changed more than whether it is full or excluded. */
+  /**
+   * Marks a server as available or down. Returns whether its state changed, ignoring whether it is full or excluded
+   * from one request.
+   */
   setAvailable(node: string, available: boolean, cause = DOWN): boolean {
     const state = this.#servers.get(node);
     const reasons = available ? 0 : cause;

@@ -28,6 +28,7 @@ interface LayerServer {
   readonly inner: { weight: number; reasons: Reasons };
 }
 
+/** The server whose weight a layer is currently rescaling through the inner balancer's `add`, if any. */
 let rescaledNode: string | undefined;
 
 /** Whether the `add` call in progress only applies a layer's `factor` to this server. */
@@ -51,7 +52,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   readonly judgesHealth: boolean = false;
   /** Whether this layer remembers the server of each session. @internal */
   readonly remembersNodes: boolean = false;
-  /** See `TakesView`. @internal */
+  /** The restrictions on the pick in progress, such as servers to exclude. @internal */
   pickView: PickView | undefined;
   /** Called after this layer has updated a server in the inner balancer. @internal */
   onTold: (() => void) | undefined;
@@ -86,7 +87,9 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   /** Called when a server's availability changes, before the inner balancer is updated. */
   protected availabilityChanged(_node: string, _available: boolean): void {}
 
-  /** Called when a server goes down or comes up. Unlike its availability, that ignores whether it is full. @internal */
+  /**
+   * Called when a server goes down or comes up. Unlike in `availabilityChanged`, a full server counts as up. @internal
+   */
   protected upChanged(_node: string, _isUp: boolean): void {}
 
   /** The reason that this layer gives for a server that it does not allow. @internal */
@@ -162,26 +165,29 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     return [this.inner];
   }
 
-  /** See `effectiveState`. @internal */
+  /** A server's state after this layer and all inner layers have been applied. @internal */
   innerStateOf(node: string): ServerState | undefined {
     return effectiveState(this.inner, node) ?? this.#servers.get(node)?.inner;
   }
 
-  /** See `SharesState`. @internal */
+  /** Tells the inner strategy that a layer, such as slow start, computes the weights. @internal */
   useDerivedWeights(): void {
     useDerivedWeights(this.inner);
   }
 
-  /** See `TakesView`. @internal */
+  /** Runs `pick` with the restrictions of `pickView` applied to the inner balancer. @internal */
   withInnerView<T>(pick: () => T): T {
-    this.update(); // first, or it could undo the view of a custom strategy
+    // A custom strategy is restricted by temporarily marking servers as unavailable. Update first, so that the update
+    // cannot overwrite those marks.
+    this.update();
     const { excluded = [], lastResort = '' } = this.pickView ?? {};
     const reasonsOf = (node: string): Reasons | undefined => this.#servers.get(node)?.inner.reasons;
     const before = [...excluded, lastResort].map((node) => [node, reasonsOf(node)] as const);
     try {
       return withView(this.inner, this.pickView, pick);
     } finally {
-      // Ending the view of a custom strategy restores these servers, which undoes any change made during the pick.
+      // For a custom strategy, `withView` resets these servers to their state before the pick. Reapply any change that
+      // this layer made during the pick.
       for (const [node, reasons] of before) if (reasonsOf(node) !== reasons) this.tell(node);
     }
   }
@@ -231,7 +237,10 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     return this.given(this.#pickLastResort() ?? this.inner.pick(context));
   }
 
-  /** An ejected server is in no schedule, so the innermost layer asks for it by name. */
+  /**
+   * Picks the ejected server that the request may use as a last resort, if any. Strategies never choose an ejected
+   * server, so the innermost layer requests it by name.
+   */
   #pickLastResort(): Lease | undefined {
     const node = this.pickView?.lastResort;
     if (node === undefined || this.inner instanceof Layer || !('pickView' in this.inner)) return undefined;

@@ -1,9 +1,13 @@
+/** Decides when a request that cannot connect should stop trying further servers. */
 import { sharedWeakMap } from '../../../base/core/copies.js';
 import type { Balancer } from '../balancer.js';
 import { isUsable } from './effective-state.js';
 import { walkLayers } from './layer.js';
 
-/** How many servers a request may fail to connect to before it considers the failures of other requests. */
+/**
+ * After failing to connect to this many servers, a request also takes into account which servers other requests could
+ * not reach.
+ */
 const OWN_CONNECTS = 10;
 /** How long failed connects are remembered, and how long a request keeps searching beyond `OWN_CONNECTS`. */
 const WINDOW_MS = 10_000;

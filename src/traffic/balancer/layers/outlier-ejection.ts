@@ -89,7 +89,10 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
     }
   }
 
-  /** Picks the last resort. A server that is only full is not a reason to use one. */
+  /**
+   * Picks an ejected server as a last resort, rotating through the ejected servers. Returns undefined if any other
+   * server is usable, even one that is currently full.
+   */
   readonly #pickEjected = (context: Context, view: PickView): Lease | undefined => {
     if (this.#ejected.size === 0 || view.allowsLastResort === false) return undefined;
     if (this.nodes.some((node) => !view.excluded.has(node) && isUsable(this, node))) return undefined;
@@ -159,7 +162,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
     return this.#ignoresEjections || !this.outlierDetector.isEjected(node);
   }
 
-  /** A server that only a subclass blocks counts as down. @internal */
+  /** Why this layer blocks a server. If the server is not ejected, a subclass's `allows` has blocked it. @internal */
   protected override ownReasonBit(node: string): Reasons {
     return this.#ejected.has(node) ? EJECTED : DOWN;
   }

@@ -16,7 +16,8 @@ export function pickExcept<Context>(
   ...args: [Iterable<string>] | [Context, Iterable<string>]
 ): Lease {
   const [context, except] = (args.length === 1 ? [undefined, args[0]] : args) as [Context, Iterable<string>];
-  // A custom layer may call this during a pick that already has a view.
+  // A custom layer may call this in the middle of another pick. Keep that pick's restrictions (`pickView`): its
+  // excluded servers, and the ejected server that it may use as a last resort.
   const { pickView } = checkBalancer('balancer', balancer, 'pick') as Partial<TakesView>;
   const excluded = new Set([...checkList('except', except, 'names'), ...(pickView?.excluded ?? [])]);
   if (excluded.size === 0) return balancer.pick(context);

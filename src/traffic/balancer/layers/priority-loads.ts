@@ -66,8 +66,8 @@ export function divideLoad(
 }
 
 /**
- * How far the warmest group is through slow start: above 0, and at most 1. Groups are measured against it, since moving
- * load to an equally cold group does not help.
+ * Returns the highest warmth of any group. Warmth is a group's progress through slow start: above 0, and 1 when it is
+ * complete. Callers divide by this value, so that no load moves between groups that are warming up together.
  */
 export function maxWarmth(groups: Iterable<Pick<Group<unknown, never>, 'available' | 'ready'>>): number {
   let warmth = 0;

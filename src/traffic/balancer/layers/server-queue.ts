@@ -36,13 +36,13 @@ export function shareQueue<Context>(layer: Balancer<Context>, inner: Balancer<Co
   layer.acquire = (context, options) => queue.acquire(() => layer.pick(context), options);
 }
 
-/** The wait key of a request that would take any server. */
+/** A wait key identifies the set of servers that a queued request can use. This key stands for all servers. */
 const ANY_SERVER = '';
 
-/** For an `overloaded` error, a key for the servers that the request would take. */
+/** Maps an `overloaded` error to the wait key of the request that it rejected. */
 const waitKeys = /* @__PURE__ */ sharedWeakMap<object, string>('waitKeys');
 
-/** Marks an `overloaded` error with the servers that its request would take, and returns it. */
+/** Records which servers the request rejected by this `overloaded` error can use, and returns the error. */
 export function waitsFor(error: Error, servers: { only?: string; except?: Iterable<string> | undefined }): Error {
   const { only, except = [] } = servers;
   waitKeys.set(error, only === undefined ? [...except].sort().join(' ') : `=${only}`);
@@ -51,7 +51,7 @@ export function waitsFor(error: Error, servers: { only?: string; except?: Iterab
 
 interface QueuedPick {
   readonly pick: () => object;
-  /** The key of the error that last refused this request. */
+  /** The wait key from this request's last failed pick. */
   waitKey?: string | undefined;
 }
 
@@ -129,7 +129,10 @@ export class ServerQueue {
     this.#cancelPoll?.();
   }
 
-  /** Sets the timer of the next poll again, because an earlier caller's timer may be lost: see `mayLoseTimers`. */
+  /**
+   * Starts or restarts the poll timer. Restarting is needed on runtimes that cancel a timer when the request that
+   * created it ends; see `mayLoseTimers`.
+   */
   #poll(): void {
     const now = this.#clock.now();
     // Leave a due timer running, or a stream of new requests could postpone the poll forever.
@@ -141,7 +144,10 @@ export class ServerQueue {
     });
   }
 
-  /** Offers the free servers to the queued requests. Of those that wait for the same full servers, only one picks. */
+  /**
+   * Retries the pick of each queued request. Once a pick fails, other requests with the same wait key are skipped,
+   * since their picks would fail too.
+   */
   #serve(): void {
     if (this.length === 0) return;
     const refused = new Set<string | undefined>();

@@ -95,6 +95,7 @@ export class SlowStart<Context = void> extends Layer<Context> {
     this.#now = numberSource('now', now, systemNow);
     this.useDerivedWeights();
     for (const layer of walkLayers(inner))
+      // A grouping layer counts a starting server as only a fraction of a healthy server, so it needs the factor.
       if ('partOf' in layer) (layer as Grouped<unknown, Context>).partOf = (node) => this.factor(node);
   }
 

@@ -149,8 +149,9 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   }
 
   #pickGroup(context: Context, excluded?: ReadonlySet<string>): Lease | undefined {
-    // A retry gets a view here too, so that it does not use up a turn of a weighted schedule.
-    // It gets no ejected group, since an exhausted group may only be full.
+    // A view restricts a single pick. Pass one for every retry, even if it excludes no group, because a pick with a
+    // view does not advance a weighted schedule. Do not fall back to an ejected group: the groups that were tried may
+    // merely be full.
     const view = (excluded ?? this.pickView) && { excluded: excluded ?? new Set<string>(), allowsLastResort: false };
     try {
       return withView(this.#groupBalancer, view, () => this.#groupBalancer.pick(context));

@@ -13,7 +13,7 @@ export type MemberSource = AsyncIterable<readonly NodeId[] | readonly Endpoint[]
 
 interface MemberListOptions {
   readonly id: NodeId;
-  /** Gets the members' addresses; `null` if the user manages them. */
+  /** The transport whose peer addresses are kept in sync with the list; `null` if the user manages the addresses. */
   readonly transport: Transport | null;
   /** Called with the other members of each list. */
   readonly onChange: (peers: readonly NodeId[]) => void;
@@ -22,7 +22,7 @@ interface MemberListOptions {
 /** Matches a member id that is also an address: `host:port`, or a URL. */
 const ADDRESS = /:\d+$|:\/\//;
 
-/** Stands in for the ring of a group that has none, so that invalid ids are still reported. */
+/** A stub that `followEndpoints` updates if the group has no hash ring. It only validates the member ids. */
 const ID_CHECKER = { nodes: [], add: (id: string): void => void checkNodeId('members', id), remove(): void {} };
 
 export function isMemberSource(members: unknown): members is MemberSource {
@@ -54,7 +54,7 @@ export class MemberList {
     this.#options.onChange(this.peers);
   }
 
-  /** Replaces the list, and dials each id that is an address, unless the member has another address. */
+  /** Like `set`, but if a member has no known address and its id looks like an address, connects to that id. */
   setAndDial(members: readonly Member[]): void {
     const dialed = new Set(this.#options.transport?.status().peers.flatMap(({ id, address }) => (address ? [id] : [])));
     const addressOf = (id: NodeId): string | null => (ADDRESS.test(id) && !dialed.has(id) ? id : null);
@@ -65,7 +65,7 @@ export class MemberList {
    * Follows a source until `close`. An empty first list means that no member has registered yet. A later empty list
    * more likely means that discovery failed, so the last list stays.
    *
-   * @param ring - gets the members with their weights. It needs a member, so an empty first list is reported too
+   * @param ring - a hash ring to keep in sync. If it is given, an empty first list is reported as an error too
    */
   follow(source: MemberSource, options: ReportOptions, ring?: HashRing): void {
     const { signal } = this.#shutdown;

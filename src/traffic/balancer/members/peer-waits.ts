@@ -11,7 +11,10 @@ const ASK_EVERY_MS = 250;
 /** If the injected clock does not advance for this much real time, it is taken for a paused test clock. */
 const PAUSED_CLOCK_MS = 50;
 
-/** The waits of a member that joins or leaves a group: for the first list, for data, and for confirmations. */
+/**
+ * Lets a member wait for a condition that depends on its peers. A joining member waits for the member list and for
+ * data. A closing member waits for its peers to confirm its changes.
+ */
 export class PeerWaits {
   readonly #clock: Clock;
   readonly #waiting = new Set<() => void>();
@@ -38,7 +41,8 @@ export class PeerWaits {
     const clock = this.#clock;
     const deadline = clock.now() + timeoutMs;
     const done = this.until(() => isDone() || clock.now() >= deadline, askPeers).then(() => true);
-    // Compatibility: tests await `close()` without advancing their virtual clock.
+    // Stop waiting if the clock does not advance. Users' tests may await `close()` with a paused virtual clock, on
+    // which the timeout would never expire.
     for (let before = -Infinity; clock.now() > before;) {
       before = clock.now();
       if (await waitAtMost({ clock: systemClock, timeoutMs: PAUSED_CLOCK_MS }, done)) return true;

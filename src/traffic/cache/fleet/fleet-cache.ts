@@ -130,7 +130,7 @@ export class FleetCache<Value> implements AsyncDisposable {
   #ownerFailures = 0;
   /** The number of running calls of `delete` and `clear`. */
   #invalidations = 0;
-  /** Shared by all deletes, so that an outage of discovery delays them only once. */
+  /** The wait for the first member list. All deletes share it, so a discovery outage delays them only once. */
   #firstList: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
 
@@ -346,7 +346,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     } finally {
       cancel();
       unwatch();
-      abandon.abort(null); // the default reason would cost a stack trace
+      abandon.abort(null); // `null` avoids creating an AbortError and its stack trace
     }
   }
 

@@ -97,6 +97,7 @@ export class Invalidator {
 
   /** Records a delete for future members, and sends it once to each unlisted peer. `null` means all keys. */
   record(key: string | null): void {
+    // A clear counts as more than `MAX_KEYS` deletes, so that a member that missed it clears its whole cache.
     this.#deleteCount += key === null ? MAX_KEYS + 1 : 1;
     if (key !== null && this.#recentDeletes.push(key) > MAX_KEYS) this.#recentDeletes.shift();
     const keys = key === null ? null : [key];

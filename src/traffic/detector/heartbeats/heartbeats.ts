@@ -352,8 +352,10 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
 export interface Heartbeats extends NodeEmitter {}
 
 /**
- * Worker threads share the start time of their process, and cannot count each other's instances. So a worker thread
- * replaces that start time with the current time, by the monotonic clock that all threads share.
+ * Returns the start time to put in this instance's gpid (global process id).
+ *
+ * Peers detect a restart by a new start time, but all worker threads have the start time of their process. So a worker
+ * thread adds the current reading of the monotonic clock, which all threads share.
  */
 function startTimeInThread({ pid, startTimeUs }: Gpid): number {
   const host = processOfWorkerThread();

@@ -1,4 +1,4 @@
-/** Connects the heartbeat machine to a transport, for the features that need more than a schedule. */
+/** Sends and parses heartbeat messages on a transport channel, and reads the transport's message counts. */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
 import { MAX_SKEW_MS, parseMessage, type HeartbeatMessage } from './messages.js';
@@ -8,14 +8,18 @@ import type { LinkMessage, LinkStatus, Signal } from './signals.js';
 const STATUS_REUSE_MS_PER_PEER = 0.01;
 
 /**
- * The heartbeat channel of a transport. On a busy connection, heartbeats wait behind other messages, so a monitor takes
- * those messages as signs of life. A sender that ends its heartbeats must therefore say so: see `Heartbeat.announcesSilence`.
+ * The heartbeat channel of a transport.
+ *
+ * On a busy connection, heartbeats are delayed behind other messages. So after a heartbeat with the flag `continues`,
+ * the receiver treats any message as proof that the sender is alive. When the sender stops its heartbeats, it must
+ * cancel that with a `silence` signal.
  */
 export class HeartbeatLink implements LinkStatus {
   readonly #channel: Channel;
   readonly #transport: Partial<Pick<Transport, 'status'>>;
-  /** The peers that got a heartbeat with `announcesSilence`, and no notice of silence since. */
+  /** The peers that were sent a heartbeat with `continues`, and no `silence` signal since. */
   readonly #expectingPeers = new Set<NodeId>();
+  /** A cache of the number of messages that the transport has received from each peer. */
   #received = new Map<NodeId, number>();
   #receivedValidUntil = -Infinity;
 
@@ -30,15 +34,15 @@ export class HeartbeatLink implements LinkStatus {
       this.#expectingPeers.delete(to);
       return this.#channel.send(to, message);
     }
-    // A monitor of 0.4.0 would derive the schedule from a very late heartbeat, and reject the following heartbeats as
-    // early. It ignores this type.
+    // Send a heartbeat that is far behind its schedule as `late-beat`, a type that quorate 0.4.0 ignores. That version
+    // would infer the schedule from the late heartbeat, and then reject the following heartbeats as too early.
     const isLate = (message.offsetMs ?? 0) > MAX_SKEW_MS / 2;
     const isSent = this.#channel.send(to, isLate ? { ...message, type: 'late-beat' } : message);
     if (isSent && message.announcesSilence === true) this.#expectingPeers.add(to);
     return isSent;
   }
 
-  /** Sends a signal. Silence is announced once, and only to a peer that expects more heartbeats. */
+  /** Sends a control message. `silence` is sent only once, and only to a peer that expects more heartbeats. */
   sendSignal(to: NodeId, signal: Signal): void {
     if (signal.type === 'request' || this.#expectingPeers.delete(to)) this.#channel.send(to, signal);
   }
@@ -50,7 +54,7 @@ export class HeartbeatLink implements LinkStatus {
     return parseMessage(type === 'late-beat' ? { ...(value as object), type: 'beat' } : value);
   }
 
-  /** Announces silence to all peers, once the machine no longer runs. */
+  /** Tells all peers that no more heartbeats will come. */
   close(): void {
     for (const peer of this.#expectingPeers) this.sendSignal(peer, { type: 'silence' });
   }

@@ -5,7 +5,10 @@ import type { HeartbeatOptions } from './options.js';
 import type { LinkMessage, LinkStatus, MachineLink } from './signals.js';
 import type { HeartbeatState } from './state.js';
 
-/** The machine that `Heartbeats` runs: a `HeartbeatMachine` whose effects also include signals. */
+/**
+ * Wraps a `HeartbeatMachine` so that it also sends and receives two control messages, called signals. `request` asks a
+ * peer for a heartbeat now. `silence` tells a peer that this process has stopped sending it heartbeats.
+ */
 export class LinkedMachine implements Machine<LinkMessage, HeartbeatCommand, HeartbeatOutput, never, HeartbeatState> {
   readonly inner: HeartbeatMachine;
   readonly #signals: Outgoing<LinkMessage>[] = [];
@@ -25,7 +28,7 @@ export class LinkedMachine implements Machine<LinkMessage, HeartbeatCommand, Hea
   step(input: Input<LinkMessage, HeartbeatCommand>, now: number): void {
     if (input.type !== 'message') return this.inner.step(input, now);
     const { from, message } = input;
-    // A request is answered like a new connection: with a heartbeat at once.
+    // Pass a request on as a "peer connected" event, which makes the machine send a heartbeat immediately.
     if (message.type === 'request') this.inner.step({ type: 'peer', id: from, up: true }, now);
     else if (message.type === 'silence') this.inner.recordSilence(from);
     else this.inner.step({ type: 'message', from, message }, now);
@@ -34,7 +37,8 @@ export class LinkedMachine implements Machine<LinkMessage, HeartbeatCommand, Hea
   take(): Effects<LinkMessage, HeartbeatOutput, never> {
     const effects = this.inner.take();
     if (this.#signals.length === 0) return effects;
-    // Signals go first, because a heartbeat of the same turn ends the silence.
+    // Send signals first. If heartbeats stopped and resumed in the same turn, the heartbeat must arrive after the
+    // `silence` signal to override it.
     return { ...effects, messages: [...this.#signals.splice(0), ...effects.messages] };
   }
 

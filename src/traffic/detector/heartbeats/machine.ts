@@ -70,6 +70,7 @@ export class HeartbeatMachine implements Machine<
     else if (input.type === 'peer' && input.up) this.#connected(input.id);
     else if (input.type === 'peer') this.#monitor.disconnected(input.id, now);
     const hasPeers = this.#sender.size > 0 || this.#monitor.size > 0;
+    // Start the heartbeat timer when the first peer is added, and stop it when the last peer is removed.
     if (hasPeers === (this.#tickAt === Infinity))
       this.#tickAt = hasPeers ? this.#dueAt(this.#sequenceAt(now) + 1) : Infinity;
   }
@@ -117,7 +118,7 @@ export class HeartbeatMachine implements Machine<
     this.#sender.progress(now);
   }
 
-  /** Handles a peer's `silence` signal. @internal */
+  /** Handles a peer's announcement that it has stopped sending heartbeats to this process. @internal */
   recordSilence(peer: NodeId): void {
     this.#monitor.recordSilence(peer);
   }

@@ -17,13 +17,17 @@ import type { HeartbeatCounters, HeartbeatState, PeerCondition, PeerState } from
  * deadline.
  */
 const TICKS_PER_INTERVAL = 64;
-/** A peer with a short interval makes the ticks shorter, but not shorter than this. */
+/** The ticks are shortened for a peer with a short heartbeat interval, down to this minimum. */
 const MIN_PEER_TICK_MS = 16;
-/** An awaited peer is checked this many times within `firstHeartbeatMs`, to ask it for a heartbeat. */
+/**
+ * While a peer's first heartbeat is outstanding, the peer is checked this many times within `firstHeartbeatMs`. Each
+ * check before the deadline asks it for a heartbeat.
+ */
 const CHECKS_WHILE_AWAITED = 4;
 /**
- * How long other messages can stand in for heartbeats: the longer of these limits. There must be a limit, because a
- * full queue may drop the notice that heartbeats have ended.
+ * On a busy connection, a peer's other messages count as proof of life in place of its delayed heartbeats. That lasts
+ * for at most this time or `MAX_BUSY_INTERVALS` intervals, whichever is longer. The limit is needed because a full send
+ * queue may drop the peer's announcement that it has stopped its heartbeats.
  */
 const MAX_BUSY_MS = 600_000;
 const MAX_BUSY_INTERVALS = 100;
@@ -61,7 +65,10 @@ export class Monitor {
   graceUntil: number;
   /** Whether reaching `maxPeers` was already reported. */
   full: boolean;
-  /** How late the current step is, if that is too little for a `paused` event. It matters to fast senders. */
+  /**
+   * How late this process's timer fired, if the delay was too short for a `paused` event. Peers whose heartbeat
+   * interval is shorter than this delay still get their deadlines extended.
+   */
   shortPauseMs = 0;
 
   constructor(
@@ -273,6 +280,7 @@ export class Monitor {
     peer.condition = condition;
     peer.reason = reason;
     const isGone = condition === 'suspected' || condition === 'stopped';
+    // `goneAt` is finite if the peer was already suspected or stopped.
     if (isGone === peer.goneAt < Infinity) return;
     peer.goneAt = isGone ? now : Infinity;
     this.#departedGuests.delete(peer.id);
@@ -340,7 +348,10 @@ export class Monitor {
     queue.set(peer.index, Math.min(Math.max(at, now), now + queue.horizonMs));
   }
 
-  /** When to check a peer before its deadline: to ask for a heartbeat, count its messages, or notice a short pause. */
+  /**
+   * Returns when to check a peer ahead of its deadline, or `Infinity`. An early check can request a first heartbeat,
+   * sample the peer's message count, or detect a short pause of this process.
+   */
   #earlyCheckAt(peer: Peer, deadline: number, now: number): number {
     const { firstHeartbeatMs, intervalMs } = this.#options;
     if (!peer.trusted) return this.#link === undefined ? Infinity : now + firstHeartbeatMs / CHECKS_WHILE_AWAITED;

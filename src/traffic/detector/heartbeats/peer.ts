@@ -12,7 +12,9 @@ import type { PeerCondition, PeerState, RetiredRun } from './state.js';
 
 /** How many previous incarnations are remembered, to recognise their late messages. */
 const MAX_RETIRED = 4;
-/** A suspected peer's heartbeat that is this many intervals late is no sample of the network's usual delay. */
+/**
+ * If a suspected peer's heartbeat is more than this many intervals late, the detector does not learn from its delay.
+ */
 const OUTLIER_INTERVALS = 3;
 
 const NO_RUNS: readonly RetiredRun[] = [];
@@ -47,8 +49,13 @@ export class Peer {
   lostUntil = Infinity;
   /** Whether the peer is watched only because of the option `watchAll`. */
   guest = false;
+  /** When the peer became suspected or stopped; `Infinity` if it is neither. */
   goneAt = Infinity;
+  /**
+   * Whether a pause or a busy connection has distorted arrival times, so that the detector must not learn from them.
+   */
   disturbed = false;
+  /** The sequence number of the latest heartbeat, if it was ignored for arriving implausibly early. */
   earlySequence: number | null = null;
   /** Whether the peer's other messages count as signs of life. Like `traffic`, it is not saved. */
   announcesSilence = false;
@@ -168,8 +175,10 @@ export class Peer {
   }
 
   /**
-   * Updates `disturbed` for a new heartbeat. A disturbance ends when two heartbeats arrive at their usual distance.
-   * Returns whether it has moved the schedule, as a suspended sender does, which invalidates the detector's history.
+   * Updates `disturbed` for a new heartbeat. The flag is cleared once two heartbeats arrive with normal spacing.
+   *
+   * Returns whether the peer's schedule has shifted permanently, for example because the peer was suspended. The caller
+   * must then replace the detector, whose history no longer applies.
    */
   trackSchedule({ sequence, offsetMs }: Heartbeat, now: number): boolean {
     const { intervalMs } = this;
@@ -178,7 +187,8 @@ export class Peer {
       this.disturbed = true;
       return false;
     }
-    // The detector found the previous heartbeat too late, and this heartbeat is no earlier.
+    // The previous heartbeat came too late to clear the suspicion, and this heartbeat is equally late. So the schedule
+    // has shifted.
     if (this.heardAt > this.goneAt && Math.abs(delayMs) <= intervalMs / 2) return true;
     if (!this.disturbed || offsetMs !== undefined) return false;
     this.disturbed = Math.abs(now - this.heardAt - (sequence - this.last) * intervalMs) > intervalMs / 2;

@@ -122,7 +122,8 @@ export class Sender {
   /**
    * Returns and clears the pending messages. O(peers) per heartbeat.
    *
-   * @param sequence - the number of the latest heartbeat that is due, since `dueAt`
+   * @param sequence - the number of the latest heartbeat that is due
+   * @param dueAt - when that heartbeat became due
    */
   take(now: number, sequence: number, dueAt: number): Outgoing<HeartbeatMessage>[] {
     const { run } = this.#options;

@@ -1,28 +1,34 @@
-/** What `Heartbeats` adds to the protocol of a bare `HeartbeatMachine`. */
+/**
+ * Control messages (signals) that peers exchange in addition to heartbeats, and the interface through which the
+ * heartbeat state machine uses its transport (the link).
+ */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { HeartbeatMessage } from './messages.js';
 
-/** A message outside the public `HeartbeatMessage`. Peers of 0.4.0 count it as malformed, and ignore it. */
+/**
+ * A control message. It is not part of the public `HeartbeatMessage` type. Peers that run quorate 0.4.0 count it as
+ * malformed, and ignore it.
+ */
 export type Signal =
   /** Asks for a heartbeat, because the next scheduled one may be hours away. */
   | { readonly type: 'request' }
-  /** Announces that no further heartbeat is on its way. */
+  /** Announces that the sender has stopped sending heartbeats to this peer. */
   | { readonly type: 'silence' };
 
 /** Any message on the heartbeat channel. */
 export type LinkMessage = HeartbeatMessage | Signal;
 
-/** What the machine may read about its transport. */
+/** Read-only information about the transport. */
 export interface LinkStatus {
-  /** Whether heartbeats can wait behind other messages. */
+  /** Whether the transport delivers messages in order, so that other messages can delay a heartbeat. */
   readonly isOrdered: boolean;
   /** The number of messages received from a peer on all channels; 0 if the transport does not count them. */
   receivedFrom(peer: NodeId, now: number): number;
 }
 
-/** The link as the sender and the monitor see it. They cannot send on it. */
+/** The state machine's access to the transport. The machine does no I/O, so it can only queue signals. */
 export interface MachineLink {
   readonly status: LinkStatus;
-  /** Adds a signal to the machine's next effects. */
+  /** Queues a signal, to be sent with the machine's next outgoing messages. */
   queueSignal(to: NodeId, signal: Signal): void;
 }

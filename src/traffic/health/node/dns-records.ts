@@ -218,7 +218,10 @@ export function runQueryRound(
 /** The error codes with which a DNS server says that it cannot answer, although another one may. */
 const SERVER_FAULTS: readonly unknown[] = ['ESERVFAIL', 'EREFUSED', 'ENOTIMP', 'EFORMERR', 'EBADRESP'];
 
-/** Asks the next DNS server if one answers with a fault. A `Resolver` moves on only if a server does not answer. */
+/**
+ * Retries a query on the next DNS server after an error response such as SERVFAIL. The `Resolver` of Node.js tries the
+ * next server only if there is no response.
+ */
 class FailoverResolver {
   readonly #timeoutMs: number;
   /** The resolver at index `i` skips the first `i` servers. Empty once cancelled. */

@@ -67,6 +67,7 @@ class SharedServer {
       this.#server.shouldUpgradeCallback = this.#previousHook!;
   }
 
+  /** Declines upgrades to protocols other than WebSocket, unless the user has an `upgrade` listener too. */
   readonly #shouldUpgrade = (request: IncomingMessage): boolean =>
     (isWebSocket(request) || this.#server.listenerCount('upgrade') > 1) &&
     this.#previousHook!.call(this.#server, request);

@@ -25,11 +25,14 @@ export interface WebSocketTransport extends SecureTransport {
 
 /** The WebSocket transport. It never changes the certificates of the user's server. */
 export class WebSocketNode extends SecureNode implements WebSocketTransport {
+  /** Whether the transport listens on the user's server without a `tls` option, and so has no certificates to renew. */
   readonly #hasOnlyServerCertificates: boolean;
 
   constructor(options: CheckedWebSocketOptions, connector: SecureConnector) {
     const sharesServer = options.listen !== null && 'server' in options.listen;
-    super(sharesServer ? { ...options, listen: null } : options, connector); // `tls` then only needs to suit dialing
+    // The user's server has its own certificates, so `tls` applies only to outgoing connections. `listen: null` makes
+    // the base class validate it as a client's settings.
+    super(sharesServer ? { ...options, listen: null } : options, connector);
     this.#hasOnlyServerCertificates = sharesServer && options.tls === null;
   }
 

@@ -79,7 +79,10 @@ export class WsStream implements ByteStream {
     this.#ws.terminate();
   }
 
-  /** On a slow link, one WebSocket message takes so long that the connection would otherwise count as silent. */
+  /**
+   * Tells the listener when part of a WebSocket message arrives. On a slow link, a whole message can take so long that
+   * the peer would otherwise be considered dead.
+   */
   #reportPartialData(listener: ByteStreamListener): void {
     if (!this.#socket?.listenerCount('data')) return; // a built-in `ws`, as on Bun, does not read from this socket
     let hasDelivered = false;

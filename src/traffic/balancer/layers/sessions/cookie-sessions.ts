@@ -86,7 +86,7 @@ const MAX_COOKIES = 8;
  * @typeParam Context - the context of the balancer
  */
 export class CookieSessions<Context = void> {
-  /** See `TakesView`. @internal */
+  /** The restrictions on the pick in progress, such as servers to exclude. @internal */
   pickView: PickView | undefined;
   readonly #balancer: Balancer<Context>;
   readonly #name: string;
@@ -133,7 +133,7 @@ export class CookieSessions<Context = void> {
     return [this.#balancer];
   }
 
-  /** See `TakesView`. @internal */
+  /** Runs `pick` with the restrictions of `pickView` applied to the inner balancer. @internal */
   withInnerView<T>(pick: () => T): T {
     return withView(this.#balancer, this.pickView, pick);
   }
@@ -241,7 +241,10 @@ export class CookieSessions<Context = void> {
     return lease;
   }
 
-  /** A lease on the session's server if that is draining and free. Other requests in the queue cannot use it. */
+  /**
+   * Leases the session's server if it is draining (weight 0) and not full. The request may bypass the queue, because
+   * new sessions cannot use a draining server anyway.
+   */
   #pickDraining(session: ResolvedSession | undefined): Lease | undefined {
     const isDraining = session !== undefined && effectiveState(this.#balancer, session.node)?.weight === 0;
     return isDraining ? this.#balancer.pickNode(session.node) : undefined;

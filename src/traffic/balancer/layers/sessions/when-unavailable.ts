@@ -34,7 +34,10 @@ export function checkWhenUnavailable(value: WhenUnavailable): WhenUnavailable {
   throw new InvalidOptionError('whenUnavailable', value, "'another' or 'refuse'");
 }
 
-/** Makes a request wait for its session's server, if that is only full. @throws OverloadedError */
+/**
+ * Throws if the session's server is healthy but at its connection limit. The error tells the balancer's queue to hold
+ * the request until that server is free. @throws OverloadedError
+ */
 export function throwIfFull(balancer: object, node: string, view: PickView | undefined): void {
   if (effectiveState(balancer, node)?.reasons !== FULL || view?.excluded.has(node)) return;
   throw waitsFor(new OverloadedError(`the server of this session, ${node},`, 'concurrent requests'), { only: node });
