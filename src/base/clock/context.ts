@@ -114,6 +114,8 @@ export function decodeContext(bytes: Uint8Array): CausalContext {
     let previous = reader.count();
     if (previous > 0) vector[node] = previous;
     const ranges: number[] = [];
+    // Each number is stored as the difference from the previous number. The start of a range follows a gap, so its
+    // difference is at least 2.
     for (let i = 2 * reader.count(); i > 0; i--) ranges.push((previous += reader.count(i % 2 === 0 ? 2 : 0)));
     if (ranges.length > 0) beyond[node] = ranges;
     reader.check(previous > 0 && Number.isSafeInteger(previous));

@@ -118,6 +118,7 @@ export class HybridClock {
    * Takes less than 100 ns.
    */
   now(): HybridTimestamp {
+    // A local event has no received timestamp, so pass a placeholder that is earlier than every real timestamp.
     return this.#next(Math.floor(this.#clock.wall()), 0, -1);
   }
 

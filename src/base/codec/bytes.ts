@@ -59,6 +59,7 @@ export class ByteWriter {
    */
   ascii(text: string): void {
     this.#reserve(1 + text.length);
+    // Combine the length and all character codes with OR, so that one comparison shows whether each fits into a byte.
     let codes = text.length;
     this.#bytes[this.#used] = text.length;
     for (let i = 0; i < text.length; i++) {

@@ -1,3 +1,4 @@
+/** The MessagePack decoder. The hexadecimal constants are type bytes from the MessagePack specification. */
 import { MalformedError } from '../core/errors.js';
 import { numberView } from './number-view.js';
 import { decodeText, KeyCache } from './utf8.js';
@@ -61,6 +62,7 @@ export class Decoder {
     const typeByte = this.#bytes[this.#offset++]!;
     this.#valuesPending--;
     this.#valuesRead++;
+    // The compact formats embed a small integer or a length in the type byte.
     if (typeByte < 0x80) return typeByte;
     if (typeByte >= 0xe0) return typeByte - 0x100;
     if (typeByte < 0x90) return this.#readMap(typeByte & 0x0f, depth);

@@ -1,6 +1,9 @@
 /**
- * Carries dates and buffers through codecs that lack them. The message lists their paths beside its other fields, so no
- * user data can be mistaken for a type tag, and a reader that ignores a list still gets plain data.
+ * Preserves `Date` and `Buffer` values across codecs that do not support them. The sender converts them to plain data,
+ * and lists their paths in extra fields of the message. The receiver uses the paths to restore the types.
+ *
+ * Unlike inline type tags, the lists cannot be confused with user data, and a receiver that ignores them still gets
+ * plain data.
  */
 import { fromBase64, toBase64 } from '../core/binary-text.js';
 import { isBytes } from '../core/bytes.js';
@@ -22,8 +25,9 @@ const bufferClass = (): { isBuffer(value: unknown): boolean; from(bytes: Uint8Ar
   Reflect.get(systemGlobals, 'Buffer') as ReturnType<typeof bufferClass>;
 
 /**
- * Replaces the objects in a value that are neither arrays nor plain, and copies only the containers that change. A
- * circular value is left for the codec to handle: the result is then `undefined`.
+ * Replaces each class instance in `root`, and each object with a `toJSON` method, with the result of `map`. Only the
+ * containers that change are copied. Returns `undefined` if `root` is circular, so that the caller can leave that case
+ * to the codec.
  */
 export function mapInstances<T extends object>(root: T, map: (value: object, path: Path) => unknown): T | undefined {
   const [path, parents]: [(string | number)[], object[]] = [[], []];

@@ -45,6 +45,7 @@ export class NumberMap<Value extends object> {
     let free = this.#findSlot(key);
     if (values[free] === undefined) return false;
     if (--this.#size === 0) this.#maxDistance = 0;
+    // A lookup stops at a free slot, so move the following keys back into the gap (backward-shift deletion).
     for (let slot = (free + 1) & mask; values[slot] !== undefined; slot = (slot + 1) & mask) {
       const distance = (slot - free) & mask;
       if (distance > this.#maxDistance) break;

@@ -37,9 +37,9 @@ export async function buildSettings<Value>(
   throwIfAny(problems);
   const names = new SchemaNames();
   await names.learn(schema, mergeLayers(copies));
-  // Setting names are discovered by watching which properties the schema reads. `draft.read` is the schema's input
-  // after references are resolved and strings are coerced. A union may read further properties from that input, so
-  // rebuild until no new name appears.
+  // A schema cannot list its setting names, so `names` records which properties the schema reads. A union schema may
+  // read more properties once references are resolved and strings are coerced. So repeat with the resolved input
+  // (`draft.read`) until no new name appears.
   let draft = await buildDraft(copies, schema, names);
   while (await names.learn(schema, draft.read)) draft = await buildDraft(copies, schema, names);
   const { layers, result, read: input, references, suspicions: likelyMistakes } = draft;
@@ -54,6 +54,8 @@ export async function buildSettings<Value>(
   const { value, replaced } = await coerceBehindFallbacks(schema, input, result.value);
   checkSecrets(value, references, reportProblem, collectInto(likelyMistakes, layers));
   throwIfAny(problems);
+  // Collect the settings that had no effect: unknown names, with or without a value, and values that the schema
+  // replaced with a fallback.
   const empty = layers.flatMap((layer) => layer.empty ?? []);
   const dropped = empty.filter((path) => !names.declares(path) && valueAt(input, path) === undefined);
   const paths = new Map([...names.findUnknown(input), ...replaced, ...dropped].map((path) => [pathKey(path), path]));

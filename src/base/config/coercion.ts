@@ -49,9 +49,11 @@ export function coercionsOf(value: unknown): unknown[] {
 }
 
 /**
- * Picks the candidate whose error to report after the schema has rejected all of them. The first candidate is the raw
- * string and the last is a list. If their messages are similar, both probably say that the type is wrong ("expected a
- * number"). The error for the second candidate ("too large") is then more helpful.
+ * Picks the candidate whose error to report, after the schema has rejected all candidates.
+ *
+ * For example, the port `"99999"` fails with "expected a number" both as a string (the first candidate) and as a list
+ * (the last). Such similar messages suggest a type mismatch, so the error for the number 99999 (the second candidate),
+ * "too large", is more helpful.
  */
 function bestForError({ readings: candidates, errorMessages }: CoercionAttempts): unknown {
   const [first = '', last = ''] = [errorMessages[0], errorMessages.at(-1)];
@@ -120,6 +122,7 @@ export async function validateCoercing<Output>(
       hasChanged = true;
     }
     if (hasChanged) continue;
+    // No single string has a coercion left to try. Try combinations of coercions in the first rejected object.
     const [first = ''] = issuesByPath.keys();
     const coerced =
       first === '' || searchedGroups.has(first)

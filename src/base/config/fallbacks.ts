@@ -16,8 +16,8 @@ interface StringSetting {
 }
 
 /**
- * One selector per validation round, which picks the coercion to try from a string's candidates: the first non-list
- * coercion, then the second, then the list. If there is no such coercion, the raw string is used.
+ * `coerceBehindFallbacks` validates once with each of these functions, which picks one of a string's candidates. For
+ * `"1"` they pick `1`, then `true`, then `["1"]`. A string that has fewer coercions is left as it is in that round.
  */
 const CANDIDATE_PICKERS: readonly ((candidates: readonly unknown[]) => unknown)[] = [
   (candidates) => candidates.slice(0, -1)[1] ?? candidates[0],

@@ -32,8 +32,10 @@ function isSubstring(name: string, operand: string): boolean {
  * @param exists - whether a setting or variable has this name. An existing name may contain operator characters
  */
 export function parseReference(reference: string, exists: (name: string) => boolean): ParsedReference | null {
+  // Split at the first colon, as in `name:default` or `NAME:-default`.
   const [, rawName = '', operator = '', operand = ''] = /^([^:]*)(:[-+=?]?)?([^]*)$/.exec(reference) ?? [];
   const name = rawName.trim();
+  // The part before the colon may contain a shell operator that has no colon, as in `NAME-default` or `NAME%suffix`.
   const [start, leadingWord = '', symbol = ''] = /^\s*(\w*)([-+=?#%/^,@[!*])/.exec(rawName) ?? [];
   if (start === undefined || exists(name) || (symbol === '-' && isHyphenated(name, leadingWord, operand)))
     return operator === ':' && isSubstring(name, operand) ? null : { name, operator, operand };

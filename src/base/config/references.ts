@@ -161,6 +161,7 @@ export class ReferenceResolver {
     return { value: result + text.slice(at), weight: text.length + result.length };
   }
 
+  /** Whether the string being expanded comes from the process environment, as opposed to a file. */
   get #isInEnvironment(): boolean {
     const layer = this.#stack.at(-1)?.layer;
     return layer?.variableOf !== undefined && layer.definitions === undefined;
@@ -176,11 +177,14 @@ export class ReferenceResolver {
     const { name, operator, operand } = parsed;
     const found = this.#find(parsed, from);
     if (found === FAILED) return found;
+    // As in a shell, the two-character operators (`:-`, `:+`, `:=`, `:?`) treat an empty value as unset.
     const isSet = found !== null && !(found.value === '' && operator.length === 2);
     if (isSet && !operator.endsWith('+')) {
       this.uses.push({ path: from, name, value: found.value });
       return found;
     }
+    // `${retries:-1}` can mean a default of -1 or, as in a shell, a default of 1. Use the likely meaning for the kind
+    // of name, and fail if neither meaning is clearly more likely.
     if ((operator === ':-' || operator === ':+') && AMBIGUOUS_NUMBER.test(operand)) {
       const isMinusOne = operator + operand === ':-1';
       if (!isVariableName(name) && (isMinusOne || operator === ':+')) {
@@ -206,6 +210,8 @@ export class ReferenceResolver {
     // In `port: ${PORT}`, PORT is the variable and not the setting itself.
     const setting = pathKey(to) === pathKey(from) ? null : this.#settingOf(name);
     const isRedefined = (this.#stack.at(-1)?.layer?.definitions?.get(name)?.length ?? 0) > 1;
+    // A variable takes precedence, unless a top-level setting has exactly this name and the current file does not
+    // define the variable more than once.
     if (setting === null || isRedefined || !Object.hasOwn(this.#settings, name)) {
       const variable = this.#resolveVariable(name, from);
       if (variable !== null || setting === null) return variable;

@@ -40,6 +40,7 @@ export class SchemaNames {
     let wasEnumerated = false;
     const read = (key: string | symbol): unknown => {
       if (typeof key === 'symbol' || !isSetting(value, key)) return Reflect.get(value, key);
+      // A key that the schema found by enumerating the object, as for a record, is not a declared name.
       if (isGroup(value) && !(wasEnumerated && Object.hasOwn(value, key)))
         this.#declared.set(pathKey([key]), (this.#declared.get(pathKey([key])) ?? new Set<string>()).add(key));
       const part = this.#children.get(key) ?? new SchemaNames();
@@ -56,6 +57,7 @@ export class SchemaNames {
     });
   }
 
+  /** Returns the schema's spelling of a name, or the name itself unless exactly one declared name matches. */
   #spellingOf(name: string): string {
     const [only = name, ...others] = this.#declared.get(pathKey([name])) ?? [];
     return others.length === 0 ? only : name;

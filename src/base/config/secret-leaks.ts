@@ -1,3 +1,4 @@
+/** Detects secrets that a `${...}` reference copies into an ordinary setting, where they could be logged. */
 import { isInstance } from '../core/copies.js';
 import type { ReportProblem } from './schema-names.js';
 import { stringsIn } from './coercion.js';

@@ -75,8 +75,8 @@ export function createReplacer(): (value: unknown, path: Path, replacement: unkn
 }
 
 /**
- * Deep-merges groups; later values win. Other values are replaced whole. So are lists, unless a group addresses their
- * items by index.
+ * Deep-merges groups; later values win. Any other value, including a list, replaces the earlier values whole. As an
+ * exception, a group whose keys are all indexes of an earlier list is merged into those items.
  */
 export function merge(values: readonly unknown[]): unknown {
   const last = values.findLastIndex((value) => !isGroup(value));

@@ -7,7 +7,7 @@ const MAX_ARGUMENTS = 8192;
 /** From this length on, the native TextDecoder is faster. */
 const MIN_NATIVE_BYTES = 65;
 
-/** Keeps a leading byte-order mark, which is part of a key. */
+/** Does not strip a leading byte-order mark, because that would change a stored key that begins with U+FEFF. */
 const decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
 
 const ASCII = /^[\0-\x7F]*$/;

@@ -1,7 +1,9 @@
 /**
- * An error that is created in a timer or a socket callback has no frame of the code that awaits it. But in a promise's
- * callback, V8 adds the awaiting `async` functions to a stack. So these helpers capture the stack again there, at no cost
- * to calls that succeed. An error that several calls share shows one of their callers.
+ * Helpers that make an error's stack trace show the code that awaited the failed call.
+ *
+ * An error that is created in a timer or a socket callback has no stack frames from that code. Inside a promise
+ * callback, however, V8 adds the awaiting `async` functions to a stack trace, so these helpers capture the stack again
+ * there. Successful calls pay nothing. If several calls share an error, it shows only one caller.
  */
 import { isQuorateError, type QuorateError } from './errors.js';
 
@@ -11,18 +13,22 @@ export function withCallerStack<Failure extends Error>(error: Failure): Failure 
   return error;
 }
 
-/** Whether a call timed out. The reason of its signal is excluded, since that error belongs to the caller. */
+/** Whether an error is the call's own timeout, as opposed to the abort reason of the caller's signal. */
 export function isOwnTimeout(error: unknown, signal: AbortSignal | undefined): error is QuorateError {
   return isQuorateError(error, 'timeout') && error !== signal?.reason;
 }
 
-/** Rejects with an error. Resolve a call's promise with this one, and the error gets the stack of its caller. */
+/**
+ * Returns a promise that rejects with `error`. Use `resolve(rejectWithCallerStack(error))` instead of `reject(error)`,
+ * so that the stack trace shows the code that awaits the outer promise.
+ */
 export function rejectWithCallerStack(error: Error): Promise<never> {
   const rejected: Promise<never> = Promise.resolve()
-    .then() // the call's promise takes a microtask to subscribe
+    .then() // wait one microtask, until the outer promise has subscribed to `rejected`
     .then(() => {
       withCallerStack(error);
-      // A call that has already settled never subscribes. This comes last, since V8 follows only a single subscriber.
+      // Avoid an unhandled rejection if the outer promise had already settled, and so never subscribed. Add this
+      // handler after capturing the stack, because V8 traces only through promises that have a single handler.
       rejected.catch(() => {});
       throw error;
     });

@@ -10,7 +10,10 @@ export function sharedSymbol(name: string): symbol {
   return Symbol.for(`quorate.${VERSION}.${name}`);
 }
 
-/** Returns the value that the first copy gave for this name. Names must be unique in the package. */
+/**
+ * Registers `value` globally under a name, unless another copy of the package has already done so, and returns the
+ * registered value. Names must be unique in the package.
+ */
 export function shared<Value>(name: string, value: Value): Value {
   const key = sharedSymbol(name);
   Reflect.defineProperty(systemGlobals, key, { value }); // has no effect if the key exists, or the global object is frozen

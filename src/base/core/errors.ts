@@ -24,7 +24,10 @@ export interface QuorateErrorOptions {
   readonly outcome?: Outcome;
 }
 
-/** Identifies an error class: ours by name, which is the same in all copies of the package, and others by prototype. */
+/**
+ * Returns a value that identifies an error class. For this library's classes it is the class name, which is the same in
+ * all loaded copies of the package. For other classes it is the prototype.
+ */
 export const errorClassOf = (prototype: object): unknown =>
   Object.hasOwn(prototype, 'ofQuorate') ? prototype.constructor.name : prototype;
 
@@ -45,7 +48,7 @@ export class QuorateError extends Error {
     return false;
   }
 
-  /** Each error class of this library redefines this marker, which tells it from a user's subclass. @internal */
+  /** A marker that each error class of this library redefines, to distinguish it from a user's subclass. @internal */
   ofQuorate?(): void {}
 
   /** A stable, kebab-case name of what went wrong: one of {@link ErrorCode}, or a custom code. */

@@ -1,8 +1,9 @@
 import { QuorateError } from './errors.js';
 
 /**
- * Checks a condition that only a bug can break, in production too. A machine that throws is stopped by its driver, and
- * the effects of its turn are discarded. Never assert what a peer's message can make false: drop that message instead.
+ * Asserts a condition that only a bug can make false. The check also runs in production: if a protocol state machine
+ * throws, its driver stops it and discards its pending effects. Never assert a condition that a peer's message can make
+ * false; drop that message instead.
  *
  * @throws QuorateError with code `invariant-broken`
  */

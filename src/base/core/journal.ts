@@ -64,8 +64,9 @@ export interface Journal extends AsyncDisposable {
    */
   wantedCheckpoint?(group: string): Pick<CheckpointOptions, 'keepFrom'> | null;
   /**
-   * Whether a group that has written its last records should move them into a checkpoint, so that they do not keep a
-   * segment on disk. A checkpoint costs an open file, as a segment does, so only one caller per segment gets `true`.
+   * Called by a group that has written its last records. Returns whether the group should move them into a checkpoint,
+   * so that the segment file that holds them can be deleted. A checkpoint needs an open file just as a segment does, so
+   * only one caller per segment gets `true`.
    *
    * @internal
    */

@@ -1,6 +1,9 @@
 import { callListeners } from './call-listener.js';
 
-/** Like `queueMicrotask`, which Jest's fake timers replace with a function that waits for the test to advance time. */
+/**
+ * Runs a callback in a microtask. It avoids `queueMicrotask`, because Jest's fake timers replace that function and
+ * would delay the callback until the test advances time.
+ */
 export function inMicrotask(callback: () => void): void {
   void Promise.resolve(callback).then(callListeners);
 }

@@ -2,7 +2,8 @@ import { InvalidOptionError } from './errors.js';
 
 /**
  * The name of a member of a cluster: a short printable string that you choose and that stays the same across restarts.
- * It is not an address (see `setAddress` of {@link Transport}). To tell two runs of one member apart, use a gpid.
+ * It is not an address (see `setAddress` of {@link Transport}). To tell two runs of one member apart, use a gpid
+ * (global process id).
  */
 export type NodeId = string;
 

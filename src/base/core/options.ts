@@ -113,6 +113,7 @@ export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 type Split<Text, By extends string, Found = never> = Text extends `${infer First}${By}${infer Rest}`
   ? Split<Rest, By, Found | First>
   : Found | Text;
+/** The union of the whitespace-separated words in a string literal type. */
 type Words<Text> = Exclude<Split<Split<Text, '\n'>, ' '>, ''>;
 type KeysOf<Options> = Options extends unknown ? keyof Options & string : never;
 type SymmetricDifference<A, B> = Exclude<A, B> | Exclude<B, A>;

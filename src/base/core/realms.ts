@@ -1,6 +1,7 @@
 /**
- * Checks for built-in classes that also accept values from another realm. In Jest, `instanceof` fails for all that
- * Node.js itself creates, such as its errors and the results of `structuredClone`.
+ * Replacements for `instanceof` that also accept built-in objects from another realm (a separate set of globals). Jest
+ * runs tests in their own realm, so `instanceof` fails there for objects that Node.js itself creates, such as its
+ * errors and the results of `structuredClone`.
  */
 import { isObject } from './is-object.js';
 

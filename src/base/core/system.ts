@@ -63,18 +63,18 @@ export function isFake(timer: { readonly name: string }): boolean {
 }
 
 /**
- * Whether a timer may be discarded before it fires, so that no call may rely on the timer of another call. Cloudflare
- * Workers discards a request's timers when the request ends, and a test runner discards fake timers between tests.
+ * Whether the platform may discard a timer before it fires. If so, calls must not share a timer. Cloudflare Workers
+ * discards a request's timers when the request ends, and a test runner discards fake timers between tests.
  */
 export function mayLoseTimers(): boolean {
   if (setTimeout === realSetTimeout) return false;
-  // A test's spy on `setTimeout` hides the fake behind it.
+  // Also check `clearInterval`, because a fake `setTimeout` cannot be recognized if a test has wrapped it in a spy.
   if (isWorkerd || isFake(setTimeout) || isFake(clearInterval)) return true;
   realSetTimeout = setTimeout;
   return false;
 }
 
-/** Remembered because `mayLoseTimers` runs on every cache hit. */
+/** The `setTimeout` that is known not to be a fake. It lets `mayLoseTimers`, which is on a hot path, return early. */
 let realSetTimeout: unknown;
 
 /** Random numbers of the platform, uniform in [0, 1). Not for secrets. */

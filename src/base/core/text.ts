@@ -22,6 +22,7 @@ function decode(bytes: Uint8Array): string {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (cause) {
+    // Decode again leniently. The first replacement character shows which line has the invalid bytes.
     const [before = ''] = new TextDecoder(encoding).decode(bytes).split('\uFFFD', 1);
     const line = before.split(/\r\n?|\n/).length;
     throw new MalformedError(`line ${line} of the text is not ${encoding.toUpperCase()}: save it as UTF-8`, { cause });

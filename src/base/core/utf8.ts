@@ -28,7 +28,8 @@ export function byteLength(value: string | Uint8Array): number {
   let bytes = value.length;
   for (let at = 0; at < value.length; at++) {
     const unit = value.charCodeAt(at);
-    // Each half of a surrogate pair takes two bytes.
+    // One byte per code unit is already counted. A unit above 0x7ff takes three bytes, except that each half of a
+    // surrogate pair takes two.
     if (unit > 0x7f) bytes += unit > 0x7ff && (unit & 0xf800) !== 0xd800 ? 2 : 1;
   }
   return bytes;

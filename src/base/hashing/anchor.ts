@@ -124,6 +124,7 @@ export class AnchorHash extends BucketHash {
   protected bucketOf(hash: number): number {
     let bucket = hash % this.capacity;
     const secondHash = mix32(hash ^ REHASH_SALT);
+    // While the bucket is a removed one, rehash the key over the `count` buckets that remained after its removal.
     for (let count = this.#A[bucket]!; count > 0; count = this.#A[bucket]!) {
       let next = derive32(secondHash, bucket) % count;
       // Find the bucket that was at this position when `bucket` was removed, by following earlier replacements.

@@ -45,7 +45,7 @@ export class KetamaRing extends Ring {
     this.#md5 = md5;
   }
 
-  /** Throws if the node count including this node, which `takenWith` returns, would exceed the maximum. @internal */
+  /** Validates a node before it is added. `takenWith` returns the number of nodes after the change. @internal */
   protected override admit(node: string, weight: number): void {
     checkNumber('number of nodes', this.takenWith(node, weight), { min: 0, max: MAX_NODES });
   }

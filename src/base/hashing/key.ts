@@ -63,8 +63,9 @@ function normalizeSeed(seed: number): number {
 }
 
 const SCRATCH_BYTES = 1024;
+/** A reusable buffer for the bytes of short string keys, so that hashing them allocates nothing. */
 const scratch = new Uint8Array(SCRATCH_BYTES);
-/** Cached views of the buffer, by length, since `subarray` allocates. */
+/** Cached views of `scratch`, by length, since `subarray` allocates. */
 const views: Uint8Array[] = [];
 
 /**

@@ -27,8 +27,9 @@ export function lookupHash(hash: KeyHash): LookupHash {
 /**
  * Adapts a custom hash function to numeric keys, which are normally converted to strings first.
  *
- * Compatibility: earlier versions passed numbers unchanged, and keys must stay on their nodes. So a function that can
- * hash numbers, judging by `samples`, still receives the number. It receives the string only if it throws.
+ * Compatibility: if the function gives different results for the numbers in `samples`, it can hash numbers itself, and
+ * converting them would move the user's existing keys to other nodes. Such a function receives the number, and receives
+ * the string only if it throws.
  */
 function numericHash(hash: KeyHash, samples: readonly KeyLike[]): LookupHash {
   const hashAsString: LookupHash = (key) => toUint32(hash(toKey(key)));

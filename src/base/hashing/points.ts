@@ -154,7 +154,8 @@ export class Points {
     const ownHashes = this.#hashes;
     const ownNodes = this.#nodes;
     for (let point = 0, other = 0; ; other++) {
-      // After the last of the other points, `REMOVED` sorts behind all remaining points.
+      // Once `others` is exhausted, use `REMOVED` (the largest 32-bit value) as a sentinel, so that the inner loop
+      // copies all remaining points.
       const isPastEnd = other === others.length;
       const otherHash = isPastEnd ? REMOVED : others.#hashes[other]!;
       const otherNode = isPastEnd ? REMOVED : otherNumbers[others.#nodes[other]!]!;

@@ -34,8 +34,9 @@ export abstract class Ring extends LaidOut {
   protected abstract addPoints(nodes: readonly string[], weights: readonly number[], points: PointList): void;
 
   /**
-   * Enables point caching, for rings in which a node's points depend only on its name and one number, its size. Returns
-   * the size of each node. `addPoints` then receives sizes instead of weights, and only for new or resized nodes.
+   * A subclass overrides this to enable caching of points. It returns one number per node, such as the node's point
+   * count, which together with the node's name must determine its points. `addPoints` then receives these sizes instead
+   * of weights, and only for nodes that are new or whose size changed.
    *
    * @internal
    */

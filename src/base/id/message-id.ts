@@ -57,6 +57,7 @@ let latestFirstId = '';
 const SHARED_GPID_WARNING =
   'worker threads share the gpid of their process, so their message ids repeat; pass nonce: true to localGpid';
 
+/** The id prefix of the gpid that `recordSharedGpid` recorded; empty if there is none. */
 let sharedPrefix = '';
 
 /** Records a gpid that other threads may share, so that {@link messageIds} can warn about it. */

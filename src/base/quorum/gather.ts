@@ -137,9 +137,9 @@ export const DEFAULT_TIMEOUT_MS = 5000;
 /** The range of delays that timers support. */
 export const DELAY_RANGE = { min: 1, max: 0x7fff_ffff, integer: false };
 
-// The member has accepted. This and the following member states are ordered, so that `hasReached` can test for a quorum
-// at or above a state. If a quorum reaches YES, the call succeeds. If a quorum reaches PENDING, the members already
-// asked may be enough. If it only reaches NOT_ASKED, more members must be asked.
+// The states of a member, starting with YES: the member has accepted. The values are ordered, so that `hasReached` can
+// test whether the members at or above a state form a quorum. At YES, the call succeeds. At PENDING, the members
+// already asked may be enough. At NOT_ASKED, more members must be asked.
 const YES = 1;
 /** The member was asked, and has not responded yet. */
 const PENDING = 0;
@@ -232,7 +232,10 @@ export class GatherCall<Answer> {
     for (const [member, controller] of this.#controllers) if (member !== keep) controller.abort(reason);
   }
 
-  /** Aborts the requests from which the caller can read nothing more. A string or number holds no open body. */
+  /**
+   * Aborts all requests, except those whose accepted answer is an object. Such an answer, a `Response` for example, may
+   * have a body that the caller still wants to read.
+   */
   #abortRest(reason?: unknown): void {
     for (const [member, controller] of this.#controllers) {
       const answer = this.#yes.get(member);

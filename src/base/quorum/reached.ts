@@ -49,7 +49,7 @@ export function reached(system: QuorumSystem, memberValues: ArrayLike<number>): 
   return highestReached(checkSystem('system', system), memberValues, -Infinity);
 }
 
-/** {@link reached}, where a member without a value counts as `missing`. */
+/** Implements {@link reached}. A member that has no value gets the value `missing`. */
 export function highestReached(
   { program, members }: QuorumSystem,
   memberValues: ArrayLike<number>,
@@ -66,6 +66,7 @@ export function highestReached(
       let value = i < nestedCount ? values[top + i]! : memberValues[program[at + i]!]!;
       if (typeof value !== 'number' || Number.isNaN(value))
         value = toComparable(members[program[at + i]!]!, value, missing);
+      // Insertion sort: keep the values of this system's parts in descending order.
       let slot = top + i;
       for (; slot > top && values[slot - 1]! < value; slot--) {
         values[slot] = values[slot - 1]!;
@@ -74,6 +75,8 @@ export function highestReached(
       values[slot] = value;
       if (weightCount) weights[slot] = program[at + parts + i]!;
     }
+    // Take parts from the highest value down until their weights reach the threshold. The last value taken is the
+    // result.
     let end = top;
     for (let weight = 0; weight < threshold; end++) weight += weightCount ? weights[end]! : 1;
     values[top] = end === top ? Infinity : values[end - 1]!;

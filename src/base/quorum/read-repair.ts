@@ -68,6 +68,7 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
   const gatherOptions = pickOptions(options, `${QUORUM_KEYS} first`);
   const clock = checkClock(options.clock);
   const deadline = clock.now() + timeoutMs;
+  // Waits for a round of requests. Without `hedgeAfterMs`, asks all remaining members after half of the remaining time.
   const decide = <T>(round: GatherCall<T>): Promise<Gathered<T>> => {
     if (options.hedgeAfterMs !== undefined) return round.result;
     return round.result.finally(onDeadline(clock, Math.max(0, deadline - clock.now()) / 2, () => round.askAll()));
@@ -79,6 +80,7 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
     const [source, value] = [...yes].reduce((newest, entry) => (order(entry[1], newest[1]) < 0 ? newest : entry));
     const { members } = systems.write;
     const upToDateMembers = members.filter((member) => yes.has(member) && order(yes.get(member)!, value) === 0);
+    // Abort all reads except the read whose answer is returned, since the caller may still read its body.
     reads.abort(undefined, source);
     if (isQuorum(systems.write, upToDateMembers)) return { value, repaired: [] };
 

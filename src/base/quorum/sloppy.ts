@@ -82,11 +82,14 @@ class HomeWrite<Answer> {
   readonly result = deferred<Held<Answer>>();
   /** The requests that are pending or accepted, by member. */
   readonly calls = new Map<NodeId, GatherCall<Answer>>();
-  /** The fallbacks that no other home may use. */
+  /** The fallbacks that are assigned to this write. A fallback stands in for only one home at a time. */
   readonly reserved = new Set<NodeId>();
   readonly failedCalls: GatherCall<Answer>[] = [];
+  /** The members that refused the write, each with its answer or error. */
   readonly no = new Map<NodeId, unknown>();
+  /** The members at which the write may or may not have taken effect, each with its error. */
   readonly unknown = new Map<NodeId, unknown>();
+  /** The member that accepted the write, and its answer. */
   held: Held<Answer> | undefined;
   isOpen = true;
   cancelHedge: Cancel | undefined;
@@ -95,7 +98,10 @@ class HomeWrite<Answer> {
     this.home = home;
   }
 
-  /** Whether an answer may still free a fallback. */
+  /**
+   * Whether this write may still release a fallback for another home. It keeps at most one fallback, and none if the
+   * home itself accepts.
+   */
   get mayFreeFallback(): boolean {
     return this.reserved.size > (this.calls.has(this.home) ? 0 : 1);
   }
@@ -152,6 +158,7 @@ class SloppyCall<Answer> {
     return write.result.promise;
   }
 
+  /** Starts a timer that requests another fallback if the write is still unanswered by then. */
   #hedgeLater(write: HomeWrite<Answer>): void {
     write.cancelHedge ??= onDeadline(this.#clock, this.#options.hedgeAfterMs ?? this.#remainingMs / 2, () => {
       write.cancelHedge = undefined;
@@ -178,13 +185,15 @@ class SloppyCall<Answer> {
       this.#close(write);
       write.result.resolve((write.held = held));
     } else if (held.by === write.home && !this.quorum.isDecided && write.held !== undefined) {
-      // The caller has not seen the fallback's answer yet, so the home's can replace it.
+      // The home accepted after a fallback did. The caller has not seen the result yet, so use the home's answer
+      // instead, which frees the fallback.
       write.calls.get(write.held.by)!.abort();
       Object.assign(write.held, held);
     } else write.calls.get(held.by)!.abort();
     for (const member of write.reserved)
       if (member !== write.held?.by && write.reserved.delete(member)) this.#freeFallbacks.push(member);
-    // A default hedge must not cost a fallback its place in the order.
+    // Released fallbacks were appended to the list. Unless the user configured hedging, restore the order of the option
+    // `fallbacks`, so that the automatic hedge does not change which fallback is asked next.
     if (this.#options.hedgeAfterMs === undefined && write.calls.size > 1)
       this.#freeFallbacks.sort((a, b) => this.#fallbacks.indexOf(a) - this.#fallbacks.indexOf(b));
     this.#assignFallbacks();
@@ -204,7 +213,10 @@ class SloppyCall<Answer> {
     this.#assignFallbacks();
   }
 
-  /** Gives free fallbacks to the waiting writes. Fails a write that has no request left, and no fallback to hope for. */
+  /**
+   * Assigns free fallbacks to the waiting writes. Fails a write that has no pending request, once no fallback can
+   * become free or the quorum is decided.
+   */
   #assignFallbacks(): void {
     for (const write of this.#waiting) {
       const fallback = this.#freeFallbacks.shift();

@@ -27,7 +27,7 @@ export interface QuorumSystem {
    * part's position in `members`, nested systems first (their positions are unused), and then the weights.
    */
   readonly program: readonly number[];
-  /** Set by `and()` without parts, which is vacuously satisfied. An empty majority is not. @internal */
+  /** Marks `and()` without parts, which needs no member by design, unlike a majority of an empty list. @internal */
   readonly isVacuous?: true;
 }
 

@@ -96,7 +96,8 @@ export function tree(members: readonly NodeId[], degree = 2): QuorumSystem {
     const first = root * degree + 1;
     const children = list.slice(first, first + degree).map((_, i) => subtree(first + i));
     if (children.length === 0) return list[root]!;
-    // The root and one child, or all children. With a single child, both are needed.
+    // Choose the weights so that a quorum is either the root and one child, or all children. A root with a single child
+    // needs both itself and the child.
     const rootWeight = Math.max(1, children.length - 1);
     const parts: [Part, number][] = [[list[root]!, rootWeight], ...children.map((child): [Part, number] => [child, 1])];
     return weighted(parts, rootWeight + 1);

@@ -18,13 +18,14 @@ export interface DeadlinesOptions<Call> {
 }
 
 /**
- * Times out many calls with a single timer. Each call costs amortized O(log n), however the other calls end. Where
- * timers may be lost (see `mayLoseTimers`), each call gets its own timer instead.
+ * Times out many calls with a single timer, at an amortized cost of O(log n) per call. On platforms that may discard a
+ * timer before it fires (see `mayLoseTimers`), each call gets its own timer instead.
  */
 export class Deadlines<Call> {
   readonly #options: DeadlinesOptions<Call>;
   /** The calls by deadline. Finished calls are removed lazily, once they outnumber the open calls. */
   readonly #calls = new EventQueue<Call>();
+  /** The timers of individual calls, used only where the shared timer could be lost. */
   readonly #ownTimers = new Map<Call, [deadline: number, cancel: Cancel]>();
   #timerAt = Infinity;
   #cancelTimer: Cancel = () => {};
@@ -45,7 +46,10 @@ export class Deadlines<Call> {
     if (deadline < this.#timerAt) this.#arm(deadline);
   }
 
-  /** Stops the own timer of a finished call, if it has one. Optional, since only open calls expire. */
+  /**
+   * Cancels a finished call's individual timer, if it has one. Calling this is optional, since finished calls never
+   * expire.
+   */
   delete(call: Call): void {
     this.#ownTimers.get(call)?.[1]();
     this.#ownTimers.delete(call);
@@ -73,7 +77,8 @@ export class Deadlines<Call> {
   #arm(at: number): void {
     const { clock } = this.#options;
     this.#cancelTimer();
-    this.#timerAt = mayLoseTimers() ? Infinity : at; // fake timers may have been installed since `add`
+    // A test may have installed fake timers since `add`. This timer could then be lost, so record it as not set.
+    this.#timerAt = mayLoseTimers() ? Infinity : at;
     this.#cancelTimer = onDeadline(clock, at - clock.now(), (now) => this.#expireUntil(now));
   }
 

@@ -1,6 +1,7 @@
 /**
  * Keeps the Node.js process alive while a caller awaits a result. The library's own timers are unreferenced, so the
- * process could otherwise exit in the middle of a call. Each open wait takes one hold.
+ * process could otherwise exit in the middle of a call. Open waits are reference-counted, and each reference is called
+ * a hold.
  */
 import type { Cancel, Clock } from '../core/clock.js';
 import { sharedWeakSet } from '../core/copies.js';
@@ -35,7 +36,8 @@ export function holdProcess(clock: Clock): Cancel {
   if (simulated.hold !== undefined) return simulated.hold();
   if (clock.after !== systemClock.after) return doNothing;
   if (isWorkerd) return holdRequest();
-  // A fake interval holds nothing, and a test that runs all timers would never end.
+  // Create no interval under a test's fake timers: it would not keep the process alive, and a test that runs all timers
+  // would never end.
   if (!timer && !isFake(setInterval)) timer = setInterval(doNothing, MAX_INTERVAL_MS);
   if (holds++ === 0) timer?.ref?.();
   let held = true;
@@ -60,13 +62,15 @@ export function holdRequest(): Cancel {
   let release = doNothing;
   if (!isWorkerd) return release;
   try {
-    // Without a timer, workerd cancels a request that waits for another request as hung. Only the request itself can
-    // clear the timer, and a promise's callbacks run in the request that created the promise.
+    // If a request waits for another request and has no timer, workerd considers it hung and cancels it. Only the
+    // request that set a timer can clear it, but `release` may be called from another request. So clear the timer in a
+    // promise callback, which runs in the request that created the promise.
     const pending = setInterval(doNothing, MAX_INTERVAL_MS);
     const released = new Promise<void>((resolve) => (release = resolve)).then(() => clearInterval(pending));
     (globalThis as WorkerdGlobals).process?.getBuiltinModule?.('cloudflare:workers')?.waitUntil?.(released);
   } catch {
-    // workerd refuses timers while a module loads, and offers no other way to tell. There is no request to hold.
+    // `setInterval` throws while a module is loading, which cannot be detected in advance. No request is running then,
+    // so there is nothing to keep alive.
   }
   return release;
 }

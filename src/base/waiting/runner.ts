@@ -36,7 +36,7 @@ const TURN_BUDGET_MS = 10;
 
 /**
  * Validates the option `maxStuckMs`: how long to wait for a handler that ignores its abort signal. The default is ten
- * times the timeout, and at least ten minutes (design decision 30).
+ * times the timeout, and at least ten minutes.
  *
  * @throws InvalidOptionError
  */

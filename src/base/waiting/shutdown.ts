@@ -78,7 +78,9 @@ export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions
     log: options.log,
     report: reporter(options, 'a part of the program did not stop'),
   };
-  // One copy of the package handles the signals. Two would each wait for the other to end the process.
+  // If several copies of this package are loaded, only one may handle the signals, or each would wait for the other to
+  // end the process. So the listener exposes `addHook` under a shared symbol, and all copies register with the listener
+  // that was installed first.
   const key = sharedSymbol('addStopHook');
   Reflect.set(onSignal, key, addHook);
   const listener = process.rawListeners('SIGTERM').find((handler) => key in handler) ?? onSignal;

@@ -121,7 +121,8 @@ export function linkAbortToBody(result: unknown, controller: AbortController, si
     target.deref()?.abort(signal.reason);
   });
   unlinker ??= new FinalizationRegistry((collected) => collected.deref()?.());
-  // A strong reference could keep the result alive, through other listeners of the signal.
+  // Remove the abort listener once the controller is garbage-collected. The registry holds `unlink` weakly: `unlink`
+  // references the signal, whose other listeners could reference the result and so prevent its collection.
   unlinker.register(controller, new WeakRef(unlink));
 }
 /* eslint-enable no-restricted-globals */

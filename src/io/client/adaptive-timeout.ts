@@ -24,7 +24,7 @@ export class AdaptiveTimeout {
       return await request(timeoutMs);
     } finally {
       const now = this.#clock.now();
-      // At most doubles, since a process pause can inflate the measured duration.
+      // Raise the timeout by at most a factor of two, since a process pause can inflate the measured duration.
       const ms = Math.min(2 * (now - start), 2 * timeoutMs, this.#maxMs);
       if (ms > this.#baseMs) this.#raised = { ms: Math.max(ms, this.#timeoutAt(now)), until: now + RAISED_FOR_MS };
     }

@@ -65,7 +65,7 @@ export function tagServerError(refusal: ServerErrorTag | undefined, error: Quora
   return refusal === undefined ? error : Object.assign(error, { refusal });
 }
 
-/** Whether {@link tagServerError} has tagged the error with `refusal`. */
+/** Whether {@link tagServerError} has given the error this tag. The tag is stored in the error's `refusal` field. */
 export function hasServerErrorTag(error: unknown, refusal: ServerErrorTag): boolean {
   return (Object(error) as { readonly refusal?: ServerErrorTag }).refusal === refusal;
 }

@@ -5,8 +5,8 @@ import { checkWrite } from './check-methods.js';
 const MAX_APPEND_BYTES = 1024 * 1024;
 
 /**
- * Appends the records of one turn, and resolves when all are durable. Large batches are written in chunks, so that a
- * slow disk shows progress within an election timeout.
+ * Appends a batch of records to the journal (a write-ahead log), and resolves when all are durable. A large batch is
+ * split into several appends, so that even a slow disk reports progress within an election timeout.
  *
  * @param onDurable - called with the number of durable records while others are still pending
  */

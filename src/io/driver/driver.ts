@@ -157,7 +157,8 @@ export class Driver<Message, Command, Output, Write, State> {
    */
   #runEffects(effects: Effects<Message, Output, Write>): boolean {
     if (effects.writes.length > 0) this.#store(effects.writes);
-    // Indexed loops: the engine does not optimise an iterator away if the array is sometimes the shared empty array.
+    // Use indexed loops, because V8 cannot optimize away a `for...of` iterator if the array is sometimes the shared,
+    // frozen empty array.
     for (let i = 0; i < effects.messages.length; i++) {
       const outgoing = effects.messages[i]!;
       if (outgoing.after <= this.#durableCount) this.#send(outgoing);

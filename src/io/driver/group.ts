@@ -21,7 +21,10 @@ export function checkGroup(group: unknown): string {
   throw new InvalidOptionError('group', group, '1 to 64 printable ASCII characters without spaces');
 }
 
-/** The name of a further channel of a group. A name that exceeds the limit of 64 is shortened with a checksum. */
+/**
+ * Returns the name of an additional channel of a group, as `group/purpose`. If that exceeds 64 characters, the group
+ * name is truncated, and a checksum keeps it distinct.
+ */
 export function groupChannelName(group: string, purpose: string): string {
   const name = `${group}/${purpose}`;
   if (name.length <= 64) return name;
@@ -45,6 +48,7 @@ export function newIdentity(member?: NodeId): string {
  * @throws QuorateError with code `journal-mismatch`
  */
 export function requireJournalOwner(identity: string | null, member: NodeId): void {
+  // An identity is 24 random hexadecimal digits, optionally followed by the checksum of its member's id.
   const owner = identity?.slice(24) ?? '';
   if (owner !== '' && owner !== checksumOf(member)) throw foreignJournalError(member);
 }

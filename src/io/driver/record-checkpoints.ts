@@ -44,7 +44,10 @@ export interface RecordCheckpointsOptions {
 export class RecordCheckpoints {
   readonly #options: RecordCheckpointsOptions;
   readonly #report: Report;
-  /** Includes the records of earlier runs, or a node that restarts often would never compact. */
+  /**
+   * The bytes appended since the last checkpoint, including those from before a restart. Otherwise a node that restarts
+   * often would never compact its journal.
+   */
   #bytesSinceCheckpoint: number;
   #lastCheckpointBytes = 0;
   #isWriting = false;

@@ -1,6 +1,7 @@
 /**
- * Runs the turns of all drivers in one callback. Transports and journals write in a microtask, so the groups of a
- * process then share their system calls.
+ * Batches the work of all drivers in a process. A driver runs one protocol state machine, and processes its queued
+ * inputs in a step called a turn. Transports and journals flush in a microtask, so running all pending turns in one
+ * callback lets the drivers share system calls.
  */
 import type { Clock } from '../../base/core/clock.js';
 import { captureAsyncContext, systemClock } from '../../base/core/system.js';
@@ -12,11 +13,14 @@ function runDueTurns(): void {
   for (let remaining = dueTurns.length; remaining > 0; remaining--) dueTurns.shift()!();
 }
 
-/** Like `soon`. Turns on other clocks stay separate, so that a simulation decides their order. */
+/**
+ * Schedules a turn to run after pending I/O has been handled. Only turns on the system clock are batched, so that a
+ * simulation can control the order of its own turns.
+ */
 export function scheduleTurn(clock: Clock, turn: () => void): void {
-  // Without its own context, a turn would see the `AsyncLocalStorage` values of another driver.
+  // Capture the caller's async context, or the turn would see the `AsyncLocalStorage` values of another driver.
   const context = clock === systemClock ? captureAsyncContext() : undefined;
   if (context === undefined) return soon(clock, turn);
   dueTurns.push(() => context.runInAsyncScope(turn));
-  soon(clock, runDueTurns); // once for each turn, so that the others still run if one throws
+  soon(clock, runDueTurns); // Schedule one callback per turn, so that the remaining turns still run if a turn throws.
 }

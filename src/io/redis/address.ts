@@ -76,6 +76,7 @@ function parseMultiHostUrl(url: string, kind: keyof typeof URL_FORMATS, credenti
   }
   const login = resolveLogin(urlLogin, credentials);
   const sentinelLogin = loginOf(credentials, 'sentinelUsername', 'sentinelPassword');
+  // Without sentinel credentials, first try connecting with no login, then with the data server's login.
   const logins = sentinelLogin === '' ? [...new Set(['', login])] : [sentinelLogin];
   const parameters = query === undefined ? '' : `?${query}`;
   return {

@@ -57,6 +57,7 @@ export class Cluster {
       if (failure.code !== 'unauthorized') throw failure; // without this permission, use only the nodes in the URL
     }
     try {
+      // Probe with a read: the node either serves the key, or redirects to the node that does.
       await client.get(this.#key);
       return host;
     } catch (error) {

@@ -41,6 +41,7 @@ export function redisError(error: unknown, outcome: Outcome): QuorateError {
     'unavailable',
     'try again later',
   ];
+  // An upper-case first word, such as `ERR`, marks an error reply: the server received the command and rejected it.
   const hadNoEffect = /^[A-Z]+ /.test(reason) && !MID_SCRIPT_ERROR.test(reason);
   return new QuorateError(code, `Redis: ${reason}; ${remedy}`, { cause, outcome: hadNoEffect ? 'failed' : outcome });
 }

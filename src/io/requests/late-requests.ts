@@ -14,9 +14,15 @@ export interface LateRequest {
 
 /** Internal callbacks for one request. */
 export interface RequestHooks {
-  /** Takes over a request after a timeout or an abort, and must release it later. */
+  /**
+   * Called when the request times out or is aborted. The callback can then wait for a late reply, and must eventually
+   * call `release`.
+   */
   keep?(request: LateRequest): void;
-  /** Receives a function that sends the request again. The peer drops the copy while it serves the original. */
+  /**
+   * Called after sending, with a function that resends the request. The peer ignores the duplicate if it is still
+   * processing the original.
+   */
   onSent?(resend: () => void): void;
 }
 

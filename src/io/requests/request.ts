@@ -470,7 +470,10 @@ export class ChannelRequests implements Requests {
     pending.waiter.reject(new TimeoutError(`the request to ${pending.to}`, pending.timeoutMs));
   }
 
-  /** Stops waiting for the request, and sends the peer a cancellation, unless the caller keeps the request. */
+  /**
+   * Stops waiting for the request, and sends the peer a cancellation. If the caller has a `keep` hook to wait for a
+   * late reply, the request is passed to that hook instead of being cancelled.
+   */
   #cancel({ to, id, waiter: { hooks } }: PendingRequest): void {
     this.#remove(to, id);
     const cancel = (): void =>

@@ -92,6 +92,7 @@ export async function createMissing(
     const missing: SchemaPart[] = [];
     const isNew = (table: string): boolean => missing.some((part) => part.kind === 'table' && part.table === table);
     for (const part of parts) {
+      // A table that is about to be created needs all its indexes, but no ALTER TABLE: it is created with all columns.
       if (isNew(part.table) ? part.kind === 'index' : !(await exists(dialect, query, part))) missing.push(part);
     }
     const optional = missing.filter(({ kind, table }) => kind === 'index' && !isNew(table));
@@ -115,6 +116,7 @@ export async function createMissing(
 
 /** Whether a table exists. The check neither aborts a PostgreSQL transaction nor starts a MySQL snapshot. */
 export function hasTable(dialect: SqlDialect, query: Query, table: string): Promise<boolean> {
+  // Outside PostgreSQL, probing for the "column" `1` runs `SELECT 1 FROM table`, which fails if the table is missing.
   return exists(dialect, query, { kind: dialect === 'postgres' ? 'table' : 'column', table, name: '1', text: '' });
 }
 

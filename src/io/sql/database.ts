@@ -120,7 +120,9 @@ export class Database {
    * @internal
    */
   qualifier = '';
-  /** The timeout for BEGIN. A pool of a known driver has a default. @internal */
+  /**
+   * The timeout for BEGIN. The default is `BEGIN_TIMEOUT_MS` for pools of known drivers, and none otherwise. @internal
+   */
   beginTimeoutMs: number | undefined;
   /** Whether callers get their connections in a new turn of the event loop. Set by `withOwnTurns`. @internal */
   needsOwnTurn: boolean | undefined;
@@ -240,8 +242,8 @@ export class Database {
   }
 
   /**
-   * Times out BEGIN, because an idle connection may hang after a failover. Unlike user statements, a plain BEGIN is
-   * slow only in a pooler's queue.
+   * Begins a transaction, with a timeout, because an idle connection may hang after a failover. A timeout is safe here:
+   * unlike a user's statement, a plain BEGIN is slow only while it waits in the queue of a pooler such as PgBouncer.
    */
   #begin(connection: LeasedConnection, bounds: TransactionBounds): Promise<unknown> {
     const { clock, beginTimeoutMs: timeoutMs = knownPoolOf(this) && BEGIN_TIMEOUT_MS } = this;

@@ -31,6 +31,7 @@ interface DriverError {
   readonly message?: unknown;
 }
 
+/** The meanings of PostgreSQL's SQLSTATE codes. */
 const SQL_STATES: Readonly<Record<string, SqlFault>> = {
   '40001': 'conflict',
   '40P01': 'conflict',
@@ -51,6 +52,7 @@ const SQL_STATES: Readonly<Record<string, SqlFault>> = {
   '57P05': 'lost',
 };
 
+/** The meanings of MySQL and MariaDB error numbers. */
 const MYSQL_NUMBERS: Readonly<Record<number, SqlFault>> = {
   1205: 'conflict',
   1213: 'conflict',
@@ -266,6 +268,7 @@ export function preparedFaultOf(error: unknown): PreparedFault | undefined {
 }
 
 function sqliteFault({ code, errcode }: DriverError, message: string): SqlFault {
+  // Drivers report either the name or the number of a result code. The low byte of a number is the primary code.
   const is = (names: RegExp, ...numbers: number[]): boolean =>
     names.test(String(code)) || numbers.includes(Number(errcode)) || numbers.includes(Number(errcode) & 0xff);
   if (is(/^SQLITE_(BUSY|LOCKED)/, 5, 6)) return 'conflict';

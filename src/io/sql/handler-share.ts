@@ -1,6 +1,7 @@
 /**
- * Limits how many connections of a pool the transactions around users' handlers may hold, so that handlers blocked on a
- * locked table leave connections to the application. The quota is separate from the engines', which handlers may call.
+ * Limits how many pool connections are used by the transactions in which user handlers run, so that handlers blocked on
+ * a locked table cannot exhaust the application's pool. This quota is called a share, and each running handler holds
+ * one of its slots. The library's SQL backends have a separate quota, because handlers may call them.
  */
 import { sharedWeakMap } from '../../base/core/copies.js';
 import { after } from '../../base/waiting/index.js';
@@ -11,9 +12,12 @@ import type { Query } from './query.js';
 import { Slots } from './slots.js';
 import { statementsOf } from './statements.js';
 
-/** How often to check whether a handler waits for something other than its own statement. */
+/** How often to check whether a handler is idle, which means that it has no SQL statement running. */
 const IDLE_CHECK_MS = 1000;
-/** After this many checks, a blocked handler frees its slot if it can: the lock's holder may await a queued handler. */
+/**
+ * After this many checks, a handler that is still blocked in a statement gives up its slot, if the pool has a spare
+ * connection. This breaks a deadlock in which the holder of the database lock waits for a handler that has no slot.
+ */
 const MAX_BLOCKED_CHECKS = 120;
 
 interface HandlerShare {
@@ -54,7 +58,8 @@ export async function inHandlerShare<Result, Answer>(
   if (!shares.has(pool)) shares.set(pool, { slots: new Slots(pool.share), spare: (pool.size ?? 0) - pool.share - 1 });
   const share = shares.get(pool)!;
   const { slots } = share;
-  let tag: string | undefined = await slots.acquire(waitSignal, true); // no slot is reserved for renewals here
+  // `true` permits the use of all slots, including the slot that is normally reserved for session renewals.
+  let tag: string | undefined = await slots.acquire(waitSignal, true);
   let connection: LeasedConnection | undefined;
   let [checks, usesSpare] = [0, false];
   const free = (): void => {

@@ -1,10 +1,20 @@
+/**
+ * Finds and kills statements on a PostgreSQL or MySQL server, through the server's list of sessions. A pooler is a
+ * proxy such as PgBouncer, whose clients do not see the server's real session ids.
+ */
 import type { SqlConnection, SqlDialect } from './database.js';
 import { rowsOf, type Query } from './query.js';
 
-/** Resets the role: a session belongs to the login user, and is hidden from a role chosen with SET ROLE. */
+/**
+ * An always-true SQL condition whose side effect is to undo SET ROLE. Sessions belong to the login user, so another
+ * role may be unable to see them.
+ */
 const RESET_ROLE = "(SELECT set_config('role', 'none', true)) IS NOT NULL";
 
-/** The start of a statement that the server shows unchanged: it truncates long texts, and MySQL drivers inline values. */
+/**
+ * Matches the prefix of a statement that appears unchanged in the server's session list. The rest may differ, because
+ * the server truncates long statements, and MySQL drivers replace placeholders with values.
+ */
 const SHOWN_PREFIX = /^[^?:;]{0,100}/u;
 
 /**
@@ -50,8 +60,9 @@ export async function killSession(dialect: SqlDialect, query: Query, id: number,
 }
 
 /**
- * Whether the server may be running a statement that was sent at least `seconds` ago. Any statement of that age counts,
- * because a pooler hides the session's id. A standby, or a server that does not list its sessions, cannot rule it out.
+ * Whether the server may still be running a statement that was sent at least `seconds` ago. Any running statement of
+ * that age counts, because a pooler hides the session's real id. Also returns true if the server cannot tell, because
+ * it is a standby or does not list its sessions.
  */
 export async function mayBeRunning(dialect: SqlDialect, query: Query, id: number, seconds: number): Promise<boolean> {
   const select =
@@ -80,7 +91,10 @@ export async function mayBeConnected(dialect: SqlDialect, query: Query, id: numb
   return (await query(select)).length === 0;
 }
 
-/** Whether `id`, which the connection of `query` got at its login, is not that of its session on the server. */
+/**
+ * Detects a pooler: the session `id` that the connection received at login then differs from the id that the server
+ * reports.
+ */
 export async function isBehindPooler(dialect: SqlDialect, query: Query, id: number): Promise<boolean> {
   const clause = dialect === 'postgres' ? 'WHERE pg_backend_pid()' : 'FROM DUAL WHERE CONNECTION_ID()';
   return (await query(`SELECT 1 ${clause} <> ${id}`)).length > 0;

@@ -101,6 +101,7 @@ export async function locate(
   } = await findInPostgres(query, table, honorsSessionPath);
   const hasDuplicate = typeof otherSchema === 'string' && otherSchema !== schema;
   const isNew = schema !== visibleSchema;
+  // Warn if another process could resolve the same name to a different table.
   const isAmbiguous =
     isPathSetBySession === true
       ? isNew || hasDuplicate || schema !== currentSchema

@@ -86,6 +86,8 @@ function createSender(statements: Statements): Send {
     const control = transactionControlOf(text);
     if (control === undefined) return statements.sendByDriver(text, () => call(text));
     statements.checkOpen();
+    // Reject what one savepoint cannot emulate: a second BEGIN, a COMMIT or ROLLBACK without a BEGIN, and options such
+    // as an isolation level.
     if (isNested === (control === 'begin') || !/^\s*\w+(\s+(transaction|work))?[\s;]*$/i.test(text)) {
       const remedy = 'do not nest ORM transactions, overlap them or give them options';
       const error = new QuorateError('transaction-over', `"${text}" cannot run inside this transaction; ${remedy}`);

@@ -32,7 +32,10 @@ const MAX_HOLD_MS = 30_000;
 
 /** How long a renewal waits for the pool before it also opens a connection outside the pool. */
 const STARVED_MS = 100;
-/** The same for other calls, which the transactions that hold the whole pool may be waiting for. */
+/**
+ * How long any other call waits for the pool before it also connects outside the pool. This prevents a deadlock in
+ * which transactions hold all pooled connections while they wait for that call.
+ */
 const CALL_STARVED_MS = 250;
 
 /** How long to wait for a connection on which to kill a statement. */
@@ -94,7 +97,10 @@ class PoolShare {
   readonly #database: Database;
   readonly #slots: Slots;
   readonly #pool: KnownPool;
-  /** Allows one connection outside the pool. Renewals have another, so that a slow call cannot delay them. */
+  /**
+   * Limits ordinary calls to one connection outside the pool. Session renewals have their own outside connection, so
+   * that a slow call cannot delay them.
+   */
   readonly #overflow = new Slots(1);
 
   constructor(database: Database, pool: KnownPool) {

@@ -139,8 +139,8 @@ export function sessionIdOf(query: unknown): unknown {
 }
 
 /**
- * Makes each later transaction of a SQLite database begin in a new turn of the event loop. Handlers that are already
- * running then cannot send statements into it through the shared handle.
+ * Makes each later transaction of a SQLite database begin in a new turn of the event loop. All code shares one SQLite
+ * handle, so statements from handlers that are already running could otherwise become part of the transaction.
  */
 export function withOwnTurns(database: Database): Database {
   if (database.dialect === 'sqlite') database.needsOwnTurn ??= true;

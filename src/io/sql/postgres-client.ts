@@ -154,8 +154,9 @@ export class PostgresClient {
   }
 
   /**
-   * During its backoff, the driver rejects calls with its previous error, without connecting. Callers do not retry a
-   * refused login, so such a call is repeated after the backoff.
+   * Runs a call, and repeats it once if it failed with a stale login error. During its reconnect backoff, the driver
+   * rejects calls with its previous error without trying to connect. Callers treat a refused login as permanent, so
+   * wait for the backoff to end and make a real attempt.
    */
   async #withFreshLogin<Result>(call: () => PromiseLike<Result>): Promise<Result> {
     const backoff = this.#backoff;

@@ -28,6 +28,7 @@ export class Postgres3Pool {
   }
 
   async acquire(): Promise<PooledClient> {
+    // `true` permits the use of all slots, including the slot that is normally reserved for session renewals.
     await this.#slots.acquire(undefined, true);
     const [idle] = this.#idle;
     if (idle !== undefined) {

@@ -100,8 +100,8 @@ export class SqlSession<Table extends string> {
   }
 
   /**
-   * Finds rows by the first column of their primary key. MySQL gets a join: with `IN` it scans a small table in full
-   * and blocks on every locked row.
+   * Builds the FROM and WHERE clauses that select rows by the first column of their primary key. On MySQL it uses a
+   * join, because with `IN` MySQL scans a small table in full and blocks on every locked row.
    */
   from(table: Table, column: string, keys: readonly Value[]): Sql {
     if (this.dialect !== 'mysql') return sql`FROM ${this.table(table)} WHERE ${raw(column)} IN (${keys})`;

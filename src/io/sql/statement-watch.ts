@@ -1,6 +1,8 @@
 /**
- * Ends the wait for a statement that will never be answered, as after a failover that leaves connections silent. A
- * timeout would also end slow statements, so this asks the server, on another connection, whether the statement runs.
+ * Detects a statement that will never be answered, as after a failover that drops connections silently, and fails it by
+ * revoking its connection. A timeout would also fail statements that are merely slow, so this uses a second connection
+ * (the probe) to ask the server whether the statement is still running. A check that does not find the statement is a
+ * miss.
  */
 import type { Cancel } from '../../base/core/clock.js';
 import { after, withTimeout } from '../../base/waiting/index.js';
@@ -15,7 +17,10 @@ const TICK_MS = 1000;
 const TICKS_PER_CHECK = 5;
 /** How many checks in a row must miss a statement. After the first, its response may still be in transit. */
 const MAX_MISSES = 2;
-/** The same for a handler whose session may still exist. Other transactions are not retried, so they keep waiting. */
+/**
+ * How many checks in a row must miss a handler's statement if its server session may still exist. Only handlers give up
+ * in that case, because they are retried. Other transactions keep waiting.
+ */
 const MAX_HANDLER_MISSES = 12;
 const CHECK_TIMEOUT_MS = 3000;
 /** The library's own statements, which are too small to be slow in transit. */
@@ -59,15 +64,16 @@ export class StatementWatch {
     const [{ dialect }, connection, { text }] = [this.#database, this.#connection, statement];
     this.#ticks++;
     if (connection.isAborted && transactionControlOf(text) !== 'commit') {
-      // A statement that runs and cannot be killed, as behind a pooler, keeps its connection. Otherwise each retry would
-      // leave another session on the server.
+      // The result is no longer needed, so kill the statement. If it is running but cannot be killed, as behind a
+      // pooler, do not revoke its connection: each retry would then leave another session running on the server.
       const stop = async (probe: LeasedConnection): Promise<boolean> =>
         connection.pending === statement &&
         ((await killSession(dialect, probe.query, connection.sessionId, text)) || this.#isMissing(probe));
       connection.isBroken = true; // a late kill must not hit the connection's next user
       return this.#ask(stop).catch(() => true);
     }
-    // MySQL restarts its timer within a procedure, and may have several primaries, so a check can miss a statement.
+    // On MySQL, a check can miss a running statement: the reported running time restarts inside a stored procedure, and
+    // the probe may reach another primary. So check only the library's statements and handlers' data statements there.
     const canCheck =
       dialect === 'postgres' || OWN_STATEMENT.test(text) || (connection.isForHandler && isDataStatement(text));
     if (!canCheck || this.#ticks % TICKS_PER_CHECK !== 0) return false;
@@ -86,7 +92,7 @@ export class StatementWatch {
   }
 
   async #isMissing({ query }: LeasedConnection): Promise<boolean> {
-    const minSeconds = this.#waitedSeconds / 2; // sending takes time too
+    const minSeconds = this.#waitedSeconds / 2; // the statement may have spent part of the wait in transit
     return !(await mayBeRunning(this.#database.dialect, query, this.#connection.sessionId, minSeconds));
   }
 

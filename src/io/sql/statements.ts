@@ -170,6 +170,7 @@ export class Statements {
     const dialect = this.dialect;
     this.#failure = { error, isFinal: false };
     const isEnded = transactionControlOf(text) === 'commit' ? undefined : endsTransaction(dialect, error);
+    // Return if the transaction is still open. Ask the server when the error alone does not show that.
     if (!(isEnded ?? !(await isInTransaction(dialect, this.connection.query)))) return;
     if (dialect === 'mysql' && commitsImplicitly(text)) this.#markSplit(text);
     else this.fail(error);
@@ -194,6 +195,8 @@ export class Statements {
     await Promise.all(this.#running);
     const failure = this.#failure;
     if (failure?.isFinal === true) throw failure.error;
+    // PostgreSQL silently turns the COMMIT of a failed transaction into a rollback. If a statement may have failed, run
+    // a probe, which throws in that state.
     if (this.dialect !== 'postgres' || (failure === null && !this.#isDriverExposed)) return;
     await this.connection.query('SELECT 1').catch((error: unknown) => {
       throw failure?.error ?? error;

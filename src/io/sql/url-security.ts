@@ -1,6 +1,7 @@
 /**
- * Finds the security parameters of a database URL that its connections do not enforce. They cause only a warning,
- * because enforcing them would refuse connections that released versions accept.
+ * Finds the security parameters of a database URL that the driver does not enforce.
+ *
+ * Compatibility: these cause only a warning, because enforcing them would break connections of existing programs.
  */
 import { warn, type LogOptions } from '../../base/core/report.js';
 import { isOn, normalize, normalizedParametersOf, parametersOf, withoutParameters } from './url-tls.js';

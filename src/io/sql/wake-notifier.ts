@@ -77,8 +77,8 @@ export class WakeNotifier {
   }
 
   /**
-   * Passes on every message, and calls `wake` without one when messages may have been missed. The caller must poll: it
-   * is not woken periodically while the channel is down.
+   * Calls `wake` with every message, and with no argument when messages may have been missed. Unlike `watch`, it does
+   * not wake the caller periodically while the channel is down, so the caller must poll.
    */
   watchAll(wake: (message?: string) => void): Cancel {
     return this.#add({ message: null, wake });

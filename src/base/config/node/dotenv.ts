@@ -41,7 +41,8 @@ export function parseDotenv(text: string): DotenvVariable[] {
 
 /**
  * Converts a variable's value to a template in which references are written as `${NAME}`. Single-quoted values are
- * literal. Elsewhere `$NAME` expands only if that variable is set, because it may be part of a password.
+ * literal, so their `${` is escaped. In other values, `$NAME` may be part of a password. It therefore becomes
+ * `${NAME-$NAME}`, which keeps the original text unless that variable is set.
  */
 export function templateOf({ text, isLiteral }: DotenvVariable): string {
   if (isLiteral) return text.replaceAll('${', () => '$${');

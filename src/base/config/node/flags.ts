@@ -29,6 +29,7 @@ function parseFlags(args: readonly string[]): ConfigValues {
     const [, name, text] = FLAG.exec(args[i]!) ?? [];
     if (name === undefined) continue;
     const next = i + 1 < end ? args[i + 1]! : '--';
+    // An argument that begins with `-` is the next flag, unless it is a negative number.
     const hasNoValue = text === undefined && /^-(?![\d.])/.test(next);
     const isNegated = hasNoValue && name.startsWith('no-');
     const value = text ?? (hasNoValue ? !isNegated : next);

@@ -1,3 +1,4 @@
+/** Parses TOML settings files with `smol-toml`, and finds the line number of each setting. */
 import { tryOrUndefined } from '../../core/callback-results.js';
 import { isGroup, type Path } from '../tree.js';
 import { LineError, LineIndex, type ParsedFile } from './lines.js';
@@ -54,7 +55,10 @@ function tryParse(statement: string, parse: Parse): unknown {
   return tryOrUndefined(() => parse(statement));
 }
 
-/** The path that a table header selects. `[a.b]` selects a table, and `[[a.b]]` a new item of an array. */
+/**
+ * Returns the path that a parsed table header selects. `[a.b]` selects a table, and `[[a.b]]` a new item of an array.
+ * `arrayIndexes` tracks the index of the latest item of each array.
+ */
 function tableOf(header: unknown, isArrayItem: boolean, arrayIndexes: Map<string, number>): Path {
   const path: string[] = [];
   for (let [part] = entriesOf(header); part !== undefined; [part] = entriesOf(part[1])) {

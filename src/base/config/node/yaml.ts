@@ -1,3 +1,4 @@
+/** Parses YAML settings files with the `yaml` package, and records the line number of each setting. */
 import type { Path } from '../tree.js';
 import { checkNumberLiteral, LineError, LineIndex, NO_BREAK_SPACE, type ParsedFile } from './lines.js';
 import { loadYaml, type YamlNode, type YamlPair } from './load.js';
@@ -40,6 +41,7 @@ export async function parseYaml(text: string): Promise<ParsedFile> {
     (isScalar(node) && node.value === null && !node.source && node.tag === undefined && !isAliased(node));
   const isAliased = ({ anchor }: { readonly anchor?: string }): boolean =>
     anchor !== undefined && text.includes(`*${anchor}`);
+  // Checks names, aliases and numbers, records line numbers, and removes the keys that have no value.
   const walk = (node: unknown, path: Path): void => {
     if (isMap(node)) {
       const names = new Set<unknown>();
@@ -47,6 +49,7 @@ export async function parseYaml(text: string): Promise<ParsedFile> {
         const name = isScalar(key) ? key.value : key;
         if (names.has(name)) throw new LineError(lineAt(key.range?.[0] ?? 0), 'a name appears twice: remove one');
         names.add(name);
+        // `withLikelyCause` completes this message by saying that the line has a no-break space.
         if (isScalar(key) && [key.source?.at(0), key.source?.at(-1)].some((char = '') => NO_BREAK_SPACE.test(char)))
           throw new LineError(lineAt(key.range?.[0] ?? 0), 'it is at the start or end of a name');
         const child = [...path, isScalar(key) ? String(key.value) : String(key)];

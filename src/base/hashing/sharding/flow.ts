@@ -1,4 +1,9 @@
 /**
+ * A minimum-cost maximum-flow solver, which the rebalancer uses to place shard replicas. Each edge is stored as two
+ * arcs of the residual graph: a forward arc and a reverse arc.
+ */
+
+/**
  * The level of a vertex that is not in the level graph, the breadth-first layering that Dinic's max-flow algorithm uses
  * in {@link FlowNetwork}.
  */

@@ -35,7 +35,7 @@ export function orderedMovesBetween(shard: number, before: readonly string[], af
   return moves.map((move) => ({ ...move, nodeOrder: after }));
 }
 
-/** Sorts the nodes that `order` lists. The other nodes keep their positions. */
+/** Rearranges the nodes that appear in `order` into that order. All other nodes keep their positions. */
 export function inOrder(nodes: readonly string[], order: Iterable<string>): string[] {
   const listed = new Set(order);
   const sorted = [...listed].filter((node) => nodes.includes(node));

@@ -3,9 +3,11 @@ import { FlowNetwork } from './flow.js';
 import type { Shard } from './shard-map.js';
 
 /**
- * Puts a primary first in each shard's planned nodes. With r replicas per shard, a node becomes the primary of 1/r of
- * its shards, rounded, and as few primaries as possible change. This is a minimum-cost flow: source (vertex 0) → shard
- * → node → sink (vertex 1).
+ * Chooses a primary for each shard, and returns each shard's planned nodes with the primary first. With r replicas per
+ * shard, a node becomes the primary for 1/r of the shards that it holds, and as few primaries as possible change.
+ *
+ * This is solved as a minimum-cost flow: source (vertex 0) → shard → node → sink (vertex 1). Each shard sends one unit
+ * of flow to its primary, at cost 0 for the current primary and cost 1 for any other node.
  */
 export function withEvenPrimaries(current: readonly Shard[], planned: readonly Shard[]): string[][] {
   const replicas = planned.flatMap(({ nodes }) => nodes);
@@ -21,7 +23,8 @@ export function withEvenPrimaries(current: readonly Shard[], planned: readonly S
     const share = (length * planned.length) / replicas.length;
     vertices.set(node, vertex);
     network.addEdge(vertex, 1, Math.floor(share), 0);
-    // Rounding up costs more than changing every primary, so all minimum shares are filled first.
+    // This edge lets the node round its share up. It costs more than changing all primaries, so the solver first gives
+    // every node its rounded-down share.
     network.addEdge(vertex, 1, Math.ceil(share) - Math.floor(share), planned.length + 1);
   }
   const edges = planned.map(({ nodes }, i) => {

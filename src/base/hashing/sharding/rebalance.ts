@@ -186,6 +186,8 @@ class PlacementSolver {
     // every node is a candidate: the fair shares are a fractional solution, so an integer one exists (integral flow
     // theorem).
     const needed = sum(this.#shares.map(Math.floor)) + candidates.length * sum(this.#zones.map(({ min }) => min));
+    // Each replica passes through one zone and one node, which makes `2 * total` units of flow. The minimum shares are
+    // filled if no more than the excess over `needed` uses the optional edges.
     if (network.run(0, 1) < total || sum(optional.map((edge) => network.flow(edge))) > 2 * total - needed) return null;
     return links.map((shardEdges, shard) => {
       const chosen = shardEdges.nodeIndexes
@@ -360,7 +362,10 @@ function allCandidates(shards: number, zones: readonly Zone[]): Candidates[] {
   return Array.from({ length: shards }, (_, shard) => candidatesOf(shard));
 }
 
-/** Reorders a shard's zones, and each zone's nodes independently. Otherwise zones of equal size rotate in step. */
+/**
+ * Shuffles a shard's zones, and the nodes of each zone with a separate seed. With a single seed, zones of equal size
+ * would get the same order, so the same nodes would always hold replicas together.
+ */
 function shuffled(candidates: Candidates, shard: number): Candidates {
   const seed = derive32(shard, 0);
   const zones = orderForShard([...candidates.keys()], seed);

@@ -50,8 +50,12 @@ interface PendingMove {
 interface IncompleteShard {
   missingReplicas: number;
   isAbandoned: boolean;
-  /** Whether a map can list all its old and new replicas at once. If not, removals cannot wait. */
+  /**
+   * Whether the shard's old and new replicas together stay within `MAX_REPLICAS`. If not, old replicas must be removed
+   * before all new replicas have been added.
+   */
   readonly fitsAllReplicas: boolean;
+  /** Removals of old replicas that wait until all new replicas have been added. */
   readonly heldRemovals: PendingMove[];
 }
 
@@ -178,7 +182,10 @@ export class Rebalancer {
     };
   }
 
-  /** Queues the removals that a new replica allows. They go to the front, so that extra replicas are freed soon. */
+  /**
+   * Queues the removals that were waiting for a new replica. They go to the front of the queue, so that the surplus
+   * replicas are freed soon.
+   */
   #added(step: MoveStep, move: Move): void {
     const shard = this.#incomplete.get(move.shard)!;
     if (--shard.missingReplicas === 0) {
@@ -194,8 +201,8 @@ export class Rebalancer {
   }
 
   /**
-   * Holds a removal back while its shard lacks a new replica, since the old one may be the last that is alive, or the
-   * last in its zone. Returns false if the removal may start.
+   * Defers a removal until the shard has all its new replicas, because the old replica may be the only live copy, or
+   * the only copy in its zone. Returns false if the removal may start now.
    */
   #holdRemoval(removal: PendingMove): boolean {
     const shard = this.#incomplete.get(removal.move.shard);

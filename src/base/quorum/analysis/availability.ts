@@ -24,7 +24,8 @@ export function resilience(system: QuorumSystem | ReadWriteSystem): number {
   if (isPair(system)) return Math.min(resilience(system.read), resilience(system.write));
   const { threshold, parts, weights } = system;
   if (weights.reduce((sum, weight) => sum + weight, 0) < threshold) return -1;
-  // If every part is required, the weakest part decides, even if parts share members.
+  // If every part (a member or a nested system) is required, the least resilient part determines the result, even if
+  // parts share members.
   if (threshold === parts.length && weights.every((weight) => weight === 1))
     return Math.min(...parts.map((part) => (isSystem(part) ? resilience(part) : 0)));
   if (hasDisjointParts(system)) {

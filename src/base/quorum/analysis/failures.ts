@@ -1,3 +1,8 @@
+/**
+ * Computes how many failures a quorum system tolerates. A system is a tree: it has a threshold and weighted parts, each
+ * a member or a nested system. Its `program` is that tree flattened into numbers, children before their parent. Each
+ * system there has a four-number header, followed by its parts and their optional weights.
+ */
 import { isSystem, type QuorumSystem } from '../system.js';
 
 /** Whether each member appears only once in the system, so that all parts are disjoint. */
@@ -17,8 +22,7 @@ export function failuresToLoseQuorum(
   values: ArrayLike<number>,
   maxFailures: number,
 ): number {
-  // A stack with the number of failures that breaks the quorum of each nested system. `program` is the tree of systems
-  // flattened into numbers, children before their parent.
+  // A stack that holds, for each nested system evaluated so far, the fewest failures that leave it without a quorum.
   const failureCounts: number[] = [];
   for (let at = 0; at < program.length;) {
     const threshold = program[at++]!;

@@ -1,6 +1,7 @@
 /**
  * Solves the linear programs behind optimal quorum strategies, and verifies the solver's results against rounding
- * errors. A column is a variable, and a row is a constraint.
+ * errors. A column is a variable, and a row is a constraint. In the solver's model, constraints are keyed by their
+ * index, and the key -1 is the objective.
  */
 import { QuorateError } from '../../core/errors.js';
 import { loadYalps, type Yalps } from './load-yalps.js';
@@ -57,6 +58,7 @@ export async function minimizeCost(columns: readonly Column[], rows: readonly Ro
   let infeasibleCount = 0;
   for (const { precision, tolerance } of ATTEMPTS) {
     const values = solvePrimal(yalps, program, precision);
+    // A rounding error can make a program look infeasible, so wait until a second attempt agrees.
     if (values === null && best === null && ++infeasibleCount === 2) return null;
     if (values !== null && isFeasible(program, values, tolerance)) {
       const cost = columns.reduce((sum, column, i) => sum + column.cost * values[i]!, 0);

@@ -1,7 +1,4 @@
-/**
- * The performance figures of quorum members (capacity and latency), and the latency of a quorum. `reached` returns the
- * highest value that a whole quorum reaches, so it is given negated latencies to find the fastest quorum.
- */
+/** The performance figures of quorum members (capacity and latency), and the latency of a quorum. */
 import type { NodeId } from '../../core/node-id.js';
 import { checkList, checkNumber } from '../../core/options.js';
 import { reached } from '../reached.js';
@@ -54,8 +51,11 @@ export function quorumLatencyMs(
   set: Iterable<NodeId>,
   latenciesMs: Readonly<Record<NodeId, number>>,
 ): number {
+  // A string such as 'abc' is accepted as a set only if each of its letters is a member id.
   const isStringOfOneLetterIds = typeof set === 'string' && [...set].every((letter) => system.members.includes(letter));
   const contacted = new Set(checkList('set', isStringOfOneLetterIds ? [...set] : set, 'members'));
+  // `reached` finds the highest value that all members of some quorum reach. Negating the latencies makes it find the
+  // fastest quorum.
   const negatedLatencies = system.members.map((member) =>
     contacted.has(member)
       ? -checkNumber(`latency of ${member}`, latenciesMs[member], { min: 0, integer: false })

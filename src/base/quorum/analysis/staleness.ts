@@ -167,6 +167,8 @@ export function sampleStaleness(options: StalenessOptions): Staleness {
  */
 function sampleVisibility({ members, read, write, delays, random }: StalenessOptions): number {
   const ackTimes: number[] = [];
+  // For each replica, `answered` is the round-trip time of the read, and `from` is the earliest start time at which the
+  // read arrives after the write.
   const reads: { readonly answered: number; readonly from: number }[] = [];
   const draw = (kind: keyof MessageDelays): number => checkMs(`the result of delays.${kind}`, delays[kind](random));
   for (let i = 0; i < members; i++) {

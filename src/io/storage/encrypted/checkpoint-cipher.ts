@@ -159,6 +159,7 @@ async function* framesOf(chunks: AsyncIterable<Uint8Array>, length: number): Asy
 /** Reads a checkpoint's header, which identifies its key. */
 export async function readHeader(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const { head: header, rest } = await splitHeader(chunks);
+  // Starting and leaving the loop closes the underlying stream.
   for await (const _ of rest) break;
   return header;
 }

@@ -127,7 +127,10 @@ export async function writeBackup(
   }
 }
 
-/** Ignores the order of the groups. It follows the directory listing, which Bun does not sort. */
+/**
+ * Serializes the group reports for comparison. They are sorted first, because their order comes from the directory
+ * listing, which Bun does not sort.
+ */
 function summaryOf(groups: JournalReport['groups']): string {
   return JSON.stringify(groups.map((group) => JSON.stringify(group)).sort());
 }
