@@ -213,7 +213,7 @@ export class ExponentialPhi extends PhiAccrual {
   }
 
   /**
-   * Records an interval. One above `maxIntervalMs` is dropped, unless the detector has adapted to a sender that slow.
+   * Ignores an interval above `maxIntervalMs`, unless the detector has adapted to a sender that slow.
    * @internal
    */
   protected override record(intervalMs: number): void {
