@@ -130,7 +130,10 @@ export class ReadRules<Node extends ReadContext> {
   }
 }
 
-/** A machine has no source of randomness, so the default is the time of the first use, in microseconds. */
+/**
+ * The number that distinguishes this run of the node from earlier runs, so that replies to their requests are ignored.
+ * It must differ between restarts, so without the `incarnation` option it is the time of first use, in microseconds.
+ */
 function incarnationOf({ state, options, now }: ReadContext): number {
   return options.incarnation || (state.defaultIncarnation ??= (now * 1000) >>> 0);
 }

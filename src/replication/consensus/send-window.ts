@@ -1,21 +1,24 @@
 /**
- * The flow control of all replicated logs, for entries and snapshots alike: how much may be in flight to a member, and
- * when it is sent again. It affects only speed, never safety, so its estimates are not part of a machine's state.
+ * Flow control for log entries and snapshots: how much data may be in flight to a member, and when a message is
+ * retransmitted. Flow control affects only speed, never safety, so its estimates are not part of a machine's state.
  */
 
-/** The rate that is assumed until one is measured: 10 Mbit/s. */
+/** The bandwidth estimate before the first measurement: 10 Mbit/s. */
 const INITIAL_BYTES_PER_MS = 1250;
 
-/** With at least this much in flight, a delay measures the link's rate. With less, it measures the round trip. */
+/**
+ * If at least this many bytes are in flight, the time until an acknowledgement is used to estimate the bandwidth. With
+ * fewer bytes, it is used to estimate the round-trip time.
+ */
 const BULK_BYTES = 64 * 1024;
 
 /**
- * On a link that has lost a message but never delayed one, this many further losses are repaired without a timeout. The
- * next loss waits again, and so notices if the link does delay messages.
+ * If a link has lost a message but has never reordered messages, this many further losses are retransmitted at once
+ * (fast retransmit). The loss after that waits for the timeout again, to find out whether the link does reorder.
  */
 const PROMPT_REPEATS = 7;
 
-/** How many messages with old entries may be in flight to a lagging member, however long they queue. */
+/** How many messages with old entries may always be in flight to a lagging member, even if the link is congested. */
 export const CATCH_UP_MESSAGES = 4;
 
 export const MAX_INFLIGHT_MESSAGES = 1024;
@@ -42,23 +45,23 @@ interface SentMessage {
   readonly at: number;
   /** The last heartbeat round before this message. */
   readonly round: number;
-  /** The delay of a repeat is not measured, since the answer may be to either copy (Karn's algorithm). */
+  /** Retransmissions are not timed, since the acknowledgement may be for either copy (Karn's algorithm). */
   readonly isRepeat: boolean;
   /** Whether the member has reported that this message arrived after a gap. */
   wasEarly: boolean;
-  /** Whether an empty message was sent at `start` too, so that such a report may be about either. */
+  /** Whether a message without entries was also sent at `start`. `wasEarly` may then refer to that message instead. */
   readonly followsEmpty: boolean;
 }
 
 /**
- * The unacknowledged messages to one member. Positions are log indexes or snapshot offsets, and an acknowledgement
- * covers all earlier positions.
+ * The unacknowledged messages to one member. Positions are log indexes or snapshot offsets, and acknowledgements are
+ * cumulative.
  *
- * Receivers keep the messages that arrive after a gap. So after a loss only one message is repeated, and its
- * acknowledgement shows where to continue.
+ * Receivers buffer early messages, which are messages that arrive after a gap. So after a loss only one message is
+ * retransmitted, and its acknowledgement shows where to continue.
  */
 export class SendWindow {
-  /** Whether the sender has gone back, and waits for the acknowledgement of its repeat. */
+  /** Whether the sender has detected a loss, and waits for the acknowledgement of its retransmission. */
   isRecovering = false;
   readonly #options: SendWindowOptions;
   #inflight: SentMessage[] = [];
@@ -67,20 +70,20 @@ export class SendWindow {
   #acknowledged = 0;
   /** When the member last made progress, or when the oldest message was sent if that is later. */
   #waitingSince = 0;
-  /** Fixed at the first sign of a loss, so that further messages do not postpone it. */
+  /** When to retransmit. It is set once a loss is suspected, so that later messages cannot postpone it. */
   #deadline: number | null = null;
   #backoff = 1;
-  /** Whether a message has ever arrived after a sign of its loss. */
+  /** Whether a message that was suspected to be lost has ever turned out to be only delayed. */
   #hasSeenDelay = false;
   #promptRepeats = 0;
   /** The position of the last heartbeat or commit notice. */
   #lastEmpty = -1;
   #hasDroppedEarly = false;
-  /** The first copy of the message that is being repeated. */
+  /** The original of the message that is being retransmitted. */
   #presumedLost: SentMessage | null = null;
   #bytesPerMs = INITIAL_BYTES_PER_MS;
   #roundTripMs = 0;
-  /** The delay of a message that waits behind no other. */
+  /** The time until an acknowledgement when no other messages are queued on the link. */
   #baseDelayMs = Infinity;
   /** The bytes in flight that keep the link busy without a long queue. */
   #bulkLimit = 0;
@@ -103,7 +106,10 @@ export class SendWindow {
     return this.hasRoom && this.#bytes + (this.#inflight.at(-1)?.bytes ?? 0) / 2 <= this.#bulkLimit;
   }
 
-  /** How long the member may make no progress: the time that the bytes in flight need, doubled after each repeat. */
+  /**
+   * The retransmission timeout: the expected time to deliver the bytes in flight, plus safety margins. It doubles after
+   * each retransmission, and is capped at ten election timeouts.
+   */
   get timeoutMs(): number {
     const { electionTimeoutMs } = this.#options;
     const expectedMs = electionTimeoutMs / 200 + 2 * this.#roundTripMs + (1.25 * this.#bytes) / this.#bytesPerMs;
@@ -113,7 +119,8 @@ export class SendWindow {
   /** Records a message that takes the member from position `start` to `end`. */
   sent(start: number, end: number, bytes: number, now: number, round = 0): void {
     if (start < (this.#inflight.at(-1)?.end ?? 0)) this.#goBack();
-    // The member may start over, or be far behind the first message. What it gets then is no repeat.
+    // Reset the positions on the first message, and when the member needs data from before the acknowledged position.
+    // The messages that follow then do not count as retransmissions.
     if (this.#highestSent === 0 || start < this.#acknowledged) this.#acknowledged = this.#highestSent = start;
     if (this.#inflight.length === 0) this.#waitingSince = now;
     this.#bytes += bytes;
@@ -139,7 +146,8 @@ export class SendWindow {
   /** Records that the member has everything up to `position`. */
   acknowledge(position: number, now: number): void {
     const bytesBefore = this.#bytes;
-    // Such a delay is probably an outage, which says little about the link.
+    // An acknowledgement that arrives long after the timeout probably follows an outage, so it is a poor sample of the
+    // link's speed.
     const isOverdue = now - this.#waitingSince > this.timeoutMs + this.#options.electionTimeoutMs;
     let last: SentMessage | undefined;
     while (this.#inflight.length > 0 && this.#inflight[0]!.end <= position) {
@@ -164,14 +172,20 @@ export class SendWindow {
     if (message !== undefined) message.wasEarly = true;
   }
 
-  /** Whether the gap before an early message has closed, but the member has not kept that message, as in 0.4.0. */
+  /**
+   * Whether the member discarded an early message instead of buffering it, as members on version 0.4.0 do. The sign is
+   * that the member has acknowledged everything before that message, but not the message itself.
+   */
   detectDrop(): boolean {
     const oldest = this.#inflight[0];
     if (oldest?.wasEarly !== true || oldest.start !== this.#acknowledged) return false;
     return (this.#hasDroppedEarly ||= !oldest.followsEmpty);
   }
 
-  /** Handles the member's report of a gap, which may be a message that was overtaken. See {@link detectLoss}. */
+  /**
+   * Whether a gap that the member reported means a loss. On an unordered transport, the missing message may only be
+   * delayed, so {@link detectLoss} decides.
+   */
   detectLossAtGap(now: number): boolean {
     return this.#options.ordered || this.detectLoss(now, Infinity);
   }
@@ -220,7 +234,10 @@ export class SendWindow {
     this.#bulkLimit = Math.min(rate * (this.#baseDelayMs + queueMs), this.#bulkLimit + acknowledgedBytes);
   }
 
-  /** The message may only have been slow, so moves the estimates one step towards the delay of its first copy. */
+  /**
+   * Adjusts the estimates after a presumed loss. The original message may only have been slow, so the estimates move
+   * towards its delay, but by a limited amount.
+   */
   #measureAfterLoss({ inflightBytes, at }: SentMessage, now: number): void {
     const delayMs = Math.max(now - at, 1);
     const lowestRate = Math.min(this.#bytesPerMs / 2, INITIAL_BYTES_PER_MS);

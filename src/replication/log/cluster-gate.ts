@@ -141,6 +141,7 @@ export class ClusterGate<Message> {
     });
   }
 
+  /** Whether the sender and this member both have a final cluster id, and the two ids differ. */
   #isForeign(stamp: ClusterStamp = 0): boolean {
     return stamp > 0 && stamp !== (this.id.final ?? stamp);
   }

@@ -152,7 +152,8 @@ export class LocalSnapshot {
     yield header;
     const chunks = this.#state === 'direct' ? this.#source : this.#buffered();
     const { clock } = this.#options;
-    // A copied snapshot blocks commands until it is written, and a test's timer may never fire.
+    // Only a directly streamed snapshot is throttled, because slowing a buffered snapshot could block commands.
+    // Throttling also needs the system clock, because a test clock's timers may never fire.
     const isPaced = this.#state === 'direct' && clock === systemClock;
     for (;;) {
       const startedAt = clock.now();

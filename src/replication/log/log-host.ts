@@ -273,6 +273,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     }
   }
 
+  /** Stops the node, because the member `by` remembers a different journal for it: the original journal is lost. */
   #onDenied(by: NodeId): void {
     const { transport, currentMembers, isNew } = this.#options;
     this.driver.fail(journalLostError(transport.id, by, currentMembers().length === 1 && !isNew()));
@@ -283,7 +284,10 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     callListeners(() => this.#options.events.emit('tooLarge', { member, index }) || this.#report(error));
   }
 
-  /** Handles the error of a `failed` or `snapshotFailed` event that has no listener. */
+  /**
+   * Handles the error of a `failed` or `snapshotFailed` event that has no listener. A node failure is thrown if there
+   * is no `onError`. A snapshot failure is reported only if no caller of `snapshot` receives it.
+   */
   reportUnhandled(error: unknown): void {
     if (this.driver.failed !== null && !this.#options.onError) throw error;
     if (this.driver.failed !== null || this.#snapshotCalls === 0) this.#report(error);

@@ -103,7 +103,7 @@ export function resolveLogMachineOptions<Options extends LogMachineOptions>(
   const { electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
   const defaultTrailing = defaultUpTo(TRAILING_ENTRIES, options.maxTrailingEntries);
   const { trailingEntries = defaultTrailing } = options;
-  // The type of each default determines how the option is validated.
+  // The loop below validates each option as a number or a boolean, according to the type of its default here.
   const values = {
     electionTimeoutMs: ELECTION_TIMEOUT_MS,
     heartbeatIntervalMs: electionTimeoutMs / 10,

@@ -64,8 +64,8 @@ export const commitMarker = /* @__PURE__ */ new Marker('(commit)', ['index', 'te
 export const acknowledgedMarker = /* @__PURE__ */ new Marker('(acknowledged)', ['term', 'index', 'notedIn']);
 
 /**
- * The log position at which a member joined, keyed by that member's id. A leader sends the same encoding to let a
- * member rejoin.
+ * The log position at which a member joined, stored under that member's id. A leader's message that allows a member to
+ * rejoin carries a position in the same encoding.
  */
 export const joinMarker = (id: NodeId): Marker<'term' | 'index'> =>
   new Marker(id, ['term', 'index'], { prefix: 'joined ' });

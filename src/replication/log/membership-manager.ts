@@ -1,6 +1,9 @@
 import type { MemberProblem } from './problems.js';
 
-/** Changes the members of a log automatically, and can explain what the node waits for. */
+/**
+ * The interface of a component that changes a replicated log's members automatically. A node consults it to decide
+ * whether the node is ready, and to improve the problems in its status.
+ */
 export interface MembershipManager {
   /** Whether the node has reached its target role, which may be learner. */
   hasRole(): boolean;

@@ -23,7 +23,10 @@ const STUCK_CHECKS = 5;
  */
 const MIN_INTERVAL_MS = 1000;
 
-/** A follower counts as outpaced once it has needed this many of the leader's snapshots in a row. */
+/**
+ * A follower that has needed this many of the leader's snapshots in a row is "outpaced": the leader compacts its log
+ * faster than the follower can catch up.
+ */
 const OUTPACED_SNAPSHOTS = 3;
 
 interface WatchedNode {
@@ -51,7 +54,7 @@ export class ProblemWatch {
   /** The position of each lagging follower, and the number of checks in which it responded but made no progress. */
   #lagging = new Map<NodeId, FollowerPosition & { readonly checks: number }>();
   #checkedAt = -Infinity;
-  /** The responsive followers that have needed each of the leader's latest snapshots, newest first. */
+  /** The leader's latest snapshots, newest first, each with the responsive followers that needed it. */
   #snapshots: { readonly index: number; readonly neededBy: Set<NodeId> }[] = [];
 
   constructor(node: WatchedNode, report: Report) {

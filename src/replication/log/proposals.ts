@@ -155,6 +155,7 @@ export class Proposals<Result> {
     const proposal = this.#waiting.take(index);
     if (proposal === undefined) return;
     if (proposal.term !== term) return proposal.reject(this.#options.replaced?.(proposal.bytes) ?? replacedError());
+    // The proposal started at `deadline - timeoutMs`.
     if (now !== undefined) this.seconds.add((now - proposal.deadline + this.#options.timeoutMs) / 1000);
     proposal.resolve(result as Result);
   }

@@ -1,14 +1,15 @@
 /**
- * Leaves the CPU to commands while a frozen snapshot is serialized. A commit takes several turns of the event loop, and
- * without pauses each turn would wait for a chunk.
+ * Throttles a snapshot that is serialized while the node keeps applying commands. A commit takes several turns of the
+ * event loop, so without pauses in the snapshot, each of those turns would be delayed by the serialization of a chunk.
  */
 import type { Clock } from '../../base/core/clock.js';
 
 /** After this much work on chunks, the snapshot pauses. */
 const WORK_MS = 1;
 
-/** A pause lasts this multiple of the work before it. It is capped, since a slow chunk probably waited for I/O. */
+/** The length of a pause, as a multiple of the time spent on chunks since the last pause. */
 const PAUSE_FACTOR = 2.5;
+/** Pauses are capped, because a very slow chunk probably waited for I/O instead of using the CPU. */
 const MAX_PAUSE_MS = 5;
 
 /** A node that has applied nothing for this long is idle, and its snapshot does not pause. */

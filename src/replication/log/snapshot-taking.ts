@@ -17,11 +17,15 @@ import type { StateMachine } from './state-machine.js';
  */
 const MIN_STALLED_MS = 5000;
 
-/** The stall timeout grows by at most this factor, because a snapshot that hangs blocks commands for all of it. */
+/** The stall timeout grows by at most this factor, because a hung snapshot blocks commands until it times out. */
 const MAX_STALL_FACTOR = 16;
 
-/** The largest share by which a member lowers its thresholds, and the log sizes below which it does not. */
+/**
+ * Each member lowers its snapshot thresholds by a different fraction, up to this value, so that members rarely take
+ * snapshots at the same time.
+ */
 const MAX_STAGGER = 0.25;
+/** Snapshots are staggered only once the log has this many new entries, or `MIN_STAGGERED_BYTES` new bytes. */
 const MIN_STAGGERED_ENTRIES = 10_000;
 const MIN_STAGGERED_BYTES = 32 * 2 ** 20;
 
@@ -37,7 +41,7 @@ export interface SnapshotTakingOptions extends LogOptions {
   readonly snapshotEveryBytes: number;
   /** Whether disk space is so low that a snapshot keeps no entries. @internal */
   readonly isDiskLow?: () => boolean;
-  /** The share of the members whose ids sort before this node's. @internal */
+  /** The fraction of the members whose ids sort before this node's id. Used to stagger snapshots. @internal */
   readonly memberRank?: () => number;
   /** The last index that the state machine has applied. */
   appliedIndex(): number;
@@ -137,7 +141,8 @@ export class SnapshotTaking {
   applied(bytes: number): void {
     this.#bytesSince += bytes;
     if (this.#pending === null && this.#isDue()) this.#schedule();
-    // A snapshot stops pausing once the next is half due, so that the log stays within its limits.
+    // Throttle the snapshot in progress, but only until the log is halfway to the next snapshot. From then on it runs
+    // at full speed, so that the log stays within its limits.
     else if (this.#snapshot !== null && !this.#hasReached(0.5)) this.#snapshot.pacer.markBusy();
   }
 
@@ -149,7 +154,7 @@ export class SnapshotTaking {
     );
   }
 
-  /** Whether this member's thresholds are reached. They differ, so that members rarely take snapshots together. */
+  /** Whether the log has reached this member's staggered snapshot threshold; see `MAX_STAGGER`. */
   #isLogLong(): boolean {
     if (!this.#hasReached(1 - MAX_STAGGER)) return false;
     const isLarge = this.#entriesSince() >= MIN_STAGGERED_ENTRIES || this.#bytesSince >= MIN_STAGGERED_BYTES;

@@ -26,7 +26,8 @@ export const MAX_EVENTS = 1024;
 const MAX_RELAY_ROUNDS = 20;
 
 /**
- * Spreads member updates and events: piggybacked on other messages, and in periodic gossip rounds while any are queued.
+ * Spreads member updates and events (the application's broadcasts and queries). They are piggybacked on other messages,
+ * and also sent in periodic gossip rounds while any are queued.
  */
 export class Dissemination {
   readonly #group: Group;
@@ -57,8 +58,9 @@ export class Dissemination {
   }
 
   /**
-   * Whether a new local event may be queued. Once the queue is full, each new event evicts an older event. So a burst
-   * may overflow the queue only as far as the evicted events have been sent at least once, or if there are no peers.
+   * Whether a new local event may be queued. A full queue refuses events. A queue that will be full only once the
+   * `incoming` events arrive still accepts more, provided that the events it then evicts have been sent at least once,
+   * or that this member has no peers.
    *
    * @param incoming - the number of events that were accepted but have not reached the queue yet
    */
@@ -124,8 +126,9 @@ export class Dissemination {
   }
 
   /**
-   * Whether to gossip an update about a member, or an event from it. A leaving member also relays departures: when most
-   * members leave at once, their messages reach mostly each other.
+   * Whether to gossip an update about a member, or an event from that member. A leaving member gossips only its own
+   * items and the departures of other members. It must relay departures because, when most members leave at once, most
+   * of their messages go to members that are leaving too.
    */
   #shouldGossip(name: NodeId, state?: Member['state']): boolean {
     if (this.#group.status !== 'leaving' || name === this.#group.self.name) return true;

@@ -20,8 +20,8 @@ const SYNC_THRESHOLD = 32;
 /** The fraction of the sync interval to wait before the first sync, and after a sync that found a difference. */
 const EARLY_SYNC_FRACTION = 0.2;
 /**
- * The number of updates that takes about one second to gossip. With more updates queued, two members that agree may
- * both be out of date.
+ * Gossiping this many updates takes about one second. A longer queue means that the group has not converged yet, even
+ * if a sync finds no difference, so the next sync is scheduled early.
  */
 const LARGE_BACKLOG = 128;
 

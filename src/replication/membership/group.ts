@@ -23,7 +23,7 @@ export class Group {
    * calls it `standing`.
    */
   status: Standing;
-  /** The logical clock of events. */
+  /** The Lamport clock that timestamps broadcasts and queries. */
   time: number;
   #messages: readonly Outgoing<MembershipMessage>[] = NOTHING.messages;
   #outputs: readonly Decision<MembershipOutput>[] = NOTHING.outputs;

@@ -49,9 +49,9 @@ export function isLive(member: Pick<Member, 'state'>): boolean {
 }
 
 /**
- * Whether a received record replaces the known record. The newer run wins, then the higher incarnation, then the worse
- * state. This is a total order, so members converge in whatever order updates arrive. Only the member itself raises its
- * incarnation, so a live member can always refute.
+ * Whether a received record replaces the known record. The newer process (`run`) wins, then the higher incarnation,
+ * then the state with the higher rank. This is a total order, so members converge in whatever order updates arrive. A
+ * live member can always override a suspicion by raising its incarnation, which no other member does.
  */
 export function supersedes(received: Member, known: Member): boolean {
   if (received.run !== known.run) return isNewerRun(received.run, known.run);

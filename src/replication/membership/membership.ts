@@ -417,6 +417,7 @@ export class Membership extends Emitter<MembershipEvents> {
         return callListeners(() => this.emit('answered', output));
       case 'forgotten':
         return this.#updateAddress(output.member);
+      // Notify an older process, at its own address, that a newer process has taken its name.
       case 'namesake':
         return sendAt(this.#transport, this.#channel, output.name, output.address, packMessage(output.message));
       case 'conflict':

@@ -15,8 +15,8 @@ export class OwnMetadata {
   }
 
   /**
-   * Returns a copy with new base metadata. Pairs that equal an individually set entry are left out of the base;
-   * otherwise removing that entry later would have no effect.
+   * Returns a copy with new base metadata. A name and value that were also set with `setMetadataEntry` are left out of
+   * the base. Otherwise the value would stay visible through the base after that entry is removed.
    *
    * @throws InvalidOptionError
    */

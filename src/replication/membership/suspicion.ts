@@ -31,7 +31,8 @@ export function suspicionTimes(
   const { probeIntervalMs, suspicionMultiplier, maxSuspicionFactor, suspicionConfirmations: required } = options;
   const scale = Math.floor(Math.max(1, Math.log10(Math.max(1, size))) * 1000) / 1000;
   const minMs = suspicionMultiplier * scale * probeIntervalMs;
-  // If the group is too small to provide that many confirmations, expect none.
+  // Only members other than the suspect and its first accuser can confirm. If there are too few, require no
+  // confirmations.
   const confirmations = size - 2 < required ? 0 : required;
   return { minMs, maxMs: confirmations === 0 ? minMs : maxSuspicionFactor * minMs, confirmations };
 }

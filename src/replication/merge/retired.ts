@@ -19,7 +19,10 @@ import type { Entry } from './store.js';
 /** The reserved actor whose events count retirements. Real actors have longer names. */
 export const RETIREMENTS: NodeId = '~';
 
-/** The lowest retirement count at which a replica has missed no completed retirement, if the group is at `count`. */
+/**
+ * The minimum retirement count that a replica needs in order to sync with a group whose count is `count`. It is the odd
+ * number with which the group's last completed retirement began, or 0 if there is none.
+ */
 export function neededRetirements(count: number): number {
   return Math.max(0, count % 2 === 0 ? count - 1 : count - 2);
 }

@@ -77,7 +77,10 @@ export interface DeltaChunk {
  * whose paths start with a string.
  */
 export const ENDED_RUNS: Path = [0, 'ended'];
-/** The path at which a run claims the counter shares of ended runs: see `replica/counter-takeover.ts`. */
+/**
+ * The path of the entries in which a run announces that it will take over the counter subtotals of ended runs. See
+ * `replica/counter-takeover.ts`.
+ */
 export const CLAIMS: Path = [0, 'claims'];
 
 const NO_ENTRIES: readonly Entry[] = [];
@@ -188,7 +191,8 @@ export class MergeStore {
   write(actor: NodeId, path: Path, value: Uint8Array, replaced: readonly Entry[]): number {
     const count = newestCount(this.#context, actor) + 1;
     const isFirst = isEmpty(this.#pending.context);
-    addDots(this.#pending.context, actor, count); // so that the listener is not called halfway through
+    // Record the event first, so that the removals below do not call `written` before the write is complete.
+    addDots(this.#pending.context, actor, count);
     for (const entry of replaced.slice()) this.#remove(entry);
     addDots(this.#context, actor, count);
     this.#pending.entries.add(this.#add(path, { actor, count, value }));

@@ -35,9 +35,9 @@ function newPeer(id: NodeId, nextIndex: number, now: number): PeerState {
 }
 
 /**
- * Leaders: keeps a peer for each other member. A removed member keeps its peer until the removal is committed, so that
- * it is sent the new configuration. New peers are probed at `nextIndex`, and their replies show which entries they
- * lack.
+ * Updates the leader's `peers` to hold one record for each other member. A removed member keeps its record until the
+ * removal is committed, so that it is sent the new configuration. New peers are probed at `nextIndex`, and their
+ * replies show which entries they lack.
  */
 export function syncPeers(server: Server, nextIndex: number): void {
   const { state, options, now } = server;

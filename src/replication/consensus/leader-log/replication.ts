@@ -78,6 +78,7 @@ export function heartbeat(server: Server): void {
   startRound(server);
 }
 
+/** Lets a probe be sent again, if the send window considers it lost or the machine has no send windows. */
 function repeatLostProbe({ windowOf, now }: Server, peer: PeerState): void {
   if (peer.flow === 'probe' && windowOf?.(peer).detectLoss(now, peer.round) !== false) clearInflight(peer);
 }
@@ -142,8 +143,8 @@ function entriesToSend(server: Server, from: number): readonly Entry[] {
 }
 
 /**
- * A lagging follower gets a few batches at a time, and more only while they do not queue, so that it does not take the
- * disk and the network from the other followers.
+ * Whether to hold back further old entries for a lagging follower. `CATCH_UP_MESSAGES` appends may always be in flight,
+ * and more only if the send window has capacity. This leaves disk and network bandwidth for the other followers.
  */
 function isCatchUpPaused({ state, windowOf }: Server, peer: PeerState): boolean {
   if (peer.inflight.length < CATCH_UP_MESSAGES) return false;
@@ -226,7 +227,8 @@ function handleAccepted(server: Server, peer: PeerState, message: AppendAccepted
   }
   if (peer.flow === 'snapshot' && matchIndex + 1 >= server.state.log.firstIndex) startProbing(peer);
   if (window !== undefined && peer.inflight.length > 0) {
-    // A heartbeat may overtake the probe, whose answer shows how many later appends the follower has kept.
+    // This may be the reply to a heartbeat that overtook the probe. Keep waiting for the probe's own reply, which shows
+    // how many of the later appends the follower has buffered.
     repeatLostProbe(server, peer);
   } else if (peer.flow === 'probe' && matchIndex >= peer.nextIndex - 1) {
     peer.flow = 'replicate';
@@ -241,6 +243,7 @@ function handleRejected(server: Server, peer: PeerState, message: AppendRejected
   // Lower `matchIndex` if a rejected heartbeat shows fewer entries than the follower acknowledged, as after a lost
   // journal. If the reply was merely delayed, the only cost is one extra probe.
   if (round > 0) peer.matchIndex = Math.min(peer.matchIndex, conflictIndex - 1);
+  // Round 0 marks an append that is not a heartbeat. It may have been rejected because it arrived out of order.
   if (round === 0) server.windowOf?.(peer).markEarly(prevLogIndex);
   // Ignore stale rejections: only the reply to an outstanding append may move nextIndex.
   const isOutstanding = peer.flow === 'probe' ? prevLogIndex === peer.nextIndex - 1 : prevLogIndex > peer.matchIndex;

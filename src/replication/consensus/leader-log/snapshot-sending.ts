@@ -1,6 +1,7 @@
 /**
- * The leader's side of a snapshot transfer. A node keeps a window of chunks in flight. A bare machine sends one chunk at
- * a time, and resends it if no reply arrives within the adaptive timeout `patienceMs`.
+ * The leader's side of a snapshot transfer. If the host provides send windows (`server.windowOf`), several chunks may
+ * be in flight. Otherwise the machine sends one chunk at a time, and resends it if no reply arrives within the adaptive
+ * timeout `patienceMs`.
  */
 import type { SendWindow } from '../send-window.js';
 import type { LeaderLogCommand } from './commands.js';
@@ -58,7 +59,7 @@ export function handleSnapshotFailed(peer: PeerState | undefined): void {
   if (peer?.snapshot?.step === 'sent') peer.snapshot.step = 'idle';
 }
 
-/** Reads the chunk after those in flight, if the window has room. */
+/** Reads the next unsent chunk, if the send window has capacity for it. */
 function readAhead(server: Server, peer: PeerState): void {
   const { step, next = Infinity, size = Infinity } = peer.snapshot!;
   if (step === 'sent' && next < size && server.windowOf?.(peer.snapshot!).hasBulkRoom) readChunk(server, peer, next);
@@ -134,12 +135,14 @@ export function handleInstallSnapshotReply(server: Server, peer: PeerState, mess
 function slideWindow(server: Server, peer: PeerState, window: SendWindow, reply: InstallSnapshotReply): void {
   const snapshot = peer.snapshot!;
   const { offset } = reply;
-  // A lower offset is usually an overtaken reply. As the answer to a repeat, it means that the follower starts over.
+  // A lower offset usually comes from a reordered, stale reply. But in the reply to a retransmission, it means that the
+  // follower has restarted the transfer.
   const startsOver = offset < snapshot.offset && window.isRecovering;
   if (offset <= snapshot.offset && !startsOver) return;
   snapshot.offset = offset;
   window.acknowledge(offset, server.now);
   if (offset < (snapshot.next ?? 0) && !startsOver) return readAhead(server, peer);
+  // `next` becomes `undefined` if the follower does not support pipelining, which disables reading ahead.
   snapshot.next = reply.pipelined && offset;
   readChunk(server, peer);
 }

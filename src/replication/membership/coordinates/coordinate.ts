@@ -7,7 +7,10 @@ export const DIMENSIONS = 8;
 /** Indexes of the fields that follow the Euclidean position in a coordinate. */
 export const [HEIGHT, ADJUSTMENT, ERROR] = [DIMENSIONS, DIMENSIONS + 1, DIMENSIONS + 2] as const;
 
-/** The minimum height, in milliseconds. A height of zero would never grow again. */
+/**
+ * The minimum height (the latency of the access link), in milliseconds. Updates to the height are proportional to it,
+ * so heights of zero would never grow again.
+ */
 export const MIN_HEIGHT_MS = 0.01;
 
 /** The maximum error, which is also the error of a new position. */
@@ -37,7 +40,7 @@ export function euclideanDistance(a: Coordinate, b: Coordinate): number {
   return Math.sqrt(sum);
 }
 
-/** The distance without the adjustments, which are computed from it. */
+/** The Euclidean distance plus both heights. It omits the adjustments, which correct the error of this distance. */
 export function rawDistance(a: Coordinate, b: Coordinate): number {
   return euclideanDistance(a, b) + a[HEIGHT]! + b[HEIGHT]!;
 }

@@ -35,7 +35,7 @@ const MAX_BACKOFF_MS = 20_000;
 /** The timeout for probing a seed's address, and the delay before a failed join is retried. */
 const PROBE_MS = 1000;
 
-/** How many addresses of one DNS name are asked at a time. */
+/** The maximum number of addresses of one DNS name that are probed in parallel. */
 const MAX_RECORDS = 32;
 
 /** How long to wait for seeds by default: long enough for seeds that start together with this member. */
@@ -205,8 +205,8 @@ export class Seeds {
   }
 
   /**
-   * Joins the process at a seed's address and returns its name, or `null` on failure. Until a plain address has
-   * answered once, probing it has no timeout.
+   * Joins the process at a seed's address and returns its name, or `null` on failure. A seed that is not a DNS name is
+   * probed without a timeout until it has answered once.
    */
   async #join({ address, resolve }: Seed): Promise<NodeId | null> {
     const status = this.#statuses.get(address);
@@ -253,8 +253,8 @@ export class Seeds {
       return found;
     });
     void Promise.allSettled(answers).then(() => other.resolve(undefined));
-    // Compatibility: if no other process answers, use the result for the first address, which may be this process. A
-    // host's own name can also resolve to addresses where nothing listens.
+    // If no other process answers, fall back to the result for the first address, which may be this process itself.
+    // Silence at the other addresses is not an error: a host's own name can resolve to addresses where nothing listens.
     return (await other.promise) ?? (hasJoined ? undefined : answers[0]);
   }
 

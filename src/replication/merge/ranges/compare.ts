@@ -117,7 +117,10 @@ class Comparison {
     }
   }
 
-  /** Describes a range: as a list of hashes if it is short, or else as the sums of its parts. */
+  /**
+   * Adds a range to the message: as a list of hashes if it is short, or else as the checksums of its parts. Returns
+   * `false` if the message is full.
+   */
   describe(from: string, to: string | null): boolean {
     const { count } = this.#set.sum(from, to);
     if (count > 0 && count <= MAX_LISTED) {
@@ -177,6 +180,9 @@ class Comparison {
     return this.#writer.add(range) || this.#close();
   }
 
+  /**
+   * Ends a full message with one checksum of all remaining entries. Returns `false`, meaning that nothing more fits.
+   */
   #close(): false {
     const { end } = this.#writer;
     if (end !== null) this.#writer.close(this.#set.sum(end, null));

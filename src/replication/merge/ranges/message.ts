@@ -113,6 +113,7 @@ function encodeRange(range: Range, from: string | null): Uint8Array {
 function writeText(bytes: Uint8Array, start: number, text: string): number {
   let isWide = false;
   for (let i = 0; i < text.length; i++) isWide ||= text.charCodeAt(i) > 0xff;
+  // The lowest bit of the length prefix says whether each character takes two bytes.
   let at = writeCount(bytes, start, 2 * text.length + Number(isWide));
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
@@ -148,6 +149,7 @@ export class MessageReader {
     }
   }
 
+  /** Reads a range's upper bound, which is prefix-compressed against `from`. An empty string means no upper bound. */
   #end(from: string): string {
     const prefixLength = this.#readCount(from.length);
     const length = this.#readCount(2 * (MAX_KEY_LENGTH - prefixLength) + 1);

@@ -8,7 +8,10 @@ export class ChangeListeners {
   readonly #listeners = new Set<() => void>();
   readonly #replica: Replica;
   readonly #clock: Clock;
-  /** Keeps a listener that writes from triggering itself endlessly. */
+  /**
+   * True during the follow-up notification of `notifyOfWrite`. A write that a listener makes then schedules no further
+   * follow-up, which would loop forever.
+   */
   #isRepeating = false;
 
   constructor(replica: Replica, clock: Clock) {
@@ -25,7 +28,10 @@ export class ChangeListeners {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Reports the first local change of a delta at once, and any further changes when the delta is complete. */
+  /**
+   * Called for the first local write of a batch (a delta). Notifies the listeners at once. Later writes of the batch do
+   * not call this method, so it also schedules a follow-up notification, which is skipped if there were no such writes.
+   */
   notifyOfWrite(): void {
     if (this.#listeners.size === 0) return;
     const { store, actor } = this.#replica;

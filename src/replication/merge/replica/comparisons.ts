@@ -31,7 +31,7 @@ const MAX_LAG_EVENTS = 1000;
 export class Comparisons {
   /** Whether any peer has reported receiving a change that this replica made since it started. */
   hasReplicatedWrite = false;
-  /** The replica incarnations that started too recently for a peer to have garbage-collected their events. */
+  /** The replica processes (runs) that started so recently that no peer can have garbage-collected their events. */
   readonly youngRuns: YoungRuns;
   readonly #node: MergeNode;
   readonly #catchUp: DeltaCatchUp;

@@ -38,8 +38,9 @@ export class CounterMarks {
   }
 
   /**
-   * Removes the marks that are no longer needed. A mark whose run still contributes to the counter stays until the next
-   * deletion replaces it. The `inherited` runs, whose shares this run absorbs, count as this run.
+   * Removes the tombstones that are no longer needed. A tombstone whose run still contributes to the counter stays
+   * until the next deletion replaces it. `inherited` lists the ended runs whose subtotals this run has taken over;
+   * their tombstones are treated like this run's own.
    */
   sweep(inherited?: ReadonlySet<NodeId>): void {
     const store = this.#store;

@@ -1,3 +1,8 @@
+/**
+ * Keeps CRDT counters from growing with each restart. A run is one lifetime of a replica's process. A counter stores
+ * one subtotal, called a share, for each run that added to it. A run that closes cleanly writes an end marker, so that
+ * a later run of the same replica can absorb its shares, that is, add them to its own.
+ */
 import { hasDot, newestCount, type CausalContext } from '../../../base/clock/context.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { isEmpty } from '../events.js';
@@ -9,26 +14,29 @@ import { Site, valueOf, type Replica } from '../types/type.js';
 
 /** How many counters are rewritten in one change, which is one journal record. */
 const BATCH_SIZE = 2000;
-/** The most bytes that a run takes in a claim or a share, without its name. */
+/** An upper bound on the bytes needed to list one run in a claim or a share, not counting the run's id. */
 const RUN_BYTES = 64;
-/** A run that has listed more peers than this keeps its shares. */
+/** The maximum number of peers in an end marker. The shares of a run that had more peers are never absorbed. */
 const MAX_WITNESSES = 1000;
 
 /**
- * Moves the counter shares of a replica's ended runs into its current run, so that counters do not grow with restarts.
- * The journal alone cannot permit that: it may be a backup whose shares another run has already absorbed.
+ * Absorbs the shares of a replica's ended runs into its current run. This needs confirmation from the peers, because
+ * the local journal may be a backup whose shares another run has already absorbed.
  *
- * 1. The run writes a claim that lists the ended runs. The claim replaces their end markers, so that other replicas,
- *    including those of 0.4.0, keep the marks of deletions that race with step 3.
- * 2. It waits until every peer has the claim, and it has all events of that peer. Of two runs that claim the same run,
- *    at least one then sees the other's claim. Also, all deletions of part of a share have arrived.
- * 3. It absorbs the shares of the runs that no other claim lists.
- * 4. If they are many, it repeats step 2 for those writes. After that, its shares need not list what they absorbed.
+ * 1. The run writes a claim, an entry that lists the ended runs. The claim replaces their end markers. Other replicas,
+ *    even on version 0.4.0, then keep the tombstones of counter deletions that race with step 3.
+ * 2. The run waits until every peer has the claim, and until it has all writes that the peer had by then. So if two
+ *    runs claim the same ended run, at least one sees the other's claim. All partial deletions of the shares have also
+ *    arrived.
+ * 3. The run absorbs the shares of the runs that no other claim lists.
+ * 4. Each new share lists the shares that it absorbed. If the lists are long, the run repeats step 2 for these writes,
+ *    after which the lists can be dropped.
  *
- * A replica that is missing from the list may return with an old view of a share, and delete it. So a run's end marker
- * names all peers that it ever listed, its witnesses, and the run is claimed only once they are all listed again.
+ * A replica that was removed from the peer list could return with an outdated view of a share, and delete it. So an end
+ * marker names the run's witnesses: all peers that the run ever had. A run is claimed only by a run that has had all of
+ * these peers too.
  *
- * A run that crashed is never claimed, because it cannot be told from a run that is still adding.
+ * A run that crashed is never claimed, because it is indistinguishable from a run that is still adding.
  */
 export class CounterTakeover {
   readonly #replica: Replica;
@@ -36,9 +44,9 @@ export class CounterTakeover {
   /** The runs whose shares only this run may absorb. */
   readonly inherited = new Set<NodeId>();
   readonly #requestEvents: (peer: NodeId) => void;
-  /** For each peer that has the awaited write: the events that it had by then, and this replica did not. */
+  /** The peers that have the awaited write, each with its events that this replica still lacked at that time. */
   readonly #confirmed = new Map<NodeId, CausalContext>();
-  /** How many reports without the claim may still be followed by an immediate request. */
+  /** How many more times a peer that reports lacking the awaited write is asked again without a delay. */
   #quickRetries = 0;
   #peers: readonly NodeId[] = [];
   /** All peers that this run has listed; `null` if they are too many to record. */
@@ -66,7 +74,7 @@ export class CounterTakeover {
     new Site(this.#replica, ENDED_RUNS).write(this.#witnesses && [...this.#witnesses], []);
   }
 
-  /** Sets the current peers. The first list that completes the witnesses of an ended run starts the takeover. */
+  /** Sets the current peers. Writes the claim once this run's witnesses include all witnesses of an ended run. */
   setPeers(peers: readonly NodeId[]): void {
     this.#peers = peers;
     if (this.#witnesses === null || this.#hasListed(peers)) return;
@@ -85,7 +93,10 @@ export class CounterTakeover {
     for (const peer of this.#peers) if (!this.#hasConfirmed(peer)) this.#requestEvents(peer);
   }
 
-  /** Records the events that a peer has. A dropped transfer lists only shared events, and is not `isCaughtUp`. */
+  /**
+   * Records the events that a peer has. A report that is not `isCaughtUp`, but shows no missing events, is no
+   * confirmation: it comes from a dropped transfer, and lists only the events that both replicas have.
+   */
   onCompared(peer: NodeId, events: CausalContext, isCaughtUp = true): void {
     if (this.#awaited !== undefined && !this.#hasConfirmed(peer)) {
       if (hasDot(events, this.#replica.actor, this.#awaited)) {
@@ -114,6 +125,7 @@ export class CounterTakeover {
     this.#awaited = newestCount(this.#replica.store.context, claim.actor);
   }
 
+  /** Completes step 4, once all peers have confirmed the writes that absorbed the shares. */
   #settle(): void {
     if (this.#awaited === undefined || !this.#isConfirmed()) return;
     this.#replica.settledCount = this.#awaited;
@@ -128,7 +140,10 @@ export class CounterTakeover {
     return Array.isArray(peers) && peers.every((peer: NodeId) => this.#witnesses?.has(peer));
   }
 
-  /** The end markers of the runs that may be claimed. Those of 0.4.0 are empty, so all writers count as witnesses. */
+  /**
+   * The end markers of the runs that may be claimed. Markers written by version 0.4.0 name no witnesses, so for them
+   * every other replica that has ever written counts as a witness.
+   */
   #claimableMarkers(): Entry[] {
     const { store, actor } = this.#replica;
     const runs = Object.keys(store.context.vector).filter((run) => run !== RETIREMENTS);

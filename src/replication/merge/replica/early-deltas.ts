@@ -39,7 +39,10 @@ export class EarlyDeltas {
     if (this.#waiting.push({ from, ...entry, isRequested: false }) > MAX_EARLY_DELTAS) this.#waiting.shift();
   }
 
-  /** A bounded subset of the missing events, which is enough to trigger a fetch. */
+  /**
+   * Returns at most `MAX_EARLY_RANGES` ranges of the events that this replica lacks. A subset is enough, because it
+   * only has to trigger a fetch, and a fetch requests all missing events.
+   */
   #missingSubsetOf(events: CausalContext): CausalContext {
     const subset = emptyContext();
     for (const range of Array.from(eventRangesOf(this.#store.lackingOf(events))).slice(0, MAX_EARLY_RANGES))

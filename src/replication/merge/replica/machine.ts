@@ -170,8 +170,8 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   }
 
   /**
-   * Lets a starting replica read the values, since discovery may list it only once it is ready. Its own changes are
-   * accepted once it is listed.
+   * Handles a message from a replica that is not in the peer list. A starting replica may read the values, because
+   * service discovery may list it only once it is ready. Its own changes are not accepted until it is listed.
    */
   #answerUnlisted(from: NodeId, message: MergeMessage): void {
     if (message.phase !== 'starting') return;

@@ -6,8 +6,9 @@ const MIN_CACHED_BYTES = 1024;
 let last: { readonly bytes: Uint8Array; readonly context: CausalContext } | undefined;
 
 /**
- * Decodes a context from a message. Callers must not modify it: the last large context is cached, because it names
- * every past run, and peers that are in sync all send the same bytes.
+ * Decodes the causal context (the set of writes that a peer has seen) from a message. The last large result is cached,
+ * so callers must not modify it. Caching pays off because a context grows with every restart of a replica, and peers
+ * that are in sync all send the same bytes.
  */
 export function decodePeerContext(bytes: Uint8Array): CausalContext {
   if (bytes.length < MIN_CACHED_BYTES) return decodeContext(bytes);

@@ -27,7 +27,7 @@ export class JoinLeaveTracker {
   /** Peers that are closing or unreachable. */
   readonly #unavailablePeers = new Set<NodeId>();
   readonly #waits: PeerWaits;
-  /** `null` until the first list arrives. */
+  /** The other replicas; `null` until the first peer list arrives. */
   #peers: readonly NodeId[] | null = null;
   /**
    * The start of the cold-start timeout. Reset by each message from a peer whose values this replica has not received
@@ -36,7 +36,7 @@ export class JoinLeaveTracker {
   #quietSince = 0;
   #askedAt = -Infinity;
   #isReady = false;
-  /** Whether this replica became ready with an empty list, and has not caught up with a ready peer since. */
+  /** Whether this replica became ready because its peer list was empty, and has not synced with a ready peer since. */
   #startedAlone = false;
   /** The newest event of this incarnation that a peer has confirmed. */
   #confirmedCount = 0;
@@ -55,7 +55,8 @@ export class JoinLeaveTracker {
 
   get phase(): MergePhase | undefined {
     if (!this.#checkReady()) return 'starting';
-    // Peers must not take the empty state of a replica that started alone for the group's values.
+    // A replica that started without peers and is still empty keeps reporting `starting`. Otherwise a joining peer
+    // would mistake the empty state for the group's values.
     if (this.#startedAlone && isEmpty(this.#store.context)) return 'starting';
     return this.#unconfirmed === null ? undefined : 'closing';
   }
@@ -65,6 +66,7 @@ export class JoinLeaveTracker {
     return this.#confirmedCount >= this.#lastChange;
   }
 
+  /** The sequence number of this incarnation's last write, not counting housekeeping writes. */
   get #lastChange(): number {
     const count = newestCount(this.#store.context, this.#incarnation);
     return count === this.#housekeeping.upTo ? this.#housekeeping.after : count;

@@ -313,7 +313,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     const hasPeers = !this.#members.isKnown || this.#members.peers.length > 0;
     const hasWaited = hasPeers && (await this.#joinLeave.handOver(() => this.#driver.command({ type: 'leave' })));
     if (hasWaited) {
-      this.#driver.command({ type: 'leave' }); // confirms what peers have sent meanwhile
+      this.#driver.command({ type: 'leave' }); // Acknowledge the changes that peers sent during the wait.
       await flush();
     }
     const isUnshared =

@@ -18,8 +18,8 @@ function maxIdleRounds(compareEveryMs: number): number {
 }
 
 /**
- * For how many parts of a transfer the sender remembers where the part starts, so that it can be sent again. In-order
- * requests need three (first, current and next); delayed duplicates need a few more.
+ * The sender remembers the start positions of this many parts of a transfer, so that it can resend those parts.
+ * In-order requests need three (first, current and next); delayed duplicates need a few more.
  */
 export const MAX_RESUME_POINTS = 8;
 
@@ -53,6 +53,7 @@ export class OutgoingTransfers {
   /** Builds the part that a peer requested. Falls back to the first part if it names no part, or an evicted part. */
   partFor(peer: NodeId, peerContext: CausalContext, requested: PartId | undefined): TransferPart {
     const existing = this.#byPeer.get(peer);
+    // Continue the existing transfer if the peer has its dependencies, and still lacks some of its events.
     const isReusable =
       existing !== undefined &&
       isEmpty(without(decodePeerContext(existing.after), peerContext)) &&

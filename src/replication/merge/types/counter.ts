@@ -24,13 +24,16 @@ interface CounterPart {
   readonly owner: NodeId;
   /** The sum of a share, or the amount that a mark removed. */
   readonly total: number;
-  /** The number of the write that started the sum; `null` for a mark. */
+  /** The sequence number of the write that started the sum (not a process id); `null` for a mark. */
   readonly run: number | null;
   /** The number of the owner's latest write that this entry covers. */
   readonly count: number;
   /** The absorbed shares that are included in `total`. */
   readonly taken: readonly AbsorbedShare[];
-  /** If this write only absorbed shares: the number of the owner's last addition to the sum, or 0. */
+  /**
+   * Set only if this entry was written to absorb shares. It is the sequence number of the owner's last real addition to
+   * the sum, or 0 if there was none.
+   */
   readonly lastAdded?: number | undefined;
 }
 
@@ -90,7 +93,10 @@ export class MergedCounter {
   }
 }
 
-/** Every addition rewrites `taken`, so a longer list than this is dropped once no deletion needs it. */
+/**
+ * A share's list of absorbed shares (`taken`) is written again with every addition. So a list longer than this is
+ * dropped once no concurrent deletion can need it.
+ */
 export const MAX_KEPT_TAKEN = 8;
 
 function keepsTaken(site: Site, share: Share): boolean {
@@ -102,8 +108,9 @@ function keepsTaken(site: Site, share: Share): boolean {
 }
 
 /**
- * Moves the shares of `runs` into this run's share, without changing the value. A single share stays until this run
- * adds: moving it would save nothing, and would hide it from a replica that deletes the counter from an old backup.
+ * Moves the shares of ended processes (`runs`) into this process's share, without changing the counter's value. A
+ * single share is left alone until this process has a share of its own. Moving it would save no entry, and a replica
+ * that runs on an old backup could no longer delete it.
  */
 export function absorbShares(site: Site, runs: ReadonlySet<NodeId>): void {
   const { store, actor } = site.replica;
@@ -139,7 +146,7 @@ function entriesFromShareOf(actor: NodeId, entries: readonly Entry[]): readonly 
   return at <= 0 ? entries : entries.slice(at);
 }
 
-/** The first byte of an array of three in MessagePack. */
+/** The MessagePack header of a three-item array. Every mark starts with it, so other entries need no decoding. */
 const THREE_ITEMS = 0x93;
 
 /** If the entry is a deletion mark, returns the actor whose share it removes; otherwise `undefined`. */
@@ -190,6 +197,8 @@ class CounterParts {
     const mark = this.marks.get(share.owner);
     const removedTo = mark !== undefined && mark.count >= share.run ? mark.count : 0;
     let remaining = share.total - (removedTo > 0 ? mark!.total : 0);
+    // Subtract the amount (`other[2]`) of each excluded share, unless the mark already covers the write that absorbed
+    // it (`other[3]`).
     for (const other of share.taken) if (other[3] > removedTo && this.isExcluded(other, share)) remaining -= other[2];
     return remaining;
   }

@@ -28,9 +28,12 @@ export interface Replica {
     readonly isKnown: (run: NodeId) => boolean;
     readonly allHave: (entry: Entry) => boolean;
   };
-  /** The ended runs whose counter shares this run may absorb. @internal */
+  /** This replica's ended incarnations whose counter subtotals this incarnation may take over. @internal */
   inherited?: ReadonlySet<NodeId>;
-  /** All deletions that raced with this run's writes up to this number have arrived. @internal */
+  /**
+   * A sequence number of this incarnation's writes. Every deletion that was concurrent with a write up to that number
+   * has arrived here. @internal
+   */
   settledCount?: number;
   /** Called when the wall clock is far behind the last write to a register, with the difference in milliseconds. */
   clockWentBack?: (ms: number) => void;

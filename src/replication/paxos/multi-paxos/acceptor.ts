@@ -69,9 +69,9 @@ function outranks({ state }: Node, ballot: Ballot): boolean {
 }
 
 /**
- * Grants a pre-vote, unless another election is in progress. Otherwise two candidates that cannot hear each other could
- * interrupt each other's elections forever. A non-voter always grants it, because its election timer is too slow to
- * notice the end of an election.
+ * Grants a pre-vote, unless this node is reporting its votes in an ongoing election (`state.reporting`). Otherwise two
+ * candidates that cannot hear each other could interrupt each other's elections forever. A non-voter always grants the
+ * pre-vote: its long election timeout would keep `state.reporting` set long after an election has failed.
  */
 function answerPreVote(node: Node, to: NodeId, request: Prepare): void {
   if (!node.state.reporting || !isVoter(node, node.options.id)) send(node, to, { ...request, preVote: 'granted' });

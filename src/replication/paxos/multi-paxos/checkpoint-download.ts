@@ -7,7 +7,10 @@ import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/timeo
 import type { Requests } from '../../../io/requests/request.js';
 import type { SendWindow } from '../../consensus/send-window.js';
 
-/** After how many election timeouts without a chunk a download fails, unless another member leads by then. */
+/**
+ * A download fails after this many election timeouts without a chunk. It fails sooner if a member other than the sender
+ * is the leader.
+ */
 const MAX_SILENT_TIMEOUTS = 30;
 
 /** The errors after which the same request may succeed. */
@@ -30,9 +33,12 @@ interface RequestedChunk extends Deferred<CheckpointPiece | null> {
 /** Reads another member's checkpoint in order. Requests chunks ahead of the reader, and repeats a lost request. */
 export class CheckpointDownload {
   readonly #options: DownloadOptions;
-  /** By offset. */
+  /** The chunks that were requested and not yet returned by `read`, by offset. */
   readonly #requested = new Map<number, RequestedChunk>();
-  /** The offset of the next chunk to request. The sender chooses the size of chunks, so this assumes the last size. */
+  /**
+   * The offset of the next chunk to request. The sender chooses the chunk size, so this offset is a guess that assumes
+   * that all chunks are as large as the last one.
+   */
   #next = 0;
   #chunkBytes: number;
   /** The end of the last chunk that had an unexpected size. */
@@ -49,7 +55,8 @@ export class CheckpointDownload {
     const { window, clock } = this.#options;
     if (!this.#requested.has(offset)) this.cancel();
     if (this.#requested.size === 0 || this.#next <= offset) this.#requestAt(offset);
-    // A change of size wastes the requests ahead, so they reach only as far as the size has been steady.
+    // If the chunk size changes, the read-ahead requests have the wrong offsets and are wasted. So read ahead by at
+    // most the number of bytes that have arrived since the last size change.
     const end = Math.min(this.#size, offset + (offset - this.#steadyFrom));
     while (this.#next < end && window.hasBulkRoom) this.#requestAt(this.#next);
     const chunk = await this.#awaitChunk(offset);

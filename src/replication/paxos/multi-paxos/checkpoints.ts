@@ -77,7 +77,10 @@ export class CheckpointTransfers {
     this.#fetches.set(member, { offset, requestedAt: now, endedAt: isLast ? now : lastEndedAt, isComplete });
   }
 
-  /** A lower `maxAcceptBytes`, as a slow link needs, also makes the chunks smaller. */
+  /**
+   * The chunk size for a member. It follows `maxAcceptBytes`, so that lowering that option for a slow link also makes
+   * the chunks smaller.
+   */
   #chunkBytesFor(member: NodeId): number {
     const { channel, paxos } = this.#options;
     return Math.min(

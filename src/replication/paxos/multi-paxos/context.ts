@@ -36,7 +36,10 @@ export interface Node {
   readonly turn: TurnState;
   /** The time of the current step. */
   now: number;
-  /** The flow control of a node. A bare machine has none, and takes any sign of a loss for a loss. */
+  /**
+   * Returns a peer's flow-control window. If the host provides none, the machine retransmits at the first sign of a
+   * loss.
+   */
   windowOf?: WindowOf;
 }
 

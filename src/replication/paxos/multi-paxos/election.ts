@@ -92,7 +92,7 @@ export function askForPromises(node: Node): void {
   }
 }
 
-/** Counts an acceptor that would promise this ballot. Asks for the promises once a quorum would. */
+/** Records a granted pre-vote. Once a quorum has granted it, sends the real `prepare` requests. */
 export function handlePreVote(node: Node, from: NodeId, ballot: Ballot): void {
   const { state } = node;
   if (!state.preVotes || !isCurrent(node, ballot) || state.preVotes.includes(from) || !isVoter(node, from)) return;
@@ -103,7 +103,10 @@ export function handlePreVote(node: Node, from: NodeId, ballot: Ballot): void {
   askForPromises(node);
 }
 
-/** Restarts the election timer. A candidate that can win waits longer, because a page may be slow to arrive. */
+/**
+ * Restarts the election timer. If a quorum has answered (`canWin`), the timeout is extended, because a large page of
+ * votes may be slow to arrive.
+ */
 function awaitPages(node: Node, canWin: boolean): void {
   resetElectionTimer(node);
   if (canWin) node.state.timers.election += PAGE_TIMEOUTS * node.options.electionTimeoutMs;
@@ -144,7 +147,8 @@ export function handlePromised(node: Node, from: NodeId, message: Promised): voi
     awaitPages(node, isQuorumWith(node, answered));
     send(node, from, { type: 'prepare', ballot: message.ballot, from: message.next });
   }
-  handlePreVote(node, from, message.ballot); // an acceptor that does not know pre-votes has promised at once
+  // Count the promise as a pre-vote too: an older version without pre-votes answers the request with a promise.
+  handlePreVote(node, from, message.ballot);
 }
 
 function leadIfQuorum(node: Node): void {

@@ -3,7 +3,10 @@ import { output, readVotes, type Node } from './context.js';
 import type { LogEntry } from './entry.js';
 import { entriesFrom } from './vote-log.js';
 
-/** Passes chosen entries to the state machine. */
+/**
+ * The learner role of Multi-Paxos: passes chosen (committed) entries to the state machine. Entries below
+ * `log.memoryFrom` are no longer in memory, and are read from the journal's vote records.
+ */
 export const applyRules: ApplyRules<Node, LogEntry> = /* @__PURE__ */ new ApplyRules<Node, LogEntry>({
   committedIndex: ({ state }) => state.chosenIndex,
   isInstalling: ({ state }) => state.installing,

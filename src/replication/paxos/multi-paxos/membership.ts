@@ -75,7 +75,7 @@ export function advanceMembership(node: Node): void {
   if (isSettled || isChangingMembers(node) || state.chosenIndex < state.startIndex || !isMembershipKnown(node)) return;
   const current = currentMembership(state);
   if (change?.request !== undefined && !change.begun) {
-    // Entries that were open at the time of the request may have changed the members since.
+    // Recompute the target: entries that were still undecided at the time of the request may have changed the members.
     Object.assign(change, targetOf(current.data, change.request));
     if (!isAllowed(node, current.data, change)) {
       state.change = null;

@@ -1,6 +1,7 @@
 /**
- * Limits the votes that an acceptor sends to candidates: a large page is repeated only with backoff, and a candidate
- * that is far behind must leave the election to the others.
+ * In phase 1, an acceptor sends a candidate its earlier votes in pages, one per `promised` message, and tracks its
+ * progress in `state.reporting`. This file limits that traffic. A large page is resent only with backoff, and a
+ * candidate that is far behind is ignored, so that a more up-to-date member wins.
  */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { ENTRY_OVERHEAD_BYTES } from '../../consensus/entry-size.js';
@@ -13,15 +14,16 @@ import { isVoter, ownsLastBallot } from './roles.js';
 /** A page of up to this size is cheap enough to send at every request. */
 const SMALL_PAGE_BYTES = 2048;
 
-/** How much a slow link is assumed to carry in an election timeout. */
+/** How many bytes a slow link is assumed to carry in one election timeout. */
 const BYTES_PER_TIMEOUT = 512 * 1024;
 
 /** If a candidate lacks more chosen entries than this, another election is quicker than sending them. */
 const MAX_LAG_BYTES = 1024 * 1024;
 
 /**
- * How many bytes of chosen entries a candidate may lack. Once this voter's own campaign has failed, the candidate may
- * be the only member that reaches a quorum. The limit is then the amount that a new leader can write at once.
+ * How many bytes of chosen entries a candidate may lack before this node ignores it. If this node has already
+ * campaigned and failed, the candidate may be the only member that can reach a quorum. The limit then rises to
+ * `maxOpenBytes`, the amount that a new leader can propose at once.
  */
 function allowedLag(node: Node, candidate: NodeId, hasCampaigned: boolean): number {
   const { state, options } = node;
@@ -64,13 +66,13 @@ export function recordPage(node: Node, candidate: NodeId, { ballot, from, votes,
 }
 
 /**
- * Counts a request for a page, and returns whether the answer may still be on its way. Candidates ask at every
- * heartbeat interval. A large page is sent again after 1, 3, 7 and so on election timeouts, or up to four
- * times later if it holds an entry of megabytes.
+ * Counts a request for a page, and returns whether to ignore it because the page may still be in flight. Candidates
+ * repeat their request at every heartbeat interval, so the count measures time. A large page is resent after 1, 3, 7,
+ * 15, ... waiting periods. A period is one to four election timeouts, depending on the size of the page.
  */
 export function isPageInFlight({ state: { reporting }, options }: Node, from: number): boolean {
   if (!reporting || reporting.repeats === null || from > reporting.from) return false;
-  if (from < reporting.from) return true; // overtaken by the request for the next page
+  if (from < reporting.from) return true; // a stale request: a later page was already requested
   const waitMs = options.electionTimeoutMs * Math.min(Math.ceil(reporting.bytes / BYTES_PER_TIMEOUT), 4);
   const waits = ++reporting.repeats / Math.ceil(waitMs / options.heartbeatIntervalMs);
   return !Number.isInteger(Math.log2(waits + 1));

@@ -92,12 +92,16 @@ export function replicate(node: Node): void {
   }
 }
 
-/** How many messages with already chosen entries a bare machine keeps in flight to a lagging member. */
+/**
+ * How many messages with already chosen entries may be in flight to a lagging member, if the host provides no
+ * flow-control windows (`windowOf`).
+ */
 const MAX_CATCHING_UP = 8;
 
 /**
- * Whether a member may be sent another message. Only a lagging member needs chosen entries. That member gets a few
- * messages at a time, and more only while they do not queue, so that it leaves bandwidth for the others.
+ * Whether a member may be sent another message with entries. A member that still needs chosen entries is lagging. It
+ * gets a few messages at a time, and more only if its flow-control window has capacity, which leaves bandwidth for the
+ * other members.
  */
 function canSendAccept({ state, windowOf }: Node, peer: PeerState): boolean {
   const noneInFlight = peer.acceptedIndex === peer.nextIndex - 1;

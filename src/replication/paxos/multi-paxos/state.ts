@@ -48,8 +48,8 @@ export interface MultiPaxosState extends LogMachineState {
   /** The pending answer to a phase 1 request, while its votes are read from the journal. */
   telling: { readonly to: NodeId; readonly ballot: Ballot; readonly from: number } | null;
   /**
-   * @internal The election in which this acceptor reports its votes, until a leader appears or the election timer
-   * fires.
+   * This acceptor's progress in sending its votes to a candidate, page by page. Cleared when a leader appears or the
+   * election timer fires.
    */
   reporting?: {
     /** The first log index that the candidate asked for. */

@@ -18,10 +18,13 @@ export function entriesThatFitPeer(node: Node, to: NodeId, entries: readonly Log
   return entriesThatFit(entries, node.state.limits?.[to] ?? Infinity, entryBytes, node.state.batchLimits?.[to]);
 }
 
-/** The most that MessagePack needs for a vote, apart from its data and the proposers' ids. */
+/** An upper bound on the MessagePack size of a vote, not counting its data and the proposers' ids. */
 const VOTE_OVERHEAD_BYTES = 120;
 
-/** The size limits leave 4 KiB of each message for its envelope. A page of votes may use this much of it. */
+/**
+ * The size limits reserve 4 KiB of each message for its envelope. A message with votes may borrow this many bytes from
+ * that reserve.
+ */
 const SPARE_ENVELOPE_BYTES = 1024;
 
 /** How many of `votes` fit into one message to a member. A vote is larger than its entry in an `accept` message. */
@@ -32,7 +35,10 @@ export function countVotesThatFit(node: Node, to: NodeId, votes: readonly Vote[]
   return entriesThatFitPeer(node, to, entries).length;
 }
 
-/** An upper bound of a vote's encoded size. A character of an address takes at most three bytes. */
+/**
+ * An upper bound on a vote's encoded size. Membership data is estimated from its JSON, at the UTF-8 maximum of three
+ * bytes per character.
+ */
 function voteBytes({ ballot, entry }: Vote): number {
   const dataBytes = entry.type === 'command' ? entry.data.length : 3 * JSON.stringify(entry.data).length;
   return VOTE_OVERHEAD_BYTES + ballot.proposer.length + entry.ballot.proposer.length + dataBytes;

@@ -44,8 +44,8 @@ export function handleAccept(context: Context, from: NodeId, proposal: Proposal)
     if (compareBallots(ballot, promisedFor(state, key)) < 0) return refuse(context, from, key, ballot);
     if (!hasCapacity(context, key) || sizeOf(value) > options.maxValueBytes || isDiskBehind(context)) return;
     const whole = fromPatch(proposal, getOwn(state.registers, key) ?? NOTHING_ACCEPTED);
-    if (whole === undefined)
-      return send(context, from, 'refused', { key, ballot, promised: ballot, acceptsPatches: false });
+    // The proposal is a patch that does not apply to the value here. `patches: false` asks for the full value.
+    if (whole === undefined) return send(context, from, 'refused', { key, ballot, promised: ballot, patches: false });
     write(context, { type: 'accepted', key, accepted: ballot, ...contentOf(whole), next });
     finishWatchingReads(context, whole);
   } else if (next !== null && compareBallots(next, promisedFor(state, key)) > 0) {
@@ -59,6 +59,10 @@ export function handleAccept(context: Context, from: NodeId, proposal: Proposal)
   send(context, from, 'accepted', { key, ballot, undecided, ...(acceptsPatches && { acceptsPatches }) });
 }
 
+/**
+ * Replies with the accepted value. The value is left out if the requester already has it, that is, if it was accepted
+ * in the ballot `known`.
+ */
 function sendReport(context: Context, to: NodeId, key: string, ballot: Ballot, known?: Ballot): void {
   const register = getOwn(context.state.registers, key) ?? NOTHING_ACCEPTED;
   if (known !== undefined && compareBallots(known, register.accepted) === 0)

@@ -19,7 +19,10 @@ import { getOwn } from './value.js';
 /** The maximum number of tombstones that one sweep proposes again. */
 const MAX_REPROPOSALS = 1000;
 
-/** For how many times `changeTimeoutMs` a tombstone keeps its client records. A retry may follow several timeouts. */
+/**
+ * A tombstone with deduplication records is kept for this multiple of `changeTimeoutMs`, because a client may retry a
+ * change after several timeouts.
+ */
 const RETAINED_TIMEOUTS = 6;
 
 /** Whether a deleted register has records of changes made with `once`, which their clients may still retry. */
@@ -27,7 +30,10 @@ export function isTombstoneWithClients({ value, applied }: Content): boolean {
   return value === null && Object.keys(applied).some((name) => name.startsWith(CLIENT_PREFIX));
 }
 
-/** Whether tombstones may be retained. They must not take the capacity that new registers need. */
+/**
+ * Whether tombstones may be kept for deduplication. They are kept only while at most half of `maxRegisters` is in use,
+ * so that they do not crowd out new registers.
+ */
 export function canRetain({ state, options }: Context): boolean {
   return 2 * state.registerCount <= options.maxRegisters;
 }

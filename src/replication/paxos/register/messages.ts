@@ -42,10 +42,16 @@ export const NOTHING_ACCEPTED: Accepted = { accepted: null, value: null, applied
 export interface OfRegister {
   readonly key: string;
   readonly ballot: Ballot;
-  /** In a read or prepare: a ballot whose content the sender has. A report that echoes it omits the content. */
+  /**
+   * In a read or prepare request: the ballot of a value that the sender already has. An acceptor with the same value
+   * echoes this ballot instead of sending the value.
+   */
   readonly known?: Ballot;
-  /** In an answer: `true` if the sender accepts patches, and `false` if it could not apply this ballot's patch. */
-  readonly acceptsPatches?: boolean;
+  /**
+   * In an answer: `true` if the sender supports proposals with a `patch`, and `false` if it could not apply the patch
+   * of this ballot and needs the full proposal.
+   */
+  readonly patches?: boolean;
 }
 
 /** Phase 2: asks an acceptor to accept this value. @group Machine */
@@ -54,7 +60,10 @@ export interface Proposal extends OfRegister, Omit<Accepted, 'accepted'> {
    * A ballot to promise at the same time, so that the proposer can skip phase 1 for its next change (section 2.2.1).
    */
   readonly next: Ballot | null;
-  /** Replaces `applied` and `replies`. A pair of indexes stands for a slice of the records accepted in `base`. */
+  /**
+   * Sent instead of `applied` and `replies`: their difference from the records that were accepted in the ballot `base`.
+   * A pair of indexes stands for an unchanged slice of those records.
+   */
   readonly patch?: {
     readonly base: Ballot;
     /** A checksum of the keys of the base's `applied`, in the sender's order. */

@@ -70,6 +70,7 @@ function appliedRow(raw: unknown): { client: string; value: number } | undefined
   return typeof client === 'string' && applied({ [client]: last }) ? { client, value: last as number } : undefined;
 }
 
+/** Parses a list in a patch. Each item is a new row, or a `[start, end]` slice of the base list. See `patches.ts`. */
 function parseEdits<Row>(raw: unknown, row: Parse<Row>): (Row | [number, number])[] | undefined {
   const edits = parseList(raw, (edit): Row | [number, number] | undefined => {
     if (!Array.isArray(edit)) return row(edit);
@@ -92,7 +93,7 @@ function proposal(raw: unknown): RegisterItems['accept'] | undefined {
   return item && patch && { ...item, patch };
 }
 
-/** Adds the optional fields `known` and `patches` to an item. */
+/** Adds the optional fields with which nodes avoid sending data that the receiver has: `known` and `patches`. */
 function withHints<Item extends object>(item: Item | undefined, raw: unknown): Item | undefined {
   if (item === undefined) return undefined;
   const { known, acceptsPatches } = raw as Record<string, unknown>;

@@ -1,6 +1,7 @@
 /**
- * Keeps a register's large client table out of messages. A ballot identifies one content, so a node that has accepted a
- * ballot needs only the difference from it. Journals and repeated proposals always hold the whole content.
+ * Delta encoding for a register's client table: the records (`applied` and `replies`) that deduplicate retried changes.
+ * All nodes that accepted a given ballot have the same table, so a proposal can carry just a patch against that table.
+ * Journal records and resent proposals always hold the full table.
  */
 import { crc32 } from '../../../base/core/crc32.js';
 import { encoder } from '../../../base/core/utf8.js';
@@ -8,13 +9,19 @@ import { compareBallots } from '../ballot.js';
 import type { Accepted, Content, Proposal } from './messages.js';
 import { MAX_APPLIED } from './parse.js';
 
-/** Smaller tables are sent whole. */
+/** A table with fewer records than this is always sent in full. */
 const MIN_RECORDS = 16;
 
-/** How many patches a member gets after its last reply. A silent member may have been rolled back to 0.4.0. */
+/**
+ * How many patches may be sent to a member after it last reported that it supports them. After that it gets full
+ * proposals, because it may have been downgraded to version 0.4.0, which ignores patches.
+ */
 export const PATCH_CREDIT = 64;
 
-/** The `applied` of a patch. Its key is invalid, so that 0.4.0 drops the message instead of accepting an empty table. */
+/**
+ * The placeholder for `applied` in a proposal with a patch. Its key is deliberately invalid, so that a node on version
+ * 0.4.0 drops the message instead of accepting an empty table.
+ */
 const PATCHED = { 'see patch': 0 };
 
 /** A list in which `[start, end]` stands for a slice of an earlier list. */
@@ -40,7 +47,7 @@ export function toPatch(proposal: Proposal, base: Accepted): Proposal | undefine
   return { ...rest, applied: PATCHED, patch };
 }
 
-/** Restores the whole proposal; `undefined` if it is a patch of another content than `base`. */
+/** Rebuilds the full proposal from a patch. Returns `undefined` if the patch cannot be applied to `base`. */
 export function fromPatch(proposal: Proposal, base: Accepted): Proposal | undefined {
   if (proposal.patch === undefined) return proposal;
   const { patch, ...rest } = proposal;
@@ -53,8 +60,11 @@ export function fromPatch(proposal: Proposal, base: Accepted): Proposal | undefi
     : { ...rest, applied, replies };
 }
 
-/** Slices rely on the order of the keys, which differs between nodes if their codec sorts keys. */
-function keysChecksumOf({ applied }: Content): number {
+/**
+ * A checksum of the table's key order. Slices refer to rows by position, so both nodes must have the same order, and a
+ * codec that sorts keys can change it.
+ */
+function orderOf({ applied }: Content): number {
   return crc32(encoder.encode(Object.keys(applied).join('\n')));
 }
 
@@ -75,7 +85,9 @@ function diff<Row extends { client: string; value?: unknown }>(base: readonly Ro
   return edits;
 }
 
-/** Slices ascend, so each row of `base` is used at most once. */
+/**
+ * Applies edits to `base`. Slices are clamped so that they never overlap, and so use each row of `base` at most once.
+ */
 function expand<Row extends { client: string }>(base: readonly Row[], edits: Edits<Row>): Row[] {
   let end = 0;
   return edits.flatMap((edit) => {

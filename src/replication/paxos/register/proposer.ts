@@ -82,6 +82,7 @@ export function handleReport(context: Context, from: NodeId, report: Report): vo
   const { key, accepted } = report;
   const round = roundOf(context, report);
   if (round === undefined || round.question!.type === 'accept') return;
+  // The acceptor left out the content because this node already has it, so fill it in from the local copy.
   if (report.known !== undefined) {
     if (round.known === undefined || compareBallots(round.known.accepted, accepted) !== 0) return;
     report = { ...report, ...contentOf(round.known) };
@@ -97,14 +98,16 @@ export function handleReport(context: Context, from: NodeId, report: Report): vo
   else if (isChosen(context, round) && !mayBeCollected(round)) {
     finish(context, key, round, applyChanges(context, round.found, round.batch).results);
   } else {
+    // The read is inconclusive, so run a full round. `finishWatchingReads` may answer it sooner.
     round.watch = { oldest: round.found.accepted };
     prepare(context, key, round);
   }
 }
 
 /**
- * Whether an empty report may hide a deletion of the value found. A read makes no promises, so the tombstone can be
- * collected between two reports, and with flexible quorums the earlier reports may all have missed that tombstone.
+ * Whether the value that a read found may have been deleted since. An acceptor that reports no value may have just
+ * garbage-collected the register's tombstone, which a read does not prevent because it asks for no promises. With
+ * flexible quorums, all acceptors that replied earlier may have missed that deletion.
  */
 function mayBeCollected({ hasEmptyReport, found }: Round): boolean {
   return hasEmptyReport === true && found.accepted !== null;
@@ -137,7 +140,8 @@ function propose(context: Context, key: string, round: Round, { ballot }: OfRegi
   const next = content.value === null ? null : newBallot(context);
   broadcast(context, round, { type: 'accept', item: { key, ballot, ...content, applied, next } });
   const last = batch.findLast(({ kind }) => kind === 'change' || kind === 'delete') ?? batch[0];
-  // A `spread` may find a newer tombstone than the one whose retention has ended.
+  // A `spread` proposes a tombstone again once its retention period is over. If it found a newer tombstone instead,
+  // that tombstone has not expired.
   const retained = getOwn(context.state.retained ?? {}, key)?.accepted ?? null;
   const isExpired = last?.kind === 'spread' && compareBallots(retained, found.accepted) === 0;
   round.mustStay = last?.kind !== 'delete' && !isExpired && isTombstoneWithClients(content) && canRetain(context);

@@ -63,7 +63,10 @@ function scheduleRetry({ state, options, now }: Context): void {
   state.timers.recover = now + options.repeatMs * (1 + nextRandom(state.random));
 }
 
-/** Gives the next page time to cross a slow link. Each early retry would queue another copy ahead of later pages. */
+/**
+ * Delays the retry timer by the time that a page of this size takes on a slow link. A premature retry would make the
+ * sender queue a duplicate page, which delays the following pages.
+ */
 function postponeRetry({ state: { timers }, now }: Context, { registers }: Registers): void {
   const bytes = registers.reduce((sum, register) => sum + bytesOf(register), 0);
   timers.recover = Math.max(timers.recover, now + bytes / SLOW_BYTES_PER_MS);

@@ -36,7 +36,7 @@ export function handleRefused(context: Context, from: NodeId, refusal: Refusal):
   state.timers[timer] = Math.ceil(now + delayMs);
 }
 
-/** Sends the latest proposal whole, to a member that lacks the base of a patch. */
+/** Resends the latest proposal in full, to a member that could not apply its delta-encoded form (see `patches.ts`). */
 function resendWhole(context: Context, to: NodeId, { key }: Refusal): void {
   const request = getOwn(context.state.rounds, key)?.question;
   if (request?.type === 'accept') return send(context, to, 'accept', request.item);

@@ -33,15 +33,18 @@ export interface Round {
   votes: Record<NodeId, boolean>;
   /** The value with the highest ballot among the acceptors' reports. */
   found: Accepted;
-  /** @internal The local content whose ballot the request names as `known`. */
+  /**
+   * This node's own accepted value. The request names its ballot, so acceptors with the same value need not send it.
+   */
   known?: Accepted;
   /** The members that reported `found`. */
   holders: Record<NodeId, boolean>;
   /** @internal Whether an acceptor has answered this round's read with no accepted value. */
   hasEmptyReport?: boolean;
   /**
-   * @internal Set if a read quorum has not decided a batch of reads. `oldest` is the highest ballot that the quorum
-   * reported, and `proposal` the latest proposal from that ballot on that this node has accepted since.
+   * Set if a quorum's reports were not enough to answer a batch of reads. The reads can then also be answered from the
+   * proposals that this node accepts. `oldest` is the highest ballot in the reports; lower ballots are ignored.
+   * `proposal` is the latest proposal that this node has accepted since.
    */
   watch?: { readonly oldest: Ballot | null; proposal?: RegisterItems['accept'] };
   /** Whether an acceptor replied with `undecided`, so that the register must not be garbage-collected yet. */
@@ -111,8 +114,11 @@ export function finish(context: Context, key: string, round: Round, results: rea
 }
 
 /**
- * Answers waiting reads from the proposals that this node accepts, since a busy proposer that is nearer to a quorum
- * preempts every write-back. A proposer uses a proposal's `next` ballot only after that proposal is chosen.
+ * Answers waiting reads from the proposals that this node accepts. Without this, reads could starve: a busy proposer
+ * with lower latency to a quorum would preempt each of this node's rounds.
+ *
+ * A proposer uses a proposal's `next` ballot only after that proposal is chosen. So a proposal in that ballot proves
+ * that the previous value was chosen, and the reads can return that value.
  */
 export function finishWatchingReads(context: Context, accepted: RegisterItems['accept']): void {
   const { key, ballot } = accepted;

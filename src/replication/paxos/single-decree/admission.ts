@@ -27,8 +27,10 @@ export function sendInquiry(paxos: PaxosContext, other: NodeId): void {
 }
 
 /**
- * Records the sender's journal identity at first contact. Replies with the recorded identity once that is durable. A
- * sender that has just started missed this node's inquiry, and may stop before the next, so it gets an inquiry at once.
+ * Records the sender's journal identity at first contact, and replies with the recorded identity once that is durable.
+ *
+ * A sender that has just started has missed this node's own inquiry. That inquiry is resent at once, because this node
+ * needs the reply to be admitted, and the sender may stop before the next periodic inquiry.
  */
 export function handleInquiry(paxos: PaxosContext, from: NodeId, { identity }: Inquiry): void {
   const { admitted, acquaintances, introductions } = paxos.state;

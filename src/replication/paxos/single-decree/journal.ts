@@ -6,8 +6,11 @@ import { encodeRecord } from './record-codec.js';
 import type { PaxosState } from './state.js';
 
 /**
- * Moves the records of a decided group into a checkpoint. Otherwise they would keep a segment of a shared journal from
- * being freed.
+ * Once the value is chosen, rewrites this node's state as a checkpoint of its journal group. Otherwise its few records
+ * would keep a whole segment of a shared journal from being freed.
+ *
+ * The checkpoint has no data of its own, only the records in `carry`. `acquaintances` holds the identities of the other
+ * members' journals, which are stored as `introduced` records.
  */
 export async function compactDecision(
   journal: Journal,

@@ -285,7 +285,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     return this.#proposals.size + this.#learners.size;
   }
 
-  /** A failure loses nothing: the records stay in the journal. */
+  /** Compacts the journal once the value is chosen. A failure is only reported, because the original records remain. */
   #compact(memberCheck: MemberListCheck): void {
     const { journal, group } = this.#options;
     this.#compacting = compactDecision(journal, group, this.#state, memberCheck).catch((error: unknown) => {

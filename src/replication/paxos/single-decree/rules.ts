@@ -89,7 +89,8 @@ function reproposeAccepted({ state }: PaxosContext): void {
  */
 function startAttempt(paxos: PaxosContext): void {
   const { state, options, rules, now } = paxos;
-  // Messages to self still wait for earlier writes, so do not queue more.
+  // This node's messages to itself stay queued until earlier writes are durable. If some are still queued, the disk is
+  // stalled, and a new attempt would only add to the queue.
   const isDiskStalled = state.toSelf.length > 0;
   if (!isDiskStalled) state.attempts++;
   state.timers.attempt = now + attemptTimeoutMs(paxos);

@@ -30,7 +30,8 @@ export function divergenceChecksOf(state: LeaderLogState): DivergenceChecks<Lead
 }
 
 /**
- * Whether a rejection shows that the follower's log ends before the index it acknowledged, or has an older term there.
+ * Whether a rejected append shows that the follower has lost an entry that it acknowledged earlier: its log now ends
+ * before that index, or has an older term there.
  */
 function lostAckedEntries(
   { currentTerm, log }: LeaderLogState,
@@ -39,6 +40,7 @@ function lostAckedEntries(
 ): boolean {
   if (message.type !== 'appendEntriesReply' || message.success) return false;
   if (message.term !== currentTerm || message.round <= round) return false;
+  // A `conflictTerm` of 0 means that the follower's log is too short, and ends just before `conflictIndex`.
   if (message.conflictTerm === 0) return message.conflictIndex <= index;
   return message.conflictTerm < (termAt(log, Math.min(message.prevLogIndex, index)) ?? 0);
 }

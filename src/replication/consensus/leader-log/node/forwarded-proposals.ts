@@ -68,7 +68,8 @@ export class ForwardedProposals<Result> {
       if (reply instanceof PositionedBody) {
         return await openCall<Result>(deadline, options, (call) => this.#awaitEntry(reply, call), this.#clock);
       }
-      // An older leader replies with its result instead. The command is committed, even if the read fails.
+      // A leader that runs an older library version replies with the result instead of a log position. The read waits
+      // until this node has applied the command. A failed read is ignored, because the command is already committed.
       await this.#log.reads.read(options).catch(() => options?.signal?.throwIfAborted());
       return reply as Result;
     } finally {
@@ -90,7 +91,7 @@ export class ForwardedProposals<Result> {
     const entry = this.#results.get(index);
     if (entry?.term === term) this.#results.delete(index);
     if (index <= this.#log.index) return settle(proposal, entry);
-    // A forced primary-backup failover can reuse the index of an acknowledged entry.
+    // A forced primary-backup failover can reuse an index. An earlier proposal that waits for this index is then lost.
     this.#waiting.take(index)?.reject(lostError());
     this.#waiting.add(index, proposal);
   }
@@ -104,6 +105,7 @@ export class ForwardedProposals<Result> {
       if (proposal !== undefined) settle(proposal, entry);
       else if (type === 'command' && this.#fingerprints.has(fingerprintOf(data))) this.#results.set(index, entry);
     }
+    // Evict the results that were applied before the oldest unanswered request was sent, and any beyond the size limit.
     const [oldest] = this.#unanswered;
     for (const index of this.#results.keys()) {
       if (oldest !== undefined && index > oldest.appliedIndex && this.#results.size <= MAX_FORWARDED) break;
@@ -131,7 +133,10 @@ export class ForwardedProposals<Result> {
   }
 }
 
-/** Tells most commands apart cheaply. A collision only keeps a result for longer. */
+/**
+ * A cheap hash that is used to recognize applied entries that may be this node's own proposals. A collision is
+ * harmless: the result of an unrelated entry is then cached for a while.
+ */
 function fingerprintOf(command: Uint8Array): number {
   return crc32(command.subarray(0, FINGERPRINT_BYTES), command.length);
 }

@@ -45,9 +45,7 @@ export type HostOptions<Result> = LogHostOptions<
 
 /**
  * Derives the host's options from the node's options and state. Most are callbacks through which the
- * protocol-independent host inspects messages: for example, `roundsOf` matches heartbeats with their replies, and
- * `divergenceChecks` holds the checks for diverged logs. `provesLoss` detects a message which shows that this server
- * has lost its journal. The node itself supplies the options that the return type omits.
+ * protocol-independent host inspects messages. The node itself supplies the options that the return type omits.
  */
 export function hostOptionsOf<Result>(
   options: ResolvedNodeOptions<Result>,
@@ -65,6 +63,7 @@ export function hostOptionsOf<Result>(
     maxProposedBytes: tuning.maxUncommittedBytes,
     bytesOf: payloadBytes,
     termOf: (entry) => entry.term,
+    // The heartbeat round of a request (`asked`) or a reply (`answered`), or 0 for other messages.
     roundsOf: {
       asked: (message) => (message.type === 'appendEntries' ? roundNumber(message.term, message.round) : 0),
       answered: (message) => (message.type === 'appendEntriesReply' ? roundNumber(message.term, message.round) : 0),
@@ -77,6 +76,7 @@ export function hostOptionsOf<Result>(
       isLeader: (message) => message.type === 'appendEntries' && state.admitted && message.term >= state.currentTerm,
       isFollower: (message) =>
         message.type === 'appendEntriesReply' && message.success && message.term === state.currentTerm,
+      // A server that has always led alone can only hear from another leader if it has lost its journal.
       provesLoss: (message) => isReplication(message) && hasAlwaysLedAlone({ state }),
     },
     currentMembers: () => membersIn(currentConfiguration(state)),

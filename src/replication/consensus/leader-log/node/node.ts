@@ -372,7 +372,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     try {
       await Promise.resolve(); // lets the proposals of this tick reach the machine first
       const forwarded = this.#forwarded?.finish(deadline.signal);
-      // A leader hands over first: its predecessor may never answer, and all writes would wait meanwhile.
+      // A follower waits for its forwarded proposals now. A leader transfers leadership first, because its proposals
+      // were forwarded to the previous leader, which may never reply, and all writes would be blocked during that wait.
       if (forwarded !== undefined && this.#state.role !== 'leader') await forwarded;
       const parts = { node: this, host: this.#host, state: this.#state, tuning };
       if (this.#state.role === 'leader')

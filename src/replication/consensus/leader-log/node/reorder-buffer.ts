@@ -24,7 +24,7 @@ export class ReorderBuffer implements LogMachine {
   readonly #machine: LogMachine;
   readonly #isOrdered: boolean;
   readonly #state: LeaderLogState;
-  /** In ascending order. Holds chunks while a snapshot is being received, and otherwise appends. */
+  /** The buffered messages, sorted by position: chunks while a snapshot is being received, otherwise appends. */
   #early: EarlyMessage[] = [];
 
   /** @param isOrdered - whether the transport keeps the order, so that no append overtakes another */
@@ -83,7 +83,8 @@ export class ReorderBuffer implements LogMachine {
     const before = this.#early.findLastIndex((early) => early.position <= position);
     if (bytes === 0 || this.#early[before]?.position === position) return;
     this.#early.splice(before + 1, 0, { message, position, bytes });
-    // Beyond the limits, drop the messages that are needed last. A sender may exceed its window by one message.
+    // If the buffer is too large, drop the messages with the highest positions. The byte limit is doubled because a
+    // sender may exceed its flow-control window by one message.
     let total = 0;
     const fitting = this.#early.findIndex((early) => (total += early.bytes) > 2 * MAX_INFLIGHT_BYTES);
     this.#early.splice(fitting < 0 ? MAX_INFLIGHT_MESSAGES : fitting);

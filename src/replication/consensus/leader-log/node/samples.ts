@@ -22,6 +22,7 @@ export function sendSample(
 ): void {
   if (reply.type !== 'appendEntriesReply' || reply.term !== state.currentTerm) return;
   const peer = state.peers.find(({ id }) => id === from);
+  // Sample only while the match index is still unknown, and not if the follower already reports a conflicting term.
   if (peer?.matchIndex !== 0 || (!reply.success && reply.conflictTerm > 0)) return;
   const index = Math.min(reply.success ? reply.matchIndex : reply.conflictIndex - 1, state.termStartIndex - 1);
   // Ignore read errors here: the journal reads of normal replication report them.
