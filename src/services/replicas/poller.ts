@@ -32,7 +32,8 @@ export class Poller {
   readonly #pause: WakeablePause;
   readonly #polls = new Batch<undefined>(Infinity, () => this.#poll());
   /**
-   * Whether a poll is in flight. It may still wait for a connection after its timeout, since pools cannot cancel that.
+   * Whether a poll is in flight. A poll that has timed out may still be in flight, because a pool cannot cancel a
+   * request for a connection.
    */
   #isInFlight = false;
   #failures = 0;

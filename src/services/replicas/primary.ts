@@ -32,6 +32,7 @@ export const isSlow = ({ failure }: Server): boolean => isQuorateError(failure, 
  */
 export function findPrimary(servers: readonly KnownServer[]): KnownServer | string {
   const eligible = servers.filter(({ isReplicaOnly, sample }) => !isReplicaOnly || !sample.isWritable);
+  // PostgreSQL starts a higher timeline at each promotion, so only servers on the highest one can be the primary.
   const timeline = Math.max(...eligible.map(({ sample }) => sample.timeline ?? 0));
   const writable = eligible.filter(({ sample }) => sample.isWritable);
   const newest = writable.filter(({ sample }) => (sample.timeline ?? 0) === timeline);

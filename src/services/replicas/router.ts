@@ -145,6 +145,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
         this.#checkStillPrimary(route);
         return result;
       });
+    // Do not retry if part of the transaction has already been committed (`isSplit`).
     return this.#call('write', run, options, () => statements?.isSplit !== true);
   }
 
@@ -208,6 +209,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
   ): Promise<Result> {
     const { session, signal, timeoutMs = this.#settings.timeoutMs } = options;
     const seen = session === undefined ? EMPTY_HISTORY : this.#entries.seenBy(session);
+    // `undefined` requires the primary. `Infinity` lets a session read from any replica within `maxLagMs`.
     const maxAgeMs = kind === 'write' ? undefined : (options.maxAgeMs ?? (session && Infinity));
     const route = await this.#cluster.route(
       { startedAt: this.#settings.clock.now(), seen, maxAgeMs, outer: this.#nesting.outer },
@@ -246,7 +248,8 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
   }
 
   /**
-   * Ends a call whose work has thrown. The codes are PostgreSQL's and MySQL's errors for a write on a read-only server.
+   * Releases the route of a call whose work has thrown, and marks the server as failed if its connection was lost. The
+   * numeric codes are PostgreSQL's and MySQL's errors for a write on a read-only server.
    */
   #onFailure(route: Route, error: unknown): void {
     const isUnavailable = isQuorateError(error, 'database-unavailable');

@@ -81,8 +81,9 @@ export class Routing {
     const route =
       fitsPrimaryHistory && request.maxAgeMs !== undefined ? this.#toReplica(request, request.maxAgeMs) : undefined;
     if (route !== undefined || primary === undefined) return route;
-    // The session may be ahead of the last poll, because another process saw later writes or a failover. Then wait for
-    // fresh polls before rejecting it. If the primary's polls time out, assume that it has its own later writes.
+    // The session may be ahead of the last poll, because another process saw later writes or a failover. So reject the
+    // session only after every server has been polled again. If polls of the primary time out, assume that the primary
+    // still has the writes that it accepted since its last poll.
     if (!fitsPrimaryHistory || !(isSlow(primary) || marks.every((mark) => includes(latest, mark)))) {
       if (primary.failure === undefined && this.#wereAllPolledSince(request.startedAt))
         throw this.#sessionError(request, primary);

@@ -90,8 +90,8 @@ export class SessionEntries {
   }
 
   /**
-   * Records a finished read. It replaces the reads in `covered`, which its server had caught up with. On a replica it
-   * replaces the writes in `covered` too.
+   * Records a finished read. `covered` is the session's history when the read began. The server had caught up with that
+   * history, so the new entry replaces the earlier reads. A read on a replica also replaces the earlier writes.
    */
   addRead(session: Session, { by, timeMs }: Access, covered: SessionHistory, isOnReplica: boolean): void {
     const [reads, writes] = [`${this.#prefix}r.`, `${this.#prefix}w.`];
@@ -109,8 +109,8 @@ export class SessionEntries {
   }
 
   /**
-   * Drops a writer's write of unknown position, if it is unchanged since `covered`. Call it once the session has a
-   * later mark from that writer.
+   * Removes the entry that {@link addWrite} made for `writer`, unless the entry differs from that in the earlier token
+   * `covered`. Call it once the session has a later log position from the same writer.
    */
   dropWrite(session: Session, writer: string, covered: SessionToken): void {
     const shard = `${this.#prefix}w.${writer}`;

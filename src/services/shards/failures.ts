@@ -1,3 +1,7 @@
+/**
+ * Tracks the failures of the work on each shard. A process declines a shard that keeps failing, so that the shard is
+ * assigned to another process. An attempt is one run of the work, and a streak is a series of consecutive failures.
+ */
 import type { Clock } from '../../base/core/clock.js';
 import { exponentialMs } from '../../base/waiting/index.js';
 
@@ -9,7 +13,7 @@ const MIN_FAILING_MS = 5000;
 /** A failed attempt that began this long after the previous failure does not count as consecutive. */
 const MAX_GAP_MS = 60_000;
 
-/** An attempt that lasted longer than this has worked, so its failure begins a new series. */
+/** An attempt that ran longer than this counts as healthy, so its failure begins a new streak. */
 const MAX_ATTEMPT_MS = 480_000;
 
 /** How long a shard is declined. The time doubles while the process keeps failing. */
@@ -32,7 +36,10 @@ interface Streak {
 export class ShardFailures {
   readonly #clock: Clock;
   readonly #streaks = new Map<number, Streak>();
-  /** The duration of each shard's last failed attempt, and the time by which a lasting fault would fail the next one. */
+  /**
+   * The last failure of each shard. `attemptMs` is how long the attempt ran. The shard counts as recovered if it does
+   * not fail again before `failingUntil`.
+   */
   readonly #lastFailures = new Map<number, { readonly attemptMs: number; readonly failingUntil: number }>();
   #lastSlowFailureAt = -Infinity;
 
@@ -50,7 +57,8 @@ export class ShardFailures {
     const attemptMs = ranMs > MAX_ATTEMPT_MS ? 0 : ranMs;
     const startedAt = isSlowFailureUsual ? now : now - attemptMs;
     if (attemptMs >= MAX_GAP_MS) this.#lastSlowFailureAt = now;
-    // Use the shorter of two attempts, since the first one includes the time before the fault.
+    // Estimate how long an attempt takes to fail. Use the shorter of the last two attempts, because the first failed
+    // attempt also includes the time in which it ran normally.
     const usualMs = Math.min(attemptMs, this.#lastFailures.get(shard)?.attemptMs ?? 0);
     this.#lastFailures.set(shard, { attemptMs, failingUntil: now + MIN_FAILING_MS + 2 * usualMs });
     let streak = this.#streaks.get(shard);
@@ -66,7 +74,7 @@ export class ShardFailures {
     this.#streaks.clear();
   }
 
-  /** The shards that failed too recently to count as recovered, each with the time until it does. */
+  /** Maps each shard that has failed recently to the milliseconds left until it counts as recovered. */
   failing(): Map<number, number> {
     const now = this.#clock.now();
     const recent = [...this.#lastFailures].filter(([, { failingUntil }]) => now < failingUntil);

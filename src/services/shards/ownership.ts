@@ -100,6 +100,7 @@ export class ShardOwnership {
     this.#backoff.wake();
   }
 
+  /** Aborts all work immediately, because another process may already own the shard. */
   lose(reason: unknown): void {
     this.#releasing.abort(reason);
     this.#lost.abort(reason);

@@ -1,3 +1,5 @@
+/** Computes which member (process) should own each shard. Every member runs this computation on its own. */
+
 /** A member's preferences for shard assignment, stored in its key. */
 export interface Preferences {
   /** The shards that keep failing in this member, each with the time of its first failure. */
@@ -20,8 +22,9 @@ export interface Preferences {
 }
 
 /**
- * From version 2, members admit waiting members only as needed, and a member keeps its shards while it restores its
- * deleted member key.
+ * The version of the assignment rules. Version 2 has two additional rules. A member that is still within its
+ * `joinDelayMs` gets unowned shards only as far as needed to replace members that left. A member whose key was deleted
+ * keeps its shards while it writes the key again.
  */
 export const PROTOCOL_VERSION = 2;
 
@@ -84,6 +87,7 @@ export function planPreferred(
   const sessionIds = sessionIdsOf(members);
   if (all.length < members.length) return plan(owners, sessionIds);
   const hasOrphans = owners.some((owner) => owner === undefined || !sessionIds.includes(owner));
+  // For each shard, the members that decline it, ordered by the time of their first failure.
   const declining = owners.map((_, shard) =>
     all
       .filter(({ declines }) => shard in declines)
@@ -95,7 +99,8 @@ export function planPreferred(
   const ownersForQuota = owners.map((owner, shard) => declining[shard]![0] ?? owner);
   const spreads = all.every((member) => member.spreads);
   const active = sessionIdsOf(all.filter(({ term, waits }) => !waits || owners.includes(term)));
-  // Waiting members replace those that left. If all members wait, they have started together, and share the shards.
+  // If some shards have no live owner, add waiting members (those within `joinDelayMs`) until one more would take
+  // shards from an active member. If all members are waiting, they have started together, so all of them are added.
   const admitsAll = !all.every(isCurrent) || all.every(({ waits }) => waits);
   for (const waiting of hasOrphans ? sessionIds.filter((term) => !active.includes(term)) : []) {
     if (!admitsAll && takesFromMembers(ownersForQuota, [...active, waiting])) break;

@@ -132,7 +132,10 @@ export class MemberTerm {
     this.#pause.wake();
   }
 
-  /** A fault that all members share is no reason to move shards. Declining them would outlast the fault. */
+  /**
+   * Clears the failure counts if all members are failing. Moving shards cannot fix a shared fault, and the shards would
+   * stay declined after the fault has ended.
+   */
   #resetIfAllFail(): void {
     for (const { prefers } of this.#settings.view.members.values())
       if (prefers?.isFailing !== true || (prefers.isFailingSlowly === true && !this.#failures.isSlow)) return;
@@ -191,14 +194,16 @@ export class MemberTerm {
   }
 
   /**
-   * Deletes the member keys with this process's id or address before it joins. Otherwise each crashed run would get a
-   * share until its session expires. Their shards stay locked, and a member that is alive writes its key again.
+   * Returns the writes that delete the member keys left by earlier runs of this process, matched by id or address.
+   * Otherwise each crashed run would be assigned shards until its session expires. A wrong match is safe: ownership
+   * keys are not deleted, and a live member writes its member key again.
    */
   #evictPredecessors(): StoreWrite[] {
     const { members } = this.#settings.view;
     this.#predecessors ??= [...members.values()].filter(({ id, address, prefers }) => {
       const [isSameId, isSameAddress] = [id === this.record.id, address !== null && address === this.record.address];
-      // A live member of an older release would restart its shards, so require both.
+      // The match may be a live process. With an older protocol version, deleting its key would restart its shards, so
+      // both the id and the address must match.
       return isCurrent(prefers) ? isSameId || isSameAddress : isSameId && isSameAddress;
     });
     return this.#predecessors
@@ -214,7 +219,10 @@ export class MemberTerm {
     return assigned.every((shard) => failing.has(shard) || declines.some((declined) => shard in declined));
   }
 
-  /** The delay applies only to the first term. After an outage, the first process back would keep all shards. */
+  /**
+   * Returns the remaining part of `joinDelayMs`. The delay applies only to the first term. Otherwise, after a store
+   * outage, the first process to reconnect would keep all shards while the others wait.
+   */
   #joinDelayLeftMs(): number {
     const { clock, waitsUntil = -Infinity, previousTerm } = this.#settings;
     return previousTerm === undefined ? Math.max(0, waitsUntil - clock.now()) : 0;

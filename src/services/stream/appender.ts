@@ -161,7 +161,8 @@ export class Appender {
     // The timeout runs from the newest call, so that batches queued during an outage do not each wait a full timeout.
     const remainingMs = Math.max(1, link.timeoutMs - (start - Math.max(...calls.map(({ since }) => since))));
     const attempt = async (signal: AbortSignal): Promise<void> => {
-      // A call that will be refused must not create an unversioned stream as a side effect.
+      // Opening a missing stream would create it without versions, and calls with `expected` would then be refused.
+      // Refuse them first, so that they do not create the stream.
       if (
         this.#info === undefined &&
         calls.every(({ expected }) => expected !== null) &&
@@ -295,6 +296,7 @@ export class Appender {
       const append = open.get(partition)!;
       append.records.push(record);
       append.bytes += bytes;
+      // Move this append to the end of the set.
       appends.delete(append);
       appends.add(append);
     }

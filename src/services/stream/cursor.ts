@@ -65,6 +65,7 @@ export class Cursor {
     this.#readAhead.close();
   }
 
+  /** Signals that a partition may have new records. `end` is the partition's end offset, if known. */
   wake(partition: number, end?: number): void {
     const differs = this.#due.has(partition) && this.#due.get(partition) !== end;
     this.#due.set(partition, differs ? undefined : end);

@@ -318,14 +318,15 @@ export interface Assignment {
    */
   readonly isCopy: boolean;
   /**
-   * The `passed` argument of the last commit. It identifies a record after `offset` that was already handled. All
-   * earlier records were handled too, except those whose offsets are in `open`. If an engine does not store this field,
-   * the handled records after `offset` are handled again.
+   * The progress made out of order beyond the committed offset, as given to the last `commit`. It identifies a later
+   * record that was already handled. All records before that one were handled too, except those whose offsets are in
+   * `open`. If an engine does not store this field, the records after the committed offset are handled again.
    */
   readonly passed?: { readonly offset: number; readonly id: string; readonly open: readonly number[] } | undefined;
   /**
-   * The `note` argument of the last commit, even after a seek: up to 2,000 characters for the next owner. If an engine
-   * does not store it, crashes are not counted, and a restored database gets the records that a seek has skipped.
+   * Opaque commit metadata for the next owner, up to 2,000 characters: the `note` argument of the last commit, even
+   * after a seek. If an engine does not store it, consumers cannot count crashes, and a consumer whose database was
+   * restored receives the records that a seek had skipped.
    */
   readonly note?: string | undefined;
   /** The last seek of this partition, for consumers that keep positions elsewhere. `offset` already reflects it. */
@@ -437,7 +438,8 @@ export interface GroupEngine {
   /** The names of the first 1,000 groups of a stream, sorted. */
   list(stream: StreamInfo, options?: CallOptions): Promise<readonly string[]>;
   /**
-   * Returns a group's members and offsets: none if it was never used. With `only`, those partitions' offsets suffice.
+   * Returns a group's members and offsets. A group that was never used has neither. If `only` lists partitions, the
+   * engine may leave out the offsets of the others.
    */
   get(
     stream: StreamInfo,

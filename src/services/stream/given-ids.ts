@@ -1,7 +1,7 @@
 /**
- * Deduplication of late repeats. A job or saga step can append its record again hours later, so engines remember a hash
- * of the id, key and data of each record whose id the user gave. Headers are left out, since each attempt has its own
- * trace.
+ * Long-term deduplication of records with user-supplied ("given") ids. A retried job or saga step can append the same
+ * record again hours later, so engines remember a hash of each such record's id, key and data. The hash excludes the
+ * headers, because each attempt has different tracing headers.
  */
 import { bytesOf } from '../../base/hashing/key.js';
 import { digestOf, type Digest } from './embedded/tables.js';
@@ -11,7 +11,10 @@ import { USER_ID_MARKER } from './id-collision-resolver.js';
 /** How long a given id is remembered unless newer ones evict it: seven days. */
 export const GIVEN_ID_WINDOW_MS = 604_800_000;
 
-/** The hash that a repeat shares with the original record; `undefined` for a generated id. Engines store it. */
+/**
+ * Returns the hash by which engines recognize a duplicate of this record, or `undefined` if its id was generated. The
+ * hash is persisted, so the computation must not change.
+ */
 export function givenDigest(
   stream: StreamInfo,
   record: NewRecord & { readonly [USER_ID_MARKER]?: string },
@@ -23,7 +26,8 @@ export function givenDigest(
 }
 
 /**
- * The deduplication window that holds for given ids, in milliseconds.
+ * Returns how far back duplicates are currently detected, in milliseconds. Evicting ids shortens this window.
+ *
  * @param evictedAt - when the newest evicted id was appended; `null` if none was evicted
  */
 export function givenIdWindowMs(evictedAt: number | null, now: number, minMs = DEDUPE_WINDOW_MS): number {

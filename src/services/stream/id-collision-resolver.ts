@@ -11,13 +11,16 @@ import type { Append, Appended, InTransaction, NewRecord, StreamEngine, StreamIn
  */
 const NO_VERSION = Number.MAX_SAFE_INTEGER;
 
-/** Holds the id that the user chose for a record, even after it got a derived id. No engine stores a symbol. */
+/**
+ * The property that holds a record's user-supplied id, even after `id` was replaced by a derived id. It is a symbol so
+ * that engines do not store it.
+ */
 export const USER_ID_MARKER = /* @__PURE__ */ Symbol.for('quorate.user-id');
 
 /**
- * Engines deduplicate by partition and id, so they would drop such a record as a duplicate. This class detects that,
- * and gives the record a new id, derived from its id and key. Doing this above the engines keeps their formats and
- * replicated logs unchanged.
+ * Engines deduplicate by partition and id, so they would drop a record whose id another key has already used. This
+ * class detects the collision, and gives the record a new id, derived from its id and key. Doing this above the engines
+ * keeps their formats and replicated logs unchanged.
  */
 export class IdCollisionResolver {
   readonly #engine: StreamEngine;
@@ -81,9 +84,9 @@ export class IdCollisionResolver {
     if (!this.#mayCollide(append)) return answer;
     const { records, expected } = append;
     if ('refused' in answer) {
-      // The version conflict may come from our own earlier attempt, stored under derived ids while the other key's id
-      // was still remembered. Resend with those ids: this succeeds as a duplicate in that case, and otherwise writes
-      // nothing.
+      // This may be a retry whose first attempt was stored under derived ids. If the engine has since forgotten the
+      // other key's id, the retry shows no collision and fails with a version conflict. So resend with the derived ids.
+      // That succeeds as a duplicate in this case, and otherwise writes nothing.
       if ((answer.refused.actualVersion ?? 0) <= expected!) return answer;
       return (await this.#send([withDerivedIds(append, records)]))[0]!;
     }
@@ -122,7 +125,8 @@ export class IdCollisionResolver {
       try {
         for (const { id } of (await this.#engine.readKey(this.#info, query, this.#options)).records) stored.add(id);
       } catch (error) {
-        if (!isQuorateError(error, 'erased')) throw error; // the engine refuses the renamed append
+        // An erased key can be ignored here, because the engine will refuse the append itself.
+        if (!isQuorateError(error, 'erased')) throw error;
       }
     }
     return records.filter((record, index) => versionOf(record, index) !== undefined && !stored.has(record.id));

@@ -112,8 +112,8 @@ export class Log {
   async useIn<Result>(query: DriverQuery, request: (info: StreamInfo) => Promise<Result>): Promise<Result> {
     if (this.#opened !== undefined) return this.evictIfDeleted(this.#opened, request(this.#opened.info));
     const result = await request(await this.#define({ query }));
-    // A rollback would undo a new stream, so cache only an open from outside the transaction. If that fails, the next
-    // append reports it.
+    // A rollback would undo a stream that the transaction created, so its info must not be cached. Open the stream
+    // again outside the transaction to fill the cache. If that fails, the next append reports the error.
     this.link.attempt(this.link.closed, (signal) => this.open(signal)).catch(() => null);
     return result;
   }

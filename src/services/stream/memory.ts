@@ -136,6 +136,7 @@ export class MemoryStreamEngine implements Engine.StreamEngine {
   readonly #store: CoordinationStore;
   readonly #streams = new Map<string, { info: Engine.StreamInfo; readonly partitions: readonly Partition[] }>();
   readonly #watchers = new Set<(id: string, partition: number | null) => void>();
+  /** The digests of the records with user-supplied ids, which are deduplicated over a longer window. */
   readonly #givenIds = new RecentRecordIds([], GIVEN_ID_WINDOW_MS);
   #isClosed = false;
 

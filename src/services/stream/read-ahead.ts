@@ -20,7 +20,7 @@ export class ReadAhead {
     this.#info = info;
   }
 
-  /** Makes one attempt, as `Log.read` does. */
+  /** Returns the page at `from`, using a prefetched page if there is one. Does not retry. */
   async read(partition: number, from: number, signal: AbortSignal): Promise<RecordPage> {
     const prefetched = await unlessAborted(this.#take(partition, from), signal);
     // A prefetched page may be stale, so only a fresh read can show that the reader is at the end.
@@ -53,7 +53,9 @@ export class ReadAhead {
   #prefetch(partition: number, from: number, { records, next, end }: RecordPage): void {
     const log = this.#log;
     const { caps } = log.link.engine;
-    const first = caps.reusesOffsets === true ? (records.at(-1)?.offset ?? from) : next; // `TruncationCheck` rereads the last record to detect its loss
+    // On an engine that reuses offsets, the next read starts at this page's last record, which `TruncationCheck` reads
+    // again to verify that it was not lost.
+    const first = caps.reusesOffsets === true ? (records.at(-1)?.offset ?? from) : next;
     const step = first - from;
     if (step <= 0 || caps.fetchesAhead === true || this.#closed.signal.aborted) return;
     const queue = this.#queues.get(partition) ?? [];

@@ -127,7 +127,8 @@ export function checkRounding({ json }: StreamRecord, stream: string, warnOnce: 
 
 /** Whether JSON has a number with 16 or more digits before the point that JavaScript would write differently. */
 function hasLongNumber(json: string): boolean {
-  // The first pattern is a fast filter: V8 skips ahead only for a repeated `\d`, not for a counted one.
+  // The first pattern is a fast check for 16 consecutive digits. It spells out `\d`, because V8 scans for that form
+  // faster than for `\d{16}`.
   if (!/\d\d\d\d\d\d\d\d\d{8}/.test(json) || !/(?:^|[\s:,[-])\d{16}/.test(json)) return false;
   return json.match(JSON_TOKENS)!.some((token) => /^-?\d{16}/.test(token) && String(Number(token)) !== token);
 }

@@ -1,6 +1,6 @@
 /**
- * Repairs a group from any process. Only consumers have the handler and the position, so these functions send them a
- * request, and wait briefly for its effect.
+ * Operator commands that skip a stuck record or replay dead letters, from any process. Only the group's consumers can
+ * run the handler and move the position, so these functions send them a request, and wait briefly for its effect.
  */
 import { QuorateError } from '../../base/core/errors.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
@@ -81,7 +81,11 @@ export async function replayDeadLetters(
   return { replayed: id === undefined ? range.count : 1, dead: (await readRange()).count, isDone };
 }
 
-/** Whether a concurrent replay of another letter has copied `only`, or without it any letter, instead of trying it. */
+/**
+ * Detects that a concurrent replay request ran instead of ours. A replay of a single dead letter appends copies of the
+ * other letters without handling them. So this looks for a copy of `only`, or for any copy if all letters were
+ * requested.
+ */
 async function wasCopied(
   stream: Stream,
   group: string,
@@ -99,8 +103,9 @@ async function wasCopied(
 }
 
 /**
- * Plans the replay of one letter. A stream can only be shortened at its start, so unless the letter is the oldest, all
- * others are appended again, which keeps the order of each key.
+ * Finds the dead letter to replay (`only`), and the offset at which the replay ends (`until`). Records can be removed
+ * only from the start of a stream. So unless the letter is the oldest, the replay covers all letters and appends the
+ * others again, which keeps the order of each key.
  */
 async function selectLetter(
   stream: Stream,

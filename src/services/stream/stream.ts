@@ -147,7 +147,8 @@ export class Stream<Input = unknown, Data = Input> {
     const other = expected === null ? undefined : records.find(({ key }) => key !== records[0]!.key);
     if (other !== undefined)
       throw new InvalidOptionError('key', other.key, 'the same in all records when expected is given');
-    // Only aggregates set `mayBePassed`, and their ids are generated.
+    // Mark user-supplied ids, which are deduplicated over a longer window. Skip the appends of aggregates, the only
+    // callers that set `mayBePassed`, because their ids are generated.
     if (!mayBePassed)
       for (const [index, { id }] of drafts.entries())
         if (id !== undefined) Object.assign(records[index]!, { [USER_ID_MARKER]: id });

@@ -16,9 +16,9 @@ import type { StreamsState } from './state.js';
 const CHUNK_BYTES = 256 * 1024;
 
 /**
- * Requests a chunk of a file from a member that has applied `index`. The response is `null` if a later command has
- * dropped the file. A length of 0 means that the sender found no intact copy, and prompts the receiver to verify its
- * own.
+ * A request for a chunk of a file, answered once the receiver has applied the log up to `index`. The response is `null`
+ * if a later command has dropped the file. A `length` of 0 means that the sender found no intact copy of the file, and
+ * asks the receiver to verify its own copy.
  */
 export interface FileChunkRequest {
   readonly index: number;

@@ -10,7 +10,7 @@ import { streamFull } from '../errors.js';
 import type { StreamsMachine } from './machine.js';
 import { recordCountOf, type AppendChange } from './protocol.js';
 
-/** The cap on the free space that is left for other components' writes, which is otherwise a tenth of the disk. */
+/** A tenth of the disk, up to this limit, is left free as a margin for the writes of other components. */
 const MAX_MARGIN_BYTES = 256 * 1024 ** 2;
 
 /** Upper bounds for the overhead of a record's frame and of a command's log entry. */
@@ -128,7 +128,8 @@ export class DiskGuard {
 
   async #fetchUsage(member: NodeId): Promise<DiskUsage | undefined> {
     const answer = await this.peers!.ask(member, { $cluster: 'capacity' }, { timeoutMs: MEASURE_TIMEOUT_MS }).catch(
-      // Release 0.3.0 refuses the request, so a member that was rolled back loses its last measurement.
+      // After a timeout, keep the member's last measurement. After any other error, discard it: the member may have
+      // been rolled back to release 0.3.0, which does not support this request.
       (error: unknown) => isQuorateError(error, 'timeout') || this.#ceilings.delete(member),
     );
     return parseCapacity(answer).find(({ resource }) => resource === 'disk');

@@ -120,6 +120,7 @@ export class Disk {
       this.#flush();
       const names = [...this.#unsynced];
       this.#unsynced.clear();
+      // Wait for the writes that are already queued.
       await this.#enqueue(async () => {});
       await this.#trackFailure(this.#files.sync(names));
       const marker = new Uint8Array(SYNC_MARKER_BYTES);

@@ -90,7 +90,7 @@ export class EmbeddedEngine implements Engine.StreamEngine {
   }
 
   async find(name: string, options?: CallOptions): Promise<Engine.StreamInfo | undefined> {
-    // A member of 0.2.0 ignores `only`.
+    // Search the result, because a member running release 0.2.0 ignores `only` and lists all streams.
     const listed = await this.#request<Engine.StreamInfo[]>({ $stream: 'list', only: name }, options);
     return listed.find((info) => info.name === name);
   }
@@ -103,9 +103,11 @@ export class EmbeddedEngine implements Engine.StreamEngine {
     const { name, id, versioned } = stream;
     const [appends, records]: [number[], Engine.NewRecord[]] = [[], []];
     for (const append of all) {
+      // Each append is sent as three numbers. An expected version of -1 matches any version.
       appends.push(append.partition, append.expected ?? -1, append.records.length);
       records.push(...append.records);
     }
+    // `given` carries the digests of the records with user-supplied ids, which are deduplicated over a longer window.
     const digests = records.map((record) => givenDigest(stream, record));
     const given = digests.some(Boolean) && { given: encodeDigests(digests) };
     const request = { $stream: 'append', name, id, appends, records: encodeRecords(records), ...given } as const;
@@ -132,13 +134,13 @@ export class EmbeddedEngine implements Engine.StreamEngine {
 
   async trimmedTime({ name, id }: Engine.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
     const bounds = await this.#request<{ time?: number }[]>({ $stream: 'bounds', name, id, withTimes: true }, options);
-    return bounds[partition]!.time ?? null; // a member of 0.2.0 sends none
+    return bounds[partition]!.time ?? null; // release 0.2.0 does not send this field
   }
 
-  async deduplicationWindowMs({ name, id }: Engine.StreamInfo, options?: CallOptions): Promise<number> {
-    const request = { $stream: 'bounds', name, id, withDeduplicationWindow: true } as const;
-    const [first] = await this.#request<{ deduplicationWindowMs?: number }[]>(request, options);
-    return first!.deduplicationWindowMs ?? Engine.DEDUPE_WINDOW_MS; // a member of 0.4.0 sends none
+  async idWindowMs({ name, id }: Engine.StreamInfo, options?: CallOptions): Promise<number> {
+    const request = { $stream: 'bounds', name, id, withIdWindow: true } as const;
+    const [first] = await this.#request<{ idWindowMs?: number }[]>(request, options);
+    return first!.idWindowMs ?? Engine.DEDUPE_WINDOW_MS; // release 0.4.0 does not send this field
   }
 
   async readKey(
@@ -227,7 +229,7 @@ export class EmbeddedEngine implements Engine.StreamEngine {
     };
     const mayRetry = (error: unknown): boolean => {
       const isRetryable = isWorthRepeating(error);
-      // An attempt may have reached a former leader.
+      // The failed attempt may have reached a former leader, so the write may have been applied.
       mayHaveHappened ||= isRetryable && WRITE_REQUESTS.includes(request.$stream);
       return isRetryable && clock.now() < deadline;
     };

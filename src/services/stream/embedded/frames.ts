@@ -6,14 +6,19 @@ import { BODY_SEED, checksum, hasValidChecksum } from '../../../io/driver/record
 import { recordBytes, type NewRecord, type StoredRecord } from '../engine.js';
 
 /*
- * A record in a file is a frame: a head and a body, each with a checksum. Numbers are little endian.
+ * The on-disk format of stream records. Each record is stored as a frame, which has a head and a body. Numbers are
+ * little endian.
  *
- * head: checksum, bytes of the body, `recordBytes` (u32 each); offset, time (f64 each). In a versioned stream three
- * more f64: the version,
- *       the position of the key's previous record, and that of its last earlier record whose version is a multiple of `SKIP_INTERVAL`.
- * body: checksum (u32), kind (u8), and in UTF-8, divided by NUL: id, key, data, and the name and the value of each
- * header.
- *       An encrypted body: checksum, the kind `ENCRYPTED`, and the ciphertext of a whole body. So it is checked without a key.
+ * Head:
+ * - u32 each: the checksum, the size of the body, and the record's size according to `recordBytes`.
+ * - f64 each: the offset and the time.
+ * - f64 each, only in a versioned stream: the version, the position of the key's previous record, and a skip pointer
+ *   to the key's last earlier record whose version is a multiple of `SKIP_INTERVAL`.
+ *
+ * Body:
+ * - The checksum (u32) and the kind (u8).
+ * - NUL-separated UTF-8 strings: the id, the key, the data, and the name and value of each header. If the kind is
+ *   `ENCRYPTED`, the ciphertext of a whole plain body follows instead, so the checksum can be verified without a key.
  *
  * The appending client encodes the body, and prefixes it with its two sizes. Readers get whole frames. An erased record
  * keeps its head.
@@ -99,7 +104,10 @@ export function encodeDigests(digests: readonly (readonly number[] | undefined)[
   return bytes;
 }
 
-/** Reads a digest from the output of {@link encodeDigests}. It never throws, since older leaders do not validate it. */
+/**
+ * Reads a digest from the output of {@link encodeDigests}. Never throws on malformed input, because a leader of an
+ * older release replicates these bytes without validating them.
+ */
 export function digestAt(bytes: Uint8Array | undefined, index: number): readonly [number, number, number] | undefined {
   if (!isBytes(bytes)) return undefined;
   const at = index * DIGEST_BYTES;

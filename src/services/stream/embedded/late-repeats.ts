@@ -1,6 +1,9 @@
 /**
- * The leader removes late repeats from an append before it proposes the command. The result of applying a command never
- * depends on the table of given ids, so members store the same records even if their version has no such table.
+ * Removes late duplicates (repeats) from an append.
+ *
+ * All members deduplicate record ids for two minutes when they apply a command. User-supplied ids (`given`) are also
+ * remembered for longer, in a second table. Only the leader consults that table, before it proposes the command. All
+ * members therefore store the same records, even if some run a release that lacks the table.
  */
 import { joinBytes } from '../../../base/core/bytes.js';
 import { DEDUPE_WINDOW_MS } from '../engine.js';
@@ -10,9 +13,11 @@ import { splitAppends, type StreamsState } from './state.js';
 import type { Digest } from './tables.js';
 
 /**
- * Whether the state is recent enough to filter a command with this time. The log may have appends that the leader has
- * not applied yet. They get a time of at least `state.time`, so the two-minute window covers them. The other half of
- * that window allows for the clock of an earlier leader.
+ * Whether the applied state is recent enough to find the duplicates in a command stamped with `time`.
+ *
+ * The log may hold appends that the leader has not applied yet, whose ids are missing from the table. Those appends get
+ * a time of at least `state.time`. So if `time` is close to `state.time`, the two-minute deduplication still catches
+ * their duplicates. Only half of that window is used, to allow for the clock skew of an earlier leader.
  */
 export function canFindRepeats(state: StreamsState, time: number): boolean {
   return time - state.time <= DEDUPE_WINDOW_MS / 2;
@@ -20,9 +25,11 @@ export function canFindRepeats(state: StreamsState, time: number): boolean {
 
 /** An append request without its repeats. */
 export interface FilteredAppend {
-  /** It has all appends of the request, even those without any record left. */
+  /**
+   * The filtered request. It keeps one entry per original append, even if all of that append's records were removed.
+   */
   readonly change: AppendChange;
-  /** For each append, the original version of its last record if that was removed. */
+  /** For each append whose last record was a duplicate, the version with which that record was first stored. */
   readonly versions: readonly (number | undefined)[];
 }
 

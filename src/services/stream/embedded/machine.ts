@@ -46,7 +46,10 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   #gaps: readonly FileGap[] | undefined;
   /** Erasures up to this log index have been applied to the files. */
   #erasedUpTo = 0;
-  /** Up to this index, other members may copy the files. */
+  /**
+   * The log index up to which the files are complete, so that other members may copy them; -1 until the files are
+   * reconciled.
+   */
   #servableIndex = -1;
   #isRunning = false;
   /** Whether the snapshot lists files, but none were found at startup. */
@@ -111,7 +114,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     const [disk, { index, streams }] = [this.#disk, this.state];
     const gaps = await pendingGaps;
     if (gaps.length > 0) {
-      await disk.sync(0); // fetched data must not be trusted after a crash
+      await disk.sync(0); // Reset the sync marker, so that partly fetched files are not trusted after a crash.
       await fetch(gaps);
     }
     const partitions = this.#erasedUpTo < index ? [...streams.values()].flatMap((stream) => stream.partitions) : [];
@@ -123,7 +126,8 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   }
 
   apply(entries: readonly CommittedCommand[]): readonly Answer[] | Promise<readonly Answer[]> {
-    if (!this.#isRunning) this.#requireFiles(); // the first member of a restored cluster
+    // The first member of a restored cluster applies commands before `start` is called.
+    if (!this.#isRunning) this.#requireFiles();
     this.#startReconciling();
     const earlier = this.#reconciling ?? this.#disk.flushIfFull();
     return earlier === undefined ? this.#apply(entries) : earlier.then(() => this.#apply(entries));
@@ -157,7 +161,8 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   }
 
   /**
-   * Reports damage instead of throwing, because the member would otherwise crash on this command after every restart.
+   * Overwrites the records of an erased key. A damaged file is reported instead of thrown, because the member would
+   * otherwise crash on this command after every restart.
    */
   async #erase({ partition, last: lastPosition }: Erasure): Promise<void> {
     const cause = await this.repairs.erase(partition, lastPosition);

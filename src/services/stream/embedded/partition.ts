@@ -110,7 +110,10 @@ export class Partition {
     return this.#segments.map((_, number) => this.#segment(number));
   }
 
-  /** The size of the last file if it may have been created before `time`; otherwise `Infinity`. */
+  /**
+   * Returns the size of the last segment file if the file may have been created before `time`; otherwise `Infinity`.
+   * The leader uses this size as the segment limit, to roll over an old segment.
+   */
   lastBytesIfOlder(time: number): number {
     return this.#lastSegmentStartedAt < time ? this.end.position - (this.#segments.at(-1) ?? -Infinity) : Infinity;
   }

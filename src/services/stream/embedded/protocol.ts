@@ -22,7 +22,9 @@ export interface PartitionRef extends StreamRef {
   readonly partition: number;
 }
 
-/** A request that the leader appends to the log unchanged, except for the late repeats in an append. */
+/**
+ * A write request. The leader appends it to the log unchanged, except that it removes duplicate records from an append.
+ */
 export type Change =
   | ({ readonly $stream: 'open' } & StreamDefinition)
   /** `appends` has three numbers per append: the partition, the expected version or -1, and the record count. */
@@ -30,7 +32,10 @@ export type Change =
       readonly $stream: 'append';
       readonly appends: readonly number[];
       readonly records: Uint8Array;
-      /** The `givenDigest` of each record. Release 0.4.0 replicates this field, and ignores it. */
+      /**
+       * The digests of the records with user-supplied ids, for deduplication; see `givenDigest`. Release 0.4.0
+       * replicates this field, but does not use it.
+       */
       readonly given?: Uint8Array;
     } & StreamRef)
   | ({ readonly $stream: 'erase'; readonly key: string } & PartitionRef)

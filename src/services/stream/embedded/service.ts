@@ -80,7 +80,10 @@ export class StreamsService {
   #cancelReclaim: Cancel | undefined;
   /** The creation of this member's data key. All appends await this one promise, which preserves their order. */
   #keyCreation: Promise<unknown> | undefined;
-  /** An empty command that brings the state up to date. All appends await it too. */
+  /**
+   * A pending no-op command that brings the applied state up to date. All appends await it, which preserves their
+   * order.
+   */
   #barrier: Promise<unknown> | undefined;
 
   constructor(deps: StreamsServiceDeps) {
@@ -125,6 +128,7 @@ export class StreamsService {
     if (label !== undefined) this.#keyCreation ??= this.#addKey(label).finally(() => (this.#keyCreation = undefined));
     if (this.#keyCreation !== undefined) await this.#keyCreation;
     const { machine, stamp } = this.#deps;
+    // Duplicates of records with user-supplied ids (`given`) can be found only if the applied state is recent.
     while (this.#barrier !== undefined || (request.given !== undefined && !canFindRepeats(machine.state, stamp().time)))
       await (this.#barrier ??= this.#proposeBarrier(request).finally(() => (this.#barrier = undefined)));
     const filtered = withoutRepeats(machine.state, request);
@@ -162,7 +166,8 @@ export class StreamsService {
       touched,
       (partitionNumber) => stream.partitions[partitionNumber]?.lastBytesIfOlder(oldest) ?? Infinity,
     );
-    // The limit applies to the whole batch, so keep it high enough to avoid one file per record.
+    // The lowered limit applies to every record of the batch. Keep it high enough that the batch creates about four
+    // files per partition at most, instead of one file per record.
     const minBytes = recordCountOf(request) > 4 * touched.size ? Math.ceil(records.length / touched.size / 4) : 1;
     return { ...stamp, segmentBytes: Math.min(stamp.segmentBytes, Math.max(Math.min(...sizes), minBytes)) };
   }

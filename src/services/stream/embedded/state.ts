@@ -1,7 +1,9 @@
 /**
- * Applies the commands of embedded streams. Besides the obvious ones, `cut` trims partitions, `addKey` stores an
- * encryption key under the label `madeFor`, and `openMore` is an `open` that counts dead-letter streams against a
- * separate limit.
+ * The replicated state of embedded streams, and the code that applies commands to it.
+ *
+ * The command `cut` trims partitions, `addKey` stores an encryption key under the label `madeFor`, and `openMore` is an
+ * `open` that counts dead-letter streams against a separate limit. A "given" id is a record id that the user supplied.
+ * Such ids are deduplicated over a longer window than generated ids.
  */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { decoder } from '../../../base/core/utf8.js';
@@ -37,7 +39,7 @@ export interface SavedState {
     readonly index: number;
     readonly time: number;
     readonly spans: readonly GenerationSpan[];
-    /** Absent in a snapshot of release 0.4.0. */
+    /** The metadata of the tables of user-supplied ids. Absent in a snapshot written by release 0.4.0. */
     readonly given?: { readonly spans: readonly GenerationSpan[]; readonly evictedAt: number | null };
     readonly streams: readonly (readonly [Engine.StreamInfo, index: number, readonly SavedPartition[]])[];
     /**
@@ -94,7 +96,10 @@ export class StreamsState {
   needsSnapshot = false;
   readonly #disk: Disk;
   readonly #recentIds: RecentRecordIds;
-  /** The records with given ids. Members may differ in this table, so it must not affect a command's result. */
+  /**
+   * The digests of the records with user-supplied ids. This table may differ between members, so it must not affect a
+   * command's result.
+   */
   readonly #givenIds = new RecentRecordIds([], GIVEN_ID_WINDOW_MS);
   #keyCount = 0;
 
@@ -122,13 +127,16 @@ export class StreamsState {
     return this.#keyCount;
   }
 
-  /** The deduplication window that holds for given ids, in milliseconds. */
-  deduplicationWindowMs(now: number): number {
+  /** Returns how long user-supplied ids are currently remembered for deduplication, in milliseconds. */
+  idWindowMs(now: number): number {
     const recentMs = Math.min(Engine.DEDUPE_WINDOW_MS, givenIdWindowMs(this.#recentIds.evictedAt, now, 0));
     return givenIdWindowMs(this.#givenIds.evictedAt, now, recentMs);
   }
 
-  /** The version of the earlier record with the same given id, key and data, unless there is none or it was erased. */
+  /**
+   * If the record at index `at` duplicates an earlier record (same user-supplied id, key and data), returns the earlier
+   * record's version. Returns `undefined` otherwise, or if the key has been erased.
+   */
   versionOfRepeat(part: PartitionAppend, at: number): number | undefined {
     const [record, digest] = [part.records[at]!, part.given[at]];
     const version = digest && this.#givenIds.versionOf(digest);

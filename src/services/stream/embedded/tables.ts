@@ -34,7 +34,7 @@ class Table {
   size: number;
   words: Uint32Array;
   readonly #width: number;
-  /** Open addressing: where a row begins in `words`, plus one. */
+  /** The open-addressing index. A slot holds its row's start in `words` plus one, so that 0 means empty. */
   #slots = new Uint32Array(0);
 
   constructor(fields: number, words: Uint32Array = new Uint32Array(0)) {

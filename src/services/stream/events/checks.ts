@@ -15,8 +15,8 @@ const SHARED_STATE_WARNING =
   'the results of initial share an object that was changed, so keys get the state of other keys; return structuredClone(state)';
 
 /**
- * Wraps `initial` to warn if its results share a mutated object. To detect that, it keeps one result private and checks
- * whether it changes.
+ * Wraps `initial` to warn if the states that it returns share an object that was mutated. The wrapper keeps the first
+ * state as a canary and never hands it out, so the canary can change only through a shared object.
  */
 export function checkedInitial<State>({ name, link }: Log, initial: () => State): () => State {
   const create = (): State => checkSync('initial', initial());
@@ -32,7 +32,7 @@ export function checkedInitial<State>({ name, link }: Log, initial: () => State)
 }
 
 function trySerialize(state: unknown): string | undefined {
-  // `Snapshots` reports a state that cannot be encoded.
+  // Ignore encoding errors here, because `Snapshots` already reports them.
   return tryOrUndefined(() => serializeState(state));
 }
 

@@ -68,8 +68,9 @@ export class Histories<State, Event> {
       const fromSnapshot = await this.#replay(key, base, options);
       const read = fromSnapshot ?? (await this.#replay(key, undefined, options))!;
       const position = read.version === 0 ? await this.#startOf(key, options) : read.position;
-      // The snapshot's last event is missing from the stream. Report that only outside a transaction, since a
-      // transaction may simply not see the newest events.
+      // The snapshot's last event is missing from the stream. If the stream's id is unchanged, records were lost;
+      // otherwise the stream was recreated. Report this only outside a transaction, since a transaction may simply not
+      // see the newest events.
       if (fromSnapshot === undefined && query === undefined && base!.isTentative !== true) {
         if (base!.last.startsWith(recordRefOf(position!, { id: '' }))) snapshots.reportLoss(key, base!);
         else snapshots.warnOfNewStream();

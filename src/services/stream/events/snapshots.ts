@@ -148,6 +148,7 @@ export class Snapshots {
   cache(key: string, snapshot: Snapshot): void {
     this.#evict(key);
     const payloadBytes = key.length + snapshot.last.length + snapshot.state.bytes;
+    // The constants estimate the memory overhead per command and per snapshot.
     const bytes = snapshot.commands.reduce((sum, [id]) => sum + 64 + id.length, 256 + payloadBytes);
     if (bytes > this.#maxBytes) return;
     this.#cache.set(key, { snapshot, bytes });
@@ -227,7 +228,8 @@ export class Snapshots {
   }
 
   /**
-   * A checksum of the initial state's field names. It differs for most other aggregates, and after a field was added.
+   * A checksum of the initial state's field names. It is stored with each snapshot, to reject snapshots that another
+   * kind of aggregate wrote, or that predate a new field.
    */
   #fieldsChecksum(): number {
     return checksumOf(

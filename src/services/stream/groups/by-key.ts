@@ -23,8 +23,8 @@ const RETRIES_IN_ORDER = 3;
 const CHECKPOINT_MS = 1000;
 
 /**
- * Reading pauses when the window from the oldest unfinished record reaches either limit. This bounds how far other keys
- * can overtake a failing record.
+ * Reading pauses when the window reaches either limit: the number of records, or their total string length. This bounds
+ * how far other keys can overtake a failing record.
  */
 const [WINDOW_RECORDS, WINDOW_LENGTH] = [10 * MAX_RECORDS, 2 * MAX_PAGE_BYTES];
 
@@ -133,9 +133,9 @@ class KeyScheduler {
   }
 
   /**
-   * Whether a failed record keeps its slot during the backoff. A projection (`mayGiveUp` is false) with one slot should
-   * rebuild deterministically, so no key may overtake a record's first retries. After those the record yields, since it
-   * may depend on a later record.
+   * Whether a failed record keeps its handler slot during the backoff, which blocks all other records. A projection
+   * (`mayGiveUp` is false) with one slot should rebuild deterministically, so it keeps the slot for the first retries.
+   * After those it releases the slot, since the failed record may depend on a later record.
    */
   #keepsSlot({ attempts }: WindowEntry): boolean {
     const { concurrency, mayGiveUp } = this.#run.processor.parts.rules;

@@ -99,7 +99,8 @@ export class Consumer implements AsyncDisposable {
     this.#parts = parts;
     const errorContext = `a consumer of the stream ${stream} in the group ${group} has trouble`;
     this.#report = reporter(reporting, errorContext);
-    // With positions in the user's table, an outage may be that of another database.
+    // The link's reporter is for outages of the engine. If positions are stored in the user's database, an error may
+    // come from that database instead, so use the consumer's own reporter.
     this.#reportEngine = rules.table ? this.#report : link.reporter(reporting, errorContext);
     const [{ schema }, dead] = [parts, parts.deadOf(group)];
     const { timeoutMs } = rules;
@@ -242,7 +243,8 @@ export class Consumer implements AsyncDisposable {
       if (request.type !== 'replay-dead' || request.id === this.#replayId || signal.aborted) continue;
       this.#replayId = request.id;
       const onFailure = (error: unknown): void => {
-        if (this.#replayId === request.id) this.#replayId = undefined; // the next delivery, as on `resume`, tries again
+        // Forget the request, so that the replay is retried when the request is delivered again, as after `resume`.
+        if (this.#replayId === request.id) this.#replayId = undefined;
         if (!signal.aborted) this.#report(error);
       };
       this.#track(this.#replay(signal, request).catch(onFailure));
@@ -336,8 +338,11 @@ async function startsAtEnd(log: Log, info: StreamInfo, group: string, signal: Ab
   );
 }
 
-/** A requested replay tries each letter once, so that the operator sees the outcome without waiting for retries. */
-function replayRulesOf({ onlyOffset }: ReplayRequest): Pick<ConsumerSource, 'originalOf' | 'keptCauseOf'> {
+/**
+ * Returns the rules for a replay that an operator requested. Each dead letter gets one attempt, so that the operator
+ * sees the outcome without waiting for retries. If `only` selects one dead letter, the others are kept unhandled.
+ */
+function replayRulesOf({ only }: ReplayRequest): Pick<ConsumerSource, 'originalOf' | 'keptCauseOf'> {
   return {
     originalOf: (letter) => ({ ...decodeDeadLetter(letter), hasOneAttempt: true }),
     keptCauseOf: (letter) =>

@@ -25,8 +25,8 @@ const SEARCH_MS = 30_000;
 const MAX_SUSPECTS = 16;
 
 /**
- * The tail of the queue that serializes suspect attempts. All groups share it, or one group's crash would be blamed on
- * another.
+ * The tail of the queue that runs suspected records one at a time. All groups on an engine connection share the queue.
+ * Otherwise a crash caused by one group's record could be blamed on another group's record.
  */
 const attemptQueues = /* @__PURE__ */ sharedWeakMap<StreamLink, Promise<unknown>>('attemptQueues');
 

@@ -28,7 +28,7 @@ export interface DeadLetter<Data = unknown> {
 export interface DeadLetterCause {
   readonly attempts: number;
   readonly error: string;
-  /** The time of the first letter, if this letter is a copy of it. */
+  /** When the record was first dead-lettered. Set only when an existing dead letter is appended again. */
   readonly deadAt?: number | undefined;
 }
 

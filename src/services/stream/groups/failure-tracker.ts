@@ -1,4 +1,7 @@
-/** Publishes the record that a partition is stuck on in the commit metadata, where any process can read it. */
+/**
+ * Detects records that keep failing (stuck records). One stuck record per partition is published in the commit metadata
+ * (`Assignment.note`), so that any process can show it in the group's status.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { byteLength } from '../../../base/core/utf8.js';
 import { sleepInBackground, withAnySignal } from '../../../base/waiting/index.js';
@@ -13,7 +16,7 @@ import type { FailureVerdict } from './record-processor.js';
 const [STUCK_ATTEMPTS, STUCK_MS] = [3, 30_000];
 /** The minimum interval between updates of the same stuck record, in milliseconds. */
 const UPDATE_MS = 10_000;
-/** The stuck record's share of `Assignment.note`, in bytes. */
+/** The maximum size of a stuck record's description in the commit metadata, in bytes. */
 const MAX_BYTES = 1000;
 
 interface TrackerParts {
@@ -30,7 +33,10 @@ export class FailureTracker {
   readonly #parts: TrackerParts;
   /** The unfinished records that have failed, by offset. */
   readonly #failing = new Map<number, StuckRecord>();
-  /** The stuck offsets, each with a controller that aborts when the record is to be skipped. The first is published. */
+  /**
+   * The offsets of the stuck records. Each controller aborts when an operator asks to skip that record. Only the first
+   * entry is published.
+   */
   readonly #stuck = new Map<number, AbortController>();
   #publishedAt = -Infinity;
 
@@ -41,6 +47,7 @@ export class FailureTracker {
     const { record, seek } = metadata.stuck;
     this.#failing.set(record.offset, record);
     this.#stuck.set(record.offset, new AbortController());
+    // A seek since the previous owner's commit makes its stuck record obsolete.
     if (seek !== assignment.seek?.id) this.finish(record.offset);
   }
 
@@ -75,7 +82,10 @@ export class FailureTracker {
       }
   }
 
-  /** Applies the skip request for this partition. `since` keeps an old request from matching again after a seek. */
+  /**
+   * Applies an operator's skip requests for this partition. A request must also match the time of the record's first
+   * failure (`since`), so that an old request does not skip the record again after a seek.
+   */
   accept(requests: readonly GroupRequest[]): void {
     const { assignment, canSkip } = this.#parts;
     for (const request of requests) {
@@ -91,7 +101,10 @@ export class FailureTracker {
     return { attempts, error };
   }
 
-  /** Waits before the next attempt of a stuck record, until it is skipped. Returns `undefined` for other records. */
+  /**
+   * Waits `ms` before the next attempt of a stuck record. A skip request ends the wait early. Returns `undefined` if
+   * the record is not stuck.
+   */
   backOff(offset: number, ms: number, releasing: AbortSignal): Promise<unknown> | undefined {
     const skipped = this.#stuck.get(offset)?.signal;
     return skipped && withAnySignal([releasing, skipped], (signal) => sleepInBackground(this.#parts.clock, ms, signal));
@@ -123,7 +136,8 @@ export function stuckRecordsOf({ partitions, notes = [] }: Pick<StoredGroup, 'pa
   return notes.flatMap((note, partition) => {
     const { stuck, at, seek } = JSON.parse(note ?? '{}') as CommitMetadata;
     if (stuck === undefined) return [];
-    // A consumer of 0.4.0 with a database copies the field to its own commits, even past the record or a seek.
+    // A consumer that runs release 0.4.0 and stores positions in a database (`at` is set) copies `stuck` unchanged into
+    // its commits. So ignore the field if the group has since moved past the record, or a seek has happened.
     const isStale = stuck.record.offset < partitions[partition]!.offset! || (at !== undefined && seek !== stuck.seek);
     return isStale ? [] : [stuck.record];
   });

@@ -182,7 +182,8 @@ export class Group<Data = unknown> {
     if (dead === undefined || dead.count === 0) return [];
     const { engine } = this.#deadLog.link;
     const letters: StoredRecord[] = [];
-    // An engine may end a page early, as Kafka does with what it has fetched.
+    // Read in a loop, because a page may be short. Kafka, for example, returns only the records that it has fetched so
+    // far.
     for (let from = dead.from, bytes = 0; from < dead.until && letters.length < limit && bytes <= MAX_PAGE_BYTES;) {
       const page = await this.#deadLog.call(options.signal, (info, signal) => engine.read(info, 0, from, { signal }));
       letters.push(...page.records);

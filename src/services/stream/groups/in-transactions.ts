@@ -25,8 +25,8 @@ const [MAX_BATCH_RECORDS, MAX_BATCH_MS] = [100, 50];
 const DATABASE_ERROR_CODES = ['not-held', 'commit-unknown', 'database-unavailable', 'missing-table', 'no-permission'];
 
 /**
- * Handles the records in order. If the stored position has a `death`, an earlier owner had begun to dead-letter the
- * record there, and that is completed first.
+ * Handles a partition's records in order. If an earlier owner was interrupted while it dead-lettered a record, the
+ * position's `death` column holds the failure, and that dead letter is written first.
  */
 export async function handleInTransactions(run: PartitionRun, table: PositionTable): Promise<void> {
   const { claim, offset, death: deadLetterJson, last: lastRecord, skips, replayGuard } = await reconcile(table, run);
@@ -106,7 +106,9 @@ class TransactionRunner {
     return this.#run.failures?.skipCauseOf(record.offset) ?? this.#run.source.keptCauseOf?.(record);
   }
 
-  /** A record that has failed, or may have crashed a process, is alone in its transaction. */
+  /**
+   * Selects the records for the next transaction. A record that has failed, or may have crashed a process, runs alone.
+   */
   #batchOf(records: readonly StoredRecord[], index: number): readonly StoredRecord[] {
     const batch = records.slice(index, index + MAX_BATCH_RECORDS);
     const firstIsolated = batch.findIndex(
@@ -133,7 +135,8 @@ class TransactionRunner {
       const isRetry = tries++ > 0; // the database retries only after a conflict
       if (isRetry) batchLimiter.lower(limit);
       const until = clock.now() + (isRetry ? 0 : MAX_BATCH_MS);
-      // An error that a handler has caught may have ended the transaction, and the next record would get the blame.
+      // End the batch after any failed statement, even if the handler caught the error. The database may have aborted
+      // the transaction, and the next record would then be blamed.
       const canContinue = (): boolean =>
         clock.now() < until && !run.releasing.aborted && !statementsOf(query)?.hasFailed;
       for (done = 0; done === 0 || (done < batch.length && canContinue() && batchLimiter.tryExtend(this)); done++) {

@@ -31,7 +31,10 @@ export interface ConsumerSource {
   readonly skipsTrimmed: boolean;
   /** No record from this offset on is handled. */
   readonly until: number;
-  /** In a replay of one dead letter, returns a cause for each other letter, which is copied instead of handled. */
+  /**
+   * Used when only one dead letter is replayed. For every other dead letter it returns the original failure, and that
+   * letter is appended to the dead-letter stream again instead of being handled.
+   */
   readonly keptCauseOf?: (letter: StoredRecord) => DeadLetterCause | undefined;
 }
 
@@ -158,8 +161,8 @@ export class PartitionRun {
   }
 
   /**
-   * Verifies the record before the position, unless every read already does. Any engine may have been restored from a
-   * backup.
+   * Checks that the record before the position is unchanged, which detects an engine that was restored from a backup.
+   * Engines with `reusesOffsets` are skipped, because every read from them already makes this check.
    *
    * @throws QuorateError with code `foreign-position`
    */
@@ -276,12 +279,14 @@ export class PartitionRun {
   async deadLetter(record: StoredRecord, cause: DeadLetterCause): Promise<void> {
     const { partition, seek } = this.assignment;
     const { reusesOffsets, transactions } = this.source.log.link.engine.caps;
-    // If the engine can lose a record and reuse its offset, the old dead letter may survive, so the id includes the
-    // record's checksum (`print`). An SQL database loses both together.
+    // If the engine can lose a record and reuse its offset, the lost record's dead letter may survive. The id then
+    // includes the record's checksum (`print`), so that the new record's letter is not dropped as a duplicate. An SQL
+    // engine does not need this, since it loses the record and its dead letter together.
     const fingerprintSuffix = reusesOffsets === true && !transactions ? `:${fingerprintOf(record).print}` : '';
     const letterId = `${this.source.opened.info.id}:${partition}.${record.offset}:${seek?.id ?? ''}${fingerprintSuffix}`;
     const { dead, group } = this.processor.parts;
-    // After a long outage the engine has forgotten the id, and a replay would apply both letters.
+    // An earlier owner may already have written this dead letter. Look for it, because the engine's deduplication
+    // window may have expired, and a replay would then handle the record twice.
     if (record.offset === this.interruptedOffset && (await hasDeadLetter(dead.log, group, letterId, this.signal)))
       return;
     await this.processor.deadLetter(letterId, this.originalOf(record), cause, this.signal);

@@ -131,8 +131,8 @@ export class PositionTable {
     }
     if (row === undefined) throw notOwnerError(claim);
     const before = { offset: Number(row['place']), seek: textOf(row['seek']) };
-    // `metadata.at`, the database's position at the last commit, reveals a rollback. A new row has had none, so drop
-    // it, and a new seek moves the row immediately.
+    // `metadata.at` is the database's position at the last commit, which `resume` uses to detect a rollback. A new row
+    // cannot have been rolled back, so omit the field. A pending seek then moves the row immediately.
     const next = resume(before, assignment, found === undefined ? { ...metadata, at: undefined } : metadata);
     const seek = assignment.seek?.id ?? before.seek;
     const moves = next.offset !== before.offset || seek !== before.seek;
@@ -167,8 +167,8 @@ export class PositionTable {
       `SELECT name, place FROM ${await this.#tableFor(names[0]!)} WHERE name IN (${placeholders})`,
     );
     try {
-      // SQLite's open transaction may be waiting for this read, so read through it. If it ends first, fall back to a
-      // connection.
+      // In SQLite, an open transaction may be waiting for this read, so waiting for the connection could deadlock. Read
+      // inside that transaction, and fall back to a connection if it ends first.
       const open = this.#exists ? database.openTransaction : undefined;
       const rows =
         (open && (await select(open, ...names).catch(() => undefined))) ??
@@ -227,8 +227,8 @@ export class PositionTable {
   }
 
   /**
-   * Finds a group's table. A new group uses its app's schema. A group that began on a separate pool keeps the table
-   * with its positions.
+   * Returns the name of the table that holds a group's positions. A new group uses the table in the app's schema. A
+   * group that already has rows in the default schema, because it first ran on a separate pool, keeps using that table.
    */
   async #tableFor(row: string): Promise<string> {
     const [database, name] = [scopeToCall(this.database), this.#table];

@@ -1,6 +1,9 @@
 /**
- * Reads the progress of consumer groups. `copies[partition]` is `true` if the engine's offset only mirrors a position
- * in the consumer's database, and `undefined` if the offset is not from a commit.
+ * Reads the progress of consumer groups.
+ *
+ * An exactly-once consumer keeps its authoritative position in the user's database, and the engine's offset is only a
+ * copy. After a restore of that database the copy can be ahead, so it is checked against the database where possible.
+ * `copies[partition]` is `true` for such a copy, and `undefined` if the offset is not from a commit.
  */
 import type { Cancel } from '../../../base/core/clock.js';
 import { sharedWeakMap } from '../../../base/core/copies.js';
@@ -22,7 +25,7 @@ interface LocalConsumer {
 
 const localConsumers = /* @__PURE__ */ sharedWeakMap<StreamLink, Set<LocalConsumer>>('localConsumers');
 
-/** Registers a consumer with all handles of its group, until the returned function is called. */
+/** Makes a consumer visible to the `Group` objects of this process, until the returned function is called. */
 export function registerLocalConsumer(link: StreamLink, local: LocalConsumer): Cancel {
   const all = localConsumers.get(link) ?? new Set();
   localConsumers.set(link, all.add(local));
@@ -116,7 +119,7 @@ export async function correctedStatus(
   return result;
 }
 
-/** Lowers the engine's copies of positions to those in the database, if this process has it. */
+/** Caps the engine's offsets at the positions in the consumer's database, if this process can access that database. */
 async function clampToDatabase(
   ref: GroupRef,
   stored: StoredGroup,

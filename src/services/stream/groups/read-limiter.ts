@@ -9,8 +9,9 @@ const [MAX_READS, MAX_PENDING_BYTES] = [8, 16 * MAX_PAGE_BYTES];
 const RECORD_OVERHEAD_BYTES = 1024;
 
 /**
- * Applies backpressure to a consumer's reads, which partitions make in FIFO order. Reading continues while a handler is
- * idle, so that retrying partitions do not block the others.
+ * Applies backpressure to a consumer's page reads. Partitions wait for their turn in FIFO order. The memory limit
+ * applies only while the consumer is busy. Otherwise partitions whose records are waiting to be retried could use up
+ * the limit, and block the other partitions.
  */
 export class ReadLimiter {
   readonly #isBusy: () => boolean;
@@ -59,6 +60,7 @@ export class ReadLimiter {
   }
 }
 
+/** The total string length of a record's data and header values, as a cheap estimate of its size. */
 export function lengthOf({ data, headers }: StoredRecord): number {
   return Object.values(headers).reduce((sum, value) => sum + value.length, data.length);
 }

@@ -93,15 +93,15 @@ export class RestoreWatch {
   }
 
   /**
-   * Reads the database's positions for a wait. The waiter may hold the pool's last connection, so after a timeout this
-   * falls back to the offsets that local runs have committed.
+   * Reads the positions from the database, for calls such as `waitFor`. The caller may itself hold the pool's last
+   * connection, so after a timeout this falls back to the offsets that this consumer has committed.
    */
   readonly applied = async (info: StreamInfo): Promise<Offsets> => {
     const reading = this.#read(info);
     const applied = await waitAtMost({ clock: this.#parts.link.clock, timeoutMs: READ_TIMEOUT_MS }, reading);
     const runs = [...this.#runs];
     if (applied !== undefined || runs.length === 0 || runs.some(({ offset }) => offset === null)) return reading;
-    // For the partitions of other processes, the engine's copy decides.
+    // Use `Infinity` for the partitions of other processes, so that the caller keeps the engine's offsets for them.
     return withDefault(info, new Map(runs.map((run) => [run.assignment.partition, run.offset!])), Infinity);
   };
 
@@ -114,7 +114,10 @@ export class RestoreWatch {
     await new DeadLetterReplayGuard(table, info, group).add(dead.log, withDefault(info, applied, 0), signal);
   }
 
-  /** A seek reapplies all later records, so it must reach the database before their dead letters are replayed. */
+  /**
+   * Waits until consumers have applied the pending seeks that affect dead letters. A seek makes the consumer handle all
+   * later records again, so a dead letter that was replayed before the seek took effect would be applied twice.
+   */
   async #waitForSeeks(log: Log, info: StreamInfo, callerSignal: AbortSignal): Promise<void> {
     const { group, dead } = this.#parts;
     const { offsets } = await pendingSeeks(log, group, callerSignal);
@@ -131,7 +134,10 @@ export class RestoreWatch {
     });
   }
 
-  /** Reads the positions. A partition whose position was rolled back is restarted, and so reconciled. */
+  /**
+   * Reads the positions from the database. If a position has moved backwards, fails that partition's run, so that the
+   * next run reconciles it.
+   */
   async #read(info: StreamInfo): Promise<Offsets> {
     const reached = Array.from(this.#runs, (run) => ({ run, offset: run.offset ?? 0 }));
     const applied = await this.#table.read(info, this.#parts.group);

@@ -23,7 +23,10 @@ interface ProcessorParts extends Decoding {
   readonly link: StreamLink;
   readonly stream: string;
   readonly group: string;
-  /** `mayGiveUp` is false for a projection, since a dead letter would leave a gap in it. */
+  /**
+   * `mayGiveUp` says whether a failing record may become a dead letter. It is false for a projection, which must apply
+   * every record.
+   */
   readonly rules: ConsumerRules & { readonly mayGiveUp: boolean };
   readonly handler: (record: StreamRecord, delivery: Delivery) => unknown;
   /** Appends to the group's dead-letter stream. */
@@ -129,8 +132,9 @@ export class RecordProcessor {
       { ...rules, maxAttempts: isNewerFormat ? Infinity : limit },
       link.random,
     );
-    // `postponeMs` is the delay from a `RetryLaterError`. A projection counts that attempt too: it has no attempt
-    // limit, and counts only to let other keys overtake.
+    // `postponeMs` is the delay from a `RetryLaterError`, which normally does not count as an attempt. A projection
+    // (`mayGiveUp` is false) does count it: there the count never leads to a dead letter, and only decides when other
+    // keys may overtake the record.
     if (rules.mayGiveUp && !rules.countsDelays && verdict.postponeMs !== undefined)
       return { backoffMs: verdict.postponeMs, isUncounted: true };
     const isDead = rules.mayGiveUp && verdict.isDead;
@@ -154,6 +158,7 @@ export class RecordProcessor {
       this.#pendingDeadLetters--;
       this.readLimiter.admit();
     }
+    // `deadAt` is set if an existing dead letter was only copied, which does not count as a new one.
     if (cause.deadAt === undefined) this.counts.dead++;
   }
 }

@@ -24,8 +24,8 @@ export interface ResumePoint {
 }
 
 /**
- * Returns the seek that no database has applied yet, if any. Without metadata, a seek counts as applied once the
- * engine's copy of the position has moved on.
+ * Returns the engine's last seek if no consumer has applied it to the database yet; otherwise `null`. A seek counts as
+ * applied if the commit metadata has its id, or if a consumer has since committed an offset other than its target.
  */
 export function newSeekOf({ offset, isCopy, seek }: EnginePosition, metadata: CommitMetadata): Assignment['seek'] {
   return seek === null || seek.id === metadata.seek || (isCopy && offset !== seek.offset) ? null : seek;
@@ -40,6 +40,7 @@ export function resume(
   position: EnginePosition,
   metadata: CommitMetadata,
 ): ResumePoint {
+  // A new seek asks for all records from its target on, so earlier skipped ranges must end there.
   const limit = position.seek === null || position.seek.id === metadata.seek ? Infinity : position.seek.offset;
   const skips = (metadata.skips ?? []).map(([from, to]): OffsetRange => [from, Math.min(to, limit)]);
   const seek = newSeekOf(position, metadata);
@@ -51,7 +52,7 @@ export function resume(
     skips.push([lastCommitted < seek.offset ? Math.max(offset, lastCommitted) : offset, seek.offset]);
     offset = Math.min(offset, seek.offset);
   }
-  // An offset that is not a copy was reached by consumers without a database, so the row resumes no earlier than that.
+  // If the engine's offset is not a copy, consumers without a database have already handled the records before it.
   if (!position.isCopy) offset = Math.max(offset, position.offset ?? 0);
   for (const range of skips) if (isInRange(range, offset)) offset = range[1];
   return { offset, skips: skips.filter(([from, to]) => from < to).slice(-MAX_SKIPS) };

@@ -1,7 +1,6 @@
 /**
- * Consumer groups on a coordination store. Partitions are assigned as shards. Each group has a control record for
- * pauses and seeks, and one position record per partition. A group's `copies` lists the `isCopy` flag of each
- * partition's last commit.
+ * Implements consumer groups on a coordination store. Partitions are assigned to members as shards. Each group has one
+ * control record for pauses and seeks, and one position record per partition.
  */
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { deferred, linkAbort, onAbort, retryForever, withTimeout } from '../../../base/waiting/index.js';
@@ -173,12 +172,14 @@ async function readGroup(
     parse<Progress>(byKey.get(keys.positions + partitionIndex)),
   );
   const control = parse<GroupControl>(entry);
-  // A position may reflect a seek that was made after the control record was read.
+  // A position may reflect a seek that was made after the control record was read. If so, read the control record
+  // again.
   const mayBeStale = stored.some(
     (progress, partitionIndex) => progress?.seek && progress.seek !== control?.seeks[partitionIndex]?.id,
   );
   const { isPaused, seeks, starts } =
     (mayBeStale ? parse<GroupControl>(await store.get(keys.control, options)) : control) ?? DEFAULT_CONTROL;
+  // The `isCopy` flag of each partition's last commit; `undefined` if the effective offset is not from a commit.
   const copies = stored.map((progress, partitionIndex) =>
     progress?.offset === offsetOf(progress, seeks[partitionIndex]) && progress.offset !== null
       ? progress.isCopy
@@ -208,8 +209,8 @@ async function updateControl(
 }
 
 /**
- * Sends an owner's request, with retries. A request that hangs times out and is retried too, since the session keeps
- * the partition meanwhile.
+ * Sends a store request for a partition's owner, with retries. Each attempt has a timeout: the owner's session stays
+ * alive while a request hangs, so no other member would take over the stalled partition.
  */
 function callStore<Result>(
   store: CoordinationStore,
@@ -328,8 +329,8 @@ function untilAborted(signal: AbortSignal): Promise<void> {
 }
 
 /**
- * The position of a partition, as its owner writes it. Each write compares the revision, so that engines without guards
- * are fenced too.
+ * Reads and writes a partition's position record for its owner. Each write is a compare-and-swap, so former owners are
+ * fenced off even on stores that do not support the `guard` option.
  */
 class StoredPosition {
   readonly seek: Assignment['seek'];
@@ -377,7 +378,7 @@ class StoredPosition {
       );
       this.#cached = undefined;
       const written = await nullOnError('conflict', callStore(store, shard.signal, put));
-      // A conflict with the previous owner, or with our own attempt whose response was lost.
+      // The record was changed by the previous owner, or by our own attempt whose response was lost. Read it again.
       if (written === null) continue;
       this.#cached = { progress: next, revision: written };
       return committed;

@@ -51,8 +51,9 @@ export interface Cluster {
 }
 
 /**
- * Returns a pool of connections with the client's settings; `null` if the client offers none. kafkajs passes its pool
- * to the partition assigners of a new consumer. That consumer is never started.
+ * Returns kafkajs's internal connection pool (`Cluster`), or `null` if the client does not expose one. kafkajs passes
+ * the pool to the partition assigners of a new consumer, so this creates a consumer only to capture it, and never
+ * starts that consumer.
  */
 export function clusterOf(kafka: KafkaClient): Cluster | null {
   let found: Cluster | null = null;
@@ -83,8 +84,8 @@ export function committedMessagesOf(
 }
 
 /**
- * Returns the offset for the next fetch. It follows the batch, since compaction may have removed the batch's last
- * records.
+ * Returns the offset for the next fetch. It is based on the end of the last batch instead of the last message, since
+ * compaction may have removed the batch's last records.
  */
 export function nextOffsetOf({ messages }: FetchedPartition, from: number): number {
   const { offset, batchContext: batch } = messages.at(-1)!;

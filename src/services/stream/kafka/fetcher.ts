@@ -56,13 +56,17 @@ export class Fetcher {
       const waitMs = exponentialMs(MIN_WAIT_MS, this.#idleRounds++, MAX_WAIT_MS);
       const until = this.#clock.now() + waitMs;
       await this.#request(this.#nextReads(), waitMs);
-      // A broker may answer early with nothing, as for a batch that compaction has emptied.
+      // Wait out the rest of the interval to avoid a busy loop. A broker may return an empty response early, for
+      // example for a batch that compaction has emptied.
       if (this.#idleRounds > 0) await this.#pause.wait(Math.max(0, until - this.#clock.now()));
     }
     this.#isRunning = false;
   }
 
-  /** A request has one offset for each partition, so reads at different offsets take turns. */
+  /**
+   * Selects the reads for the next request, grouped by partition. A request can have only one offset per partition, so
+   * the selected reads move to the end of the queue, and reads at other offsets go next.
+   */
   #nextReads(): PendingRead[][] {
     const byPartition = new Map<string, PendingRead[]>();
     for (const read of [...this.#reads]) {

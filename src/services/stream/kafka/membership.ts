@@ -191,6 +191,7 @@ export class KafkaMembership implements PartitionOwner {
       renew(clock.now());
       this.updateWork();
     });
+    // A heartbeat's send time is unknown, but it was sent after the previous response.
     session.on('heartbeat', () => renew(answeredAt));
     // kafkajs rejoins the group without waiting for handlers. If a partition stays assigned here, its handlers can
     // still finish and commit under the group's new generation.

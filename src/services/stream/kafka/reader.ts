@@ -64,7 +64,11 @@ export function firstPage({ records, next, end }: RecordPage): RecordPage {
   return { records: records.slice(0, count), next: records[count]?.offset ?? next, end: Math.max(end, next) };
 }
 
-/** The end of a partition. @throws QuorateError with code `trimmed` or `foreign-position` if `from` is out of range */
+/**
+ * Checks that `from` is within the partition, and returns the partition's end offset.
+ *
+ * @throws QuorateError with code `trimmed` or `foreign-position` if `from` is out of range
+ */
 export async function checkInRange(
   topics: Topics,
   stream: StreamInfo,
@@ -79,8 +83,9 @@ export async function checkInRange(
 }
 
 /**
- * Reads through a consumer, for clients that give no access to brokers. The consumer is alone in a group of its own.
- * The members of real groups do not fetch: at an offset out of range, the client would overwrite the group's position.
+ * Reads partitions through a Kafka consumer, for clients that give no direct access to brokers. The consumer is the
+ * only member of a private group. The user's groups are not used for fetching, because the client overwrites a group's
+ * position when it fetches an offset that is out of range.
  */
 export class Reader {
   readonly #topics: Topics;

@@ -46,7 +46,8 @@ export class ConsumerSession {
       rebalanceTimeout: Math.ceil(ttlMs),
       heartbeatInterval: this.heartbeatMs,
       maxWaitTimeInMs: FETCH_MS,
-      // A join needs retries. They have almost no backoff, or the client could retry a commit under a later generation.
+      // Joining a group needs retries. Keep the backoff minimal, because a delayed retry could send an old commit after
+      // a rebalance, under the group's new generation.
       retry: { retries: 5, initialRetryTime: 1, restartOnFailure: async () => false },
     });
     this.on('crash', ({ error }) => this.fail(error));

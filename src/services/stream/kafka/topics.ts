@@ -254,8 +254,9 @@ export class Topics {
   }
 
   /**
-   * Makes a request to the controller. A cluster without one is either in an election, or supports no admin calls.
-   * Listing groups distinguishes the two cases.
+   * Makes a request to the cluster's controller. If there is no controller, either an election is running or the
+   * brokers support no admin calls. In the second case `listGroups` throws a permanent error, which replaces the
+   * temporary one.
    */
   #callController<Result>(
     request: (admin: KafkaAdmin) => Promise<Result>,

@@ -74,7 +74,10 @@ export class Catalog {
     return entries.map(parse).flatMap(({ info, state }) => (state === 'ready' ? [info] : []));
   }
 
-  /** Also finds a stream that is partly created or deleted, so that the caller opens it and completes the operation. */
+  /**
+   * Looks up a stream by name. A partly created or deleted stream is returned too, so that the caller opens it, which
+   * completes the operation.
+   */
   async find(name: string, signal: Signal): Promise<StreamInfo | undefined> {
     return (await this.#get(name, signal))?.info;
   }
@@ -146,7 +149,7 @@ export class Catalog {
   }
 
   async #warnOfDeleted(partition: Partition, signal: Signal): Promise<void> {
-    // The stream is usable without this check.
+    // Ignore errors, since this check only produces a warning.
     const sequence = await findDeleted(partition, signal).catch(() => undefined);
     if (sequence === undefined) return;
     const problem = `message ${sequence} of ${partition.name} was deleted, so its key may have gone back to an earlier version`;

@@ -142,7 +142,8 @@ export async function findDeleted(partition: Partition, signal: Signal): Promise
     }
   }
   const currentState = await partition.state(signal);
-  return currentState.last - currentState.messages === last - messages ? deleted : undefined; // else an erasure ran meanwhile
+  // If the number of missing messages has changed, an erasure ran during the scan and may explain the gap.
+  return currentState.last - currentState.messages === last - messages ? deleted : undefined;
 }
 
 /**

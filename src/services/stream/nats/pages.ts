@@ -49,13 +49,15 @@ export async function readPage(partition: Partition, from: number, signal: Signa
   const state = await readState();
   const { end, last } = state;
   if (from >= end) return { records: [], next: from, end };
+  // `offsetOf(stream, 2)` is the number of offsets per message.
   const first = Math.floor(from / offsetOf(stream, 2)) + 1;
   const range = { from: first, count: Math.min(MAX_RECORDS, last + 1 - first) };
   const found = await partition.scan(signal, range, state.bytes / Math.max(1, state.messages));
   const messages = found.filter(({ sequence }) => sequence <= last);
   const reached = messages.at(-1)?.sequence ?? last;
   if (reached + 1 - first > messages.length) {
-    // JetStream skips missing messages. They were either just trimmed, or deleted individually.
+    // Some messages of the range are missing. If they were just trimmed, `readState` throws. If the partition has no
+    // gaps, the response was stale. Otherwise they were deleted individually, and are skipped.
     const currentState = await readState();
     if (currentState.messages === currentState.last + 1 - (stream.versioned ? 1 : currentState.first))
       throw staleResponseError();

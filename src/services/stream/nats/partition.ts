@@ -124,7 +124,7 @@ export class Partition {
       headers.append(...this.#expectedStreamHeader);
       try {
         const { seq: sequence, duplicate } = await client.publish(draft.subject, draft.payload, { headers });
-        // A newer server's reply to a duplicate whose original is not stored yet.
+        // Newer servers reply with sequence 0 to a duplicate whose original is not stored yet.
         if (sequence === 0) throw staleResponseError();
         this.#highestSequence = Math.max(this.#highestSequence, sequence);
         return { sequence, isNew: !duplicate };

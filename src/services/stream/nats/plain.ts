@@ -61,8 +61,8 @@ async function publishInOrder(
   for (let unsent = all, maxChain = MAX_RECORDS; unsent.length > 0; unsent = unsent.filter(({ id }) => !acks.has(id))) {
     const distinct = countDistinct(unsent);
     if (distinct < unsent.length && partition.replicas === undefined) await partition.info(signal);
-    // No chains with replicas: each replica checks a chain independently, and newer servers remember the id of a
-    // refused message.
+    // Chains are unsafe on a replicated stream. Each replica checks the chain independently, and newer servers remember
+    // the id of a refused message, so its resend would count as a duplicate.
     const linked =
       distinct < unsent.length && partition.replicas === 1 ? Math.min(countChainable(unsent), maxChain) : 0;
     const drafts = unsent.slice(0, Math.max(distinct, linked)).map(({ draft }, index) => {
@@ -72,6 +72,7 @@ async function publishInOrder(
     const before = acks.size;
     for (const [index, ack] of (await partition.publish(signal, drafts)).entries())
       if (ack !== null) acks.set(unsent[index]!.id, ack);
+    // Size the next chain by this round's progress, so that little is resent when writers compete.
     maxChain = 2 * (acks.size - before) + 8;
   }
   return acks;
@@ -89,8 +90,8 @@ function countChainable(unsent: readonly PendingMessage[]): number {
 }
 
 /**
- * Enforces the retention that NATS cannot: its `max_bytes` includes overhead that can dominate a message, and its
- * `max_age` cannot be shorter than the duplicate window.
+ * Enforces the retention limits that cannot be left to NATS. JetStream's `max_bytes` counts storage overhead, which can
+ * be larger than the record, and its `max_age` cannot be shorter than the deduplication window.
  *
  * @returns whether records were dropped for size, in which case more may need dropping
  */

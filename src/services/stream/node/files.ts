@@ -54,8 +54,8 @@ export class DirectoryFiles implements SegmentFiles {
   }
 
   /**
-   * Opens its own descriptors, since concurrent calls may close the cached ones. Throws if a file was removed
-   * externally.
+   * Flushes the files and the directory to disk. It opens its own descriptors, since concurrent calls may close the
+   * cached ones. Throws if a file was removed externally.
    */
   async sync(names: readonly string[]): Promise<void> {
     for (const name of names) {

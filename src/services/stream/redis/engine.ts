@@ -123,7 +123,8 @@ export class RedisStreamEngine implements Engine.StreamEngine {
     options?: CallOptions,
   ): Promise<Engine.RecordPage> {
     const args = ['read', stream.id, from];
-    // `next` is a string since it may be `from`, and the client rounds the largest safe integers.
+    // The script returns `next` as a string. It can be as large as the caller's `from`, and the Redis client rounds
+    // integer replies near `Number.MAX_SAFE_INTEGER`.
     const [entries, next, end] = await this.#run<[string, string, number]>(stream, [partition], args, options);
     return { records: recordsOf(entries), next: Number(next), end };
   }

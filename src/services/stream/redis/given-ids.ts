@@ -1,14 +1,19 @@
+/**
+ * Long-term deduplication on Redis for records with user-supplied ("given") ids. Each such record's digest is stored as
+ * a field of the stream's metadata hash (`META`), until it expires or newer digests evict it.
+ */
 import type { NewRecord, StreamInfo } from '../engine.js';
 import { GIVEN_ID_WINDOW_MS, givenDigest } from '../given-ids.js';
 
-/** The field under which a record is remembered; `undefined` for a generated id. */
+/** Returns the name of the hash field for a record's digest, or `undefined` if the record's id was generated. */
 export function givenField(stream: StreamInfo, record: NewRecord): string | undefined {
   return givenDigest(stream, record)?.reduce((field, word) => `${field}#${word.toString(36)}`, '');
 }
 
 /**
- * Lua: the given ids of a stream, as a queue of batches. They are in the stream's own hash, so every release deletes
- * them with the stream.
+ * The Lua functions that store and evict digests. Digests that are written together form a numbered batch, and the
+ * oldest batch is evicted first. They are kept in the metadata hash instead of a separate key, so that older releases
+ * also delete them when they delete the stream.
  */
 export const GIVEN_IDS = String.raw`
 local GIVEN_MS, MIN_GIVEN, MAX_GIVEN, BYTES_PER_GIVEN = ${GIVEN_ID_WINDOW_MS}, 2 ^ 14, 2 ^ 18, 200

@@ -94,8 +94,8 @@ end
 
 /**
  * Lua: appends. All appends of a call are validated first, and then each partition is written. `known` holds the ids
- * that are already stored, `has_room` is false when Redis is out of memory, and `news` collects the partitions to
- * announce to readers.
+ * that are already stored, and `record.given` is the digest of a record with a user-supplied id. `has_room` is false
+ * when Redis is out of memory, and `news` collects the partitions to announce to readers.
  */
 const APPEND = String.raw`
 local function set_all(hash, pairs_of_fields)

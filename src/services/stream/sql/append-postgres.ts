@@ -84,12 +84,13 @@ function swapVersions(
 }
 
 /**
- * Writes the records with new ids at the ends of `heads`, and selects the end and the new ids of each partition.
+ * Builds the SQL that appends the non-duplicate records, and selects each partition's new end and added ids. The CTE
  * `heads` has the rows of the locked partitions. The column `part` identifies a partition, `place` is the offset,
- * `line` is the key's path, and `turn` is the record's index in the call.
+ * `line` is the record's primary key in the `versions` table, and `turn` is the record's index in the call.
  */
 function addRecords(session: StreamSession, additions: readonly NewRecordRow[]): Sql {
   const records = session.table('records');
+  // Also drop duplicates of trimmed records, whose user-supplied ids are remembered in the `versions` table.
   const unlessTrimmed = additions.some(({ version, line }) => version === null && line !== null)
     ? sql`AND (SELECT 1 FROM ${session.table('versions')} WHERE path = given.line AND ${isRemembered(session)}) IS NULL`
     : NOTHING;

@@ -62,6 +62,7 @@ export class AppendPlanner {
     const { versioned } = this.#stream;
     const part = partOf(this.#stream, partition);
     const ids = new Set<string>();
+    // Drop duplicates of trimmed records. Their user-supplied ("given") ids are remembered in the `versions` table.
     const givenPaths = new Map(
       versioned ? [] : records.map((record) => [record, givenPathOf(this.#stream, part, record)]),
     );
@@ -182,8 +183,8 @@ export async function appendDirectly(
   const paths = (isBlocked: boolean): string[] =>
     appends.filter((append) => blocked.has(append) === isBlocked).flatMap((append) => pathsOf(info, append));
   const lockedVersions = info.versioned ? await lockVersions(session, paths(false), 'never') : undefined;
-  // This must follow the key locks, since a transaction may have committed earlier versions just before we acquired
-  // them.
+  // Assign offsets to pending records only after the keys are locked. A user's transaction may have committed earlier
+  // versions of these keys just before, and those must get the lower offsets.
   await locked.assignAllOffsets();
   const stream = (info.versioned && (await find(session, info.name))) || info;
   const versions = lockedVersions ?? (await findStoredIds(session, info, ['records'], appends));
@@ -218,7 +219,8 @@ export async function appendPending(
         appends.flatMap((append) => pathsOf(stream, append)),
         'as-set',
       )
-    : await findStoredIds(session, info, ['pending', 'records'], appends); // in this order, since records move from `pending` to `records`
+    // Records move from `pending` to `records`, so reading in this order misses none.
+    : await findStoredIds(session, info, ['pending', 'records'], appends);
   const bytes = new Map<string, number>();
   if (stream.versioned && stream.maxBytes !== null) {
     const parts = [...new Set(appends.map(({ partition }) => partOf(stream, partition)))];

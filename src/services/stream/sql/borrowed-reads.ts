@@ -52,8 +52,8 @@ export async function readInOpenTransaction<Result>(
 }
 
 /**
- * Fills in the offsets that a versioned stream's pending records will get. A read in a borrowed transaction must not
- * store them.
+ * Computes the offsets that a versioned stream's pending records will get, without storing them, because a read must
+ * not write in a borrowed transaction. `part` is the partition's id.
  */
 export async function withOffsets(
   session: StreamSession,

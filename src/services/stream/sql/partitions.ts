@@ -48,6 +48,7 @@ export async function findIds(
  * order. The column `part` identifies a partition, and `place` is a record's offset.
  */
 export class LockedPartitions {
+  /** The rows of the locked partitions, by partition id. They are changed in memory, and written by `save`. */
   readonly heads: ReadonlyMap<string, PartitionRow>;
   /** The current time, by the database's clock. */
   readonly now: number;
@@ -87,6 +88,8 @@ export class LockedPartitions {
     // Deduplicate here, because concurrent transactions do not see each other's ids.
     const ids = rows.map((row) => textOf(row['id']));
     const seen = new Set((await findIds(session, 'records', ids)).map((pair) => pair.join()));
+    // Also drop duplicates of trimmed records. In an unversioned stream, the column `line` holds the key under which a
+    // user-supplied id is remembered after a trim.
     const givenPaths = rows.map((row) => (row['version'] === null ? textOrNull(row['line']) : null));
     const trimmed = await findTrimmedIds(
       session,

@@ -83,7 +83,8 @@ export async function read(
 ): Promise<Engine.RecordPage> {
   const part = partOf(stream, partition);
   const isPrepared = isCatchingUp && session.dialect === 'postgres';
-  // A number would become part of the statement's text. The subquery hides the value from the planner.
+  // Pass the offset as a string, because a number would be inlined into the SQL and prevent reuse of the prepared
+  // statement. The subquery hides the value from the planner.
   const first = isPrepared ? sql`(SELECT ${String(from)}::text::bigint)` : from;
   const rest = sql`${session.table('records', 'PRIMARY')} WHERE part = ${part} AND place >= ${first}`;
   const sizes = session.first(Engine.MAX_RECORDS, sql`SELECT place AS turn, bytes FROM ${rest} ORDER BY place`);

@@ -49,6 +49,7 @@ export class SqlStreamEngine implements Engine.StreamEngine {
   readonly #ownStore: CoordinationStore | undefined;
   readonly #notifier: WakeNotifier;
   readonly #lockedKeys: LockedKeys;
+  /** Whether the last read returned a full page with more to follow. PostgreSQL then uses a prepared statement. */
   #isCatchingUp = false;
   #closing: Promise<void> | undefined;
 

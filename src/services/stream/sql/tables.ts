@@ -13,9 +13,12 @@ type Table = 'streams' | 'partitions' | 'versions' | 'pending' | 'records';
 export type StreamSession = SqlSession<Table>;
 
 /**
- * The table definitions. `part` identifies a partition, `place` is a record's offset, and `line` is the path of its
- * key, or in an unversioned stream of its given id. No two indexes of a table begin with the same column, so a planner
- * cannot take the wrong one, whatever its statistics say.
+ * The table definitions. `part` identifies a partition, and `place` is a record's offset. `line` links a record to a
+ * `path` (primary key) of the `versions` table: the path of its key in a versioned stream, and otherwise the path of
+ * its user-supplied id.
+ *
+ * No two indexes of a table begin with the same column, so the query planner cannot choose the wrong index, whatever
+ * its statistics say.
  */
 function shapesOf(dialect: SqlDialect): Readonly<Record<Table, TableShape>> {
   const { name, text } = exactTextTypes(dialect);
@@ -69,13 +72,19 @@ export const keyPathOf = (part: string, key: string): string => `${part}/k${key}
 /** The value of the `path` column for a record id. */
 export const idPathOf = (part: string, id: string): string => `${part}/r${id}`;
 
-/** The `line` and `path` of a record with a given id in an unversioned stream; `null` for a generated id. */
+/**
+ * The value of the `line` and `path` columns for a record with a user-supplied ("given") id in an unversioned stream;
+ * `null` for a generated id.
+ */
 export function givenPathOf(stream: StreamInfo, part: string, record: NewRecord): string | null {
   const words = givenDigest(stream, record)?.map((word) => word.toString(36));
   return words === undefined ? null : `${part}/g${words.join('.')}`;
 }
 
-/** `start` is the first offset kept, and `time` that of the last record removed. See `trimmed-ids.ts` for the rest. */
+/**
+ * The values stored about a partition's last trim. `start` is the first offset that was kept, and `time` is the time of
+ * the last record removed. The other three track the ids of trimmed records; see `trimmed-ids.ts`.
+ */
 export const TRIM_FIELDS = ['start', 'time', 'count', 'evicted', 'remembered'] as const;
 
 /** The key of a row that describes the last trim. These rows reuse the `versions` table as a key-value store. */

@@ -1,6 +1,9 @@
 /**
- * Remembers the given ids of trimmed records. A record of an unversioned stream carries its `givenPathOf` in the column
- * `line`, and a trim copies that to the `versions` table. Every release deletes these rows with the stream.
+ * Remembers the user-supplied ("given") ids of trimmed records, so that their duplicates are still dropped.
+ *
+ * A record of an unversioned stream stores its digest (`givenPathOf`) in the column `line`. A trim copies that value to
+ * the `versions` table, which serves as a key-value store here. Older releases know that table too, so they delete
+ * these rows with the stream. Below, `PART` is a partition's id, and the column `place` is a record's offset.
  *
  * | `path`                | `version`                                             |
  * | --------------------- | ----------------------------------------------------- |
@@ -17,6 +20,7 @@ import { GIVEN_ID_WINDOW_MS, givenIdWindowMs } from '../given-ids.js';
 import { partsOf, TRIM_FIELDS, trimPath, type StreamSession } from './tables.js';
 import { readVersions, saveVersions } from './versions.js';
 
+/** Limits on the number of remembered ids. Within them, a stream keeps one id per `BYTES_PER_ID` of its `maxBytes`. */
 const [MIN_PER_PARTITION, MAX_PER_STREAM, BYTES_PER_ID] = [2 ** 14, 2 ** 20, 400];
 const NUMBER_DIGITS = 16;
 /** How many more ids a trim may evict than it adds. */
@@ -27,7 +31,10 @@ const queuePath = (part: string, number: number): string => `${part}/q${String(n
 /** The SQL condition that the row of an id in `versions` has not expired. */
 export const isRemembered = (session: StreamSession): Sql => sql`version >= ${session.now} - ${GIVEN_ID_WINDOW_MS}`;
 
-/** Returns those of `paths` that belong to trimmed records. Look in `records` first, since ids move from there. */
+/**
+ * Returns the `paths` that belong to trimmed records. Callers must check the `records` table first, so that they do not
+ * miss an id that a concurrent trim moves here.
+ */
 export async function findTrimmedIds(session: StreamSession, paths: readonly string[]): Promise<Set<string>> {
   const rows = await session.runBatched(
     paths,
@@ -45,7 +52,8 @@ async function readQueues(
   const values = await readVersions(session, paths);
   return parts.map((part) => {
     const get = (field: (typeof TRIM_FIELDS)[number]): number | undefined => values.get(trimPath(part, field));
-    // Release 0.4.0 forgets the ids of the records that it trims.
+    // If `start` and `remembered` differ, release 0.4.0 made the last trim. It does not remember ids, so all ids up to
+    // that trim count as evicted.
     return { count: get('count') ?? 0, evictedAt: get(get('start') === get('remembered') ? 'evicted' : 'time') ?? -1 };
   });
 }
@@ -103,7 +111,7 @@ async function evict(
     .filter(({ path, time }) => path < boundary || time < since);
   const newest = evicted.at(-1)?.time ?? -1;
   const paths = evicted.flatMap(({ path }) => [path, part + path.slice(boundary.length)]);
-  // An id with a later time was appended again after it expired.
+  // Keep rows with a later time: their id was appended again after it had expired.
   await session.delete('versions', 'path', paths, sql`AND version <= ${newest}`);
   return newest;
 }

@@ -8,15 +8,15 @@ import { sql, textOf } from '../../../io/sql/template.js';
 import type { StreamSession } from './tables.js';
 
 /**
- * Thrown when a user's transaction has locked a key or an id. It has no cause, so that it is not
- * retried as a conflict.
+ * Thrown when a user's transaction has locked a key or an id. It omits the driver's error as `cause`, because the
+ * database layer would otherwise classify it as a conflict and retry.
  */
 export class RowLockedError extends QuorateError {
   constructor() {
     super('unavailable', 'an open transaction has appended to the key; try again when it has ended', {
       outcome: 'failed',
     });
-    this.name = 'Held'; // Compatibility: callers see this name.
+    this.name = 'Held'; // Callers can see this name, so it is kept for compatibility.
   }
 }
 

@@ -22,7 +22,8 @@ export const joinConditions = (columns: readonly Column[], format: (column: Colu
   columns.map(format).join(' AND ');
 
 /**
- * A condition, for use in a trigger, that matches the lock of `row`. SQLite compares by the collation of the left side.
+ * A condition, for use in a trigger, that matches the lock of `row`. The user's column is on the left, because SQLite
+ * compares by the collation of the left operand.
  */
 export const isLockOf = ({ key }: TrackedTable, row: string): string =>
   joinConditions(key, (column) => `${row}.${column.name} = ${column.new}`);

@@ -279,7 +279,13 @@ export class Installer {
   }
 }
 
-/** Converts a database error during an installation into an error that suggests a fix. */
+/**
+ * Converts a database error during an installation into an error that suggests a fix.
+ *
+ * In MariaDB and MySQL, 1419 means that the binary log requires SUPER, and 1044 and 1227 mean that access was denied.
+ * 1117 (54011 in PostgreSQL) means too many columns, 1118 that the row is too large, and 1170 that a TEXT or BLOB key
+ * lacks a length.
+ */
 function toInstallError({ text }: TableName, cause: unknown): unknown {
   const { errno } = Object(cause) as { readonly errno?: unknown };
   const reason = fullReasonOf(cause);

@@ -222,6 +222,7 @@ export class Undo {
     // needs at most two passes, whichever way it points.
     if (refused.length < restores.length) return this.#tryAll(refused.reverse());
     if (!this.#dialect.checksStatements) return refused;
+    // The remaining rows may reference each other in a cycle, so try to restore them in a single statement.
     for (const first of refused) {
       const batch = refused.filter(({ table, kind }) => table === first.table && kind === first.kind);
       if (batch[0] !== first || batch.length === 1) continue;

@@ -39,9 +39,9 @@ async function writesOf(
 }
 
 /**
- * Whether a trigger can only obstruct an undo: it rejects changes, or its writes are restored anyway and may violate a
- * constraint meanwhile. A trigger that writes to an uninstalled table must stay enabled, because nothing else can
- * revert those writes.
+ * Whether a user's trigger may make an undo fail, and can safely be disabled during the undo. That is so if it rejects
+ * changes, or writes only to installed tables, whose rows the undo restores anyway. A trigger that writes to any other
+ * table must stay enabled, because nothing else can revert those writes.
  */
 export async function onlyObstructsUndo(dialect: Dialect, query: Query, trigger: Trigger): Promise<boolean> {
   if (isOurs(trigger) || !trigger.isEnabled || isUndoAware(trigger)) return false;

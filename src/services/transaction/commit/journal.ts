@@ -89,7 +89,8 @@ export class CommitJournal<Write = unknown, State = unknown> {
   }
 
   *#currentRecords(): Generator<Uint8Array> {
-    // Copy the records at once: a transaction that ends during the checkpoint moves to a history that was already read.
+    // Copy all records before yielding any. Otherwise a transaction that ends during the checkpoint could be missed,
+    // because it moves from the open transactions to a history that was already written.
     const records = [...this.#protocol.recordsOf(this.#state)];
     for (const record of records) yield codec.encode(record);
     for (const settlement of this.settlements.all) {

@@ -75,10 +75,12 @@ interface ParticipantRole extends Role<unknown, unknown, never, never> {
 }
 
 /**
- * A state machine whose node may be both coordinator and participant of a transaction. Messages to itself loop back
- * within the same step, without waiting for the disk. That is safe because anything that leaves the node waits for all
- * earlier writes, including the write that such a message did not wait for. One timer runs a round of both roles every
- * `retryMs` while any transaction is open.
+ * A state machine whose node may be both coordinator and participant of a transaction.
+ *
+ * A message that the node sends to itself is delivered within the same step, before earlier writes are durable. That is
+ * safe because `send` and `output` wait for all earlier writes before anything leaves the node.
+ *
+ * While any transaction is open, one timer runs a retry round for both roles every `retryMs`.
  */
 export abstract class LoopingMachine<Message, Write, State extends RoundState> extends BaseMachine<
   Message,

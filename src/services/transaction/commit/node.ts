@@ -72,7 +72,10 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   readonly #recorder: DecisionRecorder | null;
   readonly #calls: OpenCalls<string, OpenCall<CommitDecision>>;
   readonly #report: Report;
-  /** The answers since this node opened, for {@link outcome}. The protocols do not store most aborts. */
+  /**
+   * The results of `commit` calls since this node opened. {@link outcome} needs them, because the protocols do not
+   * store most aborts.
+   */
   readonly #answered: Outcomes = {};
   #stopping = false;
 

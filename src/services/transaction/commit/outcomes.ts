@@ -1,7 +1,9 @@
 /**
- * The record of outcomes that all commit protocols share. `commit` both begins a transaction and asks for its outcome,
- * and a resource votes no on a transaction that it has finished. So every role checks this record before it treats a
- * name as new. A name that is not in the record is unknown, not aborted.
+ * Remembers how recent transactions ended, for all commit protocols.
+ *
+ * A caller may repeat `commit` to learn a transaction's outcome. Running the protocol again could wrongly abort it,
+ * because a participant votes no on a transaction that it has already finished. So every role looks a transaction up
+ * here before treating it as new. A transaction that is not found has an unknown outcome; it did not necessarily abort.
  */
 import { addToHistory, emptyHistory, findInHistory, type CommitHistory } from './commit-history.js';
 import type { CommitDecision } from './participant.js';
@@ -12,7 +14,10 @@ export interface Outcomes {
   remembered?: CommitHistory<unknown>;
   /** The aborts that the protocol relies on this node to remember. */
   aborted?: CommitHistory<unknown>;
-  /** The outcomes of other nodes' transactions, which must not evict this node's own. */
+  /**
+   * The outcomes of transactions that other nodes began. They are kept separately, so that they cannot evict the
+   * outcomes above.
+   */
   witnessed?: CommitHistory<CommitDecision>;
 }
 

@@ -60,6 +60,7 @@ export class ResourceManager {
   /** Calls the participant's `commit` or `abort`, and submits `ended` on success. */
   end(transaction: string, decision: CommitDecision): void {
     const end = async (): Promise<void> => {
+      // If an operator has ended the transaction by hand (a settlement), repeat that choice instead of the decision.
       const settlement = this.#journal.settlements.get(transaction);
       const actualOutcome = await this.#call(transaction, settlement?.settled ?? decision);
       const heuristic = heuristicOf(actualOutcome ?? settlement?.settled, decision);

@@ -300,6 +300,7 @@ export const postgres: Dialect = {
     // Alter the table, because recreating it would lose its grants.
     ...before.map(({ label }) => `ALTER TABLE ${table.lock} DROP ${quoted('postgres', label)}`),
     ...table.key.map((column) => `ALTER TABLE ${table.lock} ADD ${column.new} ${column.type}`),
+    // Recreate the unique index on the key columns.
     createLock('postgres', table)[1]!,
     setReplicaIdentity(table),
   ],
