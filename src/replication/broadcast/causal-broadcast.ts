@@ -33,7 +33,10 @@ export interface CausalBroadcastOptions extends BroadcastOptions, ReportOptions 
   readonly clock?: Clock;
 }
 
-/** How long `close` waits for all peers. After that one confirmation is enough, since peers relay values. */
+/**
+ * How long `close` waits for every peer to acknowledge the values sent here. After this time, one acknowledgement is
+ * enough, because peers relay values to each other.
+ */
 const CONFIRM_ALL_MS = 500;
 
 const OPTION_KEYS = 'transport members channelName clock exchangeEveryMs giveUpAfterMs maxKept onError log';
@@ -173,11 +176,12 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
       const { confirmations } = this.#machine;
       if (this.#machine.sentCount < this.#sentCount) return false;
       const { id, seen } = this.#machine.state();
-      if (seen[id] === this.#lastTooLarge) return true; // no peer can confirm it, and the loss was reported
+      // If the last value was too large to send, no peer can acknowledge it, and its loss has already been reported.
+      if (seen[id] === this.#lastTooLarge) return true;
       if (!confirmations.includes(false)) return true;
       return confirmations.includes(true) && this.#clock.now() - startedAt >= CONFIRM_ALL_MS;
     };
-    exchange(); // confirms the values of peers, which may be closing too
+    exchange(); // This also acknowledges the peers' values, in case those peers are closing too.
     await this.#driver.taken();
     if (!isConfirmed()) {
       const hasWaited = await this.#waits.briefly(isConfirmed, exchange);

@@ -1,3 +1,10 @@
+/**
+ * Extends causal broadcast (`machine.ts`) to groups whose members disagree about the member list, as during a deploy.
+ *
+ * `seen` is a member's version vector: the last sequence number delivered from each sender. A value's `after` lists its
+ * causal dependencies, and a `run` is a member's incarnation number. The first `seen` message between two members is
+ * their handshake, and its `first` is the sequence number at which the receiver should start.
+ */
 import { mergeVectors, type VersionVector } from '../../base/clock/vector.js';
 import { evictOldest } from '../../base/collections/evict.js';
 import type { Input } from '../../base/core/machine.js';
@@ -6,15 +13,16 @@ import { CausalBroadcastMachine, GIVE_UP_AFTER_MS, type BroadcastOptions } from 
 import type { BroadcastMessage } from './messages.js';
 import type { BroadcastCommand, BroadcastState } from './state.js';
 
-/** The maximum number of unlisted peers. */
+/** The maximum number of processes outside the member list that are tracked at once. */
 const MAX_UNLISTED = 100;
 
 /** `exchange` sends this member's version vector to all peers, and asks for theirs. */
 export type GroupCommand = BroadcastCommand | { readonly type: 'exchange' };
 
 /**
- * Causal broadcast among members whose lists differ, as they do during a deploy. An unlisted process counts as a peer
- * while its values are in transit: either it is a former member, or a peer has received its values.
+ * A causal broadcast machine that temporarily admits "unlisted" processes, which are not in its member list, as peers.
+ * It does so while their values are still being delivered. That applies to a removed member, and to a process whose
+ * values another peer has already accepted.
  */
 export class ChangingGroupMachine extends CausalBroadcastMachine {
   /** How many `send` commands have run. */
@@ -24,11 +32,17 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
   #listed: readonly NodeId[] = [];
   /** When each unlisted peer last had a value in transit. */
   readonly #unlisted = new Map<NodeId, number>();
-  /** Processes whose values were ignored, because no peer had named them yet. */
+  /** Unlisted processes whose values were dropped, because they had not yet appeared in any peer's version vector. */
   readonly #ignored = new Set<NodeId>();
-  /** The `first` of each unanswered handshake. Its sender may be gone by the time that a peer names it. */
+  /**
+   * The starting sequence number from the handshake of each unlisted process. It is saved because the process may have
+   * exited by the time it is admitted, and then cannot repeat its handshake.
+   */
   readonly #offers = new Map<NodeId, number>();
-  /** The values that peers had when they first met this starting member. They keep only later values for it. */
+  /**
+   * The merged version vectors from each peer's first message after this member started. Peers retain only later values
+   * for this member.
+   */
   #startCut: VersionVector = {};
   #firstContactAt: number | undefined;
 
@@ -47,7 +61,8 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
 
   override step(input: Input<BroadcastMessage, GroupCommand>, now: number): void {
     for (const [id, activeAt] of this.#unlisted) {
-      // A missing handshake and then a missing value can each take `giveUpAfterMs`.
+      // Expire an idle unlisted peer only after two timeouts, because waiting for its handshake and then for a missing
+      // value can each take `giveUpAfterMs`.
       if (now - activeAt <= 2 * this.#giveUpAfterMs) continue;
       this.#unlisted.delete(id);
       this.#applyMembers(now);
@@ -65,7 +80,7 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
       for (const id in this.state().peers) this.#reportSeen(id, true);
       return;
     }
-    // A removed member may be closing, and its later requests for a confirmation are ignored.
+    // Acknowledge a removed member's values now. It may need that to close, and its later requests will be ignored.
     for (const id of this.#listed) if (!command.members.includes(id)) this.#reportSeen(id, false);
     for (const id of this.#listed) if (this.#hasValuesInTransit(id)) this.#unlisted.set(id, now);
     this.#listed = command.members;
@@ -106,7 +121,10 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
     return [...causes, ...reports].some((vector) => (vector[id] ?? 0) > (seen[id] ?? Infinity));
   }
 
-  /** Admits the unknown processes whose values for this member a peer has accepted. */
+  /**
+   * Admits each process with a saved handshake, once a peer's version vector (`reported`) includes a value that the
+   * process meant for this member too.
+   */
   #admitOffers(reported: VersionVector, now: number): void {
     for (const [id, first] of this.#offers) {
       if ((this.state().seen[id] ?? -1) >= first - 1) this.#offers.delete(id);
@@ -114,18 +132,23 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
     }
   }
 
+  /** Admits the unlisted senders of the values in `after` that this member has not delivered yet. */
   #admitSenders(after: VersionVector, now: number): void {
     const { peers, seen } = this.state();
     for (const sender in after) {
       const atStart = this.#startCut[sender];
-      // A silent sender that is older than this member may be gone, so its handshake is not awaited.
+      // This sender predates this member and has sent it no values, so it may have exited. Do not wait for its
+      // handshake; start from its position in `#startCut`.
       if (atStart !== undefined && !(sender in peers) && !this.#ignored.has(sender)) seen[sender] ??= atStart;
       const isAdmitted = after[sender]! > (seen[sender] ?? 0) && this.#admit(sender, now);
       if (isAdmitted) this.#startDelivery(sender, after[sender]!, now);
     }
   }
 
-  /** Sets where the values of an admitted process start, since it may be gone and never repeat its handshake. */
+  /**
+   * Chooses the sequence number at which delivery starts for a newly admitted sender. It uses the saved handshake or a
+   * peer's report, because the sender may have exited and never send another handshake.
+   */
   #startDelivery(sender: NodeId, reported: number, now: number): void {
     const { peers, seen } = this.state();
     const [first, last] = [this.#offers.get(sender), seen[sender]];
@@ -152,7 +175,7 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
   };
 }
 
-/** The number of a value that `from` has sent to this member, according to its message; 0 if there is none. */
+/** The latest sequence number that `from` has sent to this member, as far as this message shows; 0 if it shows none. */
 function lastSentBy(from: NodeId, message: BroadcastMessage): number {
   if (message.type === 'missing') return 0;
   if (message.type === 'value') return message.sender === from ? message.number : 0;

@@ -7,8 +7,8 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 
 /**
- * The header field in which an RPC server names the error that it answers with, as in `draining; failed`. A status
- * alone does not say whether the server is at fault, nor whether the call may be repeated.
+ * The response header in which an RPC server reports an error as `code; outcome`, such as `draining; failed`. The HTTP
+ * status alone does not say whether the server is at fault, or whether the call is safe to retry.
  */
 export const ERROR_FIELD = 'quorate-error';
 

@@ -32,9 +32,9 @@ export function followsRedirects({ init, original }: BalancedRequest): boolean {
 }
 
 /**
- * Whether to send a request with {@link fetchTrackingRedirect}. That is needed if its body can be resent (`canRepeat`)
- * but its method is not idempotent, because a retry is then safe only if no server received it. It is impossible in
- * browsers (detected by the global `origin`), which hide redirect responses.
+ * Whether to send a request with {@link fetchTrackingRedirect}. Tracking is needed if the body can be resent
+ * (`canRepeat`) but the method is not idempotent, because a retry is then safe only if no server received the request.
+ * Browsers, detected by the global `origin`, hide redirect responses, so tracking is impossible there.
  */
 export function mustTrackRedirect(request: BalancedRequest): boolean {
   const { canRepeat, init, original } = request;

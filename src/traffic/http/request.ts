@@ -62,7 +62,8 @@ export function readRequest(
   needsHeaders: boolean,
 ): BalancedRequest {
   if (options !== undefined) checkOptions('init', options);
-  // A Request with a body overrides all of the input except its URL. As `original`, its body is kept for retries.
+  // If the second argument is itself a Request with a body, only the URL is taken from `input`. Treat that Request as
+  // `original`, so that its body is buffered for retries.
   const replacesInput = options instanceof Request && options.body !== null;
   const original = replacesInput ? options : typeof input === 'object' && 'url' in input ? input : undefined;
   const init = replacesInput ? undefined : options && copyInit(options);

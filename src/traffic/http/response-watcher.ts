@@ -39,7 +39,7 @@ export class FetchAttempt {
   isRedirected = false;
   /** Whether there was just one redirect, and it repeated the same request at another URL, as 307 does. */
   isSimpleRedirect = false;
-  /** Whether `attemptTimeoutMs` limits the attempt, rather than the rest of the request's time. */
+  /** Whether the attempt's timeout is `attemptTimeoutMs`, rather than the time left until the request's deadline. */
   hasOwnTimeout = false;
   readonly #queueTime: QueueTime | undefined;
   readonly #signal: AbortSignal | undefined;
@@ -90,7 +90,7 @@ export class ResponseWatcher {
   /** Responses that are not being read, each with the time at which its server stops counting as busy. */
   readonly #unread = new Map<FetchAttempt, number>();
   readonly #deadlines: Deadlines<FetchAttempt>;
-  /** The prototype of the last response and its wrapper, cached for the next. */
+  /** The original prototype of the last response. `#wrapper` is reused as long as responses have this prototype. */
   #original: object | null = null;
   #wrapper: object | null = null;
 

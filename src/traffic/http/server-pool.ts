@@ -121,11 +121,11 @@ export class ServerPool<Context = HttpRequest> {
   #priorities = new Map<string, number>();
   #closed: Promise<void> | undefined;
   /**
-   * Requests wait for this promise, which resolves when the source yields its first list or times out. `undefined`
-   * afterwards.
+   * Requests wait for this promise, which resolves when service discovery yields its first server list or times out. It
+   * is `undefined` afterwards, and for a fixed list.
    */
   firstList: Promise<void> | undefined;
-  /** Why the source last failed, or what was wrong with its list. */
+  /** The last error from service discovery: a failure of the source, or an invalid server list. */
   #sourceError: unknown;
 
   /** @throws InvalidOptionError */
@@ -339,8 +339,9 @@ export class ServerPool<Context = HttpRequest> {
 }
 
 /**
- * Creates the default balancer: by weight and load, or with sticky sessions a hash, so that all processes pick the same
- * server for a new session. Unlike a ring, rendezvous hashing accepts any weights.
+ * Creates the default balancer, which picks by weight and load. With sticky sessions it hashes the session key, so that
+ * all processes pick the same server for a new session. It uses rendezvous hashing, which accepts any weights, unlike a
+ * hash ring.
  */
 function httpStrategy<Context>(key: ServerPoolConfig<Context>['stickyKey'], clock: Clock): Balancer<Context> {
   const fallback: Balancer<Context> = new WeightedLeastBusy([], new StallDetector(clock));

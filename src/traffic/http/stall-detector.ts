@@ -2,14 +2,21 @@ import type { Clock } from '../../base/core/clock.js';
 import { observeLease, type Lease } from '../balancer/balancer.js';
 import type { Member } from '../balancer/members.js';
 
-/** A shorter silence may be a pause for garbage collection. */
+/**
+ * The minimum time without a successful request that counts as a stall. A shorter gap may be a garbage collection
+ * pause.
+ */
 const MIN_STALL_MS = 1000;
-/** A server has stalled when it is silent for this many times the duration of its last successful request. */
+/** A server has stalled if no request succeeds for this many times the duration of its last successful request. */
 const STALL_FACTOR = 3;
 
-/** Tells a hung server from a busy one, which still completes requests. It needs one success to judge a server. */
+/**
+ * Distinguishes a hung server from a busy server that still completes requests. A server cannot count as stalled until
+ * its first successful request, whose duration sets the threshold.
+ */
 export class StallDetector {
   readonly #clock: Clock;
+  /** For each server: when it last succeeded or became busy, and how long after that it counts as stalled. */
   readonly #silences = new WeakMap<Member, { since: number; readonly limitMs: number }>();
 
   constructor(clock: Clock) {
@@ -22,7 +29,7 @@ export class StallDetector {
     return silence !== undefined && this.#clock.now() - silence.since > silence.limitMs;
   }
 
-  /** Times a request that the server has just been given. */
+  /** Wraps the lease of a new request, to record its duration if it succeeds. */
   watch(member: Member, lease: Lease): Lease {
     const startedAt = this.#clock.now();
     const silence = this.#silences.get(member);

@@ -4,17 +4,18 @@ import { hasEqualWeights, type Member } from '../balancer/members.js';
 import { NginxLeastConnections, type SmoothMember } from '../balancer/nginx-least-connections.js';
 import type { StallDetector } from './stall-detector.js';
 
-/** A server loses its turn when it is this many times as busy as another, relative to their weights. */
+/** The server chosen by round robin is skipped if its load per unit of weight is over this multiple of another's. */
 const OVERLOAD_FACTOR = 3;
-/** Only a server with more than this fraction of another's weight takes over that server's turns. */
+/** A substitute for an overloaded server must have more than this fraction of the overloaded server's weight. */
 const MIN_RELATIVE_WEIGHT = 1 / 3;
 
 /**
- * The default strategy of a server pool. Weights decide each server's share of the requests, and among servers of equal
- * weight the least busy is picked. Plain least connections would give a canary every request while it is idle.
+ * The default strategy of a server pool. Weighted round robin decides each server's share of the requests, and among
+ * servers of equal weight the least busy is picked. Plain least connections would send every request to a low-weight
+ * canary whenever the canary is idle.
  *
- * A slow server loses its turns, but not to a much lighter server or a failing one: a broken canary answers at
- * once, and so always looks idle. O(servers).
+ * If the chosen server is overloaded, another server takes the request. That substitute must not have a much lower
+ * weight, and must not be failing: a broken server answers at once, so it always looks idle. A pick is O(servers).
  */
 export class WeightedLeastBusy extends NginxLeastConnections {
   #hasEqualWeights = true;
@@ -22,7 +23,7 @@ export class WeightedLeastBusy extends NginxLeastConnections {
   #failing = new Set<Member>();
   readonly #stalls: StallDetector | undefined;
 
-  /** @param stalls - lets even a much lighter server take the turns of a server that has stalled */
+  /** @param stalls - detects hung servers, for which a substitute of any weight is allowed */
   constructor(nodes: NodesLike = [], stalls?: StallDetector) {
     super(nodes);
     this.#stalls = stalls;
@@ -49,7 +50,10 @@ export class WeightedLeastBusy extends NginxLeastConnections {
     );
   }
 
-  /** The least busy server with the weight of the server whose turn it is. A failing server gets only its own turns. */
+  /**
+   * Returns the least busy server with the same weight as `due`, the server that round robin chose. Failing servers are
+   * never substitutes. If `due` itself is failing, it is replaced only by a server that is less busy.
+   */
   #leastBusyPeer(due: SmoothMember, candidates: readonly SmoothMember[]): SmoothMember {
     const limit = this.#failing.has(due) ? due.inFlight : Infinity;
     const peers = candidates.filter(

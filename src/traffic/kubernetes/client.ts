@@ -100,7 +100,7 @@ export class KubernetesClient implements AsyncDisposable {
   }
 
   /**
-   * Makes one call, and resolves with the object that the server answers. It is sent again only after a 401, with a new
+   * Makes one API call, and resolves with the parsed JSON response. The call is retried only after a 401, with a new
    * token.
    *
    * @throws KubernetesError; QuorateError with code `unreachable` (outcome `failed`), `connection-lost`, `timeout`,
@@ -224,8 +224,8 @@ export function checkClient(client: KubernetesClient): KubernetesClient {
 }
 
 /**
- * Redacts the token, because a proxy may echo the request. A very short token, as in tests, is matched with its prefix
- * so that ordinary words are not redacted.
+ * Removes the token from an error response, because a proxy may echo the request. A very short token, as in tests, is
+ * matched only after `Bearer `, so that ordinary words are not redacted.
  */
 function redactToken(text: string, token: string): string {
   return text.replaceAll(token.length < 8 ? `Bearer ${token}` : token, '[token]');

@@ -26,8 +26,7 @@ export interface ListWatchSettings<Cache extends ObjectCache> extends BackOff {
   readonly createCache: () => Cache;
   readonly onChange: (cache: Cache) => void;
   /**
-   * The minimum duration of a watch. The server is asked to end each watch at a random time between this and twice
-   * this.
+   * The minimum duration of a watch. The server is asked to end each watch after a random 1 to 2 times this duration.
    */
   readonly watchMs: number;
   readonly random: () => number;
@@ -76,8 +75,8 @@ export class ListWatch<Cache extends ObjectCache> {
     } catch (error) {
       if (signal.aborted) return 0;
       if (!RESUMABLE.some((code) => isQuorateError(error, code))) this.#state = undefined;
-      // It is normal for a resumed version to have expired. Report the error only if the version came from a fresh
-      // list.
+      // `compacted` (410 Gone) means that the `resourceVersion` has expired. That is normal when resuming a watch, so
+      // report it only if the version came from a fresh list.
       if (resumes && isQuorateError(error, 'compacted')) return backOffMs(this.#settings, 1, random);
       report(error);
       retryAfterMs = Math.min(retryAfterOf(error) ?? 0, MAX_RETRY_AFTER_MS);

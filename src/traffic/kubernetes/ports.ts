@@ -54,6 +54,7 @@ export function describePortProblem(ports: readonly SlicePort[], portOption: str
   return `${portOption === undefined ? 'has several ports' : `has no port named ${portOption}`}; ${remedy}`;
 }
 
+/** Returns the first port if all entries have the same name, which means that the Service has only one such port. */
 function solePort(ports: readonly SlicePort[]): SlicePort | undefined {
   return ports.every(({ name }) => name === ports[0]!.name) ? ports[0] : undefined;
 }

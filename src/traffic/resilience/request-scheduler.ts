@@ -162,6 +162,7 @@ export class RequestScheduler implements Policy, AsyncDisposable {
       this.#shedCount = 0;
       this.#nextShedAt = now + this.#intervalMs;
     }
+    // Priority -1 outranks every request, so a request of any priority may be dropped.
     while (now >= this.#nextShedAt && this.#queue.shed(-1, this.#delayError()))
       this.#nextShedAt += this.#intervalMs / Math.sqrt(++this.#shedCount);
   }

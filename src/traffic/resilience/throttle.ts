@@ -61,9 +61,11 @@ export class AdaptiveThrottle implements Policy {
   /** The calls that were sent and accepted in the last tenth of the window. They show a recovery early. */
   readonly #recentlySent: TimeWindow;
   readonly #recentlyAccepted: TimeWindow;
-  /** The time of the first call since the server last accepted one. */
+  /** When the current run of unaccepted calls began. If it lasts a whole window, the server is considered dead. */
   #waitingSince: number | undefined;
-  /** The sum of the calls' chances to pass since the last probe of a dead server. */
+  /**
+   * While the server is dead, each call adds its probability of passing to this sum. At 1, a call is sent as a probe.
+   */
   #probeCredit = 0;
 
   /** @throws InvalidOptionError */
@@ -135,7 +137,10 @@ export class AdaptiveThrottle implements Policy {
     return { calls: this.#calls.calls, accepted: this.#accepted.calls, refusing: refusalRate };
   }
 
-  /** Passes as many calls as chance would, but evenly spaced, so that no long gap hides a recovery. */
+  /**
+   * Returns whether to send this call to a dead server as a probe. The rate equals that of random throttling, but the
+   * probes are evenly spaced, so that an unlucky gap cannot delay noticing a recovery.
+   */
   #takeProbe(refusalRate: number): boolean {
     this.#probeCredit += 1 - refusalRate;
     if (this.#probeCredit < 1) return false;

@@ -24,7 +24,7 @@ import type { OutgoingCall } from './outgoing-call.js';
  * A balancer of any kind for an RPC client. The client passes the call's `key` option to the balancer as the context of
  * each pick.
  */
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- most take no context, others a text
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- most take no context, others take a string
 export type AnyBalancer = Balancer<any>;
 
 /** One attempt of a call. */

@@ -27,7 +27,10 @@ const OVERDRAFT_FACTOR = 4;
 const STALL_SECONDS = { receiving: 5, sending: 60, overdrawn: 5 };
 const PROGRESS_BYTES = 16 << 10;
 
-/** Where responses can wait for memory, `STALL_SECONDS.overdrawn` applies only once some have waited this long. */
+/**
+ * For calls that can wait in `untilMayExceed`, the short `STALL_SECONDS.overdrawn` timeout applies only after responses
+ * have been queueing for memory for this many seconds.
+ */
 const MAX_DELAY_SECONDS = 15;
 
 /**
@@ -49,7 +52,10 @@ export interface BudgetHolder {
   stalled(): void;
 }
 
-/** Counts the bytes of large messages in one direction, and makes calls wait for space. See decision 46. */
+/**
+ * Counts the bytes of large messages in one direction, and makes calls wait for free memory. See
+ * `docs/decisions/0046-large-messages-wait.md`.
+ */
 export class Budget {
   readonly maxBytes: number;
   readonly #clock: Clock;
@@ -95,6 +101,7 @@ export class Budget {
     );
   }
 
+  /** Whether the call may reserve memory beyond the budget, up to `OVERDRAFT_FACTOR` times its size. */
   mayExceed(call: BudgetHolder): boolean {
     return this.heldBy(call) > 0 || this.#isWithinShare(call, OVERDRAFT_FACTOR * this.maxBytes - this.#bytes);
   }
@@ -108,8 +115,9 @@ export class Budget {
   }
 
   /**
-   * Whether a unary handler must wait before it starts: its connection alone holds a whole budget, or its output could
-   * join a whole budget of the same method's outputs that already wait for memory.
+   * Whether a unary handler must wait before it starts. It must if its connection alone holds `maxBytes`. It also must
+   * if `maxBytes` of the same method's responses are already waiting for memory, and its own response would have to
+   * wait too.
    */
   isBacklogged(call: BudgetHolder): boolean {
     if (this.#bytes < this.maxBytes) return false;

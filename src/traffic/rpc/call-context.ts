@@ -67,7 +67,10 @@ export interface ArrivedCall {
   readonly codecs?: MethodCodecs | undefined;
   /** Whether the request shows that its sender is not one of this library's clients. @internal */
   readonly isForeign?: boolean;
-  /** If the sender may be foreign, labels the response so that only this library's clients refuse it. @internal */
+  /**
+   * Marks the response as already parsed by the output schema, if the sender may be a third-party client. Only this
+   * library's clients reject a response with that mark. Returns whether it was marked. @internal
+   */
   tryLabelAsParsed?(): boolean;
   /** Set while HTTP or gRPC writes a large response, which the server's `close` does not wait for. @internal */
   readonly writing?: Promise<void> | undefined;
@@ -86,7 +89,7 @@ export type Deliver = (output: unknown, call: ArrivedCall, context: ServedCall) 
 /** A server's open calls whose handlers have accessed `signal`. */
 export type SignalledCalls = OpenCalls<ServedCall>;
 
-/** A deadline this near counts as reached: timers count whole milliseconds, and can fire a few too early. */
+/** A deadline counts as reached this many milliseconds before it is due, because timers can fire slightly early. */
 const TIMER_SLACK_MS = 5;
 
 /**

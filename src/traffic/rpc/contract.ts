@@ -19,7 +19,7 @@ import { RequestError } from '../../io/requests/request.js';
 import type { CallCodec } from './codecs.js';
 
 /** A schema of any input and output type, such as one from zod or from `type`. */
-// eslint-disable-next-line @typescript-eslint/no-explicit-any -- the type of each schema is inferred, and nothing narrower takes them all
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- no narrower type accepts every schema
 export type AnySchema = StandardSchema<any, any>;
 
 /** Which side sends a stream of values instead of a single one. */
@@ -30,7 +30,7 @@ export interface MethodOptions<Input extends AnySchema, Output extends AnySchema
   /** The schema of the input, which the server validates. @defaultValue none: the method takes no input */
   readonly input?: Input;
   /**
-   * The schema of the output, which the side that the service's `parseOutput` names applies.
+   * The schema of the output. The service's `parseOutput` option decides whether the server or the client applies it.
    *
    * @defaultValue none: the method returns nothing
    */

@@ -26,7 +26,7 @@ export function envelope(
   return frame;
 }
 
-/** The error for a message past the limit. @param remedy - names the option */
+/** Creates the error for a message over the size limit. @param remedy - advice that names the option to raise */
 export function tooLarge(maxBytes: number, remedy: string): QuorateError {
   return new QuorateError('too-large', `a message has more than ${maxBytes} bytes; ${remedy}`);
 }

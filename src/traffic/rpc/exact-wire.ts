@@ -1,7 +1,7 @@
-// Codecs encode `undefined` as `null`. A service defined with `exact: true` distinguishes them above the codec, so that
-// this works on every transport: it wraps `undefined` in a marker object, a "box". The server does so only if the
-// client announces support in the metadata. Other peers see `null`. With `parseOutput: 'server'`, a box also marks an
-// output that the client must not parse again.
+// Lets RPC calls distinguish `undefined` from `null`, although codecs encode both as `null`. For a service with `exact:
+// true`, the server wraps `undefined` in a marker object, called a "box". It does so only if the client announces
+// support in the call's metadata; other clients get `null`. With `parseOutput: 'server'`, a box also marks an output
+// that the server has already parsed with its schema, so that the client does not parse it again.
 import type { Call } from './middleware.js';
 
 /** The metadata key, and the only key of a box. */
@@ -18,7 +18,8 @@ function announcement({ service, method }: Call, hasInput: boolean): string {
 /** Tells the server that this client reads boxes, and whether the input is `undefined`. */
 export function announceBoxSupport(call: Call, input: unknown): void {
   call.metadata[EXACT_MARKER_KEY] = announcement(call, input !== undefined);
-  if (PARSED_KEY in call.metadata) Reflect.deleteProperty(call.metadata, PARSED_KEY); // forwarded by a gateway
+  // A gateway may have copied this key from its own caller's metadata, where it described a different client.
+  if (PARSED_KEY in call.metadata) Reflect.deleteProperty(call.metadata, PARSED_KEY);
 }
 
 /** Whether the client has announced that its input is `undefined`. */
@@ -54,7 +55,10 @@ export function isParsedBox(response: unknown): boolean {
   return isBox(response) && response[EXACT_MARKER_KEY][1] === 'parsed';
 }
 
-/** Turns `undefined` into an empty box, if the client reads boxes. An output that looks like a box is put into one. */
+/**
+ * Turns `undefined` into an empty box, if the client supports boxes. An output that happens to look like a box is
+ * escaped by wrapping it in a real box.
+ */
 export function box(output: unknown, call: Call): unknown {
   if (output !== undefined && !isBox(output)) return output;
   if (!readsBoxes(call)) return output;

@@ -158,7 +158,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     this.#releaseUnused();
   }
 
-  /** The deadline has passed. */
+  /** Ends the call with a timeout error. */
   expire(timeoutMs = Math.max(0, Math.round(this.timeoutMs))): void {
     this.end(
       new TimeoutError(this.path.slice(0, 128), timeoutMs, { outcome: this.#isDispatched ? 'unknown' : 'failed' }),
@@ -278,8 +278,9 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   }
 
   /**
-   * Waits for memory without the encoded bytes, and then encodes the output again. The handler may have reused the
-   * value for another caller meanwhile, so it is sent only if its checksum is unchanged.
+   * Sends a large response once memory is available. The encoded bytes are dropped during the wait, and the output is
+   * encoded again afterwards. The application may have modified the output meanwhile, perhaps with another caller's
+   * data, so it is sent only if its checksum is unchanged.
    */
   async #respondLater(output: unknown, size: number, checksum: number): Promise<void> {
     await this.sending.wait(() => this.#resources.memory.sending.untilMayExceed(this, size));

@@ -119,7 +119,8 @@ export abstract class MessageReader {
     if (flags !== COMPRESSED) throw new MalformedError(`a message has the flags ${flags}, which are invalid here`);
     if (this.#encoding !== 'gzip')
       throw new MalformedError(`a message is compressed, but its encoding is ${this.#encoding.slice(0, 40)}; use gzip`);
-    // Gzip's last bytes give the uncompressed size; it is untrusted, so only a hint.
+    // Gzip ends with the uncompressed size as 4 little-endian bytes, so two final zeros mean less than 64 KiB. The
+    // sender can lie, so this is only a hint.
     const seemsSmall = !bytes.at(-1) && !bytes.at(-2);
     const small = seemsSmall ? await this.#tryGunzip(Math.min(SMALL_BYTES, maxBytes), bytes) : undefined;
     if (small !== undefined) return small;

@@ -13,8 +13,8 @@ const REFUSED_MS = 60_000;
 const MAX_REFUSALS = 10_000;
 
 /**
- * The error codes that mean an unsupported codec. `unknown-method` is one, because a server without codec support reads
- * the codec's name as part of the method name.
+ * The error codes that mean an unsupported codec. `unknown-method` is included, because a server without codec support
+ * reads the codec's name as part of the method name.
  */
 const UNSUPPORTED_CODEC_CODES: readonly string[] = ['unsupported-type', 'unknown-method'];
 

@@ -1,4 +1,9 @@
-/** The server's side of `parseOutput: 'server'`: it parses each output, and sends only the result. */
+/**
+ * The server side of the service option `parseOutput: 'server'`: the server applies the output schema, and sends only
+ * the result. The client must not apply the schema again, or transforms would run twice. So the result is wrapped in a
+ * marker object (a "box", see `exact-wire.ts`) for clients that announce support for it. Other clients get the result
+ * only if they do not parse outputs, or if parsing it again is harmless.
+ */
 import { mapInstances, packTypes } from '../../base/codec/value-types.js';
 import { isBytes } from '../../base/core/bytes.js';
 import type { Codec } from '../../base/core/codec.js';
@@ -26,7 +31,8 @@ export function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCal
   if (isSchemaless && readsParsed(call)) {
     try {
       const message = packTypes(parsed === undefined ? {} : { output: parsed }, isJson);
-      // Mark the output only if needed: a gateway may forward the announcement without understanding it.
+      // Use the marker only if needed. A gateway may have forwarded its own caller's announcement of support, without
+      // being able to read the marker itself.
       const needsMark = !isUnchecked(schema) || (message.dates ?? message.base64 ?? message.buffers) !== undefined;
       return needsMark ? parsedBox(message) : box(parsed, call);
     } catch (cause) {
@@ -48,7 +54,10 @@ export function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCal
   );
 }
 
-/** Whether a client that parses `sent` either gets `parsed` or `sent`, or throws `invalid-output` itself. */
+/**
+ * Whether it is harmless for a client to apply the schema again. It is if the value stays the same, or if validation
+ * fails, so that the client gets an error rather than a wrong value.
+ */
 async function isSafeToParseAgain(schema: AnySchema, sent: unknown, parsed: unknown, codec?: Codec): Promise<boolean> {
   const again = await validate(schema, sent);
   if (again.issues === undefined) return isEqual(again.value, parsed) || isEqual(again.value, sent);
@@ -56,7 +65,10 @@ async function isSafeToParseAgain(schema: AnySchema, sent: unknown, parsed: unkn
   return codec === undefined || isSafeToParseAgain(schema, decodeValue(codec, encodeValue(codec, sent)), parsed);
 }
 
-/** Returns a value as it arrives without type paths: `toJSON` converts dates, and in JSON other instances too. */
+/**
+ * Returns a value as the client would receive it if no type information were sent with it. Dates are converted with
+ * `toJSON`. With the JSON codec, other class instances are converted too.
+ */
 function asReceived(value: unknown, isJson: boolean): unknown {
   const convert = (instance: object): unknown => {
     const { toJSON } = instance as { readonly toJSON?: unknown };

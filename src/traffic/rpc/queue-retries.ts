@@ -1,22 +1,27 @@
+/** Paces the retries of RPC calls that could not be sent because the transport's local send queue was full. */
 import type { Clock } from '../../base/core/clock.js';
 import { hasBrand, isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { deferred, KeyedMutex, sleep, waitAtMost } from '../../base/waiting/index.js';
 import type { Attempt } from './attempts.js';
 
-/** How long a send queue can drain before the next retry. */
+/** The pause after a retry finds the send queue still full, which gives the queue time to drain. */
 const PAUSE_MS = 10;
-/** How long a retry waits for its turn, before the call may pick another server. */
+/** The maximum time that a retry waits behind other retries. It then fails, so that the call can try another server. */
 const MAX_WAIT_MS = 1000;
 
-/** A server's refusal is a `RequestError`, and the limit on pending requests is an `OverloadedError`. */
+/**
+ * Whether an error means that the local send queue is full. Two other errors share the code `overloaded`, and are
+ * excluded: a rejection by the server (`RequestError`), and too many pending requests (`OverloadedError`).
+ */
 export function isQueueFull(error: unknown): boolean {
   return isQuorateError(error, 'overloaded') && !hasBrand(error, 'RequestError') && !hasBrand(error, 'OverloadedError');
 }
 
 /**
- * Lets the calls that a full send queue has refused retry one at a time. Each retry encodes its input again, so
- * independent retries of a large burst would leave no CPU time to empty the queue.
+ * Sends the attempts of calls. Once a call has hit a full send queue, its retries are serialised with the other retries
+ * to the same server. Each retry encodes its input again, so many concurrent retries would leave no CPU time to drain
+ * the queue.
  */
 export class QueueRetries {
   readonly #clock: Clock;
@@ -44,6 +49,8 @@ export class QueueRetries {
     const sendAndPause = async (): Promise<void> => {
       resolve(this.#send({ ...attempt, leftMs: Math.max(1, deadline - clock.now()) }));
       const wasRefused = promise.then(() => false, isQueueFull);
+      // A full queue rejects at once, so wait only 1 ms for that result. If it is still full, hold the lock for a
+      // pause.
       if (await waitAtMost({ clock, timeoutMs: 1 }, wasRefused)) await sleep(clock, PAUSE_MS);
     };
     this.#turns

@@ -198,7 +198,7 @@ function withOutputSteps(
     const call = asServedCall(context);
     const isUndefined = input === null && (method.input === NO_INPUT || hasNoInput(call));
     begin?.(call);
-    // The result of a stream is its number of items.
+    // For a stream, `output` is only the number of items sent. The items themselves were formatted in `checkAll`.
     return andThen(composed(isUndefined ? undefined : input, call), (output) =>
       (isStream ? box : format)(output, call),
     );

@@ -100,7 +100,7 @@ function exactSend(
     if (readsBoxes) announceBoxSupport(call, input);
     if (service.parseOutput === 'server') {
       if (readsBoxes) announceParsedSupport(call);
-      return send(input, call); // `parsedOutputSchema` opens the boxes
+      return send(input, call); // `parsedOutputSchema` unwraps the response
     }
     const { reader } = call;
     if (reader === undefined) return send(input, call).then(read);

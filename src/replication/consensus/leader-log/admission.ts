@@ -21,8 +21,8 @@ import { configurationAt, configurationIndex, currentConfiguration, type LeaderL
 
 /**
  * How many other members must store a member's identity before that member takes part. Any two groups of this size
- * share a server that still has its journal, as long as only a minority of all members has lost theirs. The result is 2
- * for three members, and 3 for five.
+ * share a server that still has its journal, provided that only a minority of the members have lost their journals. The
+ * result is 2 for three members, and 3 for five.
  */
 export function introductionsNeeded(members: number): number {
   const others = members - 1;
@@ -56,9 +56,11 @@ export function handleIntroduction(server: Server, from: NodeId, { identity }: I
 
 /**
  * Whether a member that lost its journal may rejoin with a new one, as far as this server knows. That is safe only for
- * a learner that has acknowledged no entries, since no decision depends on its lost journal. Only the leader can check
- * this, so a follower returns true, sends no reply, and leaves the decision to the leader. The exception is a leader
- * that is not an initial member: it receives no introductions, so the follower returns false and replies itself.
+ * a learner that has acknowledged no entries, since no decision depends on its lost journal.
+ *
+ * Only the leader can check this, so a follower returns true, sends no reply, and leaves the decision to the leader.
+ * But a leader that joined the cluster later receives no introductions. Under such a leader, the follower returns false
+ * and replies itself.
  */
 function mayRejoin(server: Server, id: NodeId): boolean {
   const { state } = server;

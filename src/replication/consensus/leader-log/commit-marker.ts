@@ -26,7 +26,10 @@ export function takeCommitMarker(state: LeaderLogState): Introduced | null {
   return { type: 'introduced', ...commitMarker.set(state, { index, term: termAt(log, index)! }) };
 }
 
-/** Restores the commit marker after a replay. Ignores the marker if an older version has since replaced its entry. */
+/**
+ * Restores the commit marker after the journal is replayed. Ignores the marker if its log entry was replaced by an
+ * older library version, which does not know about markers.
+ */
 export function restoreCommitMarker(state: LeaderLogState): void {
   const marker = commitMarker.read(state);
   if (marker !== null && termAt(state.log, marker.index) === marker.term) state.notedCommit = marker.index;

@@ -39,7 +39,7 @@ function summaryOf(configuration: Configuration): MemberSummary {
 function summarize(configuration: Configuration): MemberSummary {
   const { voters, outgoing, learners } = configuration;
   const incoming = majority(idsOf(voters));
-  // Equal to `joint`, whose argument checks would add to the bundle.
+  // Require both majorities. The `joint` helper does the same, but its argument checks would increase the bundle size.
   const quorum = outgoing.length === 0 ? incoming : makeSystem(2, [incoming, majority(idsOf(outgoing))]);
   const byId = new Map([...outgoing, ...learners, ...voters].map((member) => [member.id, member]));
   const members = inOrder([...byId.values()]);

@@ -22,7 +22,10 @@ export interface Server<State extends LeaderLogState = LeaderLogState, Options =
   readonly turn: TurnState;
   /** The time of the current step. */
   now: number;
-  /** The flow control of a node. A bare machine has none, and takes any sign of a loss for a loss. */
+  /**
+   * Returns a follower's flow control window. It is unset if the machine runs without a node, and every suspected
+   * message loss is then treated as real.
+   */
   windowOf?: WindowOf;
 }
 

@@ -13,7 +13,10 @@ export class DuplicateFilter {
   /** The keys of recently received proposals. When full, this set replaces `#older`. */
   #recent = new Set<string>();
   #older = new Set<string>();
-  /** For each sender, the highest id that it has sent, that has left `#recent`, and that has left `#older`. */
+  /**
+   * For each sender, the highest request id received so far (`received`), moved to `#older` (`older`), and dropped from
+   * `#older` (`evicted`). An id up to `evicted` can no longer be checked, so it may be a duplicate.
+   */
   readonly #highestIds = new Map<string, { received: number; older: number; evicted: number }>();
   /** The first term that this server has led since it was opened. */
   #firstTerm = Infinity;
@@ -37,7 +40,8 @@ export class DuplicateFilter {
       throw new QuorateError('proposal-lost', 'the network delivered this proposal twice', { outcome: 'unknown' });
     }
     const highest = this.#highestIds.get(sender) ?? { received: 0, older: 0, evicted: 0 };
-    // A restart or an eviction may have erased the record of an earlier copy.
+    // Refuse the proposal if it cannot be checked: it was sent before this server restarted, or its id is so old that
+    // an earlier copy would have been evicted.
     if (term !== undefined && (term < this.#firstTerm || id <= highest.evicted)) throw lostError();
     if (this.#recent.size === DEDUP_WINDOW) this.#rotate();
     this.#recent.add(key);

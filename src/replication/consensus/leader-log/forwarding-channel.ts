@@ -1,3 +1,4 @@
+/** Adds log positions to the messages with which a follower forwards a proposal to the leader, and to their replies. */
 import { isCount } from '../../../base/core/parsing.js';
 import { trySend, type Channel } from '../../../base/core/transport.js';
 

@@ -58,8 +58,9 @@ export class Forwarding {
       onError,
       log,
       maxPending: MAX_FORWARDED,
-      // `maxUncommittedBytes` is the limit instead. A refusal here would bypass the duplicate filter, so one copy of a
-      // proposal could be reported as failed while another is applied.
+      // Set no limit on concurrent requests here, since `maxUncommittedBytes` already bounds them. A refusal at this
+      // layer would bypass the duplicate filter, so one copy of a proposal could be reported as failed while another is
+      // applied.
       maxServing: Number.MAX_SAFE_INTEGER,
       handler: (body, context) => this.#serve(body, context),
     });
@@ -70,7 +71,8 @@ export class Forwarding {
     const { body, term } = request instanceof PositionedBody ? request : { body: request, term: undefined };
     if (!isBytes(body)) throw new MalformedError('a proposal must be bytes');
     this.duplicates.accept(context, term);
-    if (term === undefined) return this.#host.propose(body, context); // an older follower expects the result
+    // A follower with an older library version sends no term, and expects the command's result instead of its position.
+    if (term === undefined) return this.#host.propose(body, context);
     let reply: PositionedBody;
     const onAppended: OnAppended = (index, entryTerm) => (reply = new PositionedBody(null, entryTerm, index));
     return this.#host.propose(body, context, onAppended).then(() => reply);

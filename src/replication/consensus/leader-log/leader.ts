@@ -10,7 +10,8 @@ import { transferTimeout } from './transfer.js';
 export function becomeLeader(server: Server): void {
   const { state } = server;
   const { id, electionTimeoutMs, heartbeatIntervalMs } = server.options;
-  // A snapshot is about to replace this log, which therefore lacks committed entries. Only forged messages let it win.
+  // A server that is installing a snapshot lacks committed entries, so it must not lead. It can have won the election
+  // only through forged messages.
   if (state.install?.finishing === true) return becomeFollower(server, state.currentTerm, null);
   state.role = 'leader';
   state.leader = id;

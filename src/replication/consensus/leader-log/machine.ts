@@ -93,7 +93,8 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
   #assertInvariants(): void {
     const { state, protocol } = this.#server;
     assertInvariant(state.currentTerm >= this.#term, 'the term never falls');
-    // A backup does not vote: it stores its primary in `votedFor`, and a message can name another primary.
+    // The last condition is for the primary-backup protocol, which has no votes. There `votedFor` holds the current
+    // primary, which can change within a term.
     assertInvariant(
       state.currentTerm > this.#term ||
         this.#votedFor === null ||

@@ -99,6 +99,7 @@ export class ServerAgent extends Agent {
     this.#agents = agents;
   }
 
+  /** Node.js pools sockets by this name. This agent connects to only one server, so a constant is enough. */
   override getName(): string {
     return 'server';
   }

@@ -1,4 +1,7 @@
-/** Returns a request whose upgrade offer the reverse proxy declines to its HTTP server. */
+/**
+ * Node.js sends every request with an `Upgrade` header to the server's `upgrade` listener. If the reverse proxy cannot
+ * upgrade such a request, this module hands it back to the HTTP server as an ordinary request.
+ */
 import { ServerResponse, type IncomingMessage } from 'node:http';
 import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -6,7 +9,7 @@ import { Server as TlsServer } from 'node:tls';
 import { filterFields, formatFields } from './fields.js';
 import { awaitsContinue } from './response-head.js';
 
-/** From this version on, Node.js parses the body of a request with an offer, instead of leaving it on the socket. */
+/** From this major version on, Node.js parses the body of an upgrade request, instead of leaving it on the socket. */
 const PARSES_BODY_SINCE = 26;
 
 function hasBody({ headers }: IncomingMessage): boolean {
@@ -19,8 +22,8 @@ export function isBodylessGet(request: IncomingMessage): boolean {
 }
 
 /**
- * Gives a request that cannot be upgraded back to its HTTP server, which handles it without the offer. Returns
- * whether it did. Forwarding it directly would let any client send a POST past the application's middleware.
+ * Hands a request that cannot be upgraded back to its HTTP server, without the `Upgrade` header. Returns whether the
+ * request was handed back. Forwarding it directly would let any client send a POST past the application's middleware.
  */
 export function returnToServer(request: IncomingMessage, socket: Duplex, initialData: Buffer): boolean {
   if (isBodylessGet(request) || request.method === 'CONNECT' || !socket.readable) return false;
@@ -33,9 +36,13 @@ export function returnToServer(request: IncomingMessage, socket: Duplex, initial
   return true;
 }
 
+/**
+ * Pushes the request back onto the socket without `Upgrade`, and gives the socket to the server as a new connection.
+ */
 function parseAgain(server: Server, request: IncomingMessage, socket: Duplex, initialData: Buffer): void {
   const { method, url, httpVersion, rawHeaders } = request;
-  // Close afterwards, so that the server's connection listeners do not run again for each further offer.
+  // Close the connection after the response. Otherwise the server's connection listeners would run again for each
+  // further upgrade request on it.
   const fields = ['Connection', 'close', ...filterFields(rawHeaders, (name) => name !== 'upgrade')];
   const head = Buffer.from(`${method} ${url} HTTP/${httpVersion}\r\n${formatFields(fields)}`, 'latin1');
   socket.unshift(Buffer.concat([head, initialData]));
@@ -44,7 +51,8 @@ function parseAgain(server: Server, request: IncomingMessage, socket: Duplex, in
 }
 
 /**
- * Passes a request whose body Node.js parses to the server's listeners. The connection closes after the response.
+ * Emits `request` on the server, for an upgrade request whose body Node.js is already parsing. The connection closes
+ * after the response.
  *
  * @param stream - the socket, or a wrapper if the body was incomplete. Reading the wrapper would discard the body
  */

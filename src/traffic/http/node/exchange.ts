@@ -54,6 +54,7 @@ export class Exchange extends ProxiedRequest {
     const response = this.#response;
     if (hasDisconnected(response)) return this.end(ABORTED);
     this.body = bodyFramingOf(request);
+    // With `Max-Forwards: 0`, the proxy must answer the request itself.
     if (maxForwardsOf(request) === 0) {
       this.end(ABORTED);
       response.writeHead(this.method === 'OPTIONS' ? 200 : 501, { 'Content-Length': 0 }).end();

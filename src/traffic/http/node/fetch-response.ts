@@ -53,8 +53,8 @@ export async function sendResponse(response: Response, exchange: ResponseContext
 }
 
 /**
- * Sends the body whole if it is already complete, and otherwise streams it. It does not await the sending, because that
- * would keep the first two chunks in memory for the life of the stream.
+ * Sends the body in one piece if it is already complete, and otherwise streams it. The send is returned rather than
+ * awaited, because awaiting would keep the first two chunks in memory until the stream ends.
  */
 async function sendBody(
   response: Response,
@@ -117,10 +117,12 @@ async function sendStream(
   await end(exchange, '');
 }
 
+/** Ends the response. Closes the connection or HTTP/2 stream if the rest of the request body cannot be drained. */
 async function end(exchange: ResponseContext, lastChunk: Uint8Array | string): Promise<void> {
   const { incoming, outgoing, upload } = exchange;
   const { socket } = incoming;
-  const drained = upload.drain(); // before `end`, after which Node.js would read an untouched body without a limit
+  // Start draining before `outgoing.end`. After that call, Node.js would drain an unread body with no size limit.
+  const drained = upload.drain();
   exchange.isEnded = true;
   outgoing.end(lastChunk);
   if (await drained) return;

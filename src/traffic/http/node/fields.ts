@@ -26,7 +26,7 @@ export const HOP_BY_HOP: ReadonlySet<string> = new Set([
   ...['upgrade', 'http2-settings', 'content-length'],
 ]);
 
-/** A token of RFC 9110. */
+/** A valid header name (a "token" in RFC 9110). */
 const NAME = /^[\w!#$%&'*+.^`|~-]+$/;
 
 /** Characters that are invalid in a header value: control characters, and characters above one byte. */

@@ -5,9 +5,9 @@ export interface OpenListItem {
 }
 
 /**
- * An unordered collection of in-flight items, such as requests, with O(1) add and delete. A `Set` would use 20 MB more:
- * it often replaces its hash table, and the old tables keep finished requests alive until the next full garbage
- * collection.
+ * An unordered collection of in-flight items, such as requests, with O(1) add and delete. Under load, a `Set` would use
+ * 20 MB more memory: it often replaces its hash table, and the old tables keep finished requests alive until the next
+ * full garbage collection.
  */
 export class OpenList<Item extends OpenListItem> {
   readonly #items: Item[] = [];

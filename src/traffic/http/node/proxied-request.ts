@@ -17,8 +17,8 @@ import type { ProxyHost } from './proxy-host.js';
 import { requestHead, type BodyFraming } from './request.js';
 
 /**
- * One client request on its way through the reverse proxy: picks the server, and handles timeouts, retries and cleanup.
- * `Exchange` extends it with the client's side.
+ * One client request on its way through the reverse proxy. This class picks the server, and handles timeouts, retries
+ * and cleanup. The subclass `Exchange` reads from and writes to the client.
  */
 export abstract class ProxiedRequest implements RetryableRequest, CallListener, OpenListItem {
   readonly request: IncomingMessage;
@@ -51,7 +51,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   /** A description of the current wait, for the timeout error. */
   #waitingFor = '';
   #waitTimeoutMs = 0;
-  /** Whether the current timeout is the rest of the request's time, which waiting in the queue has shortened. */
+  /** Whether the current timeout is all the time that the request has left, rather than a per-attempt timeout. */
   #isRemainingTime = false;
 
   constructor(request: IncomingMessage, host: ProxyHost) {
@@ -235,6 +235,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
     this.deadline = Infinity;
     if (this.isClientSlow && this.isAnswered)
       return this.drop(new TimeoutError('the proxy, waiting for a slow client,', limitMs));
+    // Do not blame the server if the client is slow, or if the request spent most of its time in the queue.
     if (this.isClientSlow || (this.#isRemainingTime && this.#queueTime?.exceedsServerTime)) this.lease!.done(ABORTED);
     this.call!.fail(new TimeoutError(this.#waitingFor, limitMs, { outcome: this.call!.isSent ? 'unknown' : 'failed' }));
   }

@@ -74,7 +74,7 @@ export class ProxyHost {
   readonly #hasOnError: boolean;
   readonly #warnOnce: WarnOnce;
   readonly #unwatch: Cancel | undefined;
-  /** The requests in flight. One whose upgrade is accepted moves to `#upgrades`. */
+  /** The requests in flight. A request moves to `#upgrades` when the server accepts its protocol upgrade. */
   readonly #exchanges = new OpenList<ProxiedRequest>();
   readonly #upgrades = new OpenList<ProxiedRequest>();
   #whenIdle = (): void => {};

@@ -4,8 +4,9 @@ import { Duplex } from 'node:stream';
 type WriteCallback = (error?: NodeJS.ErrnoException | null) => void;
 
 /**
- * A socket that stays open for reading when a write finds that the other side has closed. A server may answer early and
- * close, as when a body is too large. A plain socket is destroyed by the next write, and drops that answer unread.
+ * A socket that stays open for reading when a write fails because the peer has closed. A server may respond early and
+ * close, for example when the request body is too large. A plain socket would be destroyed by the next write, and that
+ * response would be lost.
  */
 export class ResetTolerantSocket extends Socket {
   override _write(chunk: unknown, encoding: BufferEncoding, done: WriteCallback): void {
@@ -17,7 +18,9 @@ export class ResetTolerantSocket extends Socket {
   }
 }
 
-/** Ignores a write error of a closed connection. The reader still sees the end, after the remaining data. */
+/**
+ * Wraps a write callback to ignore errors caused by the peer closing. Reads still return the remaining data, then EOF.
+ */
 function ignoreReset(done: WriteCallback): WriteCallback {
   return (error) => done(error?.code === 'EPIPE' || error?.code === 'ECONNRESET' ? null : error);
 }

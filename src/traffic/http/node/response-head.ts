@@ -146,8 +146,8 @@ export function writeInformation(response: ServerResponse, information: Informat
 }
 
 /**
- * Whether a client waits for `100 Continue`. Node.js has sent that already, unless it has a listener for
- * `checkContinue`.
+ * Whether the client is still waiting for `100 Continue`. Node.js sends it automatically, unless the server has a
+ * `checkContinue` listener.
  */
 export function awaitsContinue(response: ServerResponse): boolean {
   const { headers, httpVersion } = response.req;

@@ -16,10 +16,11 @@ const MAX_EARLY_BYTES = 65_536;
 const ONLY_GET =
   'only a GET without a body can be upgraded; set shouldUpgradeCallback on the server to forward other requests without an upgrade';
 
-/** Creates the response that Node.js omits for an upgrade offer. The connection closes after it. */
+/** Creates a `ServerResponse` for an upgrade request, since Node.js provides none. The connection closes after it. */
 function createResponse(request: IncomingMessage, socket: Duplex): ServerResponse {
   const response = new ServerResponse(request);
-  // `assignSocket` would throw for the socket itself if it has a response already, from pipelining or a framework.
+  // Write through a wrapper stream. `assignSocket` throws if the real socket already has a response, which can happen
+  // with pipelining or in a framework.
   const output = new Writable({
     writev: (writes, done) => void socket.write(Buffer.concat(writes.map(({ chunk }) => chunk as Buffer)), done),
   });

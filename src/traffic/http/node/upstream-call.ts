@@ -152,7 +152,7 @@ export class UpstreamCall {
     const listener = this.#listener;
     this.#listener = undefined;
     if (!this.outgoing.writableFinished) this.outgoing.destroy(); // the server would wait for the rest of the request
-    // Node.js has pooled the connection by now, and would pool it a second time if `finish` came late.
+    // Node.js has already returned the connection to the keep-alive pool. A late `finish` event would add it again.
     this.outgoing.removeAllListeners('finish');
     listener?.onEnd(lastChunk, this.#response!.rawTrailers);
   }

@@ -154,8 +154,10 @@ export class Failover {
     return { active, targets: Object.fromEntries(this.#targets.map((target, i) => [target, states[i]!])) };
   }
 
+  /** Whether at least two targets are usable, so that calls have somewhere to go if one circuit opens. */
   #hasSpareTarget(): boolean {
-    // With these options, no call probes another target until the current one is down.
+    // With manual failback and non-idempotent calls, no other target is probed until the current target is down, so a
+    // recovered target's circuit stays open. In that case, count a target as usable once its probe is due.
     const countsDueProbes = this.#options.failback === 'manual' && !readFlag(this.#options.idempotent);
     const usable = this.#breakers
       .map((breaker) => breaker.status())

@@ -84,7 +84,7 @@ export type BreakerSettings = Required<
 > &
   Pick<CircuitBreakerOptions, 'onStateChange'> & { readonly window: OutcomeWindow; readonly countsLateProbes: boolean };
 
-/** Replaces the default window, as `Failover` does. */
+/** Wraps a breaker's default time window. `Failover` uses this to include older calls when traffic is low. */
 export type ExtendWindow = (window: TimeWindow, minCalls: number) => OutcomeWindow;
 
 function createWindow(options: CircuitBreakerOptions, minCalls: number, extend?: ExtendWindow): OutcomeWindow {
@@ -185,7 +185,11 @@ export class CircuitBreaker implements Policy {
   #probesEnded = 0;
   #probesFailed = 0;
   #probesEndAt = 0;
-  /** Set while timed-out probes are the only reason why the circuit is not closed. They may be merely slow. */
+  /**
+   * Tracks probes that finish after their timeout, so that a slow but healthy service can still close the circuit. It
+   * is set while probe timeouts are the only reason why the circuit is not closed. `firstPass` is the generation of the
+   * first probe that timed out, and `netSuccesses` is late successes minus late failures.
+   */
   #lateProbes: { readonly firstPass: number; netSuccesses: number } | undefined;
   /**
    * Cached result handlers, which save an allocation per call. All calls without a signal or `slowCallMs` reuse them
@@ -337,7 +341,10 @@ export class CircuitBreaker implements Policy {
     this.#open(now);
   }
 
-  /** A late failure only cancels a late success, since its timeout has already reopened the circuit. */
+  /**
+   * Records the result of a probe that had timed out. Enough successes close the circuit. A failure only offsets one
+   * success, because the probe's timeout has already reopened the circuit.
+   */
   #recordLateResult(pass: number, result: 'succeeded' | Verdict): void {
     const late = this.#lateProbes;
     if (late === undefined || pass < late.firstPass || result === 'ignored') return;

@@ -89,7 +89,10 @@ export class TimeWindow {
   }
 }
 
-/** A time window that falls back to the last calls, however old, while it holds fewer than `minCalls`. */
+/**
+ * A window for low traffic. It normally reports the time window's counts. After a failure, if the time window has fewer
+ * than `minCalls` calls and `mayExtend` returns true, it reports a fixed number of the latest calls, however old.
+ */
 export class ExtendedWindow {
   readonly #byTime: TimeWindow;
   readonly #byCount: CountWindow;
@@ -101,7 +104,8 @@ export class ExtendedWindow {
   constructor(byTime: TimeWindow, minCalls: number, mayExtend: () => boolean) {
     this.#current = this.#byTime = byTime;
     this.#minCalls = minCalls;
-    this.#size = Math.max(20, minCalls); // a few failures that are hours apart are no outage
+    // Require at least 20 calls, so that a few failures that are hours apart do not open the circuit.
+    this.#size = Math.max(20, minCalls);
     this.#byCount = new CountWindow(this.#size);
     this.#mayExtend = mayExtend;
   }

@@ -48,7 +48,10 @@ export function isWorthRepeating(error: unknown, rules: RepeatRules): boolean {
   return !isFinal || hadNoEffect(rules, error);
 }
 
-/** Calls `wasNotDone`. A value that is not a function counts as false, so the caller gets the request's own error. */
+/**
+ * Calls the user's `wasNotDone` option. If it is not a function, returns false, so that a TypeError does not hide the
+ * request's own error.
+ */
 function hadNoEffect(rules: RepeatRules, error: unknown): boolean {
   return typeof rules.wasNotDone === 'function' && ignoreRejection(rules.wasNotDone(error)) === true;
 }

@@ -131,7 +131,11 @@ export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm 
   };
 }
 
-/** Computes the next `gradient2` limit from the long-term and short-term latency. */
+/**
+ * Computes the next `gradient2` limit. The target is the current limit plus 4 calls of headroom, with the limit scaled
+ * down by up to half if recent latency exceeds 1.5 times the long-term average. The result moves 20% of the way to that
+ * target.
+ */
 export function nextLimit(limit: number, longTermRttMs: number, recentRttMs: number): number {
   const gradient = Math.min(1, Math.max(0.5, (1.5 * longTermRttMs) / recentRttMs));
   return 0.8 * limit + 0.2 * (limit * gradient + 4);
@@ -163,8 +167,8 @@ export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
   const whenToMeasure = (): number => limit * (MEASURE_AFTER + MEASURE_SPREAD * random());
   let measureAt = whenToMeasure();
   /**
-   * To measure the unloaded latency, the limit is halved for two rounds: the first drains the server's queue, and the
-   * second is measured. This counts those rounds down.
+   * The rounds left in the current measurement of the minimum latency. A round lasts at least two round trips. The
+   * limit is halved for two rounds: the first drains the server's queue, and the second is measured.
    */
   let probeRoundsLeft = 0;
   const filter = new SampleFilter();
@@ -175,13 +179,15 @@ export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
     update(sample, counts) {
       filter.add(sample, counts);
       const { roundRttMs, isDropping: dropped } = filter;
-      if (dropped) probeRoundsLeft = 0; // no round ends while calls are dropped
+      // Cancel the measurement, because the filter completes no round while calls are being dropped.
+      if (dropped) probeRoundsLeft = 0;
       if (probeRoundsLeft > 0) {
         if (roundRttMs !== undefined && --probeRoundsLeft === 0) minRttMs = roundRttMs;
         return;
       }
       minRttMs = Math.min(minRttMs, roundRttMs ?? Infinity);
-      if (minRttMs === Infinity && !dropped) return; // growth would add queueing to the first measurement
+      // Keep the limit until the minimum latency is known. A higher limit would add queueing delay to that measurement.
+      if (minRttMs === Infinity && !dropped) return;
       if (++windows >= measureAt) {
         [windows, measureAt, probeRoundsLeft] = [0, whenToMeasure(), 2];
         return;

@@ -151,6 +151,7 @@ export class ConcurrencyLimiter implements Policy {
   }
 }
 
+/** gRPC status codes. */
 const [DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED] = [4, 8];
 
 /** The default `isDrop`: whether an error is a timeout, or shows that the server is overloaded. */

@@ -1,21 +1,27 @@
 /** Latency counts as flat up to this multiple of the lowest latency. */
 const FLAT_LATENCY = 1.2;
-/** The fraction by which the limit grows per round of flat latency. It restarts low after drops, and then doubles. */
+/**
+ * The bounds of the growth rate: the fraction by which the limit rises after a round with flat latency. The rate falls
+ * to the minimum when calls are dropped, and doubles after each increase.
+ */
 const MIN_GROWTH = 0.02;
 const MAX_GROWTH = 0.5;
-/** Growth is reviewed each time the limit has risen by this factor. */
+/** Each time the limit has risen by this factor, the search checks whether latency has risen with it. */
 const REVIEW_FACTOR = 1.5;
 
 /**
- * Moves a limit that refuses calls towards the server's capacity. The gradient alone grows by less than one call per
- * window, and never stops in a lasting overload, because its long-term average follows the queue that it causes.
+ * Helps the `gradient2` algorithm find a server's capacity while the concurrency limit is fully used. After each round
+ * (a measured batch of calls), it raises the limit if latency is flat, and undoes increases that mostly added latency.
+ *
+ * The gradient formula alone adds less than one call per window. It also keeps raising the limit in a lasting overload,
+ * because the queueing delay becomes part of its baseline latency.
  */
 export class LimitSearch {
   /** Caps the limit after growth was undone, until the latency at the lower limit is known. */
   ceiling = Infinity;
   #minRttMs = Infinity;
   #growth = MAX_GROWTH;
-  /** The round with which the next review compares. */
+  /** The limit and latency of an earlier round, against which the effect of later increases is measured. */
   #reference: { readonly limit: number; readonly rttMs: number } | undefined;
   /** Whether the current round includes calls from before the limit was lowered. */
   #isDraining = false;
@@ -24,7 +30,10 @@ export class LimitSearch {
     this.#growth = MIN_GROWTH;
   }
 
-  /** Returns the limit after a round of calls with this average latency. */
+  /**
+   * Returns the new limit. `rttMs` is the round's average latency, and `isFull` is whether the limit was nearly used
+   * up.
+   */
   next(limit: number, rttMs: number, isFull: boolean): number {
     this.#minRttMs = Math.min(this.#minRttMs, rttMs);
     if (!this.#isDraining) this.ceiling = Infinity;
@@ -35,13 +44,15 @@ export class LimitSearch {
     const reference = (this.#reference ??= { limit, rttMs });
     const factor = limit / reference.limit;
     if (factor >= REVIEW_FACTOR && rttMs / reference.rttMs > Math.sqrt(factor)) {
-      // The growth added more latency than throughput. Undo a little more, in case the reference was too high too.
+      // Throughput is limit / latency, so above the square root, latency has grown more than throughput. Go back to
+      // slightly below the reference limit, in case that limit was already too high.
       this.#isDraining = true;
       this.slowDown();
       this.ceiling = 0.9 * reference.limit;
       return this.ceiling;
     }
-    // Growth that added no latency shows that nothing queues, so a lower minimum was chance or is out of date.
+    // If a much higher limit added almost no latency, the server is not queueing. Use this latency as the new minimum,
+    // because any lower value was noise or is out of date.
     if (factor >= REVIEW_FACTOR && rttMs < 1.1 * reference.rttMs) this.#minRttMs = Math.max(rttMs, reference.rttMs);
     if (factor >= REVIEW_FACTOR || factor < 1) this.#reference = { limit, rttMs };
     if (rttMs >= FLAT_LATENCY * this.#minRttMs) return limit;

@@ -1,19 +1,22 @@
-/** Drops up to this share of the recent calls are background errors, which a lower limit would not prevent. */
+/**
+ * A drop is a call that was refused or timed out. A drop rate up to this value is treated as background noise, which a
+ * lower concurrency limit would not prevent.
+ */
 const BACKGROUND_DROP_RATE = 0.03;
+/** The approximate number of calls in the moving average of the drop rate. */
 const RECENT_CALLS = 300;
+/** The minimum number of calls for a reliable average latency. */
 const MIN_ROUND_CALLS = 60;
 
 /**
- * Separates evidence from noise in a limiter's windows. A window may hold ten calls or thousands, so a single drop or a
- * low average latency proves little.
+ * Smooths the latency and drop rate that a `ConcurrencyLimiter` measures in each time window. A window may hold as few
+ * as ten calls, so its own figures are too noisy to act on. Consecutive windows are combined into a "round", which ends
+ * when it has at least `MIN_ROUND_CALLS` calls and covers two round trips.
  */
 export class SampleFilter {
-  /** Whether the last window had drops beyond background errors. */
+  /** Whether the last window had drops, and the recent drop rate exceeds `BACKGROUND_DROP_RATE`. */
   isDropping = false;
-  /**
-   * The average latency of the round that the last window completed, if any. A round pools windows until it covers two
-   * round trips.
-   */
+  /** The average latency of the round that has just ended; `undefined` if the last window did not end a round. */
   roundRttMs: number | undefined;
   /** The latency of the last window, averaged with earlier windows if it had few calls. */
   recentRttMs = 0;
@@ -22,7 +25,7 @@ export class SampleFilter {
   #roundCalls = 0;
   #roundSumMs = 0;
 
-  /** Adds a window. Without counts, it is taken at face value. */
+  /** Adds the measurements of one window. Without `counts`, the sample is used as it is, with no smoothing. */
   add(sample: { rttMs: number; inFlight: number; dropped: boolean }, counts?: { calls: number; drops: number }): void {
     this.isDropping = sample.dropped;
     this.roundRttMs = counts || sample.dropped ? undefined : sample.rttMs;
@@ -34,7 +37,8 @@ export class SampleFilter {
     this.#totalCalls += calls;
     this.#dropRate += (drops / calls - this.#dropRate) * Math.min(1, calls / Math.min(RECENT_CALLS, this.#totalCalls));
     this.isDropping &&= this.#dropRate > BACKGROUND_DROP_RATE;
-    // The first window holds only the fastest of the first calls, and refusals are faster than any real call.
+    // Skip windows whose latency is misleadingly low. The first window ends before its slower calls finish, and a
+    // refused call returns faster than a call that is processed.
     if (isFirst || this.isDropping || drops > BACKGROUND_DROP_RATE * calls) return;
     this.#roundCalls += calls;
     this.#roundSumMs += calls * sample.rttMs;

@@ -64,8 +64,8 @@ export class ChargeBatcher {
   readonly #timedOut = new Set<Batch>();
   readonly #deadlines: Deadlines<Batch>;
   /**
-   * Aborts a timed-out request, and is then replaced. One is enough: a pooled store has one request in flight at a
-   * time.
+   * Aborts a request that has timed out, and is then replaced. A single controller is enough, because a pooled store
+   * has only one request in flight at a time.
    */
   #abortController = new AbortController();
   /** When the last request failed, or the last probe of an unavailable store began. */

@@ -109,7 +109,8 @@ export class DividedRateLimiter implements Policy {
     checkNumber('members', members, { min: 1, max: this.#maxMembers });
     const { limit, windowMs, burst } = this.#rule!;
     const share = { limit, windowMs: windowMs * members, burst: Math.max(1, Math.floor(burst / members)) };
-    // Let a key go into debt. Otherwise a call that costs more than this member's share could never pass.
+    // Use the variant of the rate algorithm (GCRA) that lets a key borrow from future windows. Otherwise a call that
+    // costs more than this member's share could never pass.
     return { ...share, ...gcraWithDebt(share, burst) };
   }
 

@@ -132,8 +132,8 @@ export class UnnamedRedisStore extends RedisStore {
   }
 
   /**
-   * Checks access to the keys without charging them. If one were denied after another was charged, the next layout
-   * would charge twice.
+   * Checks that the Redis ACL allows all keys, without charging them. If one key were denied after another had been
+   * charged, the retry with the next layout would count the call twice.
    */
   async #checkPermissions(keys: readonly KeyCharge[], capacity: number): Promise<void> {
     await Promise.all(keys.map((key) => this.#run([{ ...key, times: 0 }], capacity, 0)));

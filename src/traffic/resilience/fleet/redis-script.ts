@@ -29,6 +29,7 @@ export class RedisScript {
 
   run(keys: string[], values: string[]): Promise<unknown> {
     const redis = this.#redis;
+    // Only node-redis spells the method `evalSha`. Its `eval` takes different arguments than that of ioredis.
     if ('evalSha' in redis) return redis.eval(this.#text, { keys, arguments: values });
     if (this.#hash !== undefined && supportsEvalSha(redis)) return this.#runByHash(redis, this.#hash, keys, values);
     return redis.eval(this.#text, keys.length, ...keys, ...values);

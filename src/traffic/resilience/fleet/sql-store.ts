@@ -89,7 +89,8 @@ export class SqlStore implements LimitStore {
     const byId = new Map<string, Charge[]>();
     for (const charge of charges) {
       const fullKey = this.prefix + escapeKey(charge.key);
-      const id = fullKey.length <= MAX_NAME_LENGTH ? fullKey : `#${await sha256(fullKey)}`; // no prefix begins with #
+      // Long keys are hashed. No key prefix begins with `#`, so a hashed id cannot collide with a plain id.
+      const id = fullKey.length <= MAX_NAME_LENGTH ? fullKey : `#${await sha256(fullKey)}`;
       ids.push(id);
       if (byId.get(id)?.push(charge) === undefined) byId.set(id, [charge]);
     }
@@ -127,8 +128,9 @@ export class SqlStore implements LimitStore {
   }
 
   /**
-   * Runs a PostgreSQL statement at READ COMMITTED. At stricter levels it fails after every row lock wait, so a hot key
-   * would look like an outage. Only a transaction can set its level in a way that works behind a pooler.
+   * Runs a PostgreSQL statement at READ COMMITTED. At stricter isolation levels, the statement fails whenever it has
+   * waited for a row lock, so a hot key would look like an outage. After the first such failure, the level is set in an
+   * explicit transaction, because session settings do not work behind a connection pooler.
    */
   async #readCommitted(database: Database, upsert: Upsert, values: readonly unknown[]): Promise<readonly Row[]> {
     try {

@@ -162,7 +162,10 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     }
   }
 
-  /** Keeps the key's queue moving from a timer of the current caller, in case the key's timer is lost. */
+  /**
+   * Starts a backup timer that releases the key's due calls. On Cloudflare Workers, a timer is lost when the request
+   * that created it ends, so each waiting caller needs its own.
+   */
   #watchPace(key: string, waitMs: number): Cancel {
     const check = (): void => {
       this.#releaseOverdue(key);

@@ -50,6 +50,7 @@ export function slidingCounter(rule: RateRule): LimitAlgorithm {
       return state[offset + PREVIOUS]! > 0 ? windowMs - elapsed : 0;
     },
     history(state, offset, now) {
+      // Subtract half a millisecond, so that this time falls just inside the previous window.
       const endOfPrevious = now - advance(state, offset, now) - 0.5;
       return [
         [state[offset + PREVIOUS]!, endOfPrevious],

@@ -21,8 +21,8 @@ export class GrpcServerCalls {
   readonly #settings: CallSettings;
   readonly #maxCalls: number;
   /**
-   * The number of running handlers. Without this limit, a client that cancels immediately could start any number of
-   * them.
+   * The number of running handlers, which is also limited to `maxCalls`. A handler can outlive its cancelled call, so a
+   * client that cancels immediately could otherwise start any number of handlers.
    */
   #running = 0;
 

@@ -118,7 +118,7 @@ export class ClientStream {
     this.#cancel(this.#stream === undefined ? reason : withUnknownOutcome(reason));
   }
 
-  /** The deadline has passed. */
+  /** Fails the attempt at its deadline. If the server has not responded at all, pings it to check the connection. */
   expire(): void {
     if (this.#stream !== undefined && this.#head === undefined) this.#request.connection.probe();
     this.#cancel(this.#timeoutError());
@@ -210,8 +210,8 @@ export class ClientStream {
   }
 
   /**
-   * Reads the single response message. The messages end only after `#end`, which has already rejected the output unless
-   * the status is OK.
+   * Reads the only message of a non-streaming response. It need not check the gRPC status: `#end` rejects the output
+   * for an error status before this method sees the end of the messages.
    */
   async #readSingleOutput(messages: IncomingMessages): Promise<unknown> {
     const { target, attempt } = this.#request;
@@ -233,7 +233,7 @@ export class ClientStream {
     if (this.#failure !== undefined) throw this.#failure.reason;
   }
 
-  /** The server or the connection has ended the call. */
+  /** Finishes the attempt after the server has ended the call or the connection was lost. */
   #end(error: QuorateError | undefined, hasStatus = false): void {
     this.#messages?.end();
     if (error !== undefined) this.#fail(error);

@@ -89,7 +89,10 @@ function percentEncode(text: string): string {
   return text.replace(/^ | $|[^ -$&-~]+/gu, encodeURIComponent);
 }
 
-/** The status in trailers, or in the header fields of an answer without a body; `undefined` when there is none. */
+/**
+ * Parses the gRPC status from the trailers, or from the headers of a trailers-only response. Returns `undefined` if
+ * there is no `grpc-status`.
+ */
 export function parseStatus(fields: IncomingHttpHeaders): GrpcStatus | undefined {
   const { 'grpc-status': number, 'grpc-message': text = '', 'grpc-status-details-bin': packed } = fields;
   if (number === undefined) return undefined;

@@ -56,7 +56,11 @@ export class GrpcCall extends IncomingCall {
     });
   }
 
-  /** Metadata can replace the user agent of `grpcClient`, but not its list of encodings, which .NET may also send. */
+  /**
+   * Whether the caller is a third-party gRPC client rather than `grpcClient`. Users can override the user agent of
+   * `grpcClient`, so it is also recognised by its exact `grpc-accept-encoding` value. The .NET client may send the same
+   * value, so that client is recognised by its own user agent.
+   */
   get isForeign(): boolean {
     const { 'user-agent': agent = '', 'grpc-accept-encoding': encodings } = this.#requestHeaders;
     return !agent.includes('grpc-node-quorate') && (encodings !== ENCODINGS || agent.includes('grpc-dotnet'));

@@ -55,13 +55,14 @@ export class Http2Sessions {
 
   /** Serves HTTP/2 on a connection. */
   serve(socket: Socket): void {
-    socket.allowHalfOpen = false; // as `node:http2` does: a session would not notice that its peer has half-closed
+    // Disable half-open sockets, as `node:http2` does. Otherwise the session would not notice that its peer has closed.
+    socket.allowHalfOpen = false;
     this.#server.emit('connection', socket.setKeepAlive(true, TCP_KEEP_ALIVE_MS));
   }
 
   /**
    * Sends each client a GOAWAY with the last accepted stream, so that the client retries later calls elsewhere. Each
-   * connection closes after its last call. A warning GOAWAY before it, as grpc-go sends, would only delay that: Node.js
+   * connection closes after its last call. Unlike grpc-go, this sends no advance GOAWAY as a warning, because Node.js
    * ignores all new streams after any GOAWAY.
    */
   drain(): void {

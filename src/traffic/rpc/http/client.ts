@@ -305,6 +305,7 @@ async function* itemsOf(
   try {
     for (let line; (line = await lines.next()) !== undefined;) {
       const { result, error, end } = Object(parseLine(line)) as Readonly<Record<string, unknown>>;
+      // The last line is `{"end": n}`, where n is the number of items sent. Any other count means that items were lost.
       if (end === count) return finished.resolve();
       if (end !== undefined) break;
       if (result === undefined) throw readError(error) ?? notRpcError(response, sender.clock);

@@ -76,6 +76,7 @@ function tooLarge(maxBytes: number): QuorateError {
   return new QuorateError('too-large', message, { outcome: 'unknown' });
 }
 
+/** Whether a line is empty, or holds only a carriage return (13). */
 function isBlank(line: Uint8Array): boolean {
   return line.length === 0 || (line.length === 1 && line[0] === 13);
 }

@@ -17,10 +17,16 @@ import { answerType, hasNoValue, parseTimeout, TIMEOUT_HEADER, contentTypeOf, wr
 /** The interval between keep-alive lines in a stream. Proxies often time out after a minute of silence. */
 const KEEP_ALIVE_MS = 15_000;
 
-/** The least time to wait for a body, so that a request that was sent whole reaches its handler with any timeout. */
+/**
+ * The minimum time to wait for a request body. It lets a fully sent request reach its handler even with a very short
+ * timeout.
+ */
 const MIN_BODY_MS = 1000;
 
-/** A content type that other HTTP clients read as JSON, but that `httpClient` refuses. */
+/**
+ * The content type of an output that the server has already parsed with its schema. Third-party clients read it as
+ * JSON. `httpClient` rejects it, which keeps that client from parsing the output a second time.
+ */
 const PARSED_JSON_TYPE = 'application/vnd.quorate.parsed+json';
 
 /** A call in the native HTTP protocol. Streams are sent as JSON lines. */
@@ -31,12 +37,15 @@ export class PlainCall extends FetchCall {
   #isLabelled = false;
   #stopKeepAlive: Cancel | undefined;
 
-  /** `httpClient` names the types that it accepts. */
+  /** Whether the caller is certainly a third-party client. `httpClient` always sends `Accept`, and never a wildcard. */
   get isForeign(): boolean {
     return (this.request.headers.get('accept') ?? '*').includes('*');
   }
 
-  /** Without a timeout, a unary call from `httpClient` looks like any other JSON request. */
+  /**
+   * Selects {@link PARSED_JSON_TYPE} for the response if the caller cannot be identified, and returns whether it did. A
+   * unary JSON call with no timeout header could come from either `httpClient` or a third-party client.
+   */
   tryLabelAsParsed(): boolean {
     this.#isLabelled = this.kind === 'none' && this.type === JSON_TYPE && !this.request.headers.has(TIMEOUT_HEADER);
     return this.#isLabelled;

@@ -102,7 +102,8 @@ export abstract class FetchCall extends IncomingCall {
   #releaseSlot: Cancel | undefined;
 
   constructor(request: Request, settings: HttpSettings) {
-    super(settings.server, settings); // a Request does not expose its connection
+    // Pass no connection, because a `Request` does not expose one. Memory is then charged to the call itself.
+    super(settings.server, settings);
     this.request = request;
     this.settings = settings;
     this.limits = { maxBytes: settings.maxBodyBytes, remedy: SEND_LESS, quota: this.quota };

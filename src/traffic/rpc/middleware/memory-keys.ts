@@ -23,7 +23,10 @@ interface KeyEntry {
   error?: unknown;
 }
 
-/** Larger outputs are not copied, because many keys may share one, such as a cached list. */
+/**
+ * An output with more fields and items than this is kept by reference. Many keys may share one large output, such as a
+ * cached list, and copying it for each key would waste memory.
+ */
 const MAX_COPIED_FIELDS = 256;
 
 /** Copies the arrays and plain objects of a small output, which the application may change before a retry arrives. */
@@ -72,7 +75,7 @@ export class MemoryKeys {
     answer.then(
       (output) => {
         entry.isSettled = true;
-        // If a getter throws, the codec reports it.
+        // If copying fails because a getter throws, keep the original. The codec then reports the same error.
         entry.answer = Promise.resolve(tryOrUndefined(() => snapshotOf(output)) ?? output);
       },
       (error: unknown) => {

@@ -55,7 +55,10 @@ interface KeyRecord extends Pick<KeyedCall, 'name' | 'inputSum'> {
   readonly expiresAt: number;
   /** A heartbeat deadline, which the claiming server extends while the handler runs. */
   readonly aliveUntil: number;
-  /** When a retry found the heartbeat overdue. That write shows that the store works; a heartbeat removes it. */
+  /**
+   * When a retry of the call noticed that the heartbeat was overdue. Writing this field proves that the store was
+   * available at that time. The claiming server's next heartbeat clears it.
+   */
   readonly suspectedAt?: number;
   readonly response?: StoredResponse;
 }
@@ -67,7 +70,10 @@ const EXPIRY_PREFIX = 'idempotency/expiry/';
 const CLAIM_HEARTBEAT_TTL_MS = 15_000;
 const HEARTBEAT_MS = CLAIM_HEARTBEAT_TTL_MS / 3;
 const HEARTBEAT_RETRY_MS = 500;
-/** How long a suspected server has to write again. It is below the default timeout of the retry that waits. */
+/**
+ * How long after `suspectedAt` the claiming server is considered dead, unless it sends a heartbeat. This is below the
+ * default call timeout, so that the waiting retry gets a definite answer.
+ */
 const SUSPICION_MS = 4000;
 /** The times of a tombstone: an expired record whose revision stops a delayed claim from being written. */
 const TOMBSTONE = { expiresAt: 0, aliveUntil: 0 };
@@ -157,13 +163,16 @@ export class StoredKeys {
     }
   }
 
-  /** Whether a claim's server has stayed silent although it could have written to the store. */
+  /**
+   * Whether the claiming server is considered dead. It gets much longer if the store has recently failed or been slow,
+   * because that may have blocked its heartbeats.
+   */
   #hasStopped({ suspectedAt = Infinity }: KeyRecord): boolean {
     const isStoreHealthy = this.#clock.now() - this.#troubleAt >= CLAIM_HEARTBEAT_TTL_MS;
     return this.#clock.wall() - suspectedAt >= (isStoreHealthy ? SUSPICION_MS : MAX_SAVE_MS);
   }
 
-  /** Marks a claim whose heartbeat is overdue, unless its server writes first. */
+  /** Sets `suspectedAt` on a claim whose heartbeat is overdue, unless the record has changed since it was read. */
   async #suspectIfOverdue(hash: string, record: KeyRecord, ifRevision: bigint): Promise<void> {
     if (record.response !== undefined || record.suspectedAt !== undefined || this.#isRunning(record)) return;
     const bytes = this.#codec.encode({ ...record, suspectedAt: this.#clock.wall() });
@@ -193,7 +202,10 @@ export class StoredKeys {
     }
   }
 
-  /** Undoes a claim whose write has an unknown outcome. A read cannot settle that, since the write may commit later. */
+  /**
+   * Undoes a claim whose write may or may not have succeeded. That write could still commit later, so it is blocked
+   * with a tombstone. If the tombstone conflicts, the claim may have been written, and is deleted instead.
+   */
   async #withdraw(hash: string, record: KeyRecord, ifRevision: bigint): Promise<void> {
     const tombstone = this.#codec.encode({ ...record, ...TOMBSTONE, claim: '' });
     const written = await this.#store.put(KEY_PREFIX + hash, tombstone, { ifRevision }).catch(ignoreConflict);
@@ -272,7 +284,10 @@ export class StoredKeys {
       : this.#store.put(KEY_PREFIX + hash, bytes, condition));
   }
 
-  /** Deletes expired keys until none is left. After a failure, the next call starts it again. */
+  /**
+   * Deletes keys as they expire, until the expiry index is empty. After a failure, the next RPC call restarts the
+   * sweep.
+   */
   async #sweep(context: ServedCall): Promise<void> {
     this.#isSweeping = true;
     try {
@@ -280,7 +295,7 @@ export class StoredKeys {
         const { entries } = await this.#store.list(EXPIRY_PREFIX, { limit: SWEEP_BATCH_SIZE });
         if (entries.length === 0) return;
         const results = await Promise.all(entries.map(({ key }) => this.#deleteIfExpired(key)));
-        // Servers that sweep in step repeat each other's deletes, so one that lost a race pauses for a random time.
+        // Servers that sweep at the same time duplicate each other's deletes. After losing a race, add a random delay.
         const jitterMs = results.includes('lost') ? systemRandom() * SWEEP_MS : 0;
         const next = entries[results.map((result) => result === 'kept').lastIndexOf(false) + 1];
         const dueInMs = next && parseInt(next.key.slice(EXPIRY_PREFIX.length)) - this.#clock.wall();

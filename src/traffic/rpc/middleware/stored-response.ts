@@ -24,13 +24,16 @@ export type StoredResponse =
 
 interface StoredOutput {
   readonly output: unknown;
-  /** The paths of the bytes that were `Buffer`s. */
+  /** The paths of the `Buffer` values in the output, so that they are restored as `Buffer` rather than `Uint8Array`. */
   readonly buffers?: unknown;
 }
 
 /**
- * Converts a handler's output for storage. A parsed output is stored inside an error, which is what a server without
- * `parseOutput: 'server'` replays: its client would parse the output a second time.
+ * Converts a handler's output for storage.
+ *
+ * An output that the server has already parsed with its schema (`isParsed`) must not be replayed by a server without
+ * `parseOutput: 'server'`, because the client would parse it a second time. So it is stored in the `parsed` field of an
+ * error record, and such a server replays the error instead.
  *
  * @throws NotEncodableError
  */

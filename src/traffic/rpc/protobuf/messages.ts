@@ -107,6 +107,7 @@ class Writer {
     this.#bytes[this.#length++] = Number(rest);
   }
 
+  /** Writes a varint, which takes at most 10 bytes. */
   #varint(value: number, reserveBytes = 10): void {
     this.#reserve(reserveBytes);
     this.#length = writeCount(this.#bytes, this.#length, value);

@@ -22,6 +22,8 @@ export function isPlainValue(type: MessageType, value: unknown): boolean {
   if (wellKnownType === 'Value')
     return isObject(value) ? !hasKind(type, value) && hasOtherKeys(type, value) : value !== undefined;
   if (wellKnownType !== 'Struct' || !isObject(value)) return false;
+  // A Struct in message form is `{ fields: { name: Value } }`, but a native object may have a key `fields` too. Tell
+  // them apart by whether the entries look like `Value` messages.
   const fields = value['fields'] ?? {};
   if (!isObject(fields)) return true;
   const itemType = fieldInfos[0]!.message!;

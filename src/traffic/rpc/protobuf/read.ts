@@ -26,7 +26,7 @@ export interface ProtoDecodeOptions {
 export const LOSSLESS_DECODING: ProtoDecodeOptions = { int64: 'bigint' };
 
 /**
- * Reads a message into plain values. Decision 15 explains why this does not use `protobufjs`.
+ * Decodes a message into plain values. Record 15 in `docs/decisions` explains why this does not use `protobufjs`.
  *
  * @throws MalformedError
  */

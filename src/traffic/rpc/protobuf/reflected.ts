@@ -1,3 +1,8 @@
+/**
+ * Types and helpers for the objects into which `protobufjs` parses a `.proto` file: messages, fields, enums and
+ * services.
+ */
+
 /** The parts of a `protobufjs` reflection object that this library uses. */
 export interface ProtoDeclaration {
   readonly name: string;
@@ -114,7 +119,9 @@ export function isClosed(type: Enum): boolean {
   return featureOf(type, 'enum_type') === 'CLOSED' || editionOf(type) === 'proto2';
 }
 
-/** Whether `protobufjs` has found the package `long`. Without it, it rounds large keys of maps. */
+/**
+ * Whether `protobufjs` has found the optional package `long`. If not, `protobufjs` rounds 64-bit map keys above 2^53.
+ */
 export function hasLong({ parent }: Field): boolean {
   const Type = parent!.constructor as unknown as { fromJSON(name: string, json: object): MessageType };
   return Type.fromJSON('Probe', { fields: { probe: { type: 'int64', id: 1 } } }).fields['probe']!.long;

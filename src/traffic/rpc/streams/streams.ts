@@ -38,6 +38,7 @@ function itemLimit(
   const isFull = (peer: NodeId): boolean => full.some(({ id }) => id === peer);
   return (peer, bytes) => {
     if (links.size * (WINDOW + bytes) <= QUEUED_BYTES) return true; // with this few streams, flow control is enough
+    // Sample again after a short delay if this peer was full, and otherwise after a quarter of the limit has been sent.
     if (isFull(peer) ? clock.now() >= readAt + QUEUE_FULL_RETRY_MS : (addedBytes += bytes) > QUEUED_BYTES / 4) {
       full = transport.status().peers.filter(({ queuedBytes }) => queuedBytes >= QUEUED_BYTES);
       [readAt, addedBytes] = [clock.now(), 0];

@@ -17,12 +17,13 @@ export const CLOSED_BY_SERVER: RequestResult = { failed: false, aborted: false }
 const HANG_UP_MS = 1000;
 
 /**
- * The pools' default strategy, with a guard against servers that close new connections at once ("hang up"), such as a
- * database that is shutting down. Such a server always has the fewest connections, and would get every new client. So
- * while other servers keep their connections open, it gets only its round-robin share. It is not ejected, because a
- * healthy server also hangs up, for example on a wrong password.
+ * The TCP proxy's default balancer: weighted least connections, with a guard against servers that close new connections
+ * at once ("hang up"), such as a database that is shutting down. Such a server always has the fewest connections, and
+ * would get every new client. So while other servers keep their connections open, it gets only its round-robin share.
+ * It is not ejected, because a healthy server also hangs up, for example on a wrong password.
  *
- * A known limit: a hung server beside healthy servers that close first looks the same, and so keeps its share.
+ * Limitation: if healthy servers close their connections quickly while a frozen server keeps its connections open, the
+ * guard applies too, and the frozen server keeps getting its round-robin share.
  */
 export class DefaultTcpBalancer extends WeightedLeastBusy {
   readonly #clock: Clock;
@@ -40,7 +41,8 @@ export class DefaultTcpBalancer extends WeightedLeastBusy {
     const active = this.active();
     const holders = active.filter((member) => this.#holdsConnections(member, now));
     let lease = super.pick();
-    // With unequal weights, picks already follow the shares. Redistributing only one server's picks would skew them.
+    // With equal weights, check only the picked server. With unequal weights, check all servers: redirecting only one
+    // server's picks to round robin would distort the weighted shares.
     const suspects = hasEqualWeights(active) ? [this.memberOf(lease.node)!] : active;
     if (suspects.some((member) => this.#onlyLooksIdle(member, holders, now))) {
       lease.done();

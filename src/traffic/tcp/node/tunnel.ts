@@ -116,6 +116,7 @@ export class Tunnel {
     serverLease.abort = (error) => (this.#state === 'open' ? this.destroy() : void upstream.destroy(error));
     const limitMs = Math.min(settings.connectTimeoutMs, Math.ceil(this.#attempts.remainingMs));
     this.#cancelTimer = onDeadline(pool.clock, limitMs, () => {
+      // Do not blame the server if the timeout was short because the client spent most of its time in the queue.
       if (limitMs < settings.connectTimeoutMs && this.#queueTime?.exceedsServerTime) serverLease.done(ABORTED);
       upstream.destroy(new TimeoutError('the connect', limitMs, { outcome: 'failed' }));
     });

@@ -123,6 +123,7 @@ export class ConnectCall extends FetchCall {
     const connectError = connectErrorOf(publicError, this.path);
     const headers = validOrEmpty(this.answerMetadata.headers);
     const trailers = validOrEmpty(this.answerMetadata.trailers);
+    // The content type is still unset if the request was rejected before a codec was chosen.
     if (this.type === '') {
       const [status, code] = PROTOCOL_ERRORS[publicError.code] ?? [500, 'internal'];
       this.respondError(publicError, status, json.encode({ ...connectError, code }), JSON_TYPE);

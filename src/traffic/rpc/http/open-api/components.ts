@@ -38,6 +38,7 @@ export class Components {
    * @throws TypeError if the schema cannot be embedded in a document
    */
   add(name: string, schema: OpenApiObject): OpenApiObject {
+    // On a name conflict, first prefix the definitions with the schema's name, and then also number that name.
     for (let attempt = 0; ; attempt++) {
       const root = attempt < 2 ? name : `${name}.${attempt}`;
       const parts = splitSchema(schema, root, attempt === 0 ? '' : `${root}.`);

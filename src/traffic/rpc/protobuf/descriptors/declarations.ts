@@ -106,6 +106,7 @@ function canBePacked({ repeated, type, resolvedType }: Field): boolean {
   return repeated && type !== 'string' && type !== 'bytes' && !isMessage(resolvedType);
 }
 
+/** Values of several different enums in `google.protobuf.FeatureSet`, which is why the numbers repeat. */
 const [IMPLICIT, LEGACY_REQUIRED, CLOSED, EXPANDED, NOT_VERIFIED, DELIMITED] = [2, 3, 2, 2, 3, 2];
 
 /** The features in which a field differs from the defaults of edition 2023, as `google.protobuf.FeatureSet` values. */

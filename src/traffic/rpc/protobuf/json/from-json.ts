@@ -17,6 +17,7 @@ import { parseDuration, parseInteger, parseMask, parseTimestamp, type Time } fro
 /** Maps a ProtoJSON message to its fields by name, leaving the values as JSON. Unknown keys are skipped. */
 export function fieldsFromJson(layout: Layout, json: unknown): MessageValues {
   const { wellKnownType, byId, byJsonKey } = layout;
+  // None of the three string formats below accepts `_`, so a value that is not a string is rejected.
   const text = typeof json === 'string' ? json : '_';
   if (wellKnownType === 'Timestamp')
     return timeOf(parseTimestamp(text) ?? refuse('must be a time such as "2030-01-31T12:00:00Z"'));
