@@ -1,4 +1,7 @@
-/** The views of sagas: the transactions in a state, one with its timeline, and the search for an id. */
+/**
+ * The saga views of the status page: a list of transactions by state, a single transaction with its timeline, and a
+ * search by id.
+ */
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { countInBatches } from '../../../services/engine-client/operate.js';
@@ -25,7 +28,7 @@ import {
 
 const FILTERS = ['stuck', 'open', 'committing', 'aborting', 'committed', 'aborted'] as const;
 
-/** The most entries of a timeline that are shown, and the most characters of each one's value. */
+/** Limits for a displayed timeline: the number of entries, and the length of each entry's value. */
 const MAX_ENTRIES = 500;
 const MAX_VALUE_LENGTH = 2000;
 
@@ -82,7 +85,12 @@ function parseCursor(cursor: string | null): BrowsePosition | null {
   return [Number(time), id];
 }
 
-/** Emulates `browse` for a custom store or older members, in the order of ids. @throws QuorateError */
+/**
+ * Emulates `browse` (paginated listing) for a store that lacks it, such as a custom store or a cluster on an older
+ * version. A position is `[time, id]`; the time is always 0 here, so the result is sorted by id.
+ *
+ * @throws QuorateError
+ */
 async function browseByList(store: TransactionStore, query: BrowseQuery): Promise<BrowsePosition[]> {
   const { filter } = query;
   const records = selectsEnded(filter) ? null : await store.list({ stuck: filter === 'stuck', limit: MAX_LISTED + 1 });

@@ -1,4 +1,7 @@
-/** The lists, detail views and search results of a part, which `/views/PART/VIEW` reads on demand. */
+/**
+ * Shared code for the views of the status page. A view is a list, detail page or search result of one component (a
+ * "part"), and is read on demand at `/views/PART/VIEW`.
+ */
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import { withTimeout } from '../../../base/waiting/index.js';
@@ -20,7 +23,10 @@ const READ_TIMEOUT_MS = 4500;
 export interface ViewRequest {
   readonly query: { get(name: string): string | null };
   readonly signal: AbortSignal;
-  /** Whether the reader sent a token. Other readers see the inputs of dead work only, and no results. */
+  /**
+   * Whether the request has an access token. Without a token, results are hidden, and inputs are shown only for
+   * dead-lettered items.
+   */
   readonly hasToken: boolean;
 }
 
@@ -35,7 +41,7 @@ export interface SearchResult {
   readonly isComplete: boolean;
 }
 
-/** Reads views, within limits that protect the engines. */
+/** Reads views with a concurrency limit and a timeout, so that the status page cannot overload a storage engine. */
 export class ViewReader {
   readonly #clock: Clock;
   #reads = 0;

@@ -29,6 +29,7 @@ export function jobMetrics(jobs: Pick<Jobs, 'engine'>, options: CountingOptions 
   let counters = new Map<string, FailureCounter>();
   const count = async (signal: AbortSignal) => {
     const queues = await examineQueues(engine, signal);
+    // The `dead` count includes cancelled jobs, so a `FailureCounter` per queue counts the jobs that really failed.
     const withDead = queues.filter(({ dead }) => dead > 0);
     counters = new Map(withDead.map(({ name }) => [name, counters.get(name) ?? new FailureCounter(engine, name)]));
     const withFailed = async (queue: QueueCounts) => {

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { gauge } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';
 
-/** The status fields that a node from `quorate/primary-backup` has beyond those of a log. */
+/** The status fields of a node from `quorate/primary-backup` that describe its in-sync replica set. */
 export interface InSyncReading {
   readonly id: NodeId;
   /** The ids of the members that are in sync. */

@@ -16,11 +16,12 @@ interface StoreReading {
 }
 
 /**
- * Collects metrics of a `Coordinator` from `quorate/transaction`, and of all transactions in its store. It counts these
- * in the background until the coordinator closes: every 10 seconds, or one second apart for each 1,000 open
- * transactions if that is longer.
+ * Collects metrics of a `Coordinator` from `quorate/transaction`, and of all transactions in its store. The stored
+ * transactions are counted in the background until the coordinator closes. The interval is 10 seconds, or one second
+ * per 1,000 open transactions if that is longer.
  */
 export function transactionMetrics(coordinator: { status(): CoordinatorStatus }): Collector<CoordinatorStatus> {
+  // Only a real `Coordinator` has `lifetime` and a store to count. The caller may pass any object with `status()`.
   const read = 'lifetime' in Object(coordinator) ? countStoreOf(coordinator as Coordinator) : undefined;
   return collector<CoordinatorStatus & StoreReading>(
     () => ({ ...coordinator.status(), ...(read && { store: read() }) }),

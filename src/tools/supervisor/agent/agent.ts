@@ -121,6 +121,8 @@ export class Agent implements AsyncDisposable {
   async adopt(): Promise<void> {
     const { wanted } = this.#assignments;
     const listed = new Set(wanted.map(({ name }) => name));
+    // A program that has a folder but is no longer listed gets a placeholder command, so that it can be adopted and
+    // then stopped.
     const others = readdirSync(join(this.#directory, 'programs')).filter((name) => !listed.has(name));
     const removed =
       others.length === 0 ? [] : checkPrograms(Object.fromEntries(others.map((name) => [name, { command: ['gone'] }])));
@@ -283,6 +285,7 @@ export class Agent implements AsyncDisposable {
 
   #emitChanges({ programs, rollout, change }: AgentStatus): void {
     const states = new Map(programs.map(({ name, state }) => [name, state as string]));
+    // The leading space keeps these two keys distinct from all program names.
     if (rollout !== null) states.set(' rollout', `${rollout.phase} ${rollout.to}`);
     if (change) states.set(' change', `${change.phase} ${change.to}`);
     for (const [name, state] of states) {

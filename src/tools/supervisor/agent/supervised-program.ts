@@ -48,7 +48,7 @@ export class SupervisedProgram {
   #lastProbe: { readonly run: Run; readonly problem: string | null } | null = null;
   #nextProbeAt = 0;
   #isAdopted = false;
-  /** The folder of the last start's version, if it did not exist. */
+  /** The version folder that the last start needed but did not find; otherwise `null`. */
   #missingFolder: string | null = null;
   #lastExit: EndedRun | null = null;
 
@@ -157,7 +157,10 @@ export class SupervisedProgram {
     }
   }
 
-  /** Returns `true` once when a version arrives that the program has failed to start without. */
+  /**
+   * Whether to restart the program now, because its last start failed for lack of a version folder and that folder has
+   * since appeared. Returns `true` at most once per failed start.
+   */
   takeArrivedVersion(): boolean {
     if (this.#run !== null || this.#missingFolder === null || !existsSync(this.#missingFolder)) return false;
     this.#missingFolder = null;

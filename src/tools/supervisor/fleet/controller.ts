@@ -28,7 +28,10 @@ export class Controller {
   readonly #changes: Changes;
   #upgrades: Upgrades | null = null;
   #record: FleetRecord | null = null;
-  /** The revision of this controller's last write, until a snapshot (`FleetView`) has it. Older ones are ignored. */
+  /**
+   * The revision of this controller's last write. Snapshots (`FleetView`) from before that write are ignored. It is
+   * reset to -1 once a snapshot includes the write.
+   */
   #revision = -1n;
 
   /**

@@ -130,7 +130,7 @@ export class Rollout {
   /** Whether the rollback has waited longer than `readyMs` for a member. */
   #isBlocked = false;
   #waitsFor: string | null = null;
-  /** Why the gate failed last. */
+  /** The error message of the latest gate call, if that call failed. */
   #gateFailure: string | undefined;
 
   /** @param hasGate - whether {@link Rollout.recordVerdict} will be called */

@@ -15,6 +15,7 @@ const MAX_WAIT_MS = 50;
 export function whileSuspended(processes: readonly ProcessStat[], group: number, action: () => void): void {
   const running = processes.filter(({ state }) => !isStopped(state));
   const isWholeGroup = running.length === processes.length && running.some((info) => info.group === group);
+  // For `kill`, a negative id addresses a whole process group.
   const targets = [...(isWholeGroup ? [-group] : []), ...running.map(({ pid }) => pid)];
   const guard = createExitHook('kill -s CONT -- "$@"', targets.map(String));
   try {

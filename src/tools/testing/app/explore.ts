@@ -14,8 +14,8 @@ import { onTestTimeout } from './test-timeout.js';
 /** Options of {@link exploreFaults}. */
 export interface ExploreFaultsOptions {
   /**
-   * The maximum number of runs with a fault. A point takes one with a crash and one with a freeze. A fake's points take
-   * a third, with an error.
+   * The maximum number of runs with a fault. Each fault point needs two runs: a crash and a freeze. A point at a call
+   * of a {@link fake} needs a third run, in which the call fails.
    *
    * @defaultValue 60, plus the runs for the points of fakes, statements and checkpoints
    */
@@ -134,7 +134,10 @@ function coverageOf(points: readonly Visit[], tried: ReadonlySet<string>, runs: 
   return Object.defineProperty({ points: list.length, covered, runs, list }, 'list', { enumerable: false });
 }
 
-/** The faults to try if `maxRuns` is not set. The points of calls never take runs away from the other points. */
+/**
+ * Returns the faults to try if `maxRuns` is not set. Fault points around calls, such as SQL statements and fakes, get
+ * runs in addition to `BASE_RUNS`, so that they cannot crowd out the other points.
+ */
 function defaultFaults(visits: readonly Visit[]): string[] {
   const callRuns = visits.filter(({ phase, pass }) => isCallPhase(phase) && pass === 1).flatMap(faultsAt).length;
   const others = new Set(rankFaults(visits.filter(({ phase }) => !isCallPhase(phase))).slice(0, BASE_RUNS));

@@ -7,7 +7,10 @@ import { processes, type SimulatedProcess } from './process.js';
 /** How long a fake's response takes, in virtual milliseconds, so that the calls of different processes interleave. */
 const RESPONSE_MS = 10;
 
-/** The handle behind each wrapped result, so that a fake recognizes it in a call such as `pool.release(connection)`. */
+/**
+ * Maps each proxied result to the original object, so that the fake gets its own object back in a call such as
+ * `pool.release(connection)`.
+ */
 const handles = new WeakMap<object, unknown>();
 
 /** A function of a fake. One that is not declared `async` counts as asynchronous once it has returned a promise. */
@@ -107,7 +110,9 @@ const isReadOnly = (object: object, key: PropertyKey): boolean =>
 function call(method: FakeMethod, invoke: () => unknown): unknown {
   const caller = processes.getStore();
   if (caller === undefined || caller === caller.world.test) return invoke();
-  if (!caller.isAlive) return new Promise(() => {}); // as the second call in a `Promise.all` whose first one crashed
+  // A crashed process can still get here, for example if an earlier call in the same `Promise.all` crashed it. Its call
+  // must have no effect and never settle.
+  if (!caller.isAlive) return new Promise(() => {});
   const { faultPoints, test } = caller.world;
   const [before, after] = faultPoints.pointsOfCall(caller, method.name);
   const send = (): unknown => {

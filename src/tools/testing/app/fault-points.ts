@@ -21,7 +21,10 @@ export interface FaultPoint {
   readonly description: string;
   /** For a timer: captures the stack of the code that set the timer. */
   readonly origin?: Error | undefined;
-  /** The faults that apply, if not just a crash and a freeze. A fake may know them only once its call has returned. */
+  /**
+   * Returns the faults that can be injected here; by default, a crash and a freeze. It is a function because a fake's
+   * method may turn out to be asynchronous only after it has been called.
+   */
   readonly faults?: () => readonly PointFault[];
 }
 
@@ -29,7 +32,7 @@ export interface FaultPoint {
 export const faultsAt = ({ faults }: Pick<FaultPoint, 'faults'>): readonly PointFault[] =>
   faults?.() ?? ['crash', 'freeze'];
 
-/** Whether a phase belongs to {@link FaultPoints.pointsOfCall}. */
+/** Whether a phase is just before or after a call, such as a SQL statement or a call of a fake service. */
 export const isCallPhase = (phase: FaultPhase): boolean => phase === 'before' || phase === 'after';
 
 /**
@@ -49,7 +52,10 @@ interface RunningActivity extends Activity {
 /** The maximum number of jobs, saga steps and stream records that are tracked to report duplicate executions. */
 const MAX_REMEMBERED = 10_000;
 
-/** An activity's further calls of one name are repeats of the last point, so that a loop has few points. */
+/**
+ * How many calls with the same name get their own fault points within one activity. Later calls reuse the last label,
+ * so that a loop does not create a point per iteration.
+ */
 const MAX_DISTINCT_CALLS = 3;
 
 /**

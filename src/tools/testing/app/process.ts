@@ -53,7 +53,7 @@ export class SimulatedProcess {
       withLeaps: this.clock,
       hold: () => world.hold(),
       observe: (activity, work) => {
-        if (world.database) world.timeline.recordWork(); // without a database, the members' disks record it
+        if (world.database) world.timeline.recordWork(); // otherwise, disk writes mark the simulation as busy
         return world.faultPoints.run(this, activity, work);
       },
       observeWrite: (name, send) =>

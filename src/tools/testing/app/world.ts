@@ -131,11 +131,14 @@ export class AppWorld extends World {
     };
   }
 
-  /** Like {@link hold}, but idle time is still skipped afterwards. For statements, which may be a client's polls. */
+  /**
+   * Keeps the virtual clock running like {@link hold}, but does not count as activity. It is used for SQL statements,
+   * so that a client's polling does not stop the simulation from skipping idle time.
+   */
   holdQuietly(): Cancel {
     if ((processes.getStore() ?? this.test) !== this.test) return () => {};
     const { promise, resolve } = deferred();
-    // A failure of the test ends all waits, and is thrown elsewhere.
+    // A test failure rejects all of the driver's waits. That error is reported elsewhere, so just wait again.
     const keep = (): void => void (this.test.isAlive && this.driver.keep(promise).catch(keep));
     keep();
     return resolve;

@@ -5,8 +5,11 @@ import { processes, type SimulatedProcess } from './process.js';
 type Method = (...args: unknown[]) => Promise<unknown>;
 
 /**
- * Names the fault points of the common writes after the app's methods, as users' `replay` options do. The engines report
- * all other writes through `writeObserved`. Reads have no points, since a fault at the next point has the same effect.
+ * Wraps the app's common write methods with fault points: places where a test can crash or freeze the process. Each
+ * point is named after its method, and users' `replay` options depend on those names.
+ *
+ * The engines report all other writes through `writeObserved`. Reads need no points, because a fault at the next point
+ * has the same effect.
  */
 export function observeWrites(app: App, simProcess: SimulatedProcess, state: AnyState): void {
   const observed = new WeakSet<object>();

@@ -121,6 +121,7 @@ class Model {
     const last = this.#jobsIn('waiting')
       .filter(({ key, claim: lastClaim }) => key === job.key && lastClaim === undefined)
       .at(-1);
+    // An engine with the capability `roundTrips` never replaces a job that has run before.
     const isDistinct = engine.caps.roundTrips === true && this.#starts.some(({ id }) => id === last?.id);
     const target = last?.isChild === false && last.children.length === 0 && !isDistinct ? last : job;
     assertEqual(`upserting ${job.id}`, await engine.upsert(queue, [{ ...this.#newJob(job), ifWaiting: 'replace' }]), [
@@ -180,6 +181,7 @@ class Model {
     const type = this.#pick(['done', 'done', 'dead', 'retry', 'renew'] as const)!;
     const settlement = { type, ttlMs: 1, delayMs: this.#pick([0, 0, HOUR])! };
     assertEqual(`${type} of ${job.id}`, await this.#fixture.settle(job.claim!, settlement), true);
+    // A pending cancellation overrides the worker's result, except that success wins over a cancellation to `dead`.
     const end = type === 'done' && job.mark === 'dead' ? type : (job.mark ?? type);
     if (type === 'renew') job.isLost = true;
     else if (end === 'retry') Object.assign(job, { state: 'waiting', isDelayed: settlement.delayMs > 0 });

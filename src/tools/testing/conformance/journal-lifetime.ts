@@ -142,6 +142,7 @@ function crashCases(test: JournalTest): ConformanceCase[] {
         const state = `state ${round} `.repeat(3000);
         const keep = { keepFrom: 3 * round, carry: [unindexed('g', `carried ${round}`)] };
         const done = Promise.allSettled([current.checkpoint('g', chunksOf(state, state), keep)]);
+        // Wait for more microtasks in each round, so that the crash hits a different stage of the checkpoint.
         for (let turn = 0; turn < round * 7; turn++) await Promise.resolve();
         current = await fixture.crash();
         await done;

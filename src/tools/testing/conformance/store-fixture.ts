@@ -5,7 +5,7 @@ import type { Entry } from '../../../services/coordination/entry.js';
 import type { CoordinationStore, WatchEvent } from '../../../services/coordination/store.js';
 import { assert, type ConformanceCase } from './case.js';
 
-/** The longest timer that fires on a stopped clock, in milliseconds. */
+/** On the clock from `stoppedClock`, timers up to this long still fire, so that an engine can back off and retry. */
 const MAX_BACKOFF_MS = 50;
 
 /** How {@link storeCases} makes stores. */

@@ -10,6 +10,7 @@ export function compareValues(a: unknown, b: unknown): number {
   if (a === b) return 0;
   const [rankA, rankB] = [rank(a), rank(b)];
   if (rankA !== rankB) return rankA - rankB;
+  // Ranks 0 to 3 are the primitive types that `<` can compare.
   if (rankA <= 3) return comparePrimitives(a as number, b as number);
   return compareLists(partsOf(a as object), partsOf(b as object));
 }

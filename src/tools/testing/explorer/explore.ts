@@ -82,6 +82,7 @@ export function search<State>(
     elapsedMs,
     tableBytes: bytes,
     memoryBytes: memory,
+    // Depth-first search stores 64-bit fingerprints of states. This is the birthday bound on a collision.
     missProbability: order === 'breadth-first' ? 0 : Math.min(1, distinct ** 2 / 2 ** 65),
   };
 }
@@ -109,6 +110,8 @@ class PropertyChecker<State> {
     const state = this.#space.state(this.#space.successor);
     for (const i of this.#undecided) {
       const { kind, holds } = this.#properties[i]!;
+      // A `sometimes` property is decided by a state in which it holds, and an `always` property by a state in which it
+      // does not.
       if (holds(state) !== (kind === 'sometimes')) continue;
       this.#decidingPaths[i] = chain();
       this.#undecided = this.#undecided.filter((other) => other !== i);

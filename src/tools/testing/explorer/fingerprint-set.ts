@@ -1,9 +1,10 @@
 import { hashWords } from './tuple-table.js';
 
 /**
- * A set that remembers 64 bits of each tuple instead of the tuple ("hash compaction": Wolper and Leroy, "Reliable
- * Hashing without Collision Detection", 1993): 11 to 22 bytes a tuple, whatever its length. For n tuples, the
- * probability of a collision is about n^2 / 2^65: one in 370,000 for ten million.
+ * The model checker's set of visited states, each encoded as a tuple of 32-bit words. It stores only a 64-bit hash of
+ * each tuple ("hash compaction": Wolper and Leroy, "Reliable Hashing without Collision Detection", 1993), which takes
+ * 11 to 22 bytes per tuple. For n tuples, the probability of a collision is about n^2 / 2^65: one in 370,000 for ten
+ * million.
  */
 export class FingerprintSet {
   #low = new Uint32Array(1024);

@@ -1,3 +1,7 @@
+/**
+ * The model checker's representation of the messages in flight. Messages and whole network states are referred to by
+ * numeric ids.
+ */
 import type { NetworkModel } from './machine-model.js';
 import { TupleTable } from './tuple-table.js';
 

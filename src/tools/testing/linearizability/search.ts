@@ -71,8 +71,8 @@ export class Search<State, Input, Output> {
   #next: number;
   #steps = 0;
   /**
-   * How far the best order so far got, for the violation report: the position, in time order, of the earliest return
-   * that it left unlinearized. `#bestCount`, the length of that order, breaks ties.
+   * The progress of the best order found so far, which a violation report shows. Progress is the position, in time
+   * order, of the earliest return that is not linearized. On a tie, the longer order (`#bestCount`) wins.
    */
   #bestRank: number;
   #bestCount = 0;

@@ -25,7 +25,7 @@ interface ExpectedSequence {
   next: number;
 }
 
-/** A message without the id of its cluster, which is random and so differs in a replay. */
+/** Removes the cluster id from a message. The id is random, so it differs between a recording and its replay. */
 export function withoutClusterId(message: unknown): unknown {
   if (!Object.hasOwn(Object(message) as object, '$clusterId')) return message;
   const { $clusterId: _id, $compact: _compact, ...rest } = message as Stamped;

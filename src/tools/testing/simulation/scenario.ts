@@ -1,3 +1,7 @@
+/**
+ * Scenarios for `simulate`: the client commands, safety checks and liveness checks that a test runs against a
+ * protocol's state machines.
+ */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { Machine } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';

@@ -26,12 +26,12 @@ export interface Member {
   clockOffsetMs: number;
   readonly isRunning: boolean;
   readonly isDown: boolean;
-  /** A process of an app on a database has no node. */
+  /** `node` is the member's consensus node. It is `undefined` if the app runs on a SQL database. */
   readonly replica: Pick<Replica<AnyState, ReplicaNode>, 'ready'> & { readonly node: ReplicaNode | undefined };
   start(definition: AnyState): Promise<void>;
   crash(): Promise<void>;
   stop(): Promise<void>;
-  /** Only the members of an app can freeze. */
+  /** Whether the process is paused. This field and `freeze` exist only for members from `openTestApp`. */
   readonly isFrozen?: boolean;
   freeze?(ms: number): Promise<void>;
 }
@@ -57,7 +57,7 @@ export class Members<Process extends Member = Member> {
     return this.#isClosed;
   }
 
-  /** The member that a majority follows and reaches now. */
+  /** The current leader: the member that a majority can reach and recognizes as leader. */
   get leader(): Process | undefined {
     return this.running.find((member) => {
       const followers = this.#reachedBy(member).filter(({ replica }) => replica.node?.status().leader === member.id);

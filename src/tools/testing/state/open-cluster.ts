@@ -13,8 +13,9 @@ import { timeOf } from './test-time.js';
 import { World } from './world.js';
 
 /**
- * Opens real members of a state for a test: no sockets, no files, and one virtual clock. Awaited calls move the clock
- * as far as they need. The same seed gives the same run. Resolves once the cluster is ready.
+ * Opens an in-memory cluster of a replicated state for a test. The members run the real code, on one virtual clock and
+ * without sockets or files. Awaiting a call advances the clock until the call settles. The same seed gives the same
+ * run. Resolves once the cluster is ready.
  *
  * @param definition - what `defineState` returned
  * @throws InvalidOptionError

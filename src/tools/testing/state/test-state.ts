@@ -8,7 +8,7 @@ import { checkDefinition, checkSettings, type TestClusterOptions, type TestState
 import { timeOf, type TestTime } from './test-time.js';
 import { World } from './world.js';
 
-/** One member of a state on a virtual clock. Made by {@link openTestState}. */
+/** A single-member cluster of a replicated state, on a virtual clock. Made by {@link openTestState}. */
 export interface TestState<State extends AnyState = AnyState> extends TestMember<State>, TestTime, AsyncDisposable {
   /**
    * Crashes the member, and starts it on the same journal. This takes up to a few seconds of virtual time. Earlier

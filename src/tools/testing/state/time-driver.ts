@@ -64,7 +64,9 @@ export class TimeDriver {
     });
   }
 
-  /** Moves the clock until a promise resolves, without counting as activity. */
+  /**
+   * Moves the clock until a promise resolves. Unlike `call`, this does not stop the timeline from skipping idle time.
+   */
   keep(promise: Promise<void>): Promise<void> {
     return this.#wait('keep', Infinity, promise, (resolve) => resolve());
   }

@@ -44,7 +44,7 @@ export const APP_LEAP_SHARE = 1;
  * - All other timers are exact: a leap ends before they are due.
  */
 export class Timeline {
-  /** While set, all time that passes counts as skipped. */
+  /** While true, `protocolClock` stands still and its timers do not fire, but the test's clock keeps advancing. */
   isProtocolPaused = false;
   #now = 0;
   /** The total idle time that has been skipped. */

@@ -4,7 +4,10 @@ import type { Settings } from './options.js';
 import { TimeDriver } from './time-driver.js';
 import { APP_LEAP_SHARE, Timeline } from './timeline.js';
 
-/** The environment that all members and clients of one test share. */
+/**
+ * The simulated environment that all members and clients of one test share: the virtual clocks (`timeline`), the
+ * `driver` that advances them, the network and the seeded random generators.
+ */
 export class World {
   readonly settings: Settings;
   readonly timeline: Timeline;
@@ -19,7 +22,10 @@ export class World {
     this.network = new FaultyNetwork(settings.ids, this.timeline.protocolClock, this.random('network'), isApp);
   }
 
-  /** Records an event, so that the time after it does not count as idle. */
+  /**
+   * Marks the cluster as active, so that the virtual clock does not skip the time after an event. Only the subclass
+   * `AppWorld` uses the event's text, for its trace.
+   */
   record(_event: string): void {
     this.timeline.recordActivity();
   }

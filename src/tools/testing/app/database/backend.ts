@@ -1,3 +1,4 @@
+/** The common interface of the in-process databases (PGlite and SQLite) that a simulated test app can run on. */
 import type { Cancel } from '../../../../base/core/clock.js';
 
 /** Chooses the parser for the text of a PostgreSQL type. */
@@ -24,7 +25,10 @@ export interface StatementResult {
 /** The only session of an in-process database. All calls are synchronous, so the virtual clock never waits for them. */
 export interface Backend {
   readonly dialect: 'postgres' | 'sqlite';
-  /** What `connectionOf` returns, if not a client of the pool. */
+  /**
+   * The native database handle to give to user code that calls `connectionOf`. If absent, that code gets a client of
+   * the test pool.
+   */
   readonly driver?: unknown;
   readonly isInTransaction: boolean;
   onNotification?: (channel: string, payload: string) => void;

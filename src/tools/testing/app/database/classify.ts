@@ -1,19 +1,31 @@
+/**
+ * Classifies SQL statements by their text, so that a simulated test can decide where to inject faults and how to name
+ * those places (fault points).
+ */
 import { transactionControlOf } from '../../../../io/sql/transaction-state.js';
 
-/** What a statement's text says about it. It selects and names fault points, and never changes a result. */
+/**
+ * The classification of a statement. It is a heuristic, which affects only fault injection and never the statement's
+ * result.
+ */
 export interface StatementKind {
   /** Such as `INSERT orders` or `COMMIT`. */
   readonly name: string;
   readonly control: ReturnType<typeof transactionControlOf>;
   readonly isWrite: boolean;
-  /** Whether it works on the user's data, not on quorate's tables, the catalog or the session. */
+  /**
+   * Whether the statement accesses the user's data, rather than quorate's tables, the system catalog or session
+   * settings.
+   */
   readonly isUsers: boolean;
 }
 
 const COMMENT_OR_STRING = /--[^\n]*|\/\*[^]*?\*\/|'[^']*'|["`]/g;
+/** Captures the verb and the table of a write. The lookbehind excludes clauses such as `FOR UPDATE` and `DO UPDATE`. */
 const WRITE =
   /\b(?<!(?:FOR|KEY|DO)\s)(INSERT|UPDATE|DELETE|REPLACE|MERGE)\s+(?:OR\s+\w+\s+)?(?:(?:INTO|FROM|ONLY)\s+)*(?:\w+\.)?(\w+)/i;
 const SOURCE = /\bFROM\s+(?:\w+\.)?(\w+)/i;
+/** Matches catalog queries, session settings, clock reads and `SELECT 1` health checks. */
 const HOUSEKEEPING =
   /\b(pg_|sqlite_|pragma_|to_reg|set_config|current_s|information_schema|changes\(\))|^SELECT (\(.*\) AS (now|clock)\s*$|1$|EXTRACT\(EPOCH FROM clock_)/;
 

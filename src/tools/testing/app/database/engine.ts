@@ -1,3 +1,7 @@
+/**
+ * Builds the SQL engine (store, jobs, streams, sagas and rate limits) of one simulated process, on the in-process
+ * database that all processes of a test share.
+ */
 import type { Cancel } from '../../../../base/core/clock.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { pickOptions } from '../../../../base/core/options.js';
@@ -20,7 +24,7 @@ import type { SimulatedProcess } from '../process.js';
 import { TestConnection, TestPool } from './pool.js';
 import type { SharedSession } from './session.js';
 
-/** What a process or client has on the test database. */
+/** The connection pool and SQL engine of one simulated process or client. */
 export interface ProcessDatabase {
   readonly pool: TestPool;
   readonly engine: AppEngine;
@@ -37,13 +41,18 @@ export function connectProcess(session: SharedSession, owner: SimulatedProcess, 
   const database = new Database({ dialect, connect, clock: owner.appClock, random: owner.random });
   database.ownerLogging = { log: settings.log };
   registerPool(pool, database, undefined);
-  const listen = session.listenerOf(owner); // never called on SQLite, but it makes the engines poll rarely
+  // SQLite has no LISTEN, so `listen` is never called there. It is still passed, because the engines poll less often
+  // when they have it.
+  const listen = session.listenerOf(owner);
   const engine = engineOn({ database, listen, schema: session.schema, log: settings.log }, settings);
   if (dialect === 'sqlite') addWakes(engine, (table, wake) => session.subscribe(owner, table, wake));
   return { pool, engine };
 }
 
-/** Wakes workers and consumers on SQLite when their tables change. Frequent polls would take most of a run. */
+/**
+ * Wakes workers and consumers on SQLite when their tables change. Polling often instead would dominate the test's
+ * running time.
+ */
 function addWakes(engine: AppEngine, subscribe: (table: string, wake: () => void) => Cancel): void {
   const [jobs, streams, tables] = [engine.jobs.engine, engine.streams.engine, tablesOf()];
   const [watchQueue, watchStream] = [jobs.watch.bind(jobs), streams.watch.bind(streams)];
@@ -53,7 +62,9 @@ function addWakes(engine: AppEngine, subscribe: (table: string, wake: () => void
       cancels.forEach((cancel) => cancel());
   jobs.watch = (queue, topic: string, wake) => {
     const stop = watchQueue(queue, topic as Parameters<typeof watchQueue>[1], wake);
-    if (topic === 'cancelled') return stop; // that wake renews leases, which would cause the next wake
+    // A wake-up on this topic makes the worker renew its leases. That writes to the jobs table, so subscribing to the
+    // table would cause an endless loop.
+    if (topic === 'cancelled') return stop;
     return all(stop, subscribe(`${tables.jobs}_${topic === 'schedules' ? 'schedules' : 'jobs'}`, wake));
   };
   streams.watch = (stream, wake) =>

@@ -1,3 +1,7 @@
+/**
+ * Prepares the user's in-process database for a simulated test app, and restores its data afterwards, so that every run
+ * starts with the same rows.
+ */
 import type { Cancel } from '../../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { Database } from '../../../../io/sql/database.js';
@@ -13,7 +17,10 @@ import type { PgliteHandle, TestSqliteHandle } from './types.js';
 
 const fixtures = new WeakMap<object, DatabaseFixture>();
 
-/** Creates quorate's tables in the user's database, and gives it the data with which the run starts. */
+/**
+ * Creates quorate's tables in the user's database, and takes a snapshot of its data. `exploration` identifies the
+ * current `exploreFaults` call, if any, so that its many runs create the tables only once.
+ */
 export async function prepareDatabase(handle: object, exploration: object | undefined): Promise<DatabaseFixture> {
   if (isClosed(handle)) throw new InvalidOptionError('database', 'closed', 'open');
   const fixture = fixtures.get(handle) ?? new DatabaseFixture(handle, await backendOf(handle));
@@ -38,7 +45,7 @@ async function backendOf(value: object): Promise<Backend> {
   throw new InvalidOptionError('database', typeof value, allowed);
 }
 
-/** The user's database across the test apps that use it, one after another. */
+/** Manages one database that several test apps use in turn. */
 export class DatabaseFixture {
   readonly #handle: object;
   readonly #backend: Backend;
@@ -60,7 +67,9 @@ export class DatabaseFixture {
     if (exploration === undefined || exploration !== this.#exploration) {
       const query = (text: string, values: unknown[]): unknown => backend.execute({ text, values });
       const database = new Database({ dialect: backend.dialect, connect: () => ({ query, release() {} }) });
-      database.needsOwnTurn = false; // the timers may still be those of an app that was left open
+      // Do not wait for a turn of the event loop: the global timers may still be simulated by a test app that was left
+      // open.
+      database.needsOwnTurn = false;
       await (await openOnDatabase(locationIn(database, undefined), {})).close();
       if (backend.dialect === 'postgres') [this.#schema] = selectText(backend, 'SELECT current_schema()').flat();
       this.#exploration = exploration;
@@ -69,7 +78,10 @@ export class DatabaseFixture {
     this.#restore();
   }
 
-  /** Gives the database to a world whose globals are installed. The returned function restores the data. */
+  /**
+   * Connects the database to a simulation (`world`), which must already have replaced the global clocks and random
+   * generators. The returned function disconnects the database and restores the snapshot.
+   */
   attach(world: AppWorld): Cancel {
     const endSimulation = world.test.enter(() => this.#backend.simulate());
     const session = (world.database = new SharedSession(world, this.#backend, this.#schema, () =>

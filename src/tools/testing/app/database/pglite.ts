@@ -1,3 +1,10 @@
+/**
+ * The PGlite (in-process PostgreSQL) backend of simulated test apps.
+ *
+ * Single characters name the messages of PostgreSQL's wire protocol. Sent: `Q` Query, `P` Parse, `C` Close, `S` Sync.
+ * Received: `1` ParseComplete, `T` RowDescription, `D` DataRow, `C` CommandComplete, `A` NotificationResponse, `E`
+ * ErrorResponse.
+ */
 import nodeCrypto from 'node:crypto';
 import type { Cancel } from '../../../../base/core/clock.js';
 import type { loadPg } from '../../../../services/app/node/databases.js';
@@ -12,6 +19,10 @@ const MAX_PREPARED = 500;
 /** PGlite buffers enough random bytes for this many UUIDs. */
 const BUFFERED_UUIDS = 64;
 
+/**
+ * Lists tables (kind `r`), partitioned tables (`p`) and sequences (`S`) as `[name, kind, mayHaveRows]`. OIDs below
+ * 16384 belong to system objects.
+ */
 const RELATIONS = `SELECT format('%I.%I', nspname, relname), relkind::text,
     (relname !~ '^quorate_' OR pg_relation_size(c.oid) > 0)::text
   FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
@@ -23,7 +34,10 @@ export class PgliteBackend implements Backend {
   onNotification?: (channel: string, payload: string) => void;
   readonly #handle: PgliteHandle;
   readonly #pg: Pg;
-  /** The names of the engine's statements. Planning them again at each poll would take most of a run. */
+  /**
+   * The names of quorate's prepared statements, by SQL text. Planning them again at each poll would dominate the test's
+   * running time.
+   */
   readonly #prepared = new Map<string, string>();
 
   constructor(handle: PgliteHandle, pg: Pg) {
@@ -64,7 +78,8 @@ export class PgliteBackend implements Backend {
       const used = current.filter(
         ([name, kind, mayHaveRows]) => names.has(name) && kind !== 'S' && mayHaveRows === 'true',
       );
-      // Unlike DELETE, TRUNCATE also repeats the physical order of later rows. A replica runs no triggers.
+      // Use TRUNCATE instead of DELETE, so that rows inserted later have the same physical order in every run. The
+      // `replica` role disables triggers during the restore.
       const truncate = used.length > 0 ? `TRUNCATE ${used.map(([name]) => name).join()}` : '';
       this.execute({
         text: ['SET LOCAL session_replication_role = replica', ...drops, truncate, ...inserts].join(';'),
@@ -95,7 +110,7 @@ export class PgliteBackend implements Backend {
     return selectText(this, text).flat();
   }
 
-  /** Uses up the buffered random bytes, so that further ones come from the seed. */
+  /** Drains PGlite's buffer of random bytes, so that all later random bytes come from the seeded generator. */
   #discardRandomBytes(): void {
     const replacements = new Replacements();
     let isRefilled = false;

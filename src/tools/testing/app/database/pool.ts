@@ -1,4 +1,7 @@
-/** A process's connections to the test database, in the shape of `pg`. They make statements fault points. */
+/**
+ * A `pg`-compatible pool and connection for a simulated process. They add fault points around SQL statements: places
+ * where the test can crash or freeze the process.
+ */
 import { EventEmitter } from 'node:events';
 import { ClosedError, InvalidOptionError } from '../../../../base/core/errors.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
@@ -14,7 +17,10 @@ const [RETRY_MS, CONNECT_TIMEOUT_MS] = [250, 60_000];
 
 type QueryArguments = [statement: string | Statement, values?: unknown, callback?: unknown];
 
-/** Accepts the arguments of `query` in `pg`. */
+/**
+ * Converts any of the argument forms of `pg`'s `query` to a statement, and runs it. Returns a promise unless a callback
+ * was passed.
+ */
 function runQuery(
   args: QueryArguments,
   run: (statement: Statement) => Promise<StatementResult>,
@@ -32,7 +38,10 @@ function runQuery(
   return typeof callback === 'function' ? void result.then((value) => callback(null, value), callback) : result;
 }
 
-/** One connection. It holds the session only during a statement or transaction. */
+/**
+ * A simulated connection. All connections share the database's only session, and each holds it only during a statement
+ * or transaction.
+ */
 export class TestConnection extends EventEmitter {
   readonly owner: SimulatedProcess;
   readonly #session: SharedSession;
@@ -76,8 +85,10 @@ export class TestConnection extends EventEmitter {
   }
 
   /**
-   * Inside a transaction, a crash after one statement equals a crash before the next, and a freeze would only block all
-   * processes. A fault before a read equals one at the previous point.
+   * Sends a statement, with fault points before and after it. Redundant points are omitted. A read needs no point
+   * before it, because a fault at the previous point has the same effect. Inside a transaction, a statement needs no
+   * point after it, because a crash before the next statement has the same effect. Freezes are not injected inside a
+   * transaction, where they would block all processes.
    */
   async #withFaultPoints(kind: StatementKind, send: () => Promise<StatementResult>): Promise<StatementResult> {
     const { owner } = this;
@@ -105,7 +116,7 @@ export class TestConnection extends EventEmitter {
   }
 }
 
-/** Drizzle recognizes a pool by the word "Pool" in the name of its class. */
+/** A stand-in for `pg.Pool`. The class name must contain "Pool", because Drizzle recognizes a pool by that word. */
 export class TestPool extends EventEmitter {
   readonly #open: () => TestConnection;
 

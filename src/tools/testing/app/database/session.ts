@@ -1,6 +1,8 @@
 /**
- * Lends the database's only session to the connections of all simulated processes. A real server would serve the others
- * during a slow transaction. Here they wait, so the library's timeouts and leases nearly stand still meanwhile.
+ * Shares the only session of an in-process test database among the connections of all simulated processes.
+ *
+ * A real server would serve other connections during a slow transaction, but here they must queue. So that this
+ * artificial wait does not expire timeouts and leases, the library's clock (`protocolClock`) is paused for most of it.
  */
 import type { Cancel } from '../../../../base/core/clock.js';
 import { ClosedError, QuorateError } from '../../../../base/core/errors.js';
@@ -45,7 +47,7 @@ export class SharedSession {
   #holder: Borrower | undefined;
   #lastStatement = '';
   #idleMs = 0;
-  /** How much of the skipped time has been added to the leases. */
+  /** The total time by which `#extendLeases` has extended the leases so far. */
   #creditedMs = 0;
   #cancelTurn: Cancel | undefined;
   #isClosed = false;
@@ -70,8 +72,9 @@ export class SharedSession {
   }
 
   /**
-   * Runs a statement. Taking the session and the response after freeing it each get their own step of the clock, so the
-   * test's statements on its handle never interleave with the engine's transactions.
+   * Runs a statement. Acquiring the session takes a separate step of the virtual clock, and so does delivering the
+   * response once the session is free again. As a result, statements that the test runs directly on the database do not
+   * interleave with the engine's transactions.
    */
   send(borrower: Borrower, statement: Statement): Promise<StatementResult> {
     const { owner } = borrower;
@@ -140,7 +143,7 @@ export class SharedSession {
     this.#lastStatement = statement.text;
     this.#idleMs = 0;
     try {
-      // The test's clock has no offset.
+      // Run in the test's own process, so that the database does not see the caller's simulated clock skew.
       return this.#world.test.enter(() => {
         if (this.#holder === undefined) this.#extendLeases();
         this.#settings.enter(borrower, statement);
@@ -159,7 +162,10 @@ export class SharedSession {
     throw error;
   }
 
-  /** Adds skipped time to all leases, because their renewals were paused while the database's clock moved. */
+  /**
+   * Extends all leases by the time for which the library's clock was paused. No renewals ran during that time, but the
+   * database's clock kept moving. For a running job, the column `moment` is the lease's expiry.
+   */
   #extendLeases(): void {
     const { clock, protocolClock } = this.#world.timeline;
     const ms = Math.round(clock.now() - protocolClock.now()) - this.#creditedMs;
@@ -201,6 +207,10 @@ export class SharedSession {
     this.#scheduleTurn(0, false);
   }
 
+  /**
+   * Lets time pass while a transaction of `owner` holds the session. Fails the test if the transaction appears
+   * deadlocked.
+   */
   #waitFor(owner: SimulatedProcess): void {
     const world = this.#world;
     if (world.timeline.isProtocolPaused) return this.#scheduleTurn(RUN_MS, false);

@@ -3,6 +3,10 @@ import type { Backend, Statement } from './backend.js';
 import { codeOf } from './classify.js';
 
 const SET = /(?:^|;)\s*SET\s+(?:SESSION\s+)?([\w.]+)/gi;
+/**
+ * Captures the setting name in a `set_config` call, as a literal or a parameter number. Skips transaction-local calls,
+ * whose third argument is `true`.
+ */
 const SET_CONFIG = /\bset_config\s*\(\s*(?:'([\w.]+)'|\$(\d+))(?![^,]*,[^,]*,\s*true\s*\))/gi;
 /** The settings that the special forms of SET change for the session. */
 const KEYWORDS: Readonly<Record<string, readonly string[]>> = {
@@ -51,7 +55,9 @@ export class SessionSettings {
       .map((name): [string, unknown] => [name, this.#get(name)])
       .filter(([name, value]) => value !== this.#originals.get(name));
     for (const [name] of [...changed].reverse()) {
-      this.#set(name, null); // prefer a reset: `locate` takes a search path from SET for a tenant's
+      // Try a reset (`null`) before setting the old value explicitly. The library would mistake an explicitly set
+      // `search_path` for a tenant's path when it locates its tables.
+      this.#set(name, null);
       if (this.#get(name) !== this.#originals.get(name)) this.#set(name, this.#originals.get(name));
     }
     this.#saved.set(this.#current, changed);

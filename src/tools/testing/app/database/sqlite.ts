@@ -1,3 +1,7 @@
+/**
+ * The SQLite backend of simulated test apps. It rewrites SQL so that date and time functions return the simulated time,
+ * and it can snapshot and restore the database.
+ */
 import { evictOldest } from '../../../../base/collections/evict.js';
 import type { Cancel } from '../../../../base/core/clock.js';
 import { systemClock } from '../../../../base/core/system.js';
@@ -5,7 +9,7 @@ import { transactionControlOf } from '../../../../io/sql/transaction-state.js';
 import { selectText, type Backend, type Statement, type StatementResult } from './backend.js';
 import type { TestSqliteHandle } from './types.js';
 
-/** A prepared statement of any of the three drivers. */
+/** A prepared statement of libsql, better-sqlite3 or `node:sqlite`. */
 interface Prepared {
   all(...values: unknown[]): unknown[];
   run(...values: unknown[]): { readonly changes: number | bigint };
@@ -14,12 +18,16 @@ interface Prepared {
   setReturnArrays?(isOn: boolean): unknown;
 }
 
-/** A change of one of these tables is notified on a channel with the table's name. */
+/** Matches quorate's own tables. A write to such a table sends a notification on a channel named after the table. */
 const ENGINE_TABLE = /\bquorate_\w+/;
 const MAX_PREPARED = 500;
 /** The simulated time is in a table, because libsql cannot replace SQLite's functions. */
 const NOW = '(SELECT now FROM quorate_test_clock)';
 const COMMENT_OR_QUOTED = /--.*|\/\*[^]*?\*\/|(['"`])[^]*?\1/g;
+/**
+ * Matches SQL that reads the current time, such as `datetime('now')` or `CURRENT_TIMESTAMP`. It also matches quoted
+ * text, so that such text can be left unchanged.
+ */
 const TIME_OR_QUOTED =
   /\b((?:date|time|datetime|julianday|unixepoch)\s*\(|strftime\s*\(\s*'[^']*'\s*,)\s*(?:'now'|(?=\))|('subsec(?:ond)?'))|\bCURRENT_(TIMESTAMP|DATE|TIME)\b|'[^']*'|"[^"]*"/gi;
 
@@ -31,6 +39,7 @@ const withSimulatedTime = (text: string): string =>
 
 const quoted = (name: string, mark = '"'): string => mark + name.replaceAll(mark, mark + mark) + mark;
 
+/** Lists the tables. `wr` is 1 for a WITHOUT ROWID table. */
 const TABLES = `SELECT name, CAST(wr AS text) AS wr FROM pragma_table_list WHERE schema = 'main' AND type IN ('table', 'virtual')
   AND (name NOT GLOB 'sqlite_*' OR name = 'sqlite_sequence') ORDER BY name = 'sqlite_sequence'`;
 const SCHEMA = `SELECT type, name, sql FROM sqlite_master WHERE name NOT GLOB 'sqlite_*'
@@ -70,7 +79,7 @@ export class SqliteBackend implements Backend {
     const [prepared, fields] = this.#prepared.get(key) ?? this.#prepare(statement);
     this.#prepared.delete(key); // libsql cannot reuse a statement that has failed
     const list = values.map((value) => (typeof value === 'boolean' ? Number(value) : value));
-    const parameters = prepared.raw ? [list] : list; // libsql takes a single null or Buffer for named parameters
+    const parameters = prepared.raw ? [list] : list; // libsql mistakes a lone null or Buffer for named parameters
     const rows = fields.length > 0 ? prepared.all(...parameters) : [];
     const rowCount = fields.length > 0 ? rows.length : Number(prepared.run(...parameters).changes);
     if (this.#isSimulated) evictOldest(this.#prepared.set(key, [prepared, fields]), MAX_PREPARED);
@@ -93,7 +102,8 @@ export class SqliteBackend implements Backend {
   }
 
   simulate(): Cancel {
-    // A column's default cannot read a table, so a trigger replaces the real time that it has stored.
+    // A column default such as `CURRENT_TIMESTAMP` cannot read the clock table, so it stores the real time. A trigger
+    // then overwrites that value with the simulated time.
     const defaults = selectText(this, DEFAULTS).filter(([, , value]) => withSimulatedTime(value!) !== value);
     this.driver.exec('CREATE TEMP TABLE quorate_test_clock AS SELECT NULL AS now');
     if (defaults.length > 0) this.#makeTriggersPausable();

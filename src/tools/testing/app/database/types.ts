@@ -22,7 +22,7 @@ export interface PgliteHandle {
 export interface TestSqliteHandle {
   /** Whether a transaction is open. */
   readonly inTransaction?: boolean;
-  /** The same in `node:sqlite`. */
+  /** Whether a transaction is open, under the name that `node:sqlite` uses. */
   readonly isTransaction?: boolean;
   /** Prepares a statement. */
   prepare(text: string): unknown;
@@ -44,7 +44,7 @@ export interface DatabaseTestHost extends TestHost {
 
 /** What one simulated process runs on a database. */
 export interface DatabaseTestProgram<Result = unknown> extends Pick<TestProgram, 'sagas'> {
-  /** As `start` of {@link TestProgram}. */
+  /** Starts the process's workers, consumers and servers. See `start` of {@link TestProgram}. */
   readonly start: (app: App & { readonly database: Database }, host: DatabaseTestHost) => Result | PromiseLike<Result>;
 }
 
@@ -66,7 +66,7 @@ export interface DatabaseTestAppOptions<Result = unknown> extends Omit<TestAppOp
 export interface DatabaseTestApp<Result = unknown> extends TestApp<AnyState, Result> {
   /** Opens an app on the database. It never crashes, runs no sagas, and closes with the test. */
   client(): App & { readonly database: Database } & DatabaseTestHost;
-  /** As `runOn` of {@link TestApp}. */
+  /** Runs `work` in a process, as if a request had arrived there. See `runOn` of {@link TestApp}. */
   runOn<Value>(
     id: TestHost['id'],
     work: (app: App & { readonly database: Database }, started: Result) => Value | PromiseLike<Value>,

@@ -8,6 +8,7 @@ function integer(value: number, size: number): Buffer {
   return bytes;
 }
 
+/** Encodes a message: a type character, a 4-byte length that counts itself, and the body. */
 export function message(type: string, ...parts: readonly (string | Buffer)[]): Buffer {
   const body = Buffer.concat(parts.map((part) => (typeof part === 'string' ? Buffer.from(part) : part)));
   return Buffer.concat([Buffer.from(type), integer(body.length + 4, 4), body]);
@@ -15,6 +16,7 @@ export function message(type: string, ...parts: readonly (string | Buffer)[]): B
 
 /** The messages that run a parsed statement: Bind, Describe, Execute and Sync. */
 export function executeMessages(name: string, values: readonly unknown[]): Buffer[] {
+  // Each parameter is a length followed by its text. A length of -1 (all bits set) means NULL.
   const parameters = values
     .map(textOf)
     .flatMap((text) => (text === null ? [integer(2 ** 32 - 1, 4)] : [integer(Buffer.byteLength(text), 4), text]));
@@ -57,6 +59,7 @@ export function fieldsIn(body: Buffer): StatementResult['fields'] {
   let at = 2;
   return Array.from({ length: body.readInt16BE(0) }, () => {
     const [start, end] = [at, body.indexOf(0, at)];
+    // The name is followed by a NUL and 18 bytes of metadata, which have the type's OID at offset 6.
     at = end + 19;
     return { name: body.toString('utf8', start, end), dataTypeID: body.readUInt32BE(end + 7) };
   });

@@ -16,6 +16,7 @@ const versioned =
   (name, run) =>
     test(name, async (fixture) => run(fixture, await fixture.open({ versioned: true })), 'versions');
 
+/** Reads all pages of a key's records above version `after`. Asserts that a page is empty only if no records remain. */
 async function readKey(fixture: StreamFixture, stream: StreamInfo, key: string, after = 0): Promise<StoredRecord[]> {
   const all: StoredRecord[] = [];
   for (let afterVersion = after; ; afterVersion = all.at(-1)!.version!) {
