@@ -69,8 +69,8 @@ export class BranchFence {
   readonly #table: SqlTable;
   readonly #insert: Statement;
   /**
-   * `#insert` without RETURNING, which doubles the time in SQLite. Only for connections of a `Database`, because other
-   * drivers might reject it.
+   * `#insert` without RETURNING, because that clause makes the insert twice as slow in SQLite. Used only on connections
+   * of a `Database`, because other drivers might reject it.
    */
   readonly #insertWithoutReturning: Statement;
   readonly #select: Statement;

@@ -16,8 +16,8 @@ export const PAUSE = `${MARK}pause `;
 export const EVENT = `${MARK}event `;
 
 /**
- * The name prefix of the record which says that a saga selects an event name. It has the form of a wait that never ends,
- * so that senders from before `select` wake the saga too.
+ * The name prefix of the record written when a saga passes an event name to `step.select`. It looks like the begin
+ * record of an endless wait, so that senders on releases without `select` also wake the saga.
  */
 export const LISTEN = `${BEGIN}${MARK}listen `;
 

@@ -40,7 +40,7 @@ const RECORD_PARSERS: ParsersByType<SettlementRecord> = {
   },
 };
 
-/** Parses a journal record as a settlement. Returns `undefined` for a protocol's record. */
+/** Parses a journal record as a settlement. Returns `undefined` for the commit protocol's own records. */
 export function parseSettlement(value: unknown): SettlementRecord | undefined {
   return parseKind(value, RECORD_PARSERS);
 }

@@ -18,8 +18,9 @@ export class CodeChangeDetector {
   }
 
   /**
-   * Returns a problem if a step could be replayed with another step's result: it follows a different step (`cause`)
-   * than the history records (`after`), and its name is used more than once. Only call order tells such steps apart.
+   * Returns a problem if a step could be replayed with another step's result. Steps that share a name are told apart
+   * only by call order. That order cannot be trusted if a step's predecessor in this execution (`cause`) differs from
+   * its predecessor in the history (`after`).
    */
   movedStep({ name, label, cause }: ExecutedStep): string | undefined {
     const { history } = this.#ledger;
@@ -29,6 +30,7 @@ export class CodeChangeDetector {
       if (nearest?.label !== after) this.#moved.add(name);
     }
     if (!this.#moved.has(name)) return undefined;
+    // The name is used only once, so the step cannot be confused with another.
     if (label === history.labelOf(name, 1) && history.progressOf(history.labelOf(name, 2)) === undefined)
       return undefined;
     return `its function has changed, and its parallel steps ${name} cannot be told apart; run it with the earlier function`;

@@ -22,7 +22,7 @@ export class EventCalls {
   readonly #settings: CoordinatorSettings;
   /** The calls for each event name, without those that a later call has replaced. */
   readonly #calls = new Map<string, WaitCall[]>();
-  /** Calls that were replaced before they had an outcome, with their reader count at that time. */
+  /** Calls that were replaced before they had an outcome, with how often their promise had been awaited by then. */
   readonly #replaced = new Map<WaitCall, number>();
 
   constructor(ledger: SagaLedger, settings: CoordinatorSettings) {
@@ -62,6 +62,7 @@ export class EventCalls {
     return this.#replaced.has(call);
   }
 
+  /** The queue positions (slots, counted from 1) of the events that calls have received. Other calls add a 0. */
   readonly takenSlots = (name: string): ReadonlySet<number> =>
     new Set(this.#calls.get(name)?.map(({ step }) => (step.effect === 'done' ? (step.slot ?? 1) : 0)));
 
@@ -86,6 +87,8 @@ export class EventCalls {
    */
   #warnIfUnread({ name, step, promise, delivery }: WaitCall): void {
     if (delivery === undefined || step.effect !== 'done' || step.hasFollower || !promise.isUsed) return;
+    // The event was handled if its promise was awaited after delivery, or was already awaited and the saga function had
+    // not moved on to other steps.
     if (promise.readers > delivery.readers || (delivery.readers > 0 && !delivery.isOvertaken)) return;
     const problem = `transaction ${this.#ledger.id} got an event ${name} during other work, and no step followed from it`;
     const remedy =

@@ -66,6 +66,8 @@ export class StepPromise extends Promise<unknown> {
     onValue?: Callback | null,
     onError?: Callback | null,
   ): Promise<Value | Fallback> {
+    // A read of `constructor` followed by `then` with both callbacks is a combinator, so it must not count as an
+    // `await`.
     const callbacks = this.#awaits > 0 && onValue && onError ? [onValue, onError] : [];
     if (callbacks.length > 0) this.#awaits--;
     const [handleValue = onValue, handleError = onError] = callbacks.map((callback): Callback => (value) => {
@@ -78,6 +80,7 @@ export class StepPromise extends Promise<unknown> {
     return subscription.derived as Promise<Value>;
   }
 
+  /** Calls the native `then`, whose own read of `constructor` must not count as an `await`. */
   #derive(onValue?: Callback | null, onError?: Callback | null): StepPromise {
     this.#isDeriving = true;
     const derived = Promise.prototype.then.call(this, onValue, onError) as StepPromise;

@@ -26,8 +26,9 @@ export function recordSagaStart(registration: Registration | undefined, definiti
 }
 
 /**
- * The time at which startup is assumed to end, if a transaction of this age may be running before the program is ready.
- * Transactions created since the program first started this saga itself are safe.
+ * Returns the time at which startup is assumed to end, or `undefined` if the transaction needs no startup retries. It
+ * needs none once that time has passed, or if it was created after the program's first call of `start` or `run` for
+ * this saga, which shows that the program was ready.
  */
 export function startupEndFor(
   { listedAt = -Infinity, startedAt = Infinity }: Registration,

@@ -14,7 +14,10 @@ import { traceRecords } from './traced.js';
 /** How many event keys from earlier runs are kept to detect redeliveries. */
 const MAX_RECEIVED_KEYS = 1000;
 
-/** How many selected event names are passed on. A loop may use a new name in each round. */
+/**
+ * How many event names used in `step.select` carry over to the next run. The limit is needed because a loop may use a
+ * new name in each iteration.
+ */
 const MAX_LISTENED_NAMES = 100;
 
 /** How many runs share a trace, so that an endless saga does not make an endless trace. */

@@ -1,6 +1,7 @@
 /**
  * The saga coordinator. It stores new transactions, polls the store to claim due transactions under a lease, runs their
- * saga functions, and delivers the results to waiting callers.
+ * saga functions, and delivers the results to waiting callers. A wake is a notification that a transaction has changed
+ * or ended, which triggers an early poll.
  */
 import type { Cancel } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
@@ -83,7 +84,10 @@ export class Coordinator implements AsyncDisposable {
   readonly #results: ResultReader;
   readonly #wakes: WakeChannel;
   #stopListening: Cancel | undefined;
-  /** The running transactions that got a wake. One that is being released may be due at once. */
+  /**
+   * The transactions that changed in the store while running here. Their run may have missed the change, so the
+   * coordinator polls again when the run ends.
+   */
   readonly #wokenRuns = new Set<string>();
   /** Whether more transactions may be due than there were free slots. */
   #mayHaveMoreDue = false;
@@ -214,7 +218,7 @@ export class Coordinator implements AsyncDisposable {
     if (this.#isClosing) throw new ClosedError('the coordinator');
   }
 
-  /** Stores a new transaction, and runs it here if there is capacity. Calls `onStored` before it can end. */
+  /** Stores a new transaction, and runs it here if there is capacity. Calls `onStored` before the run starts. */
   async #begin(definition: AnySaga, request: StartRequest, trace?: string, onStored?: () => void): Promise<void> {
     this.#requireOpen();
     const { store, leaseMs } = this.#options;
@@ -373,7 +377,10 @@ export class Coordinator implements AsyncDisposable {
     releaseProcess();
   }
 
-  /** Subscribes to wakes. That may take a connection, which a process that only starts sagas does not need. */
+  /**
+   * Subscribes to the store's change notifications. This is done lazily, because it may occupy a connection that a
+   * process that only starts sagas does not need.
+   */
   #listen(): void {
     if (!this.#isClosing)
       this.#stopListening ??= outsideTrace(() => this.#wakes.watchAll((wake) => this.#onWake(wake)));
@@ -394,7 +401,8 @@ export class Coordinator implements AsyncDisposable {
   }
 
   readonly #storeFailed = (error: unknown): void => {
-    if (this.#isClosing && isQuorateError(error, 'closed')) return; // an app ends the last poll by closing the store
+    // During shutdown, the application may close the store while the last poll is still running.
+    if (this.#isClosing && isQuorateError(error, 'closed')) return;
     const message = `the store of transactions does not answer: ${reasonOf(error)}`;
     if (this.#storeProblem !== message) this.#options.report.store(null, message, error);
     this.#storeProblem = message;
@@ -459,7 +467,8 @@ export class Coordinator implements AsyncDisposable {
   #onRunEnded({ id, token }: TransactionHistory, end: RunEnd): void {
     const { clock, report } = this.#options;
     if (end.type === 'ended') {
-      const isLocalCall = token === 1 && this.#waiters.has(id); // it began here, so its caller needs no wake
+      // Token 1 is the first claim: the transaction began here, so its caller needs no notification through the store.
+      const isLocalCall = token === 1 && this.#waiters.has(id);
       this.#waiters.settle({ id, ...end });
       if (!isLocalCall) this.#wakes.announce(ENDED + id);
     }

@@ -26,7 +26,7 @@ export interface CompensationHost {
 interface Compensation {
   /** Resolves with `undefined` if the execution was interrupted. */
   readonly result: Promise<FinishResult | undefined>;
-  /** Resolves with `result`, or once steps of other names have waited long enough. */
+  /** Resolves when `result` does, or after `GRACE_MS`. Steps with a different name wait only for this promise. */
   readonly grace: Promise<unknown>;
 }
 
@@ -37,7 +37,7 @@ export class EarlyCompensations {
   readonly #host: CompensationHost;
   readonly #started = new Map<ExecutedStep, Compensation>();
   readonly #runningSince = new Map<ExecutedStep, number>();
-  /** How many of the first steps will never be due, so that a long saga does not check them again. */
+  /** The number of leading steps that need no early compensation. A long saga skips them in later scans. */
   #settledCount = 0;
 
   constructor(definition: AnySaga, ledger: SagaLedger, settings: CoordinatorSettings, host: CompensationHost) {
@@ -60,7 +60,10 @@ export class EarlyCompensations {
     return steps.slice(this.#settledCount).filter(isDue);
   }
 
-  /** Starts compensations beside a wait. Left until the saga is suspended, a slow one would delay the end of the wait. */
+  /**
+   * Starts the due compensations while the saga sleeps or waits for an event. If they started only when the saga is
+   * suspended, a slow compensation would delay the end of the wait.
+   */
   startDue(): void {
     for (const step of this.#due())
       if (!hasTimeout(step) && !this.#started.has(step)) this.#started.set(step, this.#start(step));
@@ -69,7 +72,8 @@ export class EarlyCompensations {
   /** The failed steps to compensate before `next` runs. */
   dueBefore(next: ExecutedStep): ExecutedStep[] {
     const [{ steps }, due] = [this.#host, this.#due()];
-    // After a timeout the compensation is likely to hang too, so a step that cannot be a retry does not wait for it.
+    // If a step timed out, its compensation is likely to hang too. So `next` waits for that compensation only if `next`
+    // may be a retry of the same work.
     const mayBeRetryOf = (step: ExecutedStep): boolean => step.name === next.name || next.branch.cancel !== undefined;
     return due.filter((step) => steps.indexOf(step) < steps.indexOf(next) && (!hasTimeout(step) || mayBeRetryOf(step)));
   }

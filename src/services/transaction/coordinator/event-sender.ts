@@ -1,4 +1,7 @@
-/** Implements `Coordinator.send`. `events.ts` describes the records. */
+/**
+ * Implements `Coordinator.send`. Each event name has a queue of numbered, write-once records (slots), and an event goes
+ * into the first empty slot. See `events.ts`.
+ */
 import { OverloadedError } from '../../../base/core/errors.js';
 import { warn } from '../../../base/core/report.js';
 import { MARK } from '../records.js';
@@ -11,7 +14,9 @@ import { changeTransaction, isPaused } from './requests.js';
 /** How many events of one name may be unread. */
 const MAX_UNREAD = 1000;
 
-/** The most events in one write, and the most characters of their values unless there is only one. */
+/**
+ * The limits of one write: the number of events, and the total length of their values. A single event may be longer.
+ */
 const [MAX_BATCH_SIZE, MAX_BATCH_LENGTH] = [200, 500_000];
 
 /** The encoded value of an event that was sent without one. */
@@ -66,7 +71,10 @@ export class EventSender {
     this.#waiting.delete(id);
   }
 
-  /** Another process may take the same slot first, and the write does not report that. So only a read settles a call. */
+  /**
+   * Writes a batch and reads it back, until every call has an answer. The read is needed because another process may
+   * fill the same slot first, and the write does not report that.
+   */
   async #sendBatch(id: string, batch: readonly PendingSend[]): Promise<void> {
     for (let sends = batch; sends.length > 0; sends = sends.filter(({ answer }) => answer === undefined)) {
       await changeTransaction(this.#settings.store, id, (transaction) => {
@@ -131,7 +139,7 @@ class AppendPlan {
     const { id, ageMs } = this.#transaction;
     if (!this.#isOpen) return this.#storedKeys.has(keyOf(name, send.event));
     const isSelected = this.#history.listenedNames.includes(name);
-    // Any name wakes a `select`, because a new release may have added it.
+    // A waiting `select` is woken for every event name, because a newer release of the saga may select more names.
     this.#isAwaited ||= this.#waits.some((wait) => wait.events !== undefined || wait.name === name);
     const { queue, unread, wait } = this.#statusOf(name);
     const isExpected = isSelected || wait !== undefined;
@@ -148,7 +156,8 @@ class AppendPlan {
     if (send.event.id === undefined && queue.length > 0 && !isExpected) return false;
     if (unread >= MAX_UNREAD) return new OverloadedError(`the unread events ${name} of transaction ${id}`, MAX_UNREAD);
     const untilAgeMs = wait?.untilAgeMs ?? Infinity;
-    this.#isComplete = ageMs >= untilAgeMs; // the wait has timed out, so its marker comes first
+    // If the wait has already timed out, write its timeout marker now, and the event after the next read.
+    this.#isComplete = ageMs >= untilAgeMs;
     const sequence = this.#nextSequence++ || undefined;
     const isBatched = this.#plannedNames.has(name) || undefined;
     const record = inSlot(
@@ -174,8 +183,9 @@ class AppendPlan {
   }
 
   /**
-   * An event with neither id nor value counts again after an event of another name, as in "pause, resume, pause". Its
-   * position becomes its id, so that two processes that deliver it together store it once.
+   * Gives a repeated event an id, so that it is not dropped as a duplicate. This applies to an event with neither id
+   * nor value that follows an event of another name, as in "pause, resume, pause". The id is the event's queue
+   * position, so two processes that deliver the event concurrently store it only once.
    */
   #identifyRepeat(send: PendingSend, slot: number): void {
     const { name, event } = send;

@@ -38,8 +38,9 @@ export function queuesIn(records: readonly StepRecord[]): Map<string, StoredEven
     queues.get(name)![slot - 1] = event;
   }
   for (const queue of queues.values()) {
-    // The rest of a batch whose first event lost its slot to the closing marker was refused. A sender of 0.4.0 ignores
-    // the marker, so its events were accepted.
+    // If the closing marker took the slot of a batch's first event, the rest of that batch was written but refused, so
+    // hide it. Other events after the marker stay: they come from senders on version 0.4.0, which ignore the marker and
+    // report the event as accepted.
     const last = queue.findIndex((event) => event?.isLast);
     if (last >= 0)
       for (let at = last + 1; at < queue.length; at++) if (queue[at]?.isBatched) queue[at] = CLOSING_MARKER;
@@ -78,7 +79,7 @@ export function compactEvent(event: StoredEvent): StoredEvent {
   return result.length <= MAX_KEY_LENGTH ? event : { ageMs, slot, result: '', resultChecksum: checksumOf(result) };
 }
 
-/** Whether a record is the marker of a timeout that also ends a wait with this deadline. */
+/** Whether a record is a timeout marker (it has no `result`) at or after the deadline `untilAgeMs`. */
 export function timesOut({ result, ageMs }: StoredEvent, untilAgeMs: number | null): boolean {
   return result === undefined && ageMs >= (untilAgeMs ?? Infinity);
 }

@@ -25,7 +25,7 @@ import type { ExecutionEnd, Interruption } from './execution-end.js';
 /** How long a saga function may take to replay its recorded steps. */
 const REPLAY_MS = 5000;
 
-/** The default of `maxHoldMs`: how long a held branch keeps its database transaction open. */
+/** The default of `maxHoldMs`: how long a step may keep its database transaction open until the saga's decision. */
 const HELD_BRANCH_MS = 60_000;
 
 const ignore = (): void => {};
@@ -260,7 +260,8 @@ export class Execution {
     this.#markFollower();
     if (this.#isRewinding) return;
     const mayBeEarly = this.#settings.startupEndsAt !== undefined && storedError(error).step === undefined;
-    // Recorded but uncalled steps show that an earlier run got further, so blame any error on incomplete startup.
+    // Retry later if the program may still be initializing. If the history has steps that this run has not reached, an
+    // earlier run got further, so any error is attributed to incomplete startup.
     if (mayBeEarly && (isUninitialized(error) || (this.#uncalled.size > 0 && this.#replayProblem === undefined))) {
       this.#runner.postpone(error);
       this.#checkEnded();
@@ -271,17 +272,23 @@ export class Execution {
     else if (this.#checkSamePath()) this.interrupt({ type: 'threw', error });
   }
 
-  /** Whether the function's own error comes from code that the transaction did not start with, so must not abort it. */
+  /**
+   * Whether the saga function probably threw because its code has changed since the transaction started. Such an error
+   * must not abort the transaction.
+   */
   #isBadRelease(error: unknown): boolean {
     const { history } = this.#ledger;
     if (storedError(error).step !== undefined || this.#replayProblem !== undefined) return false;
     const earlierRunGotFurther = this.unseen.some((label) => history.dutiesOf(label) !== undefined);
     if (error instanceof TypeError || error instanceof ReferenceError)
       return earlierRunGotFurther || history.version < (this.#definition.options.version ?? 1);
-    return earlierRunGotFurther && this.#lastOrder === history.lastOrder; // a new outcome may have caused any other error
+    // Other errors count only during pure replay, because a new step outcome could legitimately cause them.
+    return earlierRunGotFurther && this.#lastOrder === history.lastOrder;
   }
 
-  /** Stores the last failure now, since the transaction aborts after all. */
+  /**
+   * Stores the last step failure, which was left unrecorded for a retry. Called when the transaction aborts instead.
+   */
   storeLastFailure(): void {
     this.#storeFailure();
   }
@@ -374,6 +381,7 @@ export class Execution {
     const wait = this.#waitSteps.get(step);
     await this.#track(async () => {
       const { lastOrder } = this.#ledger.history;
+      // The extra 0.5 queues this step after all stored outcomes, and before any new outcome.
       if (this.#ledger.isResumed || wait !== undefined)
         await new Promise<void>((resolve) => this.#outcomeQueue.add(lastOrder + 0.5, resolve));
       if (this.#isRewinding) await this.#runner.recall(step);

@@ -23,7 +23,10 @@ import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { StoredResult } from './results.js';
 import type { StepDuty, Effect, StepProgress } from './step.js';
 
-/** A field of the first begin record, outcome or pause record of each run, and of a claim that changes it. */
+/**
+ * The saga's timeout is stored in the first begin record, outcome or pause record of each run, and again whenever it
+ * changes.
+ */
 export interface StoredTimeout {
   /** The transaction's timeout, or `null` for none. Older coordinators do not store it. */
   readonly sagaTimeoutMs?: number | null | undefined;
@@ -82,7 +85,7 @@ export interface StoredEvent {
   readonly slot?: number | undefined;
   /** Marks the end of a queue that `closeInbox` has closed. */
   readonly isLast?: boolean;
-  /** Set if the same write also aimed at the slot before this one. */
+  /** Set if this event was written in one batch with an event for the previous slot. */
   readonly isBatched?: true | undefined;
 }
 
@@ -180,13 +183,15 @@ export class History {
     const claims = new Set(stepRecords.flatMap(({ claim }) => claim ?? []));
     this.hasGaps = new Set([...claims, ...this.#pauses.keys()]).size < token - this.run.firstToken;
     const lastPause = Math.max(0, ...this.#pauses.keys());
+    // Older coordinators release a claim without a pause record, and only increment `attempts`. Those claims were not
+    // lost.
     const olderPauses = Math.max(attempts - (this.#pauses.get(lastPause)?.attempts ?? 0), 0);
     const lostClaimCount = token - Math.max(lastPause + 1, ...claims) - olderPauses;
     this.isStalled = token - Math.max(this.run.firstToken, ...claims) >= MAX_PAUSES;
     this.lostClaims = this.isStalled || claims.size + lastPause === 0 ? 0 : Math.max(lostClaimCount, 0);
   }
 
-  /** The label of the `count`th step of a name. It is part of the step's idempotency key, so no two runs share one. */
+  /** The label of the `count`th step with this name. Labels form idempotency keys, so they must differ between runs. */
   labelOf(name: string, count: number): string {
     if (this.run.number > 1) return `${name} ${MARK}${this.run.number}.${count}`;
     return count === 1 ? name : `${name} ${MARK}${count}`;
@@ -243,7 +248,10 @@ export class History {
     );
   }
 
-  /** Whether the records under this label belong to a `select` for other events. All selects share one name. */
+  /**
+   * Whether the records under this label belong to a `select` for different events. The label cannot show that, because
+   * all `select` calls use the same step name.
+   */
   hasOtherEvents(label: string, events: readonly string[]): boolean {
     const [taken] = (this.#outcomes.get(label)?.value ?? []) as EventRef[];
     const stored = taken ? [taken[0]] : this.#beginRecords.get(label)?.wait?.events;
@@ -307,7 +315,8 @@ export class History {
     if (sinceClaim === undefined) return undefined;
     const lostClaimCount =
       this.#token - sinceClaim - [...this.#pauses.keys()].filter((claim) => claim >= sinceClaim).length;
-    const attempts = Math.min(progress.attempts, this.#attempts) + lostClaimCount; // an operator's retry counts from 0
+    // An operator's retry resets the transaction's attempt count, which therefore caps the step's count.
+    const attempts = Math.min(progress.attempts, this.#attempts) + lostClaimCount;
     const isRetried = this.#attempts === 0 || this.#marks.has(`${RETRY}${this.#token - 1}`);
     const { untilAgeMs } = progress;
     return {

@@ -9,7 +9,10 @@ const HOUSEKEEPING_INTERVAL_MS = 60_000;
 /** How many old transactions are deleted at once. */
 const CLEAN_BATCH_SIZE = 1000;
 
-/** Deletes old transactions, and reports those that no process runs or has a slot for. */
+/**
+ * Deletes old transactions. Also reports transactions that are overdue, either because no process runs their saga or
+ * because this coordinator is at `maxRunning`.
+ */
 export class Housekeeping {
   /** The names of overdue sagas for which this process has no definition. */
   missing: readonly string[] = [];
@@ -17,7 +20,7 @@ export class Housekeeping {
   readonly #sagas: Registrations;
   readonly #openedAt: number;
   #ranAt = -Infinity;
-  /** Set while every poll finds all slots taken. */
+  /** Set while consecutive polls find the coordinator at `maxRunning`. */
   #full: { readonly since: number; isReported: boolean } | undefined;
 
   constructor(settings: CoordinatorSettings, sagas: Registrations) {
@@ -38,7 +41,8 @@ export class Housekeeping {
       this.#ranAt = -Infinity; // there are more: the next poll continues
       return;
     }
-    if (!hasTransactionsOption && now - this.#openedAt < HOUSEKEEPING_INTERVAL_MS) return; // more calls of `work` may follow
+    // Just after startup, the program may not have registered all its sagas with `work` yet.
+    if (!hasTransactionsOption && now - this.#openedAt < HOUSEKEEPING_INTERVAL_MS) return;
     const overdue = await (store.overdueNames?.(leaseMs) ?? overdueNamesByCount(store, leaseMs));
     this.#reportIfFull(now, overdue);
     const missing = overdue.filter((name) => !this.#sagas.byName.has(name));

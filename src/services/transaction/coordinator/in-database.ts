@@ -1,3 +1,7 @@
+/**
+ * Saga steps (branches) that change a SQL database. A fence is a deduplication table in that database. Each operation
+ * writes a row to it in the same transaction as its work, which detects repeated and reordered calls.
+ */
 import { isInstance } from '../../../base/core/copies.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
@@ -50,7 +54,7 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
     firstCalls.delete(context); // from now on the fence table may hold a row from this call, so a repeat no longer indicates a reused id
     const result = await work.run(query);
     checkResult(context.branch, result, 'failed');
-    // Without a compensation, nothing would undo a commit after the step's timeout.
+    // Roll back if the step has timed out and has no compensation, because nothing would undo a late commit.
     if (cancel === undefined && isQuorateError(context.signal?.reason, 'timeout')) context.signal.throwIfAborted();
     return result;
   };
@@ -71,6 +75,7 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
       cancel: (context) =>
         handlerTransaction(fence.database, async (query) => {
           const verdict = await fence.enter(query, { ...operation(context, 'cancel'), undoes: 'run' });
+          // `first`: the step ran and has not been compensated. `empty`: the fence has no row for the step.
           if (verdict === 'first' || (alwaysCancel && verdict === 'empty')) await cancel(query);
           else if (verdict === 'empty' && callsAfterRun.has(context)) throw missingFenceRowError(fence);
         }),

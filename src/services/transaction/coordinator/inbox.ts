@@ -1,4 +1,8 @@
-/** A running saga's view of its events, for `step.select` and `step.closeInbox`. `events.ts` describes the records. */
+/**
+ * A running saga's view of its events, for `step.select` and `step.closeInbox`. Each event name has a queue whose
+ * positions (slots) count from 1. A slot holds an event, or a marker for a timeout or for the end of the queue. See
+ * `events.ts`.
+ */
 import { LISTEN } from '../records.js';
 import { bySendOrder, CLOSING_MARKER, eventsIn, inSlot, queuesIn, slotName, type QueuedEvent } from './events.js';
 import type { EventRef, StoredEvent } from './history.js';
@@ -53,7 +57,10 @@ export class SagaInbox {
     return this.#queues.get(name)?.[slot - 1];
   }
 
-  /** The first slot of a queue that is empty, holds an event that nobody has taken, or holds a wanted marker. */
+  /**
+   * Returns the first slot that holds an unconsumed event or a marker accepted by `isWanted`, or else the first empty
+   * slot.
+   */
   nextSlot(name: string, isWanted: (marker: StoredEvent) => boolean = () => false): number {
     const queue = this.#queues.get(name) ?? [];
     const isFree = this.#isFreeIn(name);

@@ -99,7 +99,8 @@ export class SagaLedger {
     this.token = history.token;
     this.history = new History(history);
     const { timeoutMs: storedMs = timeoutMs } = this.history;
-    // A process that only starts sagas may declare them without their options.
+    // A process that only starts sagas may define them without a timeout. So if no step has run yet, the worker's
+    // timeout applies.
     const isLeftToWorker = storedMs === Infinity && this.history.run.number === 1 && this.history.labels.length === 0;
     // Raising the timeout without a new version gives open transactions more time. Nothing shortens it.
     const sameVersionMs = isLeftToWorker ? timeoutMs : Math.max(storedMs, timeoutMs);
@@ -212,8 +213,8 @@ export class SagaLedger {
       await this.#enqueue({ ...change, dueInMs }, suspend);
       return dueInMs;
     }
-    // Use plain updates, because members running version 0.2.0 cannot apply `suspend`. A crash between them only delays
-    // the retry.
+    // Use two plain updates, because members running version 0.2.0 cannot apply `suspend`. A crash between the updates
+    // only delays an operator's retry.
     await this.#enqueue({ ...change, dueInMs });
     if ((await this.#callStore(() => wokenIn(store, [{ id, wakeOn }]))).length === 0) return dueInMs;
     await this.#callStore(() => store.update(id, token, { dueInMs: 0 }));

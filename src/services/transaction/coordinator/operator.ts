@@ -14,7 +14,7 @@ import { History } from './history.js';
 import { changeTransaction, isPaused, requestRetry } from './requests.js';
 import type { StoredResult } from './results.js';
 
-/** Other users of a store write records that `History` cannot parse. */
+/** Whether the records belong to a saga. Other features share the store, and `History` cannot parse their records. */
 function isSaga(steps: readonly StepRecord[]): boolean {
   return steps.some(({ name }) => name.startsWith(BEGIN));
 }
@@ -40,7 +40,7 @@ function waitsOf(history: TransactionHistory): Pick<TransactionRecord, 'waits'> 
   return waits.length > 0 ? { waits } : {};
 }
 
-/** Adds what a stored transaction waits for, and removes the coordinator's own records. */
+/** Prepares a transaction for display: adds its pending sleeps and event waits, and removes internal records. */
 export function forOperators(found: TransactionHistory): TransactionHistory {
   const hidden = [ABORT, BEGIN, CONTINUES, PAUSE, RETRY, RUN];
   const steps = found.steps.filter(({ name }) => !hidden.some((mark) => name.startsWith(mark)));
@@ -48,7 +48,7 @@ export function forOperators(found: TransactionHistory): TransactionHistory {
   return { ...found, ...waitsOf(found), input, steps };
 }
 
-/** Lists up to `limit` stuck transactions, and then the others among the `limit` oldest. */
+/** Lists up to `limit` stuck transactions, followed by the `limit` oldest transactions, without duplicates. */
 export async function listStuckFirst(operator: TransactionOperator, limit: number): Promise<TransactionRecord[]> {
   const records = [...(await operator.list({ stuck: true, limit })), ...(await operator.list({ limit }))];
   return [...new Map(records.map((record) => [record.id, record])).values()];
@@ -144,10 +144,12 @@ export class TransactionOperator {
           `transaction ${id} cannot be aborted, since the decision to commit is already made; retry it, or settle it by hand`,
         );
       if (state !== 'open') return null;
-      // The owner has the rest of its lease to stop its steps, and then makes the compensations due.
+      // A coordinator that is running the saga gets the rest of its lease to stop the steps. It then schedules the
+      // compensations itself.
       const handOver = owner !== null && isSaga(steps) && { steps: request, dueInMs: Math.max(Math.ceil(dueInMs!), 0) };
       return { state: 'aborting', output, attempts: 0, problem: null, dueInMs: 0, ...handOver };
     });
+    // If the owner released the transaction concurrently, it will not schedule the compensations, so do that here.
     if (before.state === 'open' && before.owner !== null)
       await changeTransaction(this.#store, id, (current) => {
         const hasOwnerLeft =

@@ -1,7 +1,10 @@
 import { backOffMs, WakeablePause } from '../../../base/waiting/index.js';
 import type { CoordinatorSettings } from './options.js';
 
-/** However many wakes arrive, they cause one poll per interval on average, after a burst of a few. */
+/**
+ * The rate limit for polls triggered by change notifications (wakes): a burst of `WAKE_BURST`, and then one poll per
+ * `WAKE_INTERVAL_MS`.
+ */
 const [WAKE_INTERVAL_MS, WAKE_BURST] = [10, 5];
 
 /** Decides when a coordinator polls its store: every `pollMs`, or earlier on request. */

@@ -20,8 +20,9 @@ import type { CoordinatorSettings } from './options.js';
 import { traceRecords } from './traced.js';
 
 /**
- * Stores a transaction for another process to run, with a record that no step has begun. Without that record a worker
- * must assume a crash, and could not abort after the pivot (the step that cannot be undone) is refused.
+ * Stores a transaction for another process to run, with a pause record showing that no step has begun. Without that
+ * record, a worker must assume that an earlier owner crashed after running steps. It could then not abort when a
+ * service refuses the pivot (the step that cannot be undone), since the pivot might have succeeded earlier.
  *
  * @returns the transaction that already has this id, if there is one
  */

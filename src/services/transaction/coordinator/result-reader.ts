@@ -8,16 +8,25 @@ const [BATCH_SIZE, MAX_CONCURRENT_READS] = [200, 4];
 /** How many ids one call of `endedAmong` checks. */
 const CHECK_BATCH_SIZE = 1000;
 
-/** How many announced ends are remembered at least, for calls that are about to wait. */
+/**
+ * The minimum number of recently ended transactions to remember. A completion notification may arrive just before its
+ * caller starts to wait.
+ */
 const RECENT_ENDS = 1000;
 
-/** Reads the results of awaited transactions that other coordinators run. */
+/**
+ * Reads the results of awaited transactions that other coordinators run. Those coordinators send a notification when a
+ * transaction ends. Notifications can be lost, so a periodic sweep also checks the store.
+ */
 export class ResultReader {
   readonly #settings: CoordinatorSettings;
   readonly #waiters: ResultWaiters;
   readonly #runs: ReadonlyMap<string, unknown>;
   /** The awaited transactions that have probably ended. */
   readonly #unread = new Set<string>();
+  /**
+   * The ids of recently ended transactions, in two generations. The older set is dropped when the newer set fills up.
+   */
   #recentEnds = [new Set<string>(), new Set<string>()] as const;
   #sweptAt = -Infinity;
 
@@ -27,21 +36,21 @@ export class ResultReader {
     this.#runs = runs;
   }
 
-  /** Records an announced end. Returns whether a call waits for it. */
+  /** Records a notification that a transaction has ended. Returns whether its result must now be read. */
   noteEnd(id: string): boolean {
     const [newest] = this.#recentEnds;
     if (newest.add(id).size >= RECENT_ENDS) this.#recentEnds = [new Set(), newest];
     return this.queueIfEnded(id);
   }
 
-  /** Queues the read of an awaited transaction whose end was announced. Returns whether it did. */
+  /** Queues a read if the transaction is awaited and is known to have ended. Returns whether a read was queued. */
   queueIfEnded(id: string): boolean {
     const isReady = this.#waiters.has(id) && !this.#runs.has(id) && this.#recentEnds.some((ends) => ends.has(id));
     if (isReady) this.#unread.add(id);
     return isReady;
   }
 
-  /** Makes the next read also look for ends that were not announced. */
+  /** Makes the next read also look for transactions that ended without a notification. */
   requestSweep(): void {
     this.#sweptAt = -Infinity;
   }
@@ -49,7 +58,7 @@ export class ResultReader {
   /** Reads a batch of results, and delivers them. Returns when the next read is due. */
   async read(now: number): Promise<number> {
     const { pollMs } = this.#settings;
-    // Throttled, because wakes and backlogs make polls frequent.
+    // Throttle the sweep, because notifications and backlogs can make polls very frequent.
     if (now - this.#sweptAt >= pollMs / 2) await this.#sweep(now);
     const ids = [...this.#unread].slice(0, BATCH_SIZE);
     for (const id of ids) this.#unread.delete(id);

@@ -96,7 +96,7 @@ export class SagaRun {
   /** The names of the records that this run must be notified of: the awaited events, and an operator's abort. */
   get wakeOn(): readonly string[] {
     const { wakeOn } = this.#execution.waits;
-    // A short run notices an abort at its next write, so it costs no query.
+    // Only long runs poll for an abort. A short run detects the abort at its next write, which saves a query.
     return this.#mayBeAborted && this.#isLong ? [...wakeOn, ABORT] : wakeOn;
   }
 
@@ -177,7 +177,8 @@ export class SagaRun {
     const ledger = this.#ledger;
     const { lostClaims, abortReason, labels } = ledger.history;
     if (abortReason !== undefined && ledger.state === 'open' && labels.length === 0)
-      return this.#abort(new QuorateError('aborted-by-operator', abortReason)); // requested during the previous run
+      // An operator requested the abort before `continueAsNew` began this run.
+      return this.#abort(new QuorateError('aborted-by-operator', abortReason));
     if (lostClaims >= this.#definition.options.attentionAfter) {
       const problem = `${lostClaims} claims in a row were lost: the process that runs the transaction keeps dying, or cannot reach the store within leaseMs`;
       return this.#retryLater(ledger.attempts + lostClaims, problem);
@@ -351,7 +352,10 @@ export class SagaRun {
     return this.#release({ ...change, steps: [...finished.done, ...continues] });
   }
 
-  /** False for a short run that shows no sign of events. Most sagas are like that, and are spared a read at their end. */
+  /**
+   * Whether to check for unread events when the saga ends. Most sagas are short and use no events, so they skip that
+   * read.
+   */
   get #mayHaveEvents(): boolean {
     return this.#isLong || this.#wasNotified || this.#execution.waits.involvesEvents;
   }
@@ -417,7 +421,7 @@ export class SagaRun {
     return this.#release(this.#schedule.retry(attempts, problem));
   }
 
-  /** Releases the claim, at most until a wait ends or a confirmation must be retried. */
+  /** Releases the claim. The transaction is due again no later than the end of a wait or the next retry. */
   async #suspend(change: RetrySchedule): Promise<RunEnd> {
     const finished = await this.#finishEarly();
     if (

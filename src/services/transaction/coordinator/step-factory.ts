@@ -39,8 +39,9 @@ export class StepFactory {
   }
 
   /**
-   * Estimates the progress of an unrecorded step. An earlier owner that stored nothing (`hasGaps`) may have run it,
-   * unless it depends on an outcome first produced in this execution.
+   * Estimates the progress of a step that has no record. If an earlier owner of the transaction stored nothing
+   * (`hasGaps`), that owner may have run the step. The exception is a step without a compensation that follows an
+   * outcome first produced in this execution, which counts as not run.
    */
   #progressWithoutRecord(hasUndo: boolean, cause: ExecutedStep | undefined): StepProgress {
     const { history, attempts } = this.#ledger;

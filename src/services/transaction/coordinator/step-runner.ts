@@ -69,7 +69,7 @@ export class StepRunner {
     this.#compensations = new EarlyCompensations(definition, ledger, settings, host);
   }
 
-  /** The pause that the steps in a long backoff need, if there are any. */
+  /** A request to suspend the saga if any step is in a long backoff, otherwise `null`. */
   get backoffPause(): Interruption | null {
     const [step] = this.#backingOff.keys();
     return step === undefined ? null : { type: 'pause', attempts: step.attempts, problem: step.problem! };
@@ -208,7 +208,7 @@ export class StepRunner {
     const attemptsLeft = (step.options.maxAttempts ?? Infinity) - step.attempts - 1;
     const isRepeatable = attemptsLeft > 0 && (!isRefusal || isQuorateError(error, 'invalid-option'));
     if (startupEndsAt === undefined || !isUninitialized(error, isRepeatable)) return false;
-    // A `ReferenceError` cannot come from bad data, so it uses no attempt.
+    // A `ReferenceError` cannot be caused by bad data, so it does not count towards `maxAttempts`.
     if (attemptsLeft < Infinity && !isUninitialized(error, false)) {
       const { timeoutMs, attentionAfter } = this.#definition.options;
       const { ageMs, state } = this.#ledger;
@@ -266,7 +266,7 @@ export class StepRunner {
     const run = async (): Promise<string> =>
       this.#encode(step, await runObserved(this.#settings.clock, activity, () => this.#runWithDeadline(step, context)));
     const value = await run().catch((error: unknown) => {
-      // The first call may have committed, regardless of the second call's error.
+      // The attempt in the shared transaction above may have committed, even though this retry failed.
       if (work === null || isFinal(error)) throw error;
       throw new QuorateError('commit-unknown', fullReasonOf(error), { cause: error, outcome: 'unknown' });
     });
@@ -313,8 +313,8 @@ export class StepRunner {
     for (let attempt = 1; step.branch.recall !== undefined; attempt++) {
       try {
         const recalled = await step.branch.recall(this.#contextOf(step));
-        // Compare the stored `duties` (confirm, cancel, pivot) with the step's own: a branch cannot know about a
-        // different kind of step that an earlier release ran under the same name.
+        // An earlier release may have run a different kind of step under this name, which this branch cannot recall. So
+        // trust an answer of "no effect" only if this step has all the stored `duties` (confirm, cancel, pivot).
         const isSameKind =
           this.#ledger.history.dutiesOf(step.label)?.every((duty) => step.duties.includes(duty)) ?? true;
         if (recalled !== null) this.#host.done(step, this.#encode(step, recalled[0]));

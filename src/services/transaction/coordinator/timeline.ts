@@ -25,9 +25,13 @@ export interface TimelineEntry {
   readonly ageMs?: number | undefined;
 }
 
-/** The steps and waits of the current run with the events that they read, then unread events, then the final work. */
+/**
+ * Lists the current run's steps and waits with the events that they read, then the unread events, and then the
+ * compensations and confirmations.
+ */
 export function timelineOf(transaction: TransactionHistory): TimelineEntry[] {
-  // `History` describes what a new claim finds, which for a released transaction would have the next token.
+  // `History` expects the token of the current owner. A released transaction has no owner, so pass the token that its
+  // next owner would get.
   const history = new History({ ...transaction, token: transaction.token + Number(transaction.owner === null) });
   const orderOf = (label: string): number => history.outcomeOf(label)?.order ?? history.lastOrder + 1;
   const labels = [...history.labels].sort((left, right) => orderOf(left) - orderOf(right));
@@ -80,7 +84,8 @@ function finalEntries(transaction: TransactionHistory, history: History, labels:
     if (operation === 'confirm') return !isAbort && state !== 'open' && effect === 'done';
     return effect !== 'none' && (isAbort || history.outcomeOf(label)?.error !== undefined);
   };
-  // While a step has no outcome, the failed attempts of a saga that is past its pivot are that step's.
+  // A committing saga may still be running steps. Its failed attempts belong to the confirmations only once every step
+  // has an outcome.
   const isFinishing =
     isAbort || (state === 'committing' && labels.every((label) => history.outcomeOf(label) !== undefined));
   const unmarked = hasEnded(state) ? 'done or settled' : isFinishing && attempts > 0 ? 'retrying' : 'pending';

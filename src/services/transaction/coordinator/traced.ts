@@ -1,6 +1,6 @@
 /**
- * Publishes sagas on tracing channels. The trace context is a record of its own, not part of the input, so that starts
- * from different traces are still the same request.
+ * Publishes sagas on tracing channels. The trace context is stored separately from the input. Otherwise, repeating
+ * `start` from another trace would look like reusing the id with a different input.
  */
 import { trace, tracingChannel, type TracedWork } from '../../../io/requests/traced.js';
 import { TRACE } from '../records.js';

@@ -31,7 +31,7 @@ export function needsConfirm({ effect, branch }: ExecutedStep): boolean {
   return effect === 'done' && branch.confirm !== undefined;
 }
 
-/** Whether nobody knows if a step took effect, and no compensation makes that irrelevant. */
+/** Whether the step's outcome is unknown, and the step has no compensation that would undo a possible effect. */
 export function isInDoubt({ effect, branch }: ExecutedStep): boolean {
   return branch.cancel === undefined && effect !== 'done' && mayHaveHappened(effect);
 }
@@ -53,8 +53,8 @@ export function strandedSteps(
     const { branch, effect, label } = step;
     if (branch.cancel !== undefined || !mayHaveHappened(effect)) return false;
     if (isPivot(step)) return reason !== null || effect !== 'done';
-    // A saga that throws after a step without a compensation accepts that the effect remains. Report only the cases
-    // below, which it cannot foresee.
+    // If a saga throws after a step without a compensation, its author has accepted that the effect remains. Report
+    // only the cases that the author cannot foresee: an external abort after the last step, or a step with no response.
     if (!undoesOthers) return false;
     if (effect === 'done') return isExternalAbort && hasReturned && step === steps.at(-1);
     return effect === 'unanswered' && (isExternalAbort || reason.step === label);

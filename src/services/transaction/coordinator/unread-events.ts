@@ -5,7 +5,7 @@ import { eventsIn, queuesIn, slotName } from './events.js';
 import type { CoordinatorSettings } from './options.js';
 import type { Waits } from './waits.js';
 
-/** How many events one report names. */
+/** The maximum number of events listed in one report. */
 const MAX_LISTED = 10;
 
 /**
@@ -22,7 +22,7 @@ export async function reportUnreadEvents(id: string, waits: Waits, settings: Coo
   const listed = unread.slice(0, MAX_LISTED).map(({ name, event }) => (event.id ? `${name} (${event.id})` : name));
   if (unread.length > MAX_LISTED) listed.push(`and ${unread.length - MAX_LISTED} more`);
   const message = `transaction ${id} ended with unread events: ${listed.join(', ')}; operator.get shows their values, and step.closeInbox() refuses late events`;
-  // Only `select` promises that every event is read, so other sagas get no call of `onError`.
+  // Unread events are an error only for sagas that use `select` or `closeInbox`. Other sagas get a warning.
   if (waits.inbox.isInUse) settings.report.unread(id, message, needsAttentionError(message));
   else warn(settings, 'needs-attention', message);
 }

@@ -40,8 +40,13 @@ export function checkWait(type: 'sleep' | 'event', name: string, ms: number): Wa
   return { type, name, ms: type === 'sleep' ? checkDuration('ms', ms) : checkLimit('timeoutMs', ms) };
 }
 
-/** All selects share one name, so that a new release can add an event to a select of open sagas. @throws InvalidOptionError */
-export function checkSelect({ events, timeoutMs = Infinity, untilAgeMs = Infinity }: SagaSelectOptions): Wait {
+/**
+ * Validates the options of `select`. Every `select` gets the step name `inbox`, whatever its events, so that a new
+ * release can add an event without breaking the replay of running sagas.
+ *
+ * @throws InvalidOptionError
+ */
+export function checkSelect({ events, timeoutMs = Infinity, untilAgeMs = Infinity }: SelectOptions): Wait {
   const names = [...new Set(Array.isArray(events) ? (events as string[]) : [])];
   if (names.length === 0 || names.length > MAX_SELECTED)
     throw new InvalidOptionError('events', events, `a list of 1 to ${MAX_SELECTED} event names`);

@@ -92,7 +92,7 @@ export class Waits {
     this.#open = this.#open.filter((wait) => wait.step !== step);
   }
 
-  /** The slot that decides a call of `step.event`. */
+  /** The queue position (slot) whose event or timeout marker ends this call of `step.event`. */
   #slotFor({ name, untilAgeMs }: OpenWait): number {
     return this.inbox.nextSlot(name, (marker) => timesOut(marker, untilAgeMs));
   }
@@ -100,7 +100,8 @@ export class Waits {
   /** The event that a call of `select` takes, unless its deadline came first. */
   #selectFor({ events = [], ms, maxAgeMs = Infinity, untilAgeMs }: OpenWait): QueuedEvent | undefined {
     const oldest = this.inbox.oldest(events);
-    // This process only estimates the store's clock, so a timeout of 0 is not compared with it.
+    // A timeout of 0 takes any event that is already stored. Do not compare its deadline with the event's time, because
+    // this process only estimates the store's clock.
     return oldest && oldest.event.ageMs < (ms === 0 ? maxAgeMs : untilAgeMs) ? oldest : undefined;
   }
 
@@ -150,7 +151,7 @@ export class Waits {
     this.#isChecking = true;
     const { ageMs } = this.#ledger;
     let first = this.#firstEnded(ageMs);
-    // An event that is already known is older than any that a read could add, so a backlog needs no reads.
+    // Skip reading the store if a cached event already ends a wait. Any event that the read could add is newer.
     const isKnown = first !== undefined && this.#eventFor(first)?.result !== undefined;
     if (this.#open.some(({ type }) => type !== 'sleep')) {
       await (isKnown ? this.#ledger.flush() : this.inbox.refresh());

@@ -3,7 +3,7 @@ import { OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
 import { firstCalls, type BranchContext } from '../branch.js';
 
-/** The limits of one `HeldBranches`. The object also identifies its slots. */
+/** The limits of one `HeldBranches` instance. Pools are compared by object identity. */
 interface SlotPool {
   readonly maxOpen: number;
   readonly maxHoldMs: number;
@@ -39,7 +39,8 @@ export class HeldSlots {
   }
 
   /**
-   * Takes a slot. A saga's new step waits for one, as does a transaction that already has a slot.
+   * Takes a slot. If none is free, the call waits if it is a saga step's first attempt, or if its transaction already
+   * holds another slot. Other calls throw.
    *
    * @returns a function that frees the slot; at once if a slot is free, so that a repeated `run` finds the branch
    * @throws OverloadedError; QuorateError with code `lock-timeout` in a deadlock; the reason of the signal

@@ -1,6 +1,7 @@
 /**
- * Keeps half messages in the order in which their local transactions committed, using timestamps (stamps) in the fence
- * table.
+ * Keeps half messages in the order in which their local transactions committed. A half message is stored first, and
+ * sent only if its local transaction commits. The order comes from timestamps (stamps) in the fence table, which
+ * records each committed transaction for deduplication.
  */
 import type { SqlDialect } from '../../../io/sql/database.js';
 import { classifySqlError } from '../../../io/sql/errors.js';
@@ -8,10 +9,7 @@ import type { Query } from '../../../io/sql/query.js';
 import { statement, type Statement } from '../../../io/sql/statement.js';
 import type { BranchFence, FencedOperation } from '../fence.js';
 
-/**
- * The branch name under which the fence records all half messages. A half message is stored first, and sent only if its
- * local transaction commits.
- */
+/** The branch name under which the fence records all half messages. */
 const BRANCH = 'half message';
 
 /** The fence operation that identifies a half message's local transaction. */

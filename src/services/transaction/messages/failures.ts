@@ -1,6 +1,6 @@
 /**
- * Retry schedules and failure handling for messages that could not be sent. The options call the delays between retries
- * pauses.
+ * Retry schedules and failure handling for messages that could not be sent. In the public API, a "pause" is the backoff
+ * delay before a retry.
  */
 import { callListeners } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';

@@ -1,4 +1,4 @@
-/** An item that may belong to a lane. All items without a lane share one. */
+/** A queued item. A lane is a named FIFO queue, such as one per host. Items without a lane share a default lane. */
 interface Item {
   readonly lane?: string | undefined;
 }
@@ -6,7 +6,7 @@ interface Item {
 interface Lane<Queued> {
   queued: Queued[];
   running: number;
-  /** The total duration of the lane's items. A new lane starts level with the least served lane. */
+  /** The total running time of the lane's items. A new lane starts at the lowest value among the other lanes. */
   usedMs: number;
   /** Whether one of the lane's items has ended. */
   hadTurn?: boolean;
@@ -29,7 +29,8 @@ export class FairQueue<Queued extends Item> {
   push(item: Queued): void {
     if (!this.#lanes.has(item.lane)) {
       const lanes = [...this.#lanes.values()];
-      // If new lanes inherited each other's start, a stream of them would starve a lane that has had a turn.
+      // Take the starting value from lanes that have finished an item. Otherwise a stream of new lanes would pass a low
+      // value on to each other, and starve the older lanes.
       const served = lanes.filter(({ hadTurn }) => hadTurn === true);
       const used = (served.length > 0 ? served : lanes).map(({ usedMs }) => usedMs);
       this.#lanes.set(item.lane, { queued: [], running: 0, usedMs: used.length === 0 ? 0 : Math.min(...used) });

@@ -120,7 +120,8 @@ export class HalfMessages {
       return result;
     };
     const answer = await this.#fence.run(operationOf(id), attempt).catch(async (error: unknown) => {
-      // After an error in COMMIT, the transaction may still have committed.
+      // If the work failed, the transaction was rolled back. After any other error, it may have committed, so ask the
+      // fence table.
       await (hasFailed ? this.#table.release(id) : this.#settle(halfMessage)).catch(reportAndLeaveForCheck);
       throw error;
     });
@@ -131,6 +132,7 @@ export class HalfMessages {
         `the transaction of message ${id} began too late, after a check had discarded the message; ${remedy}`,
       );
     }
+    // If an earlier call committed and its message row was gone, that message has already moved to the outbox.
     const wasSubmitted = answer.verdict === 'repeated' && isNew;
     await (wasSubmitted ? this.discard(id) : this.#release(halfMessage)).catch(reportAndLeaveForCheck);
     return answer.result as Result;

@@ -95,7 +95,7 @@ export class MessageTable {
   readonly order: MessageOrder;
   /** Called when a transaction of this process has committed messages. */
   readonly listeners = new Set<() => void>();
-  /** The time that `due` is set by and compared with, in milliseconds since 1970. */
+  /** Returns the current time for setting and checking `due`, in milliseconds since 1970. */
   readonly now: () => number;
   readonly #insert: string;
   readonly #traces: boolean;
@@ -230,9 +230,9 @@ export class MessageTable {
   }
 
   /**
-   * An SQL condition that no message with the row's key awaits a retry. For PostgreSQL it uses a JSON object, because
-   * the planner may run NOT IN and NOT EXISTS as a scan for each row, when the keys outgrow `work_mem` or its
-   * statistics.
+   * An SQL condition that no message with the row's key awaits a retry. On PostgreSQL it looks the key up in a JSON
+   * object. With NOT IN or NOT EXISTS, the planner may rescan the table for each row, when there are more blocked keys
+   * than fit in `work_mem` or than its statistics predict.
    */
   #isNotHeldBack(inRanges: string): string {
     const held = `FROM ${this.name} WHERE due > 0 AND ${inRanges}`;
@@ -240,7 +240,7 @@ export class MessageTable {
     return `jsonb_exists((SELECT jsonb_object_agg(message_key, true) ${held}), message_key) IS NOT TRUE`;
   }
 
-  /** Messages that failed, or wait for a time, the earliest first. */
+  /** Lists the failed messages, ordered by the time of their next attempt. */
   async failing(options: { readonly limit?: number }): Promise<readonly FailingMessage[]> {
     const condition = `due > 0 AND attempts > 0 ORDER BY due LIMIT ${limitOf('failing', options)}`;
     let remainingLength = MAX_LISTED_LENGTH;

@@ -55,7 +55,7 @@ export function randomId(): string {
  */
 export function checkAnswer(answer: unknown, clock: Clock, warnOnce?: WarnOnce, name = 'a send function'): void {
   warnIfRedirected(name, answer, warnOnce);
-  // Compatibility: any `{ ok: false }` fails, as some SDKs return it.
+  // Compatibility: any object with `ok: false` counts as a failure, because some SDKs report errors that way.
   const { ok, status } = Object(answer) as Partial<Response>;
   if (ok !== false) return warnIfErrorReturned(name, answer, warnOnce);
   const error = new QuorateError('not-received', `the receiver answered with status ${String(status)}`);
@@ -68,8 +68,8 @@ export function checkAnswer(answer: unknown, clock: Clock, warnOnce?: WarnOnce, 
 }
 
 /**
- * Warns of a success that came through a redirect. It cannot count as a failure: a response does not say which status
- * `fetch` followed, and 307 and 308 do deliver the request.
+ * Warns if a successful response followed a redirect, which may have dropped the request body. This is not treated as a
+ * failure, because statuses 307 and 308 keep the body, and the response does not show which status was used.
  */
 export function warnIfRedirected(name: string, answer: unknown, owner: WarningOwner = warnProcessOnce): void {
   const { ok, redirected, url } = Object(answer) as Partial<Response>;

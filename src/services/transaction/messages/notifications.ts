@@ -99,7 +99,10 @@ export interface NotificationRelayOptions extends RelayOptions {
  */
 export type SendNotice<Body = unknown> = (notice: Notice<Body>, options: { readonly signal: AbortSignal }) => unknown;
 
-/** The start of a stored notification, up to the character after its host, or after a `to` that is not a URL. */
+/**
+ * Matches the prefix of a notification's stored JSON that identifies its host, such as `{"to":"https://example.com/`.
+ * If `to` is not a URL, the prefix includes all of it. The relay uses the prefix to share its slots fairly among hosts.
+ */
 const HOST_PREFIX = /^\{"to":"(?:\w+:\/\/(?:[^"\\/?#]|\\.)+|(?:[^"\\]|\\.)+)./;
 
 /** The default delays between retries, which add up to about three days. */

@@ -128,7 +128,7 @@ export class RangeLeases {
     );
   }
 
-  /** Records the leases, and checks whether this relay conflicts with a live one. */
+  /** Records which leases have changed, and returns an error if this relay conflicts with another live relay. */
   #findConflict(leases: readonly Lease[], now: number): Error | undefined {
     this.#observe(leases);
     const liveRelays = leases.filter((lease) => lease.name === lease.owner && this.#isAlive(lease, now));
@@ -178,7 +178,8 @@ export class RangeLeases {
 
   /** Records when each lease was last seen to change. */
   #observe(leases: readonly Lease[]): void {
-    const now = this.#database.clock.now(); // the owner may have renewed just before the read returned
+    // Take the time after the read, because the owner may have renewed just before the read returned.
+    const now = this.#database.clock.now();
     const entries = leases.map((lease) => {
       const seen = this.#seen.get(lease.name);
       const isSame = seen?.lease.owner === lease.owner && seen.lease.renewals === lease.renewals;

@@ -55,8 +55,8 @@ export interface RelayWork {
   /** Identifies a message's receiver, if known. */
   readonly receiverOf?: ((message: StoredMessage) => string) | undefined;
   /**
-   * A message's lane: a prefix of its stored text, so that a read can skip the lane. Lanes take turns. Only for tables
-   * whose messages are unordered.
+   * Returns a message's lane for fair queuing, such as its destination host. The lane must be a prefix of the stored
+   * text, so that an SQL query can skip the lane. Only for tables whose messages are unordered.
    */
   readonly laneOf?: (message: StoredMessage) => string;
   /** Records that messages were sent. */
@@ -75,10 +75,13 @@ export interface RelayWork {
 /** How many messages are read, and deleted, at once. */
 const BATCH_SIZE = 100;
 
-/** How many messages the waiting lanes keep in memory together, and so the number of lanes that can take turns. */
+/** The maximum number of queued messages in memory across all lanes. It also caps the number of lanes served fairly. */
 const MAX_READ_AHEAD = 1000;
 
-/** A search for other lanes scans the whole backlog, so the next waits `factor` times as long, and at least `minMs`. */
+/**
+ * Throttles the query for messages of other lanes, which scans the whole backlog. The delay before the next query is
+ * `factor` times the duration of the last query, and at least `minMs`.
+ */
 const SEARCH_PAUSE = { factor: 20, minMs: 100 };
 
 /** How long a key keeps its slot while other keys wait, in milliseconds. */
@@ -215,7 +218,7 @@ export class Relay implements AsyncDisposable {
     this.#table.listeners.delete(this.wake);
     while (this.#groups.size > 0) {
       await this.#pause.wait(this.#pollMs);
-      // If the leases expired, another relay would overtake the sends in progress.
+      // Keep renewing the leases while closing, or another relay could overtake the sends in progress.
       if (this.#groups.size > 0) await this.#awaitDatabase(this.#renew()).catch(this.#report);
     }
     await this.#awaitDatabase(this.#leases.release()).catch(this.#report);
@@ -281,7 +284,8 @@ export class Relay implements AsyncDisposable {
   /** While the queue is full, reads the messages of lanes that wait behind the backlog in the table. */
   async #readAhead(): Promise<void> {
     const [lanes, ranges] = [this.#scheduler.waitingLanes, this.#leases.open];
-    // Queued messages would also delay the handover of their range to another relay.
+    // Drop queued messages beyond each lane's share of memory. Also drop those in ranges that are moving to another
+    // relay, because they would delay the handover.
     const surplus = this.#scheduler.takeHealthy(
       ({ key }, position) => position >= MAX_READ_AHEAD / lanes.length || !ranges.includes(rangeOf(key)),
     );
@@ -301,7 +305,8 @@ export class Relay implements AsyncDisposable {
     const batch = await this.#table.take(this.#leases.open, [...busy, ...this.#stuckKeys], BATCH_SIZE, wanted, [
       ...lanes,
     ]);
-    // A database with another character set may fail to skip a lane, whose messages may be queued already.
+    // Filter again, because the SQL prefix match may fail in a database with a different character set. That would
+    // queue messages twice.
     const messages = [...batch.fresh, ...batch.retries].filter((message) => !lanes.has(this.#work.laneOf!(message)));
     for (const message of messages) this.#enqueue(message, this.#readCount, retries);
     this.#start();
@@ -352,7 +357,7 @@ export class Relay implements AsyncDisposable {
         receiver === undefined ? 0 : this.#receivers.delayMs(receiver, () => this.#scheduler.markSuspect(group));
       if (delayMs > 0) await this.#write(() => this.#table.setAside(message, delayMs));
       else await this.#call(message, group.key, receiver);
-      // The receiver's slots would otherwise stay idle until the next poll.
+      // Wake up when the delayed message is due. The receiver's slots would otherwise stay idle until the next poll.
       if (delayMs > 0 && delayMs < this.#pollMs)
         void sleepInBackground(this.#clock, Math.ceil(delayMs), this.#closing.signal).then(this.wake);
       return delayMs === 0;

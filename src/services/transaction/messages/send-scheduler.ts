@@ -5,7 +5,7 @@ import type { StoredMessage } from './message-table.js';
 /** Messages in memory that are sent one after another. */
 export interface MessageGroup {
   readonly key: string;
-  /** Groups of different lanes take turns. */
+  /** The group's class for fair queuing, such as its destination host. */
   readonly lane?: string | undefined;
   readonly messages: StoredMessage[];
   /**

@@ -81,8 +81,9 @@ function haveSameParticipants({ participants }: Roles, other: Roles): boolean {
 }
 
 /**
- * Replaces a transaction that has ended by its outcome, so that a later ballot cannot choose another. An abort is kept
- * only if a ballot may have chosen it: after a participant's `no`, no ballot can commit.
+ * Drops a finished transaction but remembers its outcome, so that a later ballot cannot choose a different outcome. An
+ * abort is remembered only if a ballot may have chosen it. An abort caused by a participant's `no` needs no record,
+ * because no ballot can then commit.
  */
 export function forget(pc: PaxosCommit, { name, recorded, roles, decision, promised }: Transaction): void {
   const isCommitted = roles.leader === pc.id && decision === 'committed';

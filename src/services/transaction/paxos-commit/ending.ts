@@ -36,9 +36,11 @@ export function learnDecision(pc: PaxosCommit, tx: Transaction, decision: Commit
 }
 
 /**
- * Persists an abort on the original leader, unless it already knows the decision. An acceptor that misses the abort may
- * still hold a yes from each participant, and can get those votes chosen once the other nodes have forgotten the
- * transaction. No work is left to commit by then, but a retry would return `committed`.
+ * Persists an abort on the original leader, unless that node already knows the decision.
+ *
+ * An acceptor that misses the abort may still hold a yes from each participant. Once the other nodes have forgotten the
+ * transaction, it could get those votes chosen in a new ballot. Without this record, a caller that retries would then
+ * be told `committed`, although all the work was rolled back.
  */
 export function rememberAbort(pc: PaxosCommit, name: string, { leader }: Roles): void {
   const { state } = pc;
@@ -100,8 +102,9 @@ export function handleEnd(pc: PaxosCommit, from: NodeId, message: End): void {
 }
 
 /**
- * Whether a decision matters to a node that has no record of the transaction. A participant may have work to abort, but
- * has already done any commit. The original leader may have crashed, and its caller may retry.
+ * Whether a decision matters to a node that has no record of the transaction. An abort matters to a participant, which
+ * may have unprepared work to discard. A commit matters to the original leader, which may have crashed and must still
+ * answer a caller that retries. A participant without a record has already carried out any commit.
  */
 function isRelevant({ id, state }: PaxosCommit, { transaction, roles, decision }: End): boolean {
   if (decision === 'aborted') return roles.participants.includes(id);

@@ -131,7 +131,8 @@ function wake(pc: PaxosCommit): void {
       continue;
     }
     timers[name] = Infinity;
-    if (at === -Infinity) resetTakeoverTimer(pc, transactions[name]!); // this node has just started
+    // `-Infinity` marks a transaction that was just restored from the journal.
+    if (at === -Infinity) resetTakeoverTimer(pc, transactions[name]!);
     else onTimeout(pc, transactions[name]!);
   }
 }

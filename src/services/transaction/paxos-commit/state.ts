@@ -184,7 +184,7 @@ function forget(
   else if (outcome !== undefined) recordWitnessed(state, name, outcome);
 }
 
-/** Whether the record of outcomes has the transaction. */
+/** Whether the history of finished transactions has an outcome for this transaction. */
 export function hasRememberedDecision(state: PaxosCommitState, name: string): boolean {
   return outcomeOf(state, name) !== undefined;
 }

@@ -188,6 +188,9 @@ class ConfirmChannel {
   readonly #unconfirmed = new Set<{ readonly id: string; isReturned: boolean }>();
   /** Set while the broker blocks publishers for lack of memory or disk space. */
   #blocked: { readonly error: Error; readonly ended: Deferred } | undefined;
+  /**
+   * The signals of the publishes in progress. The broker's reason for blocking is recorded on them, for timeout errors.
+   */
   readonly #waiting = new Set<AbortSignal>();
 
   constructor(session: AmqpSession) {

@@ -1,3 +1,7 @@
+/**
+ * Carries wakes between coordinators over PostgreSQL's LISTEN/NOTIFY. A wake is a notification that a transaction has
+ * changed or ended, so that a coordinator need not wait for its next poll.
+ */
 import { sharedWeakMap } from '../../../base/core/copies.js';
 import type { Database } from '../../../io/sql/database.js';
 import { listenerOf, type Listen } from '../../../io/sql/listen.js';
@@ -19,7 +23,10 @@ export function wakeByNotify(store: TransactionStore, database: Database, table:
   wakeChannels.set(store, tableChannel(notifiers.get(pool)!, table));
 }
 
-/** A message is `TABLE.SCHEMA.WAKE`. A table on the search path has an empty schema, which matches any other. */
+/**
+ * Creates the channel for one table. Tables share a notifier, so each message has the form `TABLE.SCHEMA.WAKE`. An
+ * unqualified table name has an empty schema, which matches every schema.
+ */
 function tableChannel(notifier: WakeNotifier, table: string): WakeChannel {
   const [name, schema = ''] = table.replaceAll('"', '').toLowerCase().split('.').reverse();
   return {

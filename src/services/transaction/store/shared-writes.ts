@@ -63,7 +63,8 @@ export class SharedWrites {
       for (const write of writes) write.outcome = () => results.get(write);
     } catch (error) {
       if (isQuorateError(error)) for (const write of writes) write.outcome = () => fail(error);
-      else for (const write of writes) await this.#runAlone(write); // a single write may have caused the failure
+      // A single write may have failed the whole batch, so retry each write alone.
+      else for (const write of writes) await this.#runAlone(write);
     }
   }
 

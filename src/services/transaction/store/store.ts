@@ -132,8 +132,8 @@ export interface ListOptions {
 }
 
 /**
- * A transaction's place in a list. The time is its creation or, once it has ended, its negated end, in whole
- * milliseconds. So the oldest unfinished transaction comes first, and the one that ended last.
+ * A pagination cursor and sort key. `time` is the transaction's creation time or, once it has ended, its negated end
+ * time, in whole milliseconds. So unfinished transactions sort oldest first, and ended transactions newest first.
  */
 export type BrowsePosition = readonly [time: number, id: string];
 

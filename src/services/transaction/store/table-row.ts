@@ -16,6 +16,7 @@ export function recordOf(row: Row): TransactionRecord {
     attempts: Number(row['attempts']),
     problem: row['problem'] as string | null,
     ageMs: now - Number(row['began']),
+    // Once a transaction has ended, `due` holds its negated end time.
     dueInMs: due > 0 ? due - now : null,
   };
 }

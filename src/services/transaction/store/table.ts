@@ -230,7 +230,8 @@ export class TransactionTable implements TransactionStore {
     const claimed = `FROM ${this.#table.name} WHERE id = $1 AND token = $2 AND ${transitionCondition('committing')}`;
     const records = `FROM ${this.#steps.name} WHERE transaction_id = $1`;
     return this.#writes.transaction(async (query) => {
-      // Every writer of a record locks this row, so its record is either counted here or refused for its old token.
+      // Every write of a step record locks the transaction's row. So a concurrent record is either included in the
+      // count below, or rejected afterwards because its token is stale.
       const lock = `SELECT id ${claimed} ${dialect === 'sqlite' ? '' : 'FOR UPDATE'}`;
       if ((await this.#run(query, lock, [id, token])).length === 0) return false;
       const [counted] = await this.#run(query, `SELECT COUNT(*) AS number ${records} ${READ_LATEST[dialect]}`, [id]);

@@ -1,22 +1,25 @@
 /**
- * Wakes are hints between the coordinators of a store, which save the wait for the next poll. A wake may be lost or
- * repeated, so its receiver always reads the store.
+ * A wake is a notification between the coordinators of a store that a transaction has changed or ended. It lets the
+ * receiver act before its next poll. Wakes may be lost or duplicated, so the receiver always reads the store.
  */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { sharedWeakMap } from '../../../base/core/copies.js';
 import { waitAtMost } from '../../../base/waiting/index.js';
 import { hasEnded, type TransactionChange, type TransactionStore } from './store.js';
 
-/** A wake is one of these prefixes and an id. `CHANGED`: the transaction is due, or has a record for its owner. */
+/**
+ * A wake is one of these prefixes followed by a transaction id. `CHANGED` means that the transaction is due, or has a
+ * new record, such as an event, that its coordinator must read.
+ */
 export const CHANGED = 'changed ';
 export const ENDED = 'ended ';
 
-/** Receives a wake, or nothing if wakes may have been missed. */
+/** Called with each wake, or without an argument if wakes may have been missed. */
 export type WakeListener = (wake?: string) => void;
 
 /** Delivers the wakes of one store. */
 export interface WakeChannel {
-  /** Call it after the write has committed. */
+  /** Publishes a wake. Call it only after the change has committed. */
   announce(wake: string): void;
   watchAll(listener: WakeListener): Cancel;
   /** Resolves when the announced wakes have been sent. */

@@ -75,8 +75,8 @@ export class Admission {
   }
 
   /**
-   * Prepares a branch once it is admitted. On the last connection it waits only briefly for a lock, and then queues
-   * again.
+   * Prepares a branch once it is admitted. A branch that got the pool's last connection waits only briefly for row
+   * locks. If that wait times out, it releases the connection and queues again.
    *
    * @param boundsFor - returns the functions that begin, prepare and roll back the branch's transaction, for a given
    *   lock timeout
@@ -143,6 +143,7 @@ export class Admission {
   #admit(): void {
     for (let [first] = this.#queue; first !== undefined; [first] = this.#queue) {
       const { rank, admitted } = first;
+      // The 2 counts this branch's connection and one spare connection.
       const leavesSpare = this.#active.size + 2 <= this.#observedPoolSize;
       const mayGrow = this.#observedPoolSize < (knownPoolOf(this.#database)?.size ?? Infinity);
       if (!leavesSpare && mayGrow && this.#probe === 'due') void this.#probeWithBackoff();

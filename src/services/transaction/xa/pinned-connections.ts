@@ -106,7 +106,8 @@ export class PinnedConnections {
         this.#cooldownUntil = clock.now() + COOLDOWN_MS;
         this.#take(key)?.release(false);
       });
-      this.#take(key)?.release(false); // an earlier attempt whose branch was ended from outside
+      // Release any connection still pinned by an earlier attempt, whose branch was ended elsewhere.
+      this.#take(key)?.release(false);
       this.#pinned.set(key, { query, release, cancelTimer });
     });
   }

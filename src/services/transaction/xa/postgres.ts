@@ -38,7 +38,8 @@ function unpackUuid(name: string): string {
 function nameOf({ coordinator, transaction, branch }: BranchId): string {
   const name = `quorate:${coordinator}:${encode('the id of the transaction', transaction)}:${encode('the name of the branch', branch)}`;
   if (name.length <= MAX_NAME_BYTES) return name;
-  // Recovery cannot read the rows of a prepared transaction, so the shorter name must be reversible.
+  // Shorten the name by packing the coordinator's UUID. A hash would not do: recovery cannot read the rows of a
+  // prepared transaction, so it must get all ids back from the name.
   const packed = name.replace(coordinator, packUuid);
   if (Math.max(splitCounter(name)[0].length, packed.length) <= MAX_NAME_BYTES) return packed;
   const maxBytes = MAX_NAME_BYTES - `quorate:${coordinator}::`.length;

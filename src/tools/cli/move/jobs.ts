@@ -235,7 +235,8 @@ class QueueMove {
   async #isUnclaimedSinceCopy({ queue, id, attempts, token }: StoredJob): Promise<boolean> {
     const copy = await this.#target((engine, options) => engine.get(queue, id, options));
     if (copy?.attempts !== attempts || ![token, movedToken(token)].includes(copy.token)) return false;
-    // One claim on each engine could also leave the counters equal. Only an unclaimed copy accepts this renewal.
+    // The counters would also be equal if a worker had claimed the job once on each engine. So try to renew the move's
+    // own claim, which succeeds only if no worker has claimed the copy.
     const renewal = { id, claim: 'moved', type: 'renew', ttlMs: 1 } as const;
     const [isAccepted] = await this.#target((engine, options) => engine.settle(queue, [renewal], options));
     return isAccepted === true;

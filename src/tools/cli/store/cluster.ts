@@ -87,7 +87,8 @@ async function operateOn(
 
 async function statusOfStore(store: ConnectedStore): Promise<Status> {
   const cluster = await store.clusterStatus().catch((error: unknown) => {
-    // Version 0.1 lacks this request; other errors explain why no leader answers.
+    // Members on version 0.1 reject this request as `malformed`. Rethrow other errors, which explain why no leader
+    // answers.
     if (!isQuorateError(error, 'malformed')) throw error;
   });
   return { ...(await storeStatus(store)), ...(cluster?.capacity && { capacity: cluster.capacity }) };

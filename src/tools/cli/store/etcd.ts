@@ -6,8 +6,10 @@ import { openEtcdServer, type EtcdServer } from '../../../services/coordination/
 import type { StartCommand } from './cluster-arguments.js';
 
 /**
- * Serves etcd clients, only for the allowed host names. With a CA, client certificates replace the token: the
- * Kubernetes API server cannot send a token, though the status page may still need one.
+ * Starts a member's etcd-compatible server, and reloads its TLS files when they change.
+ *
+ * If a CA is configured, clients authenticate with certificates, and the token is ignored here. The token may be set
+ * only for the status page, and the Kubernetes API server cannot send one.
  */
 export async function serveEtcd(
   member: StoreMember,

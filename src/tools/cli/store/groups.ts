@@ -21,7 +21,7 @@ const DISCOVERY_TIMEOUT_MS = 3000;
 
 const POLL_MS = 5;
 
-/** The default groups that are not named after their part. */
+/** A part's default group has the same name as the part, except for these. */
 const DEFAULT_GROUPS: Partial<Record<Part, string>> = { state: 'raft', app: APP };
 
 /**

@@ -145,8 +145,8 @@ interface Watchdog {
 }
 
 /**
- * Reads the target, then waits for a second line that dismisses it. If this process dies, the pipe closes first, and
- * the script kills the target.
+ * The watchdog's shell script. It reads the id of the process to guard, and then waits for a second line, which tells
+ * it to exit. If this process dies first, the pipe closes, and the script kills the guarded process.
  */
 const WATCHDOG_SCRIPT = `read target && [ -n "$target" ] && ! read _ && kill -s TERM -- "$target" && { sleep "$1"; kill -s KILL -- "$target"; }`;
 

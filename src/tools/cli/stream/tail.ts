@@ -51,6 +51,7 @@ async function readLast(
   let records: StreamRecord[] = [];
   for (let first = end, step = count; first > start && records.length < count; step *= 2) {
     first = Math.max(start, first - step);
+    // If the start falls inside a gap in the offsets, move it back to the beginning of that gap.
     first =
       status.gaps?.find((gap) => gap.partition === partition && gap.from < first && first < gap.to)?.from ?? first;
     records = [];

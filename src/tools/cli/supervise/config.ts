@@ -100,7 +100,8 @@ function resolvePrograms(
     const existsInVersion = (): boolean =>
       existsSync(root) && readdirSync(root).some((version) => isOtherFolder(resolve(root, version, cwd)));
     if (!existsSync(beside)) return existsInVersion();
-    if (tryOrUndefined(existsInVersion) !== true) return false; // only the warning needs the right to list the versions
+    // Ignore errors such as a missing permission to list the versions, because this check only produces a warning.
+    if (tryOrUndefined(existsInVersion) !== true) return false;
     warn(`the cwd ${cwd} is ${beside}, not the folder of that name in each version, so deploys do not change it`);
     return false;
   };

@@ -62,8 +62,9 @@ async function settle(
     try {
       await operator.settle(node, id, decision, `${userInfo().username}@${hostname()}: ${reason}`);
     } catch (error) {
-      // `not-in-doubt` is expected if the node's truncated list did not show the transaction. If it did, the real
-      // decision has arrived since and may differ, so stop settling.
+      // A node with a truncated list is tried even if it did not list the transaction, so `not-in-doubt` is expected
+      // there. If the node did list the transaction, the real decision has arrived since and may differ, so stop
+      // settling.
       if (isQuorateError(error, 'not-in-doubt') && !inDoubt.includes(id)) continue;
       throw error;
     }

@@ -96,7 +96,7 @@ const UNITS = [
   ['s', 1000],
 ] as const;
 
-/** A duration in the largest unit of which it has at least two, or in seconds. */
+/** Formats a duration in the largest unit that gives a value of at least 2, such as `90 min` or `3 h`. */
 function durationText(ms: number): string {
   const [unit, size] = UNITS.find(([, size]) => ms >= 2 * size) ?? UNITS[3];
   return `${Math.floor(ms / size)} ${unit}`;

@@ -12,7 +12,7 @@ export function processPart(): Part {
     status() {
       const { rss, heapUsed } = process.memoryUsage();
       const { user, system } = process.cpuUsage();
-      const programVersion = process.env['QUORATE_VERSION']; // the supervisor sets it
+      const programVersion = process.env['QUORATE_VERSION']; // set when running under `quorate supervise`
       return {
         pid: process.pid,
         version: process.version,

@@ -197,7 +197,8 @@ function setUpOverrides(form, args, submit) {
 }
 
 /**
- * Describes the result of a command that consumers carry out, if "Done" would mislead.
+ * Describes the result of `skip` or `replay-dead`. Stream consumers carry these commands out later, so they may be
+ * unfinished or may leave dead letters. Returns `null` if a plain "Done" is accurate.
  *
  * @param {string} command
  * @param {any} result

@@ -54,7 +54,8 @@ function renderProblems(transactions, part) {
  * @param {number} readAt
  */
 function renderTransactionTable(transactions, { route: { part, view }, button }, readAt) {
-  const notes = view ? transactions.map(({ problem }) => problem ?? '') : []; // the overview shows them above
+  // The overview already lists the problems above the table, so only list views add them to the rows.
+  const notes = view ? transactions.map(({ problem }) => problem ?? '') : [];
   const rows = transactions.map((transaction) => {
     const { id, name: saga, state, ageMs, attempts } = transaction;
     return [

@@ -1,3 +1,5 @@
+/** Formats numbers, times and field names for display on the status page. */
+
 /**
  * Formats a byte count, such as `1.5 MiB`.
  *

@@ -1,4 +1,6 @@
-/** The views of job queues: the jobs in a state, one job, and the search for an id. */
+/**
+ * Supplies the data for the status page's job views: the list of jobs in a state, one job's details, and search by id.
+ */
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { countInBatches } from '../../../services/engine-client/operate.js';
 import { checkLabel } from '../../../services/engine-client/strings.js';
@@ -43,6 +45,7 @@ async function listJobs(jobs: Jobs, { query, signal }: ViewRequest): Promise<Job
   const engine: InternalEngine = jobs.engine;
   const range = { after: query.get('after'), limit: PAGE_SIZE };
   const isFinished = state === 'done' || state === 'dead';
+  // Prefer the engine's `browse`, which can list delayed jobs directly. Otherwise filter them from the waiting jobs.
   const indexed = isFinished ? undefined : await ifSupported(engine.browse?.(name, { ...range, state }, { signal }));
   const page =
     indexed ?? (await engine.list(name, { ...range, state: state === 'delayed' ? 'waiting' : state }, { signal }));

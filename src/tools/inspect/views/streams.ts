@@ -1,4 +1,7 @@
-/** The views of streams: a group with the records that it is stuck on, its dead letters, and the search for an id. */
+/**
+ * Supplies the data for the status page's stream views: a consumer group with the records that it is stuck on, its dead
+ * letters, and search by id.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { countInBatches } from '../../../services/engine-client/operate.js';
 import type { DeadLetter } from '../../../services/stream/groups/dead-letters.js';
@@ -29,7 +32,7 @@ export interface GroupDetails extends GroupStatus {
 
 type DeadLetterRow = Omit<DeadLetter, keyof RecordContent>;
 
-/** A page of dead letters. `next` is the parameter `after` of the next page. */
+/** A page of dead letters. Pass `next` as the query parameter `after` to get the next page. */
 export interface DeadLetterPage {
   readonly letters: readonly DeadLetterRow[];
   readonly next: string | null;
@@ -69,7 +72,7 @@ async function listDeadLetters(streams: Streams, request: ViewRequest): Promise<
   return { letters: letters.map(({ data: _data, headers: _headers, ...row }) => row), next };
 }
 
-/** The parameter `after` names the page of the list on which the search begins. */
+/** Finds a dead letter by id. The search starts at the pagination cursor in the query parameter `after`, if given. */
 async function readDeadLetter(streams: Streams, request: ViewRequest): Promise<DeadLetterDetails> {
   const { query, signal } = request;
   const id = parameter(query, 'id');

@@ -35,7 +35,8 @@ export class ThreePhaseCoordinator extends Role<
   onVote(from: NodeId, { transaction, attempt, vote, outcome }: ThreePhaseMessage & { type: 'vote' }): void {
     const entry = this.state.coordinated[transaction];
     if (entry?.attempt !== attempt || entry.phase !== 'voting') return;
-    if (outcome === 'pending' && entry.reached.length === 0) return; // the next round asks again
+    // `pending` means that another attempt may still commit, so do not abort yet. The next retry round asks again.
+    if (outcome === 'pending' && entry.reached.length === 0) return;
     if (vote === 'no') return this.#decide(transaction, 'aborted');
     if (!entry.reached.includes(from)) entry.reached = [...entry.reached, from];
     if (entry.reached.length < entry.participants.length) return;
@@ -72,6 +73,7 @@ export class ThreePhaseCoordinator extends Role<
   round(): void {
     for (const [transaction, entry] of Object.entries(this.state.coordinated)) {
       const rounds = entry.rounds++;
+      // The request was sent less than one retry interval ago.
       if (rounds === 0) continue;
       if (rounds < this.options.maxRounds) this.#sendRequests(transaction);
       else if (entry.phase === 'voting' && entry.reached.length > 0) this.#decide(transaction, 'aborted');
@@ -94,6 +96,7 @@ export class ThreePhaseCoordinator extends Role<
     this.effects.output({ type: 'decided', transaction, decision });
   }
 
+  /** Sends the decision to the participants and drops the entry, without answering the caller. */
   #end(transaction: string, decision: CommitDecision): void {
     const { attempt, participants } = this.state.coordinated[transaction]!;
     delete this.state.coordinated[transaction];

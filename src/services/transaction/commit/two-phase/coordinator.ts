@@ -87,10 +87,12 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     }
     if (!entry.waiting.includes(from)) return;
     if (outcome === 'committed') return this.#adoptCommit(transaction, entry);
-    if (outcome === 'pending' && entry.prepared.length === 0) return; // the next round asks again
+    // `pending` means that another attempt may still commit, so do not abort yet. The next retry round asks again.
+    if (outcome === 'pending' && entry.prepared.length === 0) return;
     entry.waiting = entry.waiting.filter((id) => id !== from);
     if (vote === 'no') entry.isRefused = true;
     if (vote === 'yes') entry.prepared = [...entry.prepared, from];
+    // Before reporting an abort, wait for proof that no other attempt can commit, or until all votes have arrived.
     const isConclusive =
       (vote === 'no' && outcome === undefined) || entry.prepared.length > 0 || entry.waiting.length === 0;
     if (entry.isRefused && isConclusive) {
@@ -223,7 +225,10 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     this.#answerCaller(transaction, 'committed');
   }
 
-  /** Aborts after the vote timeout. Without a yes, it first gives the participants one round to confirm the abort. */
+  /**
+   * Aborts after the vote timeout. If no participant has voted yes, another attempt may still commit, so the
+   * participants first get one more retry round to confirm the abort.
+   */
   #timeOut(transaction: string, entry: TwoPhaseCoordinatorEntry): void {
     if (entry.prepared.length > 0 || entry.isInconclusive) return this.#abort(transaction, entry);
     entry.isRefused = true;

@@ -26,7 +26,7 @@ export type TwoPhaseMessage =
   | (Attempt & { readonly type: 'decision'; readonly decision: CommitDecision })
   /** The only participant has committed. */
   | (Attempt & { readonly type: 'committed' })
-  /** A participant has committed; or it did not do what was decided. */
+  /** A participant acknowledges a commit, or reports that it did not follow the decision (a heuristic outcome). */
   | (Attempt & {
       readonly type: 'ack';
       readonly decision: CommitDecision;
@@ -36,20 +36,20 @@ export type TwoPhaseMessage =
   | (Attempt & { readonly type: 'ask'; readonly coordinator: NodeId })
   /** A participant asks the coordinator which transactions have ended everywhere, so that it can forget them. */
   | { readonly type: 'settle'; readonly transactions: readonly string[] }
-  /** These transactions have ended. */
+  /** The coordinator confirms that these transactions have ended on all participants. */
   | { readonly type: 'settled'; readonly transactions: readonly string[] };
 
 /** A journal record of a node in two-phase commit. */
 export type TwoPhaseRecord =
   /** The coordinator decided to commit. These participants must be notified. */
   | (Attempt & { readonly type: 'decided'; readonly participants: readonly NodeId[] })
-  /** All participants have committed, as their coordinator knows. */
+  /** The coordinator has learned that all participants have committed. */
   | (Attempt & { readonly type: 'ended' })
   /** A participant can commit, and waits for the decision. */
   | (Attempt & { readonly type: 'prepared'; readonly coordinator: NodeId; readonly participants: readonly NodeId[] })
   /** A participant commits. A sole participant must report the commit to its coordinator. */
   | (Attempt & { readonly type: 'committed'; readonly coordinator: NodeId; readonly isAlone: boolean })
-  /** A participant that has not voted will not vote yes: others rely on that. */
+  /** A participant that has not voted promises never to vote yes, so other participants may abort. */
   | (Attempt & { readonly type: 'refused'; readonly coordinator: NodeId })
   /** A participant forgets these transactions: they were aborted, or have ended everywhere. */
   | {

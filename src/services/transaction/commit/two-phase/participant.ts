@@ -181,9 +181,9 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   }
 
   /**
-   * Whether this node may abort a transaction on which it has not voted, when an in-doubt peer asks about it. That is
-   * unsafe if it may have voted and kept no record: after a read-only vote, or with a decision log, where records are
-   * dropped earlier and a coordinator is always available to ask.
+   * Whether this node may abort a transaction for which it has no recorded vote, when an in-doubt peer asks about it.
+   * That is unsafe if the node may have voted and kept no record. Read-only votes leave no record. With a decision log,
+   * records are dropped earlier, and the peer can always ask a coordinator instead.
    */
   get #mayRefuse(): boolean {
     const { decisions, coordinators } = this.options;
@@ -198,7 +198,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     return this.state.joined[transaction] === undefined && outcomeOf(this.state, transaction) !== undefined;
   }
 
-  /** Refuses an attempt, and tells its coordinator if the transaction may commit all the same. */
+  /** Refuses an attempt, and tells its coordinator whether another attempt may still commit the transaction. */
   #declineAttempt(coordinator: NodeId, refused: Attempt): void {
     const outcome = this.#outcomeOfOtherAttempts(coordinator, refused);
     // Version 0.4.0 ignores `outcome`, and would answer `aborted` after a `no`.
@@ -218,7 +218,8 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
       const hasSameDecider = mayBeInLog(state, other.attempt)
         ? mayBeInLog(state, attempt)
         : other.coordinator === coordinator;
-      // Work that is still being prepared may turn out to be read-only, and then binds no attempt.
+      // Work that is still being prepared may turn out to be read-only. A read-only vote leaves no record, so it would
+      // not stop another attempt from committing.
       return hasSameDecider && other.phase === 'prepared' ? undefined : 'pending';
     }
     return state.votesReadOnly ? 'unknown' : undefined;

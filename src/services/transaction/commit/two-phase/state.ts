@@ -30,9 +30,11 @@ export interface TwoPhaseParticipantEntry {
   readonly coordinator: NodeId;
   readonly participants: readonly NodeId[];
   /**
-   * `preparing`: its resource has not voted. `prepared`: it has, and waits for the decision. `committed`: kept for
-   * others that are in doubt, until all have committed. `aborted`: gone once the resource has aborted. `refused`: it
-   * will never vote yes, and others may have aborted because of that.
+   * - `preparing`: the local resource has not voted.
+   * - `prepared`: the resource has voted yes, and waits for the decision.
+   * - `committed`: the entry is kept to answer in-doubt peers, until all participants have committed.
+   * - `aborted`: the entry is removed once the resource has aborted.
+   * - `refused`: this node has promised never to vote yes, so other participants may have aborted.
    */
   phase: 'preparing' | 'prepared' | 'committed' | 'aborted' | 'refused';
   /** Whether the resource was told to commit or abort, and has not answered. */
