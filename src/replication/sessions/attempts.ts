@@ -1,6 +1,7 @@
 /**
- * The rule for slow responses. A client cannot tell a slow answer from a lost one, so it retries after a timeout, but
- * the earlier attempts can still settle the call until the call ends.
+ * Lets a late response settle a call that has already been retried. A client cannot tell a slow response from a lost
+ * one, so it retries after a timeout, but keeps listening for the responses to its earlier attempts until the call
+ * ends.
  */
 import type { NodeId } from '../../base/core/node-id.js';
 import type { LateRequest, RequestHooks } from '../../io/requests/late-requests.js';
@@ -9,6 +10,9 @@ import type { LateRequest, RequestHooks } from '../../io/requests/late-requests.
 export interface RetriedCall extends RequestHooks {
   /** Whether the call needs no more answers. */
   readonly isEnded: boolean;
+  /**
+   * Takes over an attempt that the sender has stopped waiting for, so that its late answer can still settle the call.
+   */
   keep(request: LateRequest): void;
   /** Whether an earlier attempt is still open at this member. */
   waitsFor(member: NodeId): boolean;
@@ -34,7 +38,10 @@ const MAX_KEPT = 8;
 export class Attempts implements RetriedCall {
   isEnded = false;
   onSent?: (resend: () => void) => void;
-  /** Whether to cancel each abandoned attempt at its member, which would otherwise answer all of them on a change. */
+  /**
+   * Whether the call is a long poll. If so, each abandoned attempt is cancelled at the server, which would otherwise
+   * answer every attempt when the polled data changes.
+   */
   isLongPoll = false;
   readonly #onAnswer: (answer: unknown) => void;
   readonly #kept: LateRequest[] = [];
@@ -51,7 +58,8 @@ export class Attempts implements RetriedCall {
   keep(request: LateRequest): void {
     if (this.isEnded) return request.release();
     if (this.isLongPoll) request.cancel();
-    // The oldest attempts are answered first on a slow link, and the newest after an outage.
+    // Over the limit, drop an attempt from the middle, which is the least likely to be answered first. On a slow link
+    // the oldest attempt is answered first, and after an outage the newest.
     if (this.#kept.push(request) > MAX_KEPT) this.#kept.splice(MAX_KEPT / 2, 1)[0]!.release();
     void request.answer.then((answer) => this.isEnded || this.#onAnswer(answer));
   }

@@ -30,7 +30,7 @@ import { RouteAddresses } from './route-addresses.js';
 /** The maximum number of remembered members, including former members. Far more than any cluster has. */
 const MAX_KNOWN_MEMBERS = 256;
 
-/** The maximum number of commands in a batch request. Clients of version 0.1 send fewer. */
+/** The maximum number of commands in a batch request. It is above the largest batch that a version 0.1 client sends. */
 const MAX_BATCH_COMMANDS = 2048;
 
 /**
@@ -440,6 +440,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     this.#requestControllers.delete(id);
     controllers?.query.abort(reason);
     const abort = (): void => controllers?.command.abort(reason);
+    // Aborting a command makes its outcome unknown, so give a member that answered recently some time to reject it.
     const graceMs = this.#search?.graceMs ?? 0;
     if (graceMs > 0) clockOf(this.#options.requests).after(graceMs, abort);
     else abort();

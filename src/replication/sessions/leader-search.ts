@@ -50,7 +50,7 @@ const LATE_MS = 40;
  */
 const AFTER_FAILURE_MS = 2000;
 
-/** How long after its last response a member is expected to answer its other requests too, in milliseconds. */
+/** How long a member counts as responsive after its last response, in milliseconds. */
 const RESPONSIVE_MS = 200;
 
 /** The interval between pings to a member that has late requests, in milliseconds. */
@@ -83,6 +83,7 @@ export class LeaderSearch {
    */
   #tick = 0;
   #recentCount = 0;
+  /** The number of pending requests that started before the last check. `#recentCount` counts the newer requests. */
   #lateCount = 0;
   #cancelCheck: Cancel | null = null;
   /** When a request last failed. Reset by the next successful request. */
@@ -119,8 +120,8 @@ export class LeaderSearch {
   }
 
   /**
-   * Records the end of a request. `missed`: it must go to another member. `other`: it was aborted, or failed for an
-   * unrelated reason.
+   * Records the end of a request. The outcome is `missed` if the request must be sent to another member, and `other` if
+   * it was aborted or failed for an unrelated reason.
    */
   requestEnded(tick: number, outcome: 'answered' | 'missed' | 'other'): void {
     if (tick === this.#tick) this.#recentCount--;
@@ -138,8 +139,9 @@ export class LeaderSearch {
   }
 
   /**
-   * How long to wait before abandoning the commands sent to a former target. An abandoned command has an unknown outcome,
-   * whereas a responsive follower is about to reject it.
+   * How long to wait before aborting the commands that were sent to the previous target. An aborted command has an
+   * unknown outcome. If that member is still responsive, it will soon reject the command, which gives a definite
+   * outcome.
    */
   get graceMs(): number {
     return this.#answeredAt + RESPONSIVE_MS - this.#clock.now();

@@ -6,7 +6,7 @@ import type { RequestHooks } from '../../io/requests/late-requests.js';
 import type { ChannelRequests, RequestOptions } from '../../io/requests/request.js';
 import { Attempts, callEndedError, type RetriedCall } from './attempts.js';
 
-/** The fixed timeouts already allow for a round trip of this length, in milliseconds. */
+/** Round trips up to this duration, in milliseconds, fit within the normal timeouts and do not extend them. */
 const FAST_MS = 250;
 
 /** The longest round trip to allow for, in milliseconds. */
@@ -15,10 +15,16 @@ const MAX_ROUND_TRIP_MS = 15_000;
 /** A command above this size is expensive to send twice. */
 const LARGE_BYTES = 4096;
 
-/** How long a member that responds again gets to commit a large command before it is resent, in milliseconds. */
+/**
+ * The delay before a large command is resent to a member that may still have an earlier attempt, in milliseconds. If
+ * the member commits that attempt in the meantime, the command is not sent again.
+ */
 const COMMIT_MS = 500;
 
-/** Only an answer extends a timeout, so a dead member is detected as quickly as with fixed timeouts. */
+/**
+ * Sends requests to cluster members, and extends the timeouts for slow members. Round trips are measured only from
+ * actual answers, so a dead member is detected as quickly as with fixed timeouts.
+ */
 export class MemberRequests {
   readonly #requests: ChannelRequests;
   /** The last round trip to each slow member, in milliseconds. */

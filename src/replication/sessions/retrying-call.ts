@@ -150,7 +150,7 @@ export class RetryingCall<Call, Result> implements RetriedCall {
   isEnded = false;
   /** The number of attempts since the proposer last signalled that a retry may succeed. Determines the backoff. */
   #attempts = 0;
-  /** Created only when an attempt is abandoned, which is rare. */
+  /** The abandoned attempts that may still be answered. Created lazily, because attempts are rarely abandoned. */
   #earlier: Attempts | undefined;
   #redirects = 0;
   #retrySignal: AbortSignal | undefined;

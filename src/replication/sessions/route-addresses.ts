@@ -15,6 +15,7 @@ interface Addresses {
   usesConfigured: boolean;
   /** The transport's address at the last check. If the transport now has a different address, the user has set it. */
   inUse: string | null | undefined;
+  /** When the transport started to try the current address. */
   since: number;
   /** The problem that last caused a switch away from the user's address. */
   problem?: PeerProblem | undefined;
@@ -82,6 +83,7 @@ export class RouteAddresses {
     const peer = this.#peer(id);
     const address = peer?.address;
     if (typeof address === 'string' && address !== entry.inUse) {
+      // On the first check, backdate the start, so that a problem with the user's address causes a switch at once.
       const since = entry.learned === '' ? this.#clock.now() - MIN_TRY_MS : this.#clock.now();
       Object.assign(entry, { configured: address, inUse: address, usesConfigured: true, since, problem: undefined });
     }

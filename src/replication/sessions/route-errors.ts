@@ -1,9 +1,13 @@
+/** Classifies the errors of a client's requests, so that `LeaderRoute` can decide whether to try another member. */
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { QuorateError } from '../../base/core/errors.js';
 import { RequestError } from '../../io/requests/request.js';
 import { NotLeaderError } from '../log/log-errors.js';
 
-/** The reason with which a caller aborts a request to send it again. It is no evidence against the member. */
+/**
+ * The abort reason that a caller uses when it cancels a request only to resend it. It does not mean that the member has
+ * failed, so it causes no failover.
+ */
 export class ResendError extends QuorateError {
   static override get name(): string {
     return 'ResendError';

@@ -75,8 +75,9 @@ export interface Session<Result = unknown> extends AsyncDisposable {
 }
 
 /**
- * How many keep-alives an idle session sends per session timeout. The number is high so that many may be lost. It also
- * exceeds 16, because each command advances the log's clock by at most a sixteenth of the timeout.
+ * How many keep-alives an idle session sends per session timeout. The number is high so that the session survives the
+ * loss of many keep-alives. It also exceeds 16, so that the log's clock keeps up with real time: each command advances
+ * that clock by at most a sixteenth of the timeout.
  */
 const KEEP_ALIVES_PER_TIMEOUT = 20;
 
@@ -480,7 +481,8 @@ class ClientSession<Result> implements Session<Result> {
     this.#idleSince = clock.now();
     this.#armKeepAlive();
     const session = this.number;
-    // No offset before the first command: a value above 1 would mark the session id as used.
+    // Omit the offset until the first command has ended. The log takes a `lowest` above 1 to mean that the session has
+    // run commands, and reopening it would then fail with `session-in-use`.
     const lowest = this.#lowest === 1 ? 1 : this.#offset + this.#lowest;
     const command = { type: 'keepAlive', stampMs: stampMs(clock), session, lowest } as const;
     const answer = await proposeOnce(this.#proposer, command).catch((error: unknown) => {

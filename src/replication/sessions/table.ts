@@ -23,8 +23,8 @@ export interface SessionState extends ClientClock {
   /** Whether a new session may evict this session, because `maxSessions` was lowered since its last use. */
   isEvictable: boolean;
   /**
-   * For copy-on-write: the number of snapshots taken before this object was created. Those snapshots do not reference
-   * it.
+   * The number of snapshots taken before this object was created. If the table has taken another snapshot since, that
+   * snapshot references this object, which must then be copied before it is changed.
    */
   epoch: number;
 }

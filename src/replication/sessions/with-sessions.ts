@@ -129,7 +129,9 @@ export function isSmall(value: unknown): boolean {
 
 /** The deduplication decisions for a batch, made before it is applied. They must not depend on the batch boundaries. */
 interface Batch<Result> {
-  /** For each command: its answer, or the position in `commands` whose answer it gets. */
+  /**
+   * One item per log entry: either the final answer, or the index in `commands` of the command that will produce it.
+   */
   readonly decisions: (SessionAnswer<Result> | number)[];
   readonly commands: CommittedCommand[];
   /** The cache entry for each of `commands`; `null` for a plain command. */

@@ -1,3 +1,4 @@
+/** Encodes several commands of a replicated state as one log entry, and splits such entries again. */
 import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
 import { allocateBytes, copyBytes } from '../../base/core/bytes.js';
 import { withTimestamp } from './calls/stamp.js';

@@ -3,7 +3,7 @@ import { inMicrotask } from '../../base/core/microtask.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { RetriedCall } from '../sessions/attempts.js';
 
-/** Larger commands are not batched, since the overhead of an entry is small in comparison. */
+/** Commands above this size are not batched, because the overhead of a separate log entry is negligible for them. */
 const MAX_BATCHED_COMMAND_BYTES = 4096;
 
 /** A batch is flushed at this size, so that it fits every member's message limit. */
@@ -28,9 +28,11 @@ export interface BatcherOptions<Answer> {
 }
 
 /**
- * Batches the commands proposed before the next microtask: into one request on a client, or one log entry on a leader.
- * It waits no longer, because the batch could miss the next message to the followers, and an extra message costs more
- * than many entries.
+ * Combines the commands that are proposed before the next microtask. A client sends them as one request, and a leader
+ * appends them as one log entry.
+ *
+ * Waiting longer would give larger batches, but a batch could then miss the leader's next message to the followers. An
+ * extra message costs more than many extra entries.
  */
 export class Batcher<Answer> {
   readonly #options: BatcherOptions<Answer>;

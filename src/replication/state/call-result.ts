@@ -8,7 +8,7 @@ import { RequestError } from '../../io/requests/request.js';
 import type { SessionAnswer } from '../sessions/answer.js';
 import { seal } from './seal.js';
 
-/** Why a function refused a call. */
+/** The error that a command or query threw, as plain data. */
 export interface Refusal {
   readonly code: string;
   readonly message: string;

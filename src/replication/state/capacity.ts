@@ -1,3 +1,4 @@
+/** Tracks how full a member's heap, disk and quotas are, and warns before they run out. */
 import type { Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { warn, type LogOptions } from '../../base/core/report.js';

@@ -40,7 +40,10 @@ export class ChangeLog {
    * stored bytes in place and must behave as they originally did.
    */
   sharesBytes = false;
-  /** Emits the warnings about commands that stay enabled in production. A replica sends them to its `log`. */
+  /**
+   * Warns about a mistake in a command. Unlike the development checks, these warnings are also emitted in production. A
+   * replica replaces this default with a function that writes to its `log` option.
+   */
   warnOnce = warnOnce;
   #buffer: unknown[] = [];
   /** The used length of the buffer. Clearing the array for each command would cost more than the change. */
@@ -63,7 +66,7 @@ export class ChangeLog {
     this.#commandStart = this.#length;
   }
 
-  /** Runs a command. */
+  /** Runs a command. The collections are writable only until it returns. */
   during<Result>(command: () => Result, guard?: WriteGuard): Result {
     this.begin();
     this.#guard = guard;

@@ -63,6 +63,7 @@ export class ClockCheck {
     this.#comparedAt = clock.now() + FIRST_COMPARE_MS - COMPARE_EVERY_MS;
     this.#cancel = every(clock, POLL_EVERY_MS, async () => {
       const { disagrees } = time;
+      // Compare at once when the local clock jumps, then at short intervals while it disagrees with the state clock.
       const everyMs = !disagrees ? COMPARE_EVERY_MS : this.#disagreed ? COMPARE_AFTER_JUMP_MS : 0;
       this.#disagreed = disagrees;
       if (clock.now() - this.#comparedAt >= everyMs) await this.#compare();
@@ -98,8 +99,8 @@ export class ClockCheck {
       if (this.#hasAgreed) return;
       await reachQuorum();
     }
-    // The log reaches its quorum without the silent members, like a primary without its backup, so continue without
-    // them.
+    // Most members have not reported their clocks, yet the log has a quorum, as when a primary runs without its backup.
+    // Commands must not wait forever, so use the offsets measured so far.
     this.#adoptOffsets(offsets);
   }
 

@@ -19,6 +19,9 @@ const UNBATCHED_MS = 10_000;
 export class CommandRequests implements Proposer<CallResult> {
   /** Returns the route's signal that a failed command is worth retrying, for example after an election. */
   readonly news: Proposer['news'];
+  /**
+   * Asks the session to pass its call to `propose`, so that a late answer to an earlier attempt can settle the call.
+   */
   readonly keepsAttempts = true;
   readonly #clock: Clock;
   readonly #batcher: Batcher<CommandAnswer>;
@@ -43,16 +46,17 @@ export class CommandRequests implements Proposer<CallResult> {
 
   propose(command: Uint8Array, options?: CallOptions, call?: RetriedCall): Promise<CommandAnswer> {
     if (this.#unbatchedUntil !== null && this.#clock.now() >= this.#unbatchedUntil) this.#unbatchedUntil = null;
-    // A batch could carry only one command's trace context.
+    // Do not batch while requests are traced, because a request carries only one trace context.
     const isUnbatched = this.#unbatchedUntil !== null || tracesRequests();
+    // The batcher sends a command on its own if it has options, even empty ones.
     return this.#batcher.propose(command, options ?? (isUnbatched ? {} : undefined), call);
   }
 
   #onBatchError(error: unknown): never {
     if (!isQuorateError(error, 'no-batches') && !isQuorateError(error, 'reply-dropped')) throw error;
     this.#unbatchedUntil = this.#clock.now() + UNBATCHED_MS;
-    // Rethrow without the drop reason, so that the commands are retried: their answers may have been too large as a
-    // batch, but fit one by one.
+    // Rethrow without the error's details, because the reason `too-large` would stop the session from retrying. Answers
+    // that were too large as a batch may fit when they are sent one by one.
     throw new QuorateError(error.code, error.message, { outcome: error.outcome });
   }
 }

@@ -19,9 +19,14 @@ export class StateContents {
   programs = new Programs({}, false);
   /** The time of the last command. */
   time = 0;
-  /** A time at which no timer was due, as far as the applied updates show. It is not stored in snapshots. */
+  /**
+   * A log time at which, according to the applied updates, no expiry or scheduled call was waiting to be processed. It
+   * is not stored in snapshots.
+   */
   caughtUpAt = -Infinity;
-  /** The number of the last command, once the log may hold batches or updates. */
+  /**
+   * The number (`context.index`) of the last command. It is tracked only once a log entry can hold several commands.
+   */
   number = 0;
   #chain: UpdateChain | null = null;
 

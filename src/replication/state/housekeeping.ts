@@ -68,13 +68,13 @@ export class Housekeeping {
     for (let task = this.#nextTask(); !this.#closed.signal.aborted; task = this.#nextTask()) {
       if (task === null && this.#hasSessionLimits()) break;
       await task?.().catch(onError);
-      await this.#pause.wait(RETRY_MS, this.#closed.signal); // until the proposal is applied here, or should be retried
+      // Wait until this member has applied the proposal, or until it is time to retry.
+      await this.#pause.wait(RETRY_MS, this.#closed.signal);
     }
     this.#isRunning = false;
     if (!this.#closed.signal.aborted) await done().catch(onError);
   }
 
-  /** Whether the log has the required session limits. */
   #hasSessionLimits(): boolean {
     const { limits } = this.#options.machine.sessions();
     return (

@@ -63,7 +63,7 @@ const DRAIN_MS = 3000;
 /** How many clients may long-poll for a leader change: a quarter of the requests that a member serves at a time. */
 const MAX_LEADER_WAITERS = 32_768;
 
-/** A {@link Replica} on any log. */
+/** The implementation of {@link Replica}, which works with any replication protocol. */
 export class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Replica<State, Node> {
   readonly state: Calls<State>;
   readonly local: LocalQueries<State>;
@@ -192,7 +192,8 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
 
   #clusterChanged(): void {
     const { addresses, leader } = this.node.status();
-    this.#route.addMembers(Object.keys(addresses)); // a joining member has no peer yet from which to discover them
+    // Take the members from the log, because the route of a joining member knows no peer that it could ask.
+    this.#route.addMembers(Object.keys(addresses));
     if (leader !== null) this.#route.follow(leader);
     this.#maintenance.clusterChanged();
   }
@@ -239,6 +240,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     const result = call();
     if (!isPromise(result)) return result;
     const value = await result;
+    // If another member handled the call, this member may not have applied its changes yet.
     if (sent() > sentBefore) await this.#catchUp();
     return value;
   }

@@ -41,7 +41,7 @@ export interface ChangeObserver {
   /** Whether to call `changed` for each change. */
   readonly isWatching: boolean;
   readonly changed: ChangeVisitor;
-  /** Anything may have changed. */
+  /** Called when any part of the state may have changed, for example after a snapshot is restored. */
   changedAll(): void;
 }
 

@@ -155,6 +155,7 @@ export class ReplicaMaintenance {
   get replicates(): 'updates' | 'calls' {
     const { contents, changeover } = this.#parts.machine;
     const isChanging = this.#changingOver !== null || changeover?.needsSnapshot === true;
+    // Until a snapshot covers a format switch, a restart would still replay entries of the previous format.
     return (contents.chain === null) === isChanging ? 'updates' : 'calls';
   }
 
@@ -192,7 +193,7 @@ export class ReplicaMaintenance {
     if (changeover.needsSnapshot) this.#changingOver = finished;
     await finished;
     if (this.#changingOver === finished) this.#changingOver = null;
-    this.#programsChanged(); // the switch produced a checksum of the data to share with peers
+    this.#programsChanged(); // Run housekeeping again, to announce the data checksum that the switch produced.
   }
 
   #migrationFailed(message: string): void {

@@ -14,18 +14,23 @@ const STALLED_MS = 3000;
 
 const POLL_MS = 10;
 
-/** Whether the committed state still shows an entry or timer that was due `graceMs` ago, and by `limit`. */
+/**
+ * Whether an expiry or a timer has been due for at least `graceMs`, and has not taken effect in the committed state
+ * yet. Anything that became due after the time `limit` is ignored.
+ */
 export function isOverdue({ contents, time }: CollectionMachine, graceMs: number, limit = Infinity): boolean {
   contents.showCommitted();
   const { next, nextCall } = contents.store.scheduler;
   if (next === undefined) return false;
   const cutoff = Math.min(time.read() - graceMs, limit);
-  // Commands may keep adding timers for past times. Those are not late, and waiting for them might never end.
+  // No timer was due at `caughtUpAt`, so any earlier timer was added afterwards, with a time in the past. Do not wait
+  // for such timers, because commands could keep adding them.
   if (contents.caughtUpAt >= cutoff) return false;
+  // Element 0 is the due time. An expired entry is hidden once the committed time passes it, but a timer has to run.
   return next[0] <= cutoff && (contents.time < cutoff || (nextCall?.[0] ?? Infinity) <= cutoff);
 }
 
-/** Waits for the work that is overdue now. */
+/** Waits until the expiries and timers that are overdue now have been committed, or until commits stall. */
 export async function waitForOverdue(
   machine: CollectionMachine,
   clock: Clock,

@@ -18,10 +18,11 @@ type ResultOf<F> = F extends (...args: never) => infer Result ? Result : never;
 
 /**
  * The test for plain data: `{ probe: true }` extends this type only if `V` is plain. For plain data the type is `{}`.
- * Otherwise it has one optional field, and TypeScript rejects an object that has none of a type's optional fields.
+ * Otherwise it is `{ flaw?: unknown }`, and TypeScript's weak type detection rejects an object that has none of a
+ * type's optional fields.
  *
- * The direct test, `Flaws<V> extends never`, would break generic code. With this form, the compiler assumes the
- * condition is true for a type parameter, and does not also require values to match the false branch.
+ * The direct test, `Flaws<V> extends never`, would break generic code: the compiler cannot evaluate it for a type
+ * parameter, and requires values to match both branches. With this form, it checks only the true branch.
  *
  * @internal
  */
@@ -48,8 +49,9 @@ type NeverPlain =
   | AsyncIterable<unknown>;
 
 /**
- * Whether to accept `V` without inspecting its fields. The depth limit stops recursive types. `Object` matches all
- * values, and a `unique symbol` is a brand.
+ * Whether to accept `V` without inspecting its fields. That applies to `any` and `unknown`, to leaves, and at the depth
+ * limit, which stops recursive types. It also applies to a `unique symbol`, which serves as a type brand, and to
+ * `Object`, which matches all values and is recognized by its key `isPrototypeOf`.
  */
 type IsOpaque<V, Depth extends unknown[]> = unknown extends V
   ? true

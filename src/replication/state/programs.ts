@@ -77,8 +77,8 @@ export class Programs {
   }
 
   /**
-   * Whether the log may hold batches. `undefined` means never: a program without batch support has run, and the
-   * operator may roll back to it.
+   * Whether the log may hold batches. `false` means not yet. `undefined` means that batching stays off permanently,
+   * because a program without batch support has run, and the operator may roll back to it.
    */
   get batches(): boolean | undefined {
     return this.#batches;

@@ -23,10 +23,11 @@ export interface RollbackGuardOptions {
 const POLL_VALID_MS = 3000;
 
 /**
- * Decides whether a member without the option `revertTo` may run `revert`, which discards data. It may if a majority
- * was downgraded while this member was running, and still confirms that. A member that starts among older members is
- * part of an upgrade, not a rollback. Nor is it a rollback if older members become the majority through a membership
- * change.
+ * Decides whether a member without the option `revertTo` may run `revert`, which discards data. That is allowed only if
+ * a majority of voters was downgraded while this member was running, and a recent poll confirms their versions.
+ *
+ * An older majority alone is no proof of a rollback. This member may be the first to be upgraded, or a membership
+ * change may have left the older members in the majority.
  */
 export class RollbackGuard {
   readonly #options: RollbackGuardOptions;

@@ -13,7 +13,10 @@ import type { ExpirySlot, Timetable } from './collections/timetable.js';
 import type { StateCall } from './command.js';
 import type { CommandContext } from './context.js';
 
-/** How many overdue calls one catch-up may add, beyond two for each entry of the timetable, before other commands run. */
+/**
+ * Overdue calls run before client commands, and may schedule further calls that are already overdue. So that clients
+ * are not starved, one backlog may grow by only this many calls, plus two for each entry of the timetable.
+ */
 const MAX_OVERDUE_CALLS = 20_000;
 
 /** A scheduled call that is due. */
@@ -46,7 +49,7 @@ export class StateScheduler {
   keepsExpiries = false;
   /** The time for which the running call was scheduled; `-Infinity` during other commands. */
   runningCallTime = -Infinity;
-  /** How many more overdue calls this catch-up may add. Cleared when no call is due. */
+  /** How many more calls may be scheduled in the past: see `MAX_OVERDUE_CALLS`. Reset when no call is due. */
   overdueBudget: number | undefined;
   readonly #options: StateSchedulerOptions;
   readonly #timetable: Timetable;
@@ -142,15 +145,17 @@ export class StateScheduler {
   }
 
   /**
-   * A call whose time has passed keeps that time, so that timers catch up in order. Due calls run before other commands,
-   * so a timer that reschedules itself without advancing, or without end, must wait 1 ms.
+   * Returns the due time for a call that is scheduled in the past. It normally keeps its time, so that timers catch up
+   * in order. But due calls run before client commands, and could starve them. So the call is moved to 1 ms from now if
+   * it is no later than the call that scheduled it, or if `overdueBudget` is used up.
    */
   #timeOfOverdueCall(time: number): number {
     const now = this.#options.context.time;
     const mayStarve = time <= this.runningCallTime || (this.overdueBudget ??= MAX_OVERDUE_CALLS + 2 * this.size) <= 0;
     if (time === now || mayStarve) return now + 1;
     this.overdueBudget!--;
-    // An earlier call would make the entries visible again that are already hidden as expired.
+    // Never schedule before the expiry cutoff. The cutoff would move back to the call, and expired entries would
+    // reappear.
     return Math.max(time, this.#horizon?.[0] ?? 0);
   }
 

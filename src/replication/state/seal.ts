@@ -18,6 +18,9 @@ const MAX_LOSSLESS_KEY_LENGTH = 50;
  * Sealed objects that contain byte arrays. `null` until the first such object, so that most programs skip the lookup.
  */
 const withBytes = /* @__PURE__ */ shared<{ objects: WeakSet<object> | null }>('sealedWithBytes', { objects: null });
+/**
+ * Counts the byte arrays copied so far. `seal` compares it before and after a copy to learn whether the value has any.
+ */
 let byteArrayCount = 0;
 
 /**

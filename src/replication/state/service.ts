@@ -72,7 +72,8 @@ export function openStateRequests(transport: Transport, group: string, settings:
 }
 
 /**
- * How many bytes fit into a request or answer on that channel: at least 1, and finite, so that any codec can send it.
+ * The maximum payload on a group's request channel, in bytes. It is at least 1, and never `Infinity`, because the
+ * number itself is sent to peers and not every codec can encode that value.
  */
 export function payloadLimitOf(transport: Transport, group: string): number {
   return Math.max(1, Math.min(maxPayloadBytes(transport.channel(groupChannelName(group, 'calls'))), 2 ** 30));
@@ -176,7 +177,10 @@ export class StateService {
     return this.#forward(candidates[this.#forwardCount++ % candidates.length]!, read, signal, call);
   }
 
-  /** Built-in queries do not wait for the user's timers. Only they can list the collections that they read. */
+  /**
+   * Whether a query is user-defined, and so must wait for overdue timers. A built-in query is recognized by the prefix
+   * of its name, or by its declared list of collections (`readBy`), which users cannot declare.
+   */
   #isUserQuery(read: QueryRequest | WatchRequest): boolean {
     const name = nameOfCall(callOf(read));
     return !belongsToPart(name) && this.#options.machine.contents.store.readBy(name) === undefined;

@@ -67,8 +67,8 @@ export class StateClock {
     const majority = (members >> 1) + 1;
     const lower = times[Math.max(times.length - majority, 0)]!;
     const upper = times[times.length >> 1]!;
-    // Use the earlier candidate, because a time that is too late could never be taken back. Use the later candidate
-    // only if the log is already well past the earlier.
+    // A majority of all members has reached `lower`, and `upper` is the median of the answers. Prefer `lower`, because
+    // the log's time can never be set back. Use `upper` only if the log is already well past `lower`.
     this.#offset = (lower < this.#logTime() - JUMP_MS ? upper : lower) - this.#clock.now();
   }
 

@@ -1,8 +1,8 @@
 import { isBytes } from '../../base/core/bytes.js';
 
 /**
- * How many fields of stored values are guarded against writes, per command. Each costs about a microsecond, so only a
- * command's first runs are guarded.
+ * The budget of guarded fields for each command function, across all its calls. Guarding a field costs about a
+ * microsecond, so only the first calls are checked.
  */
 const GUARDED_FIELDS = 2000;
 

@@ -1,3 +1,4 @@
+/** Plugs Zab's election and discovery phases into the log replication code that it shares with Raft. */
 import type { NodeId } from '../../base/core/node-id.js';
 import { isEligible, mayBeRemoved } from '../consensus/leader-log/candidates.js';
 import { send } from '../consensus/leader-log/context.js';

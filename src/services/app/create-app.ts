@@ -62,6 +62,7 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
     rateLimiter: (name, rule) => limiterOf(parts, settings, name, rule),
     ready: (options) => engine.member?.ready(options) ?? waitForEngine(engine, settings, options),
     close: () => {
+      // If `close` is called from code that holds a lock, do not wait for that code: it may be awaiting `close`.
       holdersOf(engine.store).exemptCaller();
       return (closing ??= close(parts));
     },

@@ -23,6 +23,7 @@ interface DrainTargets {
 export function drainApp({ store, jobs, streams, sagas }: DrainTargets): Promise<void> {
   const { clock } = store;
   const deadline = clock.now() + DRAIN_MS;
+  // Pending writes of jobs and streams share this deadline, instead of each engine waiting anew when it closes.
   for (const { engine } of [jobs, streams]) flushDeadlines.set(engine, deadline);
   const owners = [store, jobs.engine, streams.engine, sagas];
   const drain = async (): Promise<void> => {

@@ -68,7 +68,10 @@ export function engineOf(store: CoordinationStore): StoreEngine | undefined {
   return isInstance(store, EngineStore) ? classOf(store).engineOf(store) : undefined;
 }
 
-/** The class from the copy of the package that created a store. No other class can read its private fields. */
+/**
+ * Returns the store's own class. A process may load several copies of this package, and only the class that created a
+ * store can read its private fields.
+ */
 const classOf = (store: EngineStore): typeof EngineStore => store.constructor as typeof EngineStore;
 
 /** The keys of {@link StoreOptions}. */
@@ -127,6 +130,7 @@ class EngineStore implements CoordinationStore {
     const report = reporterOf(this, options, SESSION_FAILED);
     const requestedAt = clock.now();
     const opened = await this.#engine.openSession(ttlMs, signal);
+    // The TTL counts from the request. If opening has used up much of it, renew the session before returning it.
     const wasSlowToOpen = clock.now() - requestedAt >= opened.ttlMs * SLOW_OPEN_FRACTION;
     const openedAt = (wasSlowToOpen ? await renewEarly(opened, clock) : null) ?? requestedAt;
     const session = new RenewingSession({ clock, openedAt, session: opened, report, random: randomOf(this) });

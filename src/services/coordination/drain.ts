@@ -11,7 +11,7 @@ export function holdersOf(store: CoordinationStore): LockHolders {
   return holdersByStore.get(store)!;
 }
 
-/** Whether the store has work that has not had its time to finish. */
+/** Whether locks or background work are still active on the store, and no drain has started yet. */
 export function needsDrain(store: CoordinationStore): boolean {
   const holders = holdersOf(store);
   return !holders.isDraining && (!holders.isIdle || workOf([store]).length > 0);

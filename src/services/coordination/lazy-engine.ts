@@ -1,4 +1,4 @@
-/** Implements the option `lazyConnect`. */
+/** Implements the option `lazyConnect`, with which a store opens at once and connects to its server on first use. */
 import { ClosedError } from '../../base/core/errors.js';
 import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
 import type { StoreEngine } from './engine.js';
@@ -6,7 +6,7 @@ import type { StoreEngine } from './engine.js';
 /** What a store must know about an engine before it has connected. */
 export interface EngineOutline extends Pick<StoreEngine, 'name' | 'caps' | 'clock'> {
   readonly minTtlMs?: number | undefined;
-  /** The engine or its prototype, which shows the optional methods that it has. */
+  /** The engine or its prototype. It is used only to check which optional methods the engine implements. */
   readonly methods: Partial<StoreEngine>;
 }
 

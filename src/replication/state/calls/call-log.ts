@@ -63,7 +63,8 @@ export class CallLog {
    */
   #applyEntry(contents: StateContents, entry: CommittedCommand): CommandAnswer {
     if (contents.programs.batches !== true) return this.#applyCommands([entry])[0]!;
-    // A command's number is its log index, or the next free number if batches have used that index.
+    // Each command needs a unique, increasing number, but the commands of a batch share one log index. So use the log
+    // index or the previous number plus one, whichever is higher.
     const numbered = (data: Uint8Array): CommittedCommand => ({
       index: (contents.number = Math.max(contents.number + 1, entry.index)),
       data,

@@ -37,6 +37,7 @@ export class DeterminismCheck {
     const checked = this.#checked.get(name) ?? 0;
     if (checked >= CHECKED_RUNS) return store.run(call, index, time);
     this.#checked.set(name, checked + 1);
+    // Clear the record of any use of `Date` or `Math.random` by an earlier command.
     takeUsedGlobal();
     const first = effectOf(store, store.run(call, index, time));
     store.changes.takeBack();
@@ -65,6 +66,7 @@ export class DeterminismCheck {
 
 /** Encodes the result and changes of the last command, using only data that survives a snapshot. */
 function effectOf(store: Store, result: CallResult): Uint8Array {
+  // Collections whose names start with `$` are internal.
   const collections = store.collections.filter(({ name }) => !name.startsWith('$')).map(({ collection }) => collection);
   return codec.encode([result ?? null, store.changes.effects(collections)]);
 }

@@ -97,7 +97,8 @@ export async function askLeader(
   let wasResent = false;
   const ask = (attempts: Attempts): Promise<unknown> => {
     let stopResending: Cancel | undefined;
-    // A change may take an hour, so a timeout cannot detect its loss.
+    // A change may run for an hour, so its timeout is too long to detect a lost request. Resend it periodically
+    // instead.
     if (isChange)
       attempts.onSent = (resend) => {
         stopResending?.();
@@ -112,7 +113,8 @@ export async function askLeader(
   let mayBeDone = false;
   const mayRetry = (error: unknown): boolean => {
     mayBeDone ||= isChange && isQuorateError(error) && error.outcome === 'unknown';
-    mayBeDone ||= wasResent && isTransient(error); // the refusal may concern only the copy
+    // After a resend, the error may be the reply to the duplicate, while the original request still takes effect.
+    mayBeDone ||= wasResent && isTransient(error);
     return isTransient(error) && clock.now() < deadline;
   };
   const retry = (attempts: Attempts): Promise<unknown> =>

@@ -48,7 +48,7 @@ function openListing(transport: Transport, clock: Clock): Listing {
   try {
     return { groups, requests: new ChannelRequests(transport.channel(GROUPS_CHANNEL), options) };
   } catch {
-    return { groups, requests: null }; // another wrapper of the same transport has the channel
+    return { groups, requests: null }; // The channel is already open through another wrapper around the same transport.
   }
 }
 

@@ -1,3 +1,4 @@
+/** The server side of the administrative calls: cluster status, membership changes, leadership transfer and backups. */
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { NotLeaderError } from '../../log/log-errors.js';
@@ -21,7 +22,7 @@ export type ClusterRequest =
   | { readonly $cluster: 'promote'; readonly force: boolean }
   | { readonly $cluster: 'backup'; readonly step: unknown };
 
-/** Answers a step of a backup. The step is untrusted: parse it. */
+/** Answers one request of a client that is taking a backup. `step` is untrusted, so the function must validate it. */
 export type ServeBackup = (step: unknown, node: ReplicaNode, signal: AbortSignal | undefined) => Promise<unknown>;
 
 /** The dependencies for answering administrative requests. */
@@ -57,6 +58,7 @@ export async function handleClusterRequest(
       return null;
     case 'transfer': {
       const to = request.to === null ? null : checkNodeId('to', request.to);
+      // This leader already satisfies the request, for example when a completed transfer is retried.
       if (to === null ? request.from !== id : to === id) return id;
       if (node.transferLeadership !== undefined) return node.transferLeadership(to, { signal });
       throw new QuorateError(

@@ -6,8 +6,9 @@ export interface Collection {
   /** Rolls back a change recorded in the `ChangeLog`. `before` is the previous value. */
   undo(key: unknown, before: unknown): void;
   /**
-   * Applies a change recorded in a `ChangeLog`, here or on another member. The value is sealed; `undefined` means
-   * removal. If any collection lacks this method, the state uses a log of calls.
+   * Applies a change that a `ChangeLog` recorded, on this member or on another. The value is deep-frozen, or
+   * `undefined` for a removal. If any collection lacks this method, changes cannot be replicated, so every member runs
+   * every command itself.
    */
   redo?(key: unknown, value: unknown): void;
   /** The current value of a changed key; `undefined` if there is none. */

@@ -70,6 +70,7 @@ export class ExpiredEntries {
 
   /** Filters expired entries out of an iteration. @param stored - how many entries the map stores */
   omitFrom<K extends StateKey, V>(read: (skips: SkipsPage) => Iterable<[K, V]>, stored: number): Iterable<[K, V]> {
+    // Every stored entry has expired, so skip all pages.
     if (this.#countBeforeHorizonTime === stored) return read(() => true);
     const replacedBefore = this.#replaced.size;
     const isExpired = (key: StateKey): boolean =>

@@ -4,8 +4,8 @@ import type { Key } from '../../../base/core/key.js';
 const SHARDS = 256;
 
 /**
- * Maps a 12-bit hash to a shard. Shard sizes increase steadily, up to twice the first: a `Map` rehashes whenever its
- * size doubles, and equal shards would all rehash at once.
+ * Maps a 12-bit hash to a shard. The distribution is uneven on purpose: the last shard gets twice as many keys as the
+ * first. A `Map` rehashes whenever its size doubles, so shards of equal size would all rehash at the same time.
  */
 const shardOfHash = /* @__PURE__ */ Uint8Array.from({ length: 4096 }, (_, hash) => SHARDS * Math.log2(1 + hash / 4096));
 

@@ -39,7 +39,7 @@ export interface Interval {
   readonly to: StateKey | undefined;
 }
 
-/** A sentinel that sorts after all numbers and strings. */
+/** The empty tuple, used as a sentinel because it sorts after all numbers and strings. */
 const AFTER_STRINGS: readonly never[] = [];
 
 /** A sentinel that sorts after all keys. */
@@ -62,8 +62,8 @@ export function checkStateKey<K extends StateKey>(key: K): K {
 }
 
 /**
- * A key that is looked up, in the form that {@link checkStateKey} stores. An invalid key stays as it is, and matches no
- * entry.
+ * Converts a lookup key to the form in which keys are stored, by replacing lone surrogates. An invalid key is returned
+ * unchanged, and matches no entry.
  */
 export function normalizeKey<K>(key: K): K {
   if (typeof key === 'string') return wellFormed(key) as K;
@@ -131,8 +131,8 @@ export function isSameKey(a: StateKey | undefined, b: StateKey): boolean {
 }
 
 /**
- * Converts a key to a primitive for use in a `Map`. No stored string starts with a lone surrogate, so none collides
- * with a tuple.
+ * Converts a key to a primitive for use in a `Map`. A tuple becomes its JSON, prefixed with a lone surrogate. Stored
+ * string keys never contain lone surrogates, so they cannot collide with a tuple.
  */
 export function identityOf(key: StateKey): Key {
   return isTuple(key) ? `\uDC00${JSON.stringify(key)}` : key;

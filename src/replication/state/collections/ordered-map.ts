@@ -67,7 +67,8 @@ export class KeyOrderedMap<K extends StateKey, V> extends MapCollection<K, V> im
     const first = this.#entries.firstKey;
     const before = this.write(key, undefined);
     if (before === undefined) return false;
-    const frozenKey = key === first ? first : checkStateKey(key); // a stored tuple needs no copy
+    // The change log needs an immutable key. The stored first key is already frozen, and any other tuple is copied.
+    const frozenKey = key === first ? first : checkStateKey(key);
     this.changes.note(this, frozenKey, before, frozenKey, undefined);
     return true;
   }

@@ -124,7 +124,8 @@ function abbreviated(key: StateKey, from: number): number {
   let number = 0;
   let unit = 0;
   for (let at = from; at < from + ABBREVIATED_CHARS; at++) {
-    // After a unit that does not fit into a byte, later units must not affect the order.
+    // A code unit of 0xff or more is clamped to 0xff, and so are all later units. Otherwise the later units could
+    // misorder two keys that differ in the clamped unit.
     if (unit < 0xff) unit = at < key.length ? Math.min(key.charCodeAt(at), 0xff) : 0;
     number = number * 0x100 + unit;
   }

@@ -45,6 +45,7 @@ export class SortedPages<K extends StateKey, V> {
   #pages: WritablePage<K, V>[] = [];
   /** The inclusive upper bound of each page except the last. */
   readonly #bounds = new SortedKeys<K>([]);
+  /** Whether a snapshot references the `#pages` array, which must then be copied before a change. */
   #isShared = false;
   #epoch = 0;
   #size = 0;
@@ -75,8 +76,8 @@ export class SortedPages<K extends StateKey, V> {
 
   #seek(key: K): void {
     if (key === this.#cachedKey) return;
-    // Fast path: queues and expiry read the first key repeatedly. Not for strings, since comparing them would slow all
-    // searches.
+    // Queues and the expiry index read the first key repeatedly, so skip the search for that key. String keys do not
+    // get this shortcut, because the extra string comparison would slow down every lookup.
     const isFirst = typeof key !== 'string' && key === this.firstKey;
     this.#cachedPageIndex = isFirst ? 0 : this.#bounds.lowerBound(key);
     this.#cachedOffset = isFirst ? 0 : (this.#pages[this.#cachedPageIndex]?.lowerBound(key) ?? 0);

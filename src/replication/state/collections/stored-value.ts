@@ -16,8 +16,10 @@ let slabOffset = 0;
 
 /**
  * Returns a deep-frozen ("sealed") copy of a value, for storage in a collection. Small byte arrays share a slab, since
- * a separate buffer costs a microsecond and 300 extra bytes. Only stored values use the slabs: callers may transfer
- * buffers that they receive, and long-lived values would keep short-lived data in memory.
+ * a separate buffer costs a microsecond and 300 extra bytes.
+ *
+ * The slabs are reserved for stored values, for two reasons. A caller could transfer a buffer that it receives, which
+ * would detach the whole slab. And a long-lived value would keep any temporary data in its slab from being freed.
  *
  * @throws NotEncodableError for what is not plain data
  */

@@ -5,8 +5,8 @@ import { internalsOf, type DiskUsage } from '../../log/node-internals.js';
 import { capacityOf, NEARLY_FULL } from '../capacity.js';
 
 /**
- * The percentage threshold for a nearly full disk is ignored while this many bytes are free, so that large disks do not
- * warn too early.
+ * This much free space is enough on a disk of any size. A percentage alone would report a large disk as nearly full too
+ * early.
  */
 const AMPLE_BYTES = 5 * 1024 ** 3;
 
@@ -19,6 +19,7 @@ export function addDiskGauge(replica: { readonly node: object }, directory: stri
     const disk = measure(directory);
     if (disk === null) return null;
     const reserve = internals.diskGuard?.reserveOf(disk) ?? 0;
+    // Warn at 80 % usage, or later on a large disk, but always well before free space falls to the node's disk reserve.
     const minFreeBytes = Math.max(Math.min((1 - NEARLY_FULL) * disk.limit, AMPLE_BYTES), 2 * reserve);
     return { resource: 'disk', ...disk, isNearlyFull: disk.limit - disk.used < minFreeBytes, remedy };
   });

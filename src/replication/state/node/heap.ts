@@ -52,6 +52,7 @@ export function watchHeap(monitor: CapacityMonitor): { close(): Promise<void> } 
   const remedy = 'delete data from your state, or raise --max-old-space-size on all members';
   let used = usedOldBytes();
   let isCollected = false;
+  // Before the first full collection, `used` includes garbage, so do not report the heap as nearly full.
   monitor.add(() => ({ resource: 'heap', used, limit, remedy, ...(!isCollected && { isNearlyFull: false }) }));
   // Detect full garbage collections with a throwaway object: V8 runs its finalizer only after a full collection.
   const gcRegistry = new FinalizationRegistry(() => {

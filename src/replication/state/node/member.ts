@@ -53,7 +53,10 @@ import { volumeFile } from './volume-file.js';
 export const MEMBER_KEYS =
   `${CONNECT_KEYS} ${RAFT_TUNING_KEYS} id listen directory encryption join rejoin moved statefulSet stopOnSignals exitOnFailure` as const;
 
-/** Picks the options of `openMember`. The return type ignores that `statefulSet` may replace `id` and `members`. */
+/**
+ * Picks the options of `openMember` from a larger object. The return type has `id` and `members` as required, although
+ * they are absent when `statefulSet` is set.
+ */
 export function pickMemberOptions(options: object): Omit<MemberOptions, 'state'> {
   return pickOptions(options, MEMBER_KEYS) as Omit<MemberOptions, 'state'>;
 }
@@ -325,7 +328,8 @@ function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions
 }
 
 /**
- * Compatibility: without `onWarning`, commands are checked unless `NODE_ENV` is `production`. Add no other use of it.
+ * Returns the default `onWarning` handler, which enables the development checks unless `NODE_ENV` is `production`. This
+ * dependence on `NODE_ENV` is kept for compatibility. Do not make any other behaviour depend on it.
  */
 function developmentWarning(options: LogOptions): MemberOptions['onWarning'] {
   if (process.env['NODE_ENV'] === 'production') return undefined;

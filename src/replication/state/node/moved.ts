@@ -50,8 +50,8 @@ export function isolateFromOriginal(
 ): AddressRedirect {
   const configured = new Map(Object.entries(options.members));
   let original: readonly Member[] | undefined;
-  // If the configured addresses are only aliases of the stored servers, this is not a copy, so dial the unlisted
-  // members too.
+  // If the configured and the stored addresses resolve to the same servers, the directory is not a copy. It is then
+  // safe to also dial the stored members that the option `members` does not list.
   const admitUnlisted = async (stored: readonly Member[]): Promise<void> => {
     const unlisted = stored.filter(({ id }) => !configured.has(id));
     if (unlisted.length === 0) return;

@@ -114,6 +114,7 @@ export function rejoinAsVoter(member: RejoiningMember, isNew: boolean, report: R
   const attempt = async (signal: AbortSignal): Promise<void> => {
     const { members } = await cluster.clusterStatus({ signal });
     const listed = members.find((candidate) => candidate.id === id);
+    // Stop if the member already votes, or if it is missing from the cluster although this process did not remove it.
     if (listed === undefined ? !isNew : listed.voter) return;
     await cluster.changeMembers({ type: 'add', member: { id, address }, role: 'voter' }, { signal });
   };

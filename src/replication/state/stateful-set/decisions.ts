@@ -6,7 +6,7 @@ import { clusterOf, type InitialVolumes, type Volume } from './volume.js';
 
 /*
  * Decides when a pod of a Kubernetes StatefulSet bootstraps a cluster, and which membership changes the leader makes as
- * pods come and go. These are pure functions of the pod's view. Design decision 26 gives the reasons. A volume's
+ * pods come and go. These are pure functions of the pod's view. See docs/decisions/0026 for the reasons. A volume's
  * `founding` lists the volume ids with which its cluster was bootstrapped, and is `null` while the volume is blank.
  */
 
@@ -114,9 +114,11 @@ function stepOfMember(set: PodSet, { id, voter, flow, lag, silentMs }: Follower)
 }
 
 /**
- * Returns the step that updates one pod's outdated address in the log. Returns `null` while the cluster has a member
- * outside the StatefulSet: cloned volumes must not dial that member, and the outdated addresses are the only sign that
- * they may be clones.
+ * Returns the step that updates one pod's outdated address in the log, if any.
+ *
+ * No address is updated while the cluster has a member outside the StatefulSet. The pods may be running on cloned
+ * volumes, and that member would then belong to the original cluster. Only the outdated addresses keep the pods from
+ * dialing it: see `withinDomain`.
  */
 export function nextMove(
   set: PodSet,

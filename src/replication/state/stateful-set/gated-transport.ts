@@ -25,7 +25,9 @@ export class GatedTransport implements Transport {
     this.#transport = transport;
   }
 
-  /** The transport behind a gate, which clients reach. Any other transport is returned as it is. */
+  /**
+   * Returns the underlying transport, on which clients are served. A transport that is not gated is returned unchanged.
+   */
   static unwrap(transport: Transport): Transport {
     return transport instanceof GatedTransport ? transport.#transport : transport;
   }
@@ -75,6 +77,7 @@ class GatedChannel implements Channel {
   /** @throws InvalidOptionError if the name would be too long with a cluster suffix */
   constructor(name: string, channelOf: (cluster: string) => Channel) {
     this.name = name;
+    // The cluster is not known yet, so use a placeholder name of the same length.
     this.supports = channelOf('0'.repeat(VOLUME_ID_LENGTH)).supports;
     this.#channelOf = channelOf;
   }

@@ -72,6 +72,7 @@ export async function openPod<Node extends { close(): Promise<void> }>(
     setRedirect(transport, (stored) => withinDomain(options.set, stored));
   const node = await openNode(gate);
   try {
+    // The node must be able to bootstrap a cluster (`found`), and must not be a primary-backup node (`promote`).
     if (!('found' in node) || 'promote' in node)
       throw new InvalidOptionError('statefulSet', 'given', 'left out, unless the member runs Raft or Zab');
     const pod = new Pod(options, node as unknown as PodNode, gate, storedVolume);
@@ -196,8 +197,9 @@ class Pod implements MembershipManager {
   }
 
   /**
-   * Every pod dials the initial members, and its node dials the current members. A waiting pod also dials a leader with
-   * a higher ordinal, and pod 0 checks the higher ordinals for data before it bootstraps a cluster.
+   * Updates the extra pods that this pod dials, beyond the initial and the current members, which are always dialed. A
+   * pod without a leader dials any leader that other pods report. While its volume is blank, pod 0 also dials the pods
+   * with higher ordinals, to check that none has data before it bootstraps a cluster.
    */
   #dial(): void {
     const { set, transport } = this.#options;

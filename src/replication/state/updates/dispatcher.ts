@@ -83,6 +83,7 @@ export class Dispatcher {
   #isRenewing = false;
   /** For each unresponsive member, until when it is not chosen as deputy. */
   readonly #skippedUntil = new Map<NodeId, number>();
+  /** The duration of the last slow run of commands, and the time until which the leader delegates because of it. */
   #slow = { ms: 0, until: -Infinity };
   /** On a deputy: when its role expires. */
   #deputyUntil = -Infinity;
@@ -102,7 +103,8 @@ export class Dispatcher {
         if ((machine.contents.chain?.epoch ?? 0) < index) await log.read();
         await confirmTime();
       },
-      displaced: () => (this.#deputyUntil = -Infinity), // until the leader asks again
+      // Another primary has taken over, so stop acting as deputy until the leader renews the role.
+      displaced: () => (this.#deputyUntil = -Infinity),
       tooSlow: (ms, wasMigration, run) => this.#onTooSlow(ms, wasMigration, run),
     });
     const needsPrimary = machine.contents.store.canRedo;
@@ -168,7 +170,7 @@ export class Dispatcher {
     for (const candidates of [versions.migrating, versions.serving]) {
       if (candidates.includes(peers.id) && !isSlow) return null;
       const responsive = candidates.filter((member) => !(now < this.#skippedUntil.get(member)!));
-      // A deputy that is busy with a slow command may have lost its connection.
+      // Keep the current deputy even if it looks unreachable: a slow command may have made its connection time out.
       if (isSlow && responsive.includes(this.#deputy!)) return this.#deputy;
       const others = peers.reachable(responsive);
       if (others.length > 0) return others.includes(this.#deputy!) ? this.#deputy : others[0]!;
@@ -209,8 +211,8 @@ export class Dispatcher {
     const { peers, report, migrationFailed } = this.#options;
     if (this.#isClosed) return;
     this.#recordSlow(ms, run);
-    // Notify the peers, which refuse a command after repeated slow runs. A migration is not identified to them, or they
-    // would keep refusing it even after a release has fixed it.
+    // Tell the peers, so that they refuse a command that is repeatedly too slow. Leave out `run` for a migration, or
+    // they would keep refusing that migration even after a new release has fixed it.
     for (const member of peers.others)
       this.#notify(member, { $slow: ms, run: wasMigration ? null : run }, NOTIFY_ATTEMPTS);
     const problem = `ran for ${Math.round(ms)} ms, and was not committed; ${SLOW_REMEDY}`;

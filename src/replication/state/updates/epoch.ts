@@ -241,8 +241,10 @@ export class Epoch {
     const { store } = this.contents;
     const position = index - (this.#number - this.#commands.length + 1);
     const call = readCall(data);
-    if ('name' in call && call.name === ANNOUNCEMENT) return undefined; // each member applies it itself
+    // An announcement keeps its payload, because each member applies it when the update commits.
+    if ('name' in call && call.name === ANNOUNCEMENT) return undefined;
     const command = this.#commands[position]!;
+    // Strip the payload. The other members get the changes, and need only the session header for deduplication.
     this.#commands[position] = command.subarray(0, command.length - data.length);
     // Skip internal format markers such as `$batches`: they have no effect once the log holds updates.
     if ('name' in call && !store.hasCommand(call.name)) return undefined;

@@ -60,7 +60,9 @@ export class LogKind {
     return foreign.length === 0 ? null : `the collection ${foreign[0]!.name} has data, and is not declared`;
   }
 
-  /** Whether a member's checksum at the changeover differs from a checksum that more members share. */
+  /**
+   * Whether a member's data was in the minority at the changeover: more members share another checksum than its own.
+   */
   isOutvoted(member: NodeId): boolean {
     const own = this.#checksumOf(member);
     if (own === null) return false;
@@ -102,7 +104,10 @@ export function divergedProblem(member: NodeId, other: string): MemberProblem {
   return { member, reason: 'state-differs', message, remedy };
 }
 
-/** Whether two members had different data at the same changeover. */
+/**
+ * Whether two members had different data at the same changeover. Each argument has the form `INDEX CHECKSUM`, so
+ * `parseInt` reads the index.
+ */
 function differ(own: string | null, other: string | null): boolean {
   return own !== null && other !== null && own !== other && parseInt(own) === parseInt(other);
 }

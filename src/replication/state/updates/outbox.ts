@@ -81,8 +81,8 @@ export class UpdateSender {
     const { propose, drained, failed } = this.#options;
     const inFlightBytes = (this.#inFlightBytes += entry.length);
     try {
-      // The entry was not applied, but report the outcome as unknown: if it was forwarded through another member, a
-      // duplicate may have taken effect.
+      // Any other answer means that this entry was not applied. `lostError` still has an unknown outcome: if the entry
+      // was forwarded through another member, a duplicate may have taken effect.
       if ((await propose(entry)).type !== 'done') throw lostError();
     } catch (error) {
       this.#waiting = [];
@@ -100,6 +100,7 @@ export class UpdateSender {
       sizes.windowBytes = Math.min(sizes.windowBytes, Math.max(inFlightBytes >> 1, MIN_BYTES));
     if (!isQuorateError(error, 'too-large') || bytes < 2 * MIN_BYTES) return error;
     sizes.partBytes = Math.min(sizes.partBytes, bytes >> 1);
+    // Smaller parts may fit, so return an error on which callers retry.
     return replacedError();
   }
 }

@@ -69,15 +69,16 @@ export class Primary {
   #waiting: QueuedRequest[] = [];
   #waitingBytes = 0;
   /**
-   * The current round: the first `requests` queued requests run at `time`, after all scheduled calls that are due by
-   * then.
+   * The batch of queued requests that is being processed, possibly over several steps. `requests` counts its remaining
+   * requests, which are at the front of the queue. They all run with the timestamp `time`, after the scheduled calls
+   * that are due by then.
    */
   #round: { readonly time: number; requests: number } | null = null;
   #isBeginning = false;
   #isStepping = false;
   /**
-   * The uncommitted update that deletes expired entries. Only one is in flight at a time, so that commands do not queue
-   * behind many.
+   * The uncommitted update that deletes expired entries. Only one such update is in flight at a time, so that a mass
+   * expiry does not delay client commands.
    */
   #expiryUpdate: PreparedUpdate | null = null;
 
@@ -138,7 +139,7 @@ export class Primary {
     const { machine, clock } = this.#options;
     const { contents } = machine;
     if (contents.chain === null) return this.#rejectWaiting(replacedError());
-    this.applied(); // check now: a snapshot may have ended the epoch without notice yet
+    this.applied(); // A restored snapshot may have ended the epoch, and `applied` may not have been called for it yet.
     if (this.#current === null) return void this.#beginEpoch();
     const { epoch, outbox } = this.#current;
     if (!outbox.hasCapacity) return;

@@ -98,12 +98,15 @@ export class UpdateLog {
     else if (observer.isWatching) visit(changes, observer.changed);
     contents.number = number;
     contents.time = time;
-    // The primary runs commands only after all due timers, unless those had to wait for a migration.
+    // The primary runs client commands only after all due timers, so an update with commands shows that no timer was
+    // due at `time`. A version change resets that knowledge, because timers may have been waiting for the migration.
     if (commands.length > 0) contents.caughtUpAt = time;
     else if (version !== contents.chain!.version) contents.caughtUpAt = -Infinity;
     contents.chain!.version = version;
     if (!isLast) return;
-    contents.programs.beginBatches(); // so that command numbers keep increasing
+    // The log now switches back to calls. Enable batches, or commands would be numbered by their log index, which may
+    // be below the numbers already used.
+    contents.programs.beginBatches();
     contents.chain = null;
   }
 }

@@ -8,7 +8,7 @@ import type { ReadAnswer } from './protocol.js';
  * count is too low.
  */
 
-/** The member holds no request of a round, so each of them was lost or has been answered. */
+/** The abort reason when the member has none of a round's requests: each was either lost or already answered. */
 export class RoundMissingError extends ResendError {
   static override get name(): string {
     return 'RoundMissingError';

@@ -161,7 +161,8 @@ export class Watches {
     let missing = 0;
     const ask = (): Promise<unknown> =>
       this.#ask(request, signal, call).catch(async (error: unknown) => {
-        // An answer that is missing repeatedly is probably large, and overtaken by the probes. More copies would delay it.
+        // If the member repeatedly reports that it no longer has the request, its answer is probably large and still in
+        // transit, while the small probe replies arrive first. Back off, since each resend adds another large answer.
         missing = error instanceof RoundMissingError ? missing + 1 : 0;
         if (missing > 1) await sleepInBackground(clock, Math.min(PROBE_MS * 3 ** (missing - 1), WAIT_MS), signal);
         throw error;
@@ -171,10 +172,11 @@ export class Watches {
     return retryTemporary({ ...BACKOFF, clock, random, signal, retrySignal: routeChanged }, ask, (error) => {
       if (!isQuorateError(error) || !(isWorthRepeating(error) || RELEASE_FAILURES.includes(error.code))) return false;
       const now = clock.now();
-      // Probes end a request within seconds of an outage. A longer gap means that the process was suspended.
+      // During an outage, failures are only seconds apart, because a failed probe aborts the request. A longer gap is
+      // not part of the outage (the process may have been suspended), so restart the measurement.
       if (now - failedAt >= WATCH_TIMEOUT_MS) failingSince = now;
       failedAt = now;
-      // Probes succeed during a failed release, so they do not show that the outage has ended.
+      // A successful probe also ends the outage, except for `RELEASE_FAILURES`, during which probes keep succeeding.
       if (failingSince <= this.#healthyAt && !RELEASE_FAILURES.includes(error.code)) failingSince = now;
       if (now - Math.max(failingSince, this.#reportedAt) < callTimeoutMs) return true;
       this.#reportedAt = now;
@@ -217,7 +219,8 @@ export class Watches {
   #dropTarget(): void {
     const target = this.#target;
     this.#target = null;
-    // If the route has already moved, it may have redirected the requests to a healthy member.
+    // If the route has already switched members, it may have redirected these requests to a healthy member. Abort them
+    // with `ResendError`, which does not make the route fail over again.
     const Reason = target?.member === this.#options.currentMember() ? QuorateError : ResendError;
     target?.left.abort(
       new Reason('unavailable', `${target.member} cannot confirm that it is in contact with the cluster`),

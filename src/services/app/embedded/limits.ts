@@ -153,7 +153,9 @@ function countBytes({ bytes, bytesByName }: Buckets, key: string, sign: number):
   else bytesByName.delete(name);
 }
 
-/** The limiter that a stored key belongs to. Hashed keys count as one limiter. */
+/**
+ * The prefix of a stored key, which identifies its limiter. Hashed keys have no prefix, so they are counted together.
+ */
 function limiterPrefixOf(key: string): string {
   return key.slice(0, key.indexOf('/') + 1);
 }

@@ -1,6 +1,7 @@
 /*
- * The wakes of an embedded app's sagas. The command that changes a saga also adds its wake to a ring buffer in the
- * replicated state, which coordinators watch. A leader of version 0.4 leaves the buffer alone, so they only poll.
+ * A wake is a notification that a saga has changed, so that a coordinator can react before its next poll. In an
+ * embedded app, the command that changes a saga also adds the wake to a ring buffer in the replicated state, which
+ * coordinators watch. A leader that runs quorate 0.4 does not write to the buffer, so coordinators must then poll.
  */
 import type { Clock } from '../../../base/core/clock.js';
 import { backOffMs, sleepInBackground } from '../../../base/waiting/index.js';
@@ -45,6 +46,7 @@ export function recordWake(
   wakeCount.add(1);
 }
 
+/** Creates a channel that delivers the wakes from the ring buffer to a coordinator. */
 export function embeddedWakes(part: PartClient<typeof wakesState>, clock: Clock, random: () => number): WakeChannel {
   const follow = async (listener: WakeListener, signal: AbortSignal): Promise<void> => {
     const calls = part.with({ signal });
@@ -55,6 +57,7 @@ export function embeddedWakes(part: PartClient<typeof wakesState>, clock: Clock,
         for await (const count of part.watch('countWakes', [], { signal })) {
           const wakes = seen === undefined ? null : await calls.readWakes(seen, count);
           [seen, failures] = [count, 0];
+          // `undefined` tells the listener that wakes may have been missed, so that any saga may have changed.
           for (const wake of wakes ?? [undefined]) listener(wake);
           await sleepInBackground(clock, BATCH_DELAY_MS, signal);
         }

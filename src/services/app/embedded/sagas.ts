@@ -109,7 +109,8 @@ export function sagasState(maxBytes: number): AnyState {
 }
 
 /**
- * The bytes that compaction would free. It is an estimate until the index has caught up with a leader of version 0.3.
+ * The bytes that compaction would free. If a leader running quorate 0.3 has left the index stale, they are estimated
+ * from a sample.
  */
 function freeableBytes(state: QueryState<Collections>): number {
   const { compactable, ended, indexedUntil } = state;
@@ -156,7 +157,8 @@ function ensureCapacity(state: Sagas, { name, input }: NewTransaction, maxBytes:
     if (usedBytes(state) < target) return;
   }
   const bytesOfName = state.bytesByName.get(parseStoredName(name).name) ?? 0;
-  // Steps are never refused, so they can take a large tenant beyond the quota. That excess does not use the reserve.
+  // Saga names that use little space ("small tenants") may use a reserve above the quota. A large tenant can exceed the
+  // quota too, because steps are never refused. Cap the usage, so that this excess does not consume the reserve.
   const smallBytes = sum([...state.bytesByName.values()].filter((size) => isSmallTenant(maxBytes, size)));
   if (fitsReserve(maxBytes, Math.min(usedBytes(state), maxBytes + smallBytes) + bytes, bytesOfName + bytes)) return;
   throw new QuorateError('store-full', `open and finished sagas fill their ${maxBytes} bytes; ${REMEDY}`);

@@ -103,8 +103,9 @@ const postgresDrivers: Drivers = {
 };
 
 /**
- * Lets calls connect outside a user's exhausted `postgres` pool. Only the package can copy such a pool, and
- * `postgresDatabase` must not import it. If the copy fails, a call keeps waiting for the pool.
+ * Lets a call open an extra connection when the user's pool from the `postgres` package is exhausted. That requires a
+ * copy of the pool, which only the package can create. It is set up here because `postgresDatabase` must not import the
+ * package. If the copy fails, the call keeps waiting for the user's pool.
  */
 export function allowExtraConnections(database: Database): void {
   const [known, pool] = [knownPoolOf(database), poolOf(database)];

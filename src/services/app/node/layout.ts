@@ -72,7 +72,7 @@ const CAN_CREATE_STORE_SQL = `SELECT 1 WHERE to_regrole(quote_ident($1)) IS NULL
 
 const LOCK_TIMEOUT_MS = 5000;
 
-/** The comment on a store's schema that says that an app has its other tables in another schema. */
+/** The SQL comment that marks a store's schema as part of an app, whose other tables are in a different schema. */
 const APP_COMMENT = 'The store of a quorate app. Back it up together with the other tables of the app.';
 
 const hasPart = (schema: Schema | undefined, part: AppPartName): boolean => schema?.parts?.includes(part) === true;
@@ -114,12 +114,16 @@ export async function prepareLayout(database: Database, naming: TableNaming, log
   };
 }
 
-/** Describes an app that has only its store, or all but its store. A tool or a dump may have seen only one schema. */
+/**
+ * Describes a partial loss of the app's data: either the store or all other tables are missing. That can happen when a
+ * migration tool or a dump covers only one of the two schemas. Returns `undefined` if nothing is missing.
+ */
 function lossOf(
   { mainSchema, store, storeSchema, others }: SchemaScan,
   { prefix = 'quorate' }: TableNaming,
 ): string | undefined {
-  // An app always creates the table of rate limits. Without it, standalone engines created the other tables.
+  // Only `openApp` creates the rate limit table along with the others. If it is missing, the jobs, streams and sagas
+  // were opened separately, and there may never have been a store.
   if (store === undefined && hasApp(mainSchema) && hasPart(mainSchema, 'limits'))
     return `the schema ${mainSchema.name} has the app's jobs, streams and sagas, but its store of keys, locks and id counters is missing there and in the schema ${prefix}`;
   if (storeSchema?.comment === APP_COMMENT && !hasPart(mainSchema, 'jobs') && others.length === 0)
@@ -183,6 +187,7 @@ async function scanSchemas(
     ? path.find((each) => each !== first && hasApp(each))
     : schemaNamed(located['inherited']);
   const mainSchema = isStoreFirst && !hasPart(first, 'jobs') ? (shadowed ?? first) : first;
+  // Look past the main schema for a part's tables only if this role cannot create tables in the main schema.
   const searched = mainSchema.writable ? path.slice(0, path.indexOf(mainSchema) + 1) : path;
   const schemaOf = (part: AppPartName): Schema =>
     part === 'jobs' ? mainSchema : (searched.find((each) => hasPart(each, part)) ?? mainSchema);

@@ -11,8 +11,8 @@ import { locationIn, readAppUrl, type AppLocation, type DatabaseLocation, type S
 import '../embedded/add-job-type.js';
 
 /**
- * Opens an application with a `state` on the engine that a URL names. This is the last signature again, so that a URL of
- * type `any` is not taken for a database.
+ * Opens an application with a `state` on the engine that a URL names. This overload repeats the last one, and comes
+ * first so that a URL of type `any` does not match the `Database` overload.
  */
 export function openApp<State extends AnyState = never>(
   url: [State] extends [never] ? never : string | undefined,

@@ -1,3 +1,4 @@
+/** Creates an app's PostgreSQL pool with the `pg` driver, and supports URL features that the driver lacks. */
 import type Pg from 'pg';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { EngineTls } from '../../../io/client/tls.js';
@@ -18,7 +19,10 @@ function hasDriverTls(url: string): boolean {
   );
 }
 
-/** Reads the TLS parameters of other clients, which `pg` does not know. */
+/**
+ * Determines the TLS settings for a URL. Parameters that `pg` understands are normally left to it. Those that only
+ * other clients use are converted to its `ssl` option.
+ */
 export function readPgTls(url: string, tls: EngineTls | null): SecuredUrl {
   const isForDriver = tls === null && !forcesVerification(url) && hasDriverTls(url);
   return isForDriver ? { url, ssl: undefined } : readUrlTls(url, tls);

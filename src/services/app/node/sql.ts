@@ -44,7 +44,8 @@ export async function openSql(location: ServerLocation, options: AppOptions): Pr
     const naming = namingOf(location);
     forUser.qualifier = qualifierIn(database.dialect, naming.schema);
     const parts = await openParts(pool, naming, options);
-    warnOfSecurity(options, securityWarning); // only now, because a failed attempt to open is repeated
+    // Warn only after a successful open. Failed attempts are retried, and each would repeat the warning.
+    warnOfSecurity(options, securityWarning);
     if (database.dialect !== 'sqlite') forUser.beginTimeoutMs = options.timeoutMs ?? 30_000;
     return { ...parts, database: forUser, close: closerOf(parts, close) };
   } catch (error) {
@@ -84,6 +85,7 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
     const { forUser = database } = pool;
     if (naming.schema !== undefined)
       namedSchemas.set(streams.engine, { database: forUser, qualifier: qualifierIn(database.dialect, naming.schema) });
+    // Saga calls get their own share of the pool's connections, so that they do not compete with jobs and streams.
     const routes = { calls: withSeparateShare(database, Math.max(1, size - shareOf(size))), renewals: database };
     // The saga store uses the handle exposed as `app.database`, so that an `inDatabase` step and the record of its
     // completion commit in one transaction.

@@ -43,7 +43,10 @@ async function load<Module extends object>(name: string): Promise<Module> {
 
 type Handle = SqliteHandle & { exec(text: string): unknown; close(): unknown };
 
-/** As in a `file:` URL, slashes may precede a drive letter: `sqlite:///C:/data/app.db`. */
+/**
+ * Returns the file path in a URL. On Windows it drops the slashes before a drive letter, as in
+ * `sqlite:///C:/data/app.db`.
+ */
 function pathOf(address: string): string {
   const path = address.slice('sqlite:'.length);
   return process.platform === 'win32' ? path.replace(/^\/+(?=[a-z]:)/i, '') : path;
@@ -96,7 +99,8 @@ function withReopening(database: Database, first: Handle, open: (file: string) =
     const remedy = 'two drivers can corrupt the file, so pass your own handle: openApp(sqliteDatabase(handle))';
     database.warnOnce(wal, 'unsafe-setting', () => `${problem}; ${remedy}`);
     if (inodeOf(wal) === undefined) closeAll(); // if a new WAL file exists, closing the old handles would delete it
-    current.walInode = -1n; // stale until the new handle works
+    // No file has this inode, so if reopening fails, `isStale` stays true and the next call tries again.
+    current.walInode = -1n;
     handles.push(open(file));
     handles.at(-1)!.exec(`PRAGMA busy_timeout = 5000; ${MULTI_PROCESS_PRAGMAS}`);
     current = connectionOf(handles.at(-1)!);
@@ -150,8 +154,9 @@ const candidates: Drivers = {
 };
 
 /**
- * Compatibility: prefers the drivers that the program has loaded. Each brings its own copy of SQLite, and two copies in
- * one process do not see each other's locks: on one file, they lose writes.
+ * Returns the SQLite drivers in order of preference, starting with those that the program has already loaded. Each
+ * driver has its own copy of SQLite. Two copies in one process do not see each other's locks, and lose writes if they
+ * share a file. Existing programs rely on this order.
  */
 export function sqliteDrivers(): Drivers {
   const files = Object.keys(nodeModule.createRequire(process.execPath).cache);

@@ -73,8 +73,9 @@ export function toStoreClient(
 }
 
 /**
- * Long-polls for a page of changes. On a slow link, a large page makes its member look silent, so the page still counts
- * while the request is retried. The caller retries other failures.
+ * Long-polls for a page of changes. On a slow link, a large page can take so long that the member seems unresponsive
+ * and the request fails. So this retries for up to `GRACE_MS`, and still accepts the late page meanwhile. The caller
+ * retries all other failures.
  */
 async function fetchPage(
   client: Pick<StateClient, 'ask'> & WithRouteSignal,

@@ -141,8 +141,8 @@ export class LeaseKeeper {
    * @throws NotLeaderError; any error of `node.read`
    */
   async renew(ids: readonly string[]): Promise<number[]> {
-    // Read the clock before confirming leadership, so that the renewed lease cannot outlast the TTL that a later leader
-    // starts.
+    // Read the clock before confirming leadership. Any later leader then takes over after `now`, so the full TTL that
+    // it grants lasts at least as long as this renewal promises.
     const now = this.#clock.now();
     await this.#confirmLeadership();
     return this.#replica.local.ttls(ids).map((ttlMs, index) => {

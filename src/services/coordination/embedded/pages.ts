@@ -116,6 +116,7 @@ export function pageOfChanges(answer: WatchAnswer, skip: number | undefined, roo
   for (let bytes = 0; index < changes.length; index++) {
     const [key, revision, row] = changes[index]!;
     bytes += bytesOf(key, row);
+    // Stop at the size limit, but only after a whole revision, or after one change if the client accepts partial pages.
     if (bytes > pageBytes(roomBytes) && (end > first || (skip !== undefined && index > first))) break;
     if (changes[index + 1]?.[1] !== revision) end = index + 1;
   }

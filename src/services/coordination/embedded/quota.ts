@@ -91,9 +91,11 @@ export class StoreQuota {
   admit(command: Uint8Array, propose: () => Promise<CommandAnswer>): Promise<CommandAnswer> {
     const { limit, isLeader, decodeNewCalls } = this.#options;
     const laneForSize = this.#laneOf(command.length);
+    // The session matters only for ordering queued commands, so skip parsing it when nothing is or will be queued.
     const session = laneForSize.hasCapacity && this.#lastQueued.size === 0 ? undefined : sessionOf(command);
     const previous = this.#lastQueued.get(session);
     const lane = previous?.lane ?? laneForSize;
+    // In a full lane, reject commands that add data. Others skip the queue, unless their session has a queued command.
     if (lane.bytes >= limit.budgetBytes) {
       if (isLeader() && decodeNewCalls(command).some(mayAddData))
         return Promise.reject(overloadedError(limit.budgetBytes));

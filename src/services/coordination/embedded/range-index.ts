@@ -51,8 +51,8 @@ export class RangeIndex<Range extends KeyRange> {
   }
 
   /**
-   * Maps each range to the changes of its keys, in order. Ranges without changes are omitted. Equal ranges get the same
-   * list: a copy of a large revision for each watch of a prefix would fill the heap.
+   * Maps each range to the changes of its keys, in order. Ranges without changes are omitted. Equal ranges share one
+   * array, because many clients may watch the same prefix, and a copy of a large revision for each would fill the heap.
    */
   matchChanges<Change extends Keyed>(changes: readonly Change[]): Map<Range, readonly Change[]> {
     const found = new Map<Range, readonly Change[]>();

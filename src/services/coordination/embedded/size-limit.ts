@@ -25,8 +25,8 @@ export class SizeLimit {
   readonly #warnOnce: WarnOnce;
   readonly #heapHeadroom: HeapHeadroom | undefined;
   /**
-   * The current limit. It never decreases: deleted keys occupy the heap until garbage collection, so a limit that
-   * followed the free heap would not let their space be reused at once.
+   * The current limit. It never decreases. Deleted keys occupy the heap until the next garbage collection, so if the
+   * limit shrank with the free heap, writes could still be refused right after keys were deleted.
    */
   #maxBytes: number;
 

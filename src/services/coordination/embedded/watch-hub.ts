@@ -39,8 +39,8 @@ export const WATCH_MS = 30_000;
 const MAX_PENDING = 100_000;
 
 /**
- * A watch that is more than this many revisions behind gets an empty response with the current revision, so that the
- * same history is not scanned again.
+ * If a watch has no changes but is more than this many revisions behind, it gets an empty response at once. That
+ * advances its revision, so that the same history is not scanned again.
  */
 const PROGRESS_REVISIONS = 500;
 

@@ -39,9 +39,11 @@ export class RevisionWriter {
     const before = rows.get(key) ?? null;
     const row: Row = [value, before?.[1] ?? this.revision, this.revision, (before?.[3] ?? 0) + 1, lease];
     rows.set(key, row);
+    // Field 4 is the lease. If it changes, move the key from the old lease's index entries to those of the new lease.
     if (before !== null && before[4] !== '' && before[4] !== lease) leased.delete(`${before[4]} ${key}`);
     if (lease !== '' && before?.[4] !== lease) leased.set(`${lease} ${key}`, true);
     this.#recordChange(key, before);
+    // A new key adds its own length and the row overhead. An existing key only replaces its old value.
     this.#changedBytes += value.length - (before === null ? -key.length - ROW_BYTES : before[0].length);
   }
 

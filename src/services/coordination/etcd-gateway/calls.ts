@@ -185,7 +185,7 @@ export class EtcdCalls {
     await this.#linearizable.head();
   }
 
-  /** Builds a response with the nearest member's revision. */
+  /** Builds a response whose header has the revision from a local read, which may be slightly stale. */
   async buildResponse(fields?: object): Promise<EtcdResponse> {
     return responseAt((await this.#local.head()).revision, fields);
   }

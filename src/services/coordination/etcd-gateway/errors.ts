@@ -17,13 +17,14 @@ class NotServedError extends QuorateError {
   }
 }
 
+/** Creates an error with gRPC status 12 (UNIMPLEMENTED). */
 export function unimplemented(what: string, remedy: string): QuorateError {
   return new NotServedError(12, `quorate does not implement ${what} of etcd's API; ${remedy}`);
 }
 
 /**
- * Creates the error for a login attempt. etcd clients recognize this exact message, and continue without
- * authenticating.
+ * Creates the error for a login to a server without a token, with gRPC status 9 (FAILED_PRECONDITION). etcd clients
+ * recognize this exact message, and continue without authenticating.
  */
 export function noAuthentication(): QuorateError {
   return new NotServedError(9, 'etcdserver: authentication is not enabled');
@@ -48,7 +49,10 @@ const etcdMessages = new Map([
   ['future-revision', 'etcdserver: mvcc: required revision is a future revision'],
 ]);
 
-/** The gRPC status codes of errors whose messages are sent unchanged. */
+/**
+ * The gRPC status codes of errors whose messages are sent unchanged: 3 is INVALID_ARGUMENT, 7 PERMISSION_DENIED, 11
+ * OUT_OF_RANGE and 16 UNAUTHENTICATED.
+ */
 const statuses = new Map([
   ['malformed', 3],
   ['wrong-host', 7],

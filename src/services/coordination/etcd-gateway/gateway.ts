@@ -137,6 +137,7 @@ const HTTP_STATUSES: Readonly<Record<number, number | undefined>> = {
 
 function errorResponse(error: unknown): Response {
   const { message = String(error) } = Object(error) as Partial<Error>;
+  // Without an etcd equivalent, a store error gets gRPC status 14 (UNAVAILABLE), and any other error 13 (INTERNAL).
   const { code, text } = refusalOf(error) ?? { code: isQuorateError(error) ? 14 : 13, text: message };
   return Response.json({ error: text, message: text, code }, { status: HTTP_STATUSES[code] ?? 400 });
 }

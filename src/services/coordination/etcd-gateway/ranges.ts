@@ -1,3 +1,4 @@
+/** Serves the range reads of etcd clients without letting large results block the event loop or exhaust memory. */
 import { SMALL_BYTES } from '../../../traffic/rpc/budget.js';
 import type { StoreCalls } from '../embedded/access.js';
 import { bytesOfRows } from '../embedded/pages.js';
@@ -26,6 +27,7 @@ export async function readThrottled(
   const checksSizeFirst = localCalls !== undefined && request.to !== `${request.from}\0`;
   const hasYielded = checksSizeFirst && (await isLargeRange(calls, request));
   if (hasYielded) await yieldTurn();
+  // If the size check has run, it made this member as fresh as the request requires, so a local read is enough.
   const result = await (checksSizeFirst ? localCalls : calls).range(request);
   const bytes = bytesOfRows(result.rows);
   if (bytes <= SMALL_BYTES) return result;

@@ -23,6 +23,7 @@ export function firstPage(watch: WatchSpec, allEvents: readonly WatchEvent[], af
     const [key, revision, row] = event;
     if (revision <= after || !isInRange(watch.range, key) || watch.filters.has(row === null ? 'NODELETE' : 'NOPUT'))
       continue;
+    // A new revision starts here, so remember this point as the last place where the page may end.
     if (revision !== events.at(-1)?.[1]) [wholeBytes, wholeCount] = [bytes, events.length];
     bytes += bytesOf(watch, event);
     if (bytes > PAGE_BYTES && wholeCount > 0)
@@ -36,6 +37,7 @@ export function firstPage(watch: WatchSpec, allEvents: readonly WatchEvent[], af
 export function fragmentsOf(watch: WatchSpec, events: readonly WatchEvent[]): (readonly WatchEvent[])[] {
   if (!watch.allowsFragments) return [events];
   const fragments: WatchEvent[][] = [];
+  // Starting at `Infinity` makes the first event open a fragment.
   let bytes = Infinity;
   for (const event of events) {
     bytes += bytesOf(watch, event);

@@ -16,6 +16,7 @@ export const NO_LEADER = 'etcdserver: no leader';
 /** An error that reaches the client with exactly this status and text. */
 export class EtcdError extends RequestError {
   constructor(status: number, text: string, outcome: Outcome = 'failed') {
+    // Use the error code that the gRPC server translates back to this status.
     super(STATUSES[status]![1], text, { outcome });
   }
 }

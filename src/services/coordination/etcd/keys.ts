@@ -40,7 +40,8 @@ export class EtcdKeyCodec {
 
   startingWith(prefix: string): KeyRange {
     const end = encoder.encode(this.#namespace + prefix);
-    if (end.length === 0) return { key: 'AA==', range_end: 'AA==' }; // all keys
+    // `AA==` is a NUL byte in base64. With NUL as both bounds, etcd selects all keys.
+    if (end.length === 0) return { key: 'AA==', range_end: 'AA==' };
     end[end.length - 1]!++; // cannot overflow: UTF-8 never contains 0xFF
     return { key: this.encode(prefix), range_end: toBase64(end) };
   }

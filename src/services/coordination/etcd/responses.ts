@@ -49,7 +49,10 @@ export interface WatchAnswer {
 
 /** The gRPC codes that mean something more specific than "unavailable". */
 const CODES = { InvalidArgument: 3, NotFound: 5, PermissionDenied: 7, OutOfRange: 11, Unauthenticated: 16 };
-/** The gRPC codes that are reported as `unavailable` but guarantee that the request had no effect. */
+/**
+ * The gRPC codes that are reported as `unavailable` but guarantee that the request had no effect: ResourceExhausted,
+ * FailedPrecondition, OutOfRange and Unimplemented.
+ */
 const NO_EFFECT_CODES: readonly number[] = [8, 9, 11, 12];
 /**
  * Pairs of a phrase in etcd's error message and the tag that the resulting error gets. These failures share their gRPC

@@ -65,6 +65,8 @@ export class BucketIdentity {
       if (isRecreated) this.#reportLoss('was recreated');
     }
     if (state.last >= Math.min(lastWrittenAtStart, this.#lastWritten)) return state;
+    // The server is behind this process's last write. With replicas, a deposed leader may have answered, so let the
+    // caller retry, unless the bucket may have been recreated and has no id to check that.
     const mayBeOldLeader = this.replicas > 1 && (this.id !== undefined || !mayBeRecreated);
     if (mayBeOldLeader) throw unavailableError('NATS', 'an outdated leader answered', { outcome: 'failed' });
     this.#reportLoss(`went back from revision ${lastWrittenAtStart} to ${state.last}`);

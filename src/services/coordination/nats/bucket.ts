@@ -173,6 +173,8 @@ export class Bucket {
     const { expected, headers } = options;
     const expect = expected === undefined ? {} : { expect: { lastSubjectSequence: expected } };
     const publish = ({ client, connection }: JetStream): Promise<PubAck> => {
+      // Give writes that expect the same sequence the same message id, so that the server drops all but one as
+      // duplicates.
       const id = expected && hasWriteRace(connection.info) ? { msgID: `after ${expected}` } : {};
       return client.publish(this.subjectOf(key), data, { ...expect, ...id, ...(headers && { headers }) });
     };

@@ -35,7 +35,10 @@ export async function dial(
   });
 }
 
-/** Works around the client, which verifies the certificate against `localhost` if a server is given by IP address. */
+/**
+ * Makes TLS verification work for servers that are given by IP address. The NATS client would check their certificates
+ * against the name `localhost`, so this checks them against the configured hosts instead.
+ */
 function withIdentityCheck(tls: EngineTls, servers: readonly string[]): ConnectionOptions {
   const hosts = servers.map((server) => server.replace(/^\w+:\/\/|:\d+\/?$/g, '').replace(/^\[|\]$/g, ''));
   if (tls.servername !== undefined || !hosts.some((host) => isIP(host) !== 0)) return tls;

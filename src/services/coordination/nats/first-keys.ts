@@ -76,6 +76,7 @@ export class FirstKeysCache {
   remember(prefix: string, { keys, isAll, last: lastSequence }: FirstKeys, deletedKeys: ReadonlySet<string>): void {
     this.#cache.delete(prefix);
     const remaining = keys.filter((key) => !deletedKeys.has(key));
+    // Do not cache a short, complete listing, which is cheap to repeat, or a partial listing that has no keys left.
     if (remaining.length <= (isAll ? MAX_KEYS : 0)) return;
     evictOldest(this.#cache, MAX_PREFIXES - 1);
     this.#cache.set(prefix, { keys: remaining.slice(0, MAX_KEYS), isAll: false, last: lastSequence });

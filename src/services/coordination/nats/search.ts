@@ -2,9 +2,9 @@
 type ReadNext<Message> = (from: number) => Promise<Message | null>;
 
 /**
- * Finds the last message before a sequence, on a server that can only read forwards. Needs one request if there is no
- * earlier message and two if there is one. Otherwise it needs about twice the logarithm of the distance, regardless of
- * the number of messages.
+ * Finds the last message before the sequence number `before`, on a server that can only search forwards. It takes one
+ * request if there is no earlier message, and two if there is exactly one. Otherwise it takes about 2 log(d) requests,
+ * where d is the gap in sequence numbers between the result and `before`.
  *
  * @returns `null` if there is none; `undefined` if the server has no message at or after `before`, and so may be stale
  */
