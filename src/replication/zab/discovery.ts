@@ -22,7 +22,8 @@ export function join(zab: Zab, vote: Vote): void {
   state.role = 'joining';
   state.leader = null;
   state.votes = {};
-  state.election = { ...newElection(state.election.round), vote, passedOver: state.election.passedOver };
+  const { round, passedOver, hasFailedWinner } = state.election;
+  state.election = { ...newElection(round), vote, passedOver, ...(hasFailedWinner && { hasFailedWinner }) };
   randomizeElectionTimeout(zab);
 }
 

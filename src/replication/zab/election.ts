@@ -26,9 +26,10 @@ export function lookForLeader(zab: Zab, round = Math.min(zab.state.election.roun
   // If the last round's winner never became leader, do not vote for it in this round. The server with the best history
   // may be able to send but not receive, or may reach no majority.
   const passedOver = state.role === 'joining' ? state.election.vote!.leader : null;
-  const hasFailedTwice = passedOver !== null && state.election.passedOver !== null;
-  state.election = { ...newElection(round), passedOver };
-  // Two winners in a row failed to lead, so this server tries to lead itself. It hears from a majority, and may be the
+  const hasFailedWinner = state.election.passedOver !== null || state.election.hasFailedWinner;
+  const hasFailedTwice = passedOver !== null && hasFailedWinner;
+  state.election = { ...newElection(round), passedOver, ...(hasFailedWinner && { hasFailedWinner }) };
+  // A winner has failed to lead twice, so this server tries to lead itself. It hears from a majority, and may be the
   // only server that does.
   if (hasFailedTwice) return claimVictory(zab);
   state.role = 'looking';

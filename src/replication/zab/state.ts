@@ -39,6 +39,8 @@ export interface Election {
   vote: Vote | null;
   /** The server that won the previous round but failed to lead. It gets no vote in this round. */
   passedOver: NodeId | null;
+  /** @internal Whether a winner was passed over in an earlier round of this election. */
+  hasFailedWinner?: true;
   /** The greatest epoch promised by the servers that follow this one. */
   greatestEpoch: number;
   /** Whether the leader asked this server to take over. */

@@ -283,6 +283,13 @@ describe('a server that has chosen another server as leader', () => {
     expect(a.choice).toBe('c');
   });
 
+  it('tries to lead itself if the same winner fails again after a round without a winner', () => {
+    const a = joining('c');
+    a.timeOut();
+    a.settleOn('c');
+    expect(a.timeOut().sent('notification', 'b')).toMatchObject([{ state: 'leading', leader: 'a' }]);
+  });
+
   it('tries to lead itself if its second choice also fails to become leader', () => {
     const a = joining('c');
     a.settleOn('b');

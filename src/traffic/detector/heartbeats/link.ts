@@ -10,14 +10,14 @@ const STATUS_REUSE_MS_PER_PEER = 0.01;
 /**
  * The heartbeat channel of a transport.
  *
- * On a busy connection, heartbeats are delayed behind other messages. So after a heartbeat with the flag `continues`,
+ * On a busy connection, heartbeats are delayed behind other messages. So after a heartbeat with the flag `announcesSilence`,
  * the receiver treats any message as proof that the sender is alive. When the sender stops its heartbeats, it must
  * cancel that with a `silence` signal.
  */
 export class HeartbeatLink implements LinkStatus {
   readonly #channel: Channel;
   readonly #transport: Partial<Pick<Transport, 'status'>>;
-  /** The peers that were sent a heartbeat with `continues`, and no `silence` signal since. */
+  /** The peers that were sent a heartbeat with `announcesSilence`, and no `silence` signal since. */
   readonly #expectingPeers = new Set<NodeId>();
   /** A cache of the number of messages that the transport has received from each peer. */
   #received = new Map<NodeId, number>();
