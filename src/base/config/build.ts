@@ -56,9 +56,11 @@ export async function buildSettings<Value>(
   throwIfAny(problems);
   // Collect the settings that had no effect: unknown names, with or without a value, and values that the schema
   // replaced with a fallback.
-  const empty = layers.flatMap((layer) => layer.empty ?? []);
-  const dropped = empty.filter((path) => !names.declares(path) && valueAt(input, path) === undefined);
-  const paths = new Map([...names.findUnknown(input), ...replaced, ...dropped].map((path) => [pathKey(path), path]));
+  const emptyPaths = layers.flatMap((layer) => layer.empty ?? []);
+  const unknownEmptyPaths = emptyPaths.filter((path) => !names.declares(path) && valueAt(input, path) === undefined);
+  const paths = new Map(
+    [...names.findUnknown(input), ...replaced, ...unknownEmptyPaths].map((path) => [pathKey(path), path]),
+  );
   const ignored = Array.from(paths.values(), (path) => `${path.join('.')} (${locationOf(layers, path)})`);
   for (const path of names.findUnknown(input)) checkTypo(path, input, value, collectInto(likelyMistakes, layers));
   const warnings = new Set([...layers.flatMap((layer) => layer.warnings ?? []), ...likelyMistakes.map(formatProblem)]);

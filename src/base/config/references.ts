@@ -40,10 +40,10 @@ interface Origin {
 interface Expansion {
   readonly value: unknown;
   /** The size of the expanded value, in characters and values. */
-  readonly weight: number;
+  readonly size: number;
 }
 
-const FAILED: Expansion = { value: undefined, weight: 0 };
+const FAILED: Expansion = { value: undefined, size: 0 };
 
 /**
  * Replaces references with the values of settings and variables: `${database.host}`, `${port:8080}`, `${HOST:-db}`.
@@ -97,7 +97,7 @@ export class ReferenceResolver {
     if (cached !== undefined) return cached;
     this.#resolved.set(key, 'open');
     const found = typeof value === 'string' ? this.#resolveSetting(value, path) : this.#resolveChildren(value, path);
-    const resolved = found.weight > MAX_EXPANDED_SIZE ? this.#fail(path, 'is too large after expansion') : found;
+    const resolved = found.size > MAX_EXPANDED_SIZE ? this.#fail(path, 'is too large after expansion') : found;
     this.#resolved.set(key, resolved);
     return resolved;
   }
@@ -108,11 +108,11 @@ export class ReferenceResolver {
   }
 
   #resolveChildren(value: unknown, path: Path): Expansion {
-    if (!Array.isArray(value) && !isGroup(value)) return { value, weight: 1 };
+    if (!Array.isArray(value) && !isGroup(value)) return { value, size: 1 };
     const parts = Object.entries(value).map(([name, part]) => [name, this.#resolveAt([...path, name], part)] as const);
-    const weight = parts.reduce((sum, [, part]) => sum + part.weight, 1);
-    if (Array.isArray(value)) return { value: parts.map(([, part]) => part.value), weight };
-    return { value: Object.fromEntries(parts.map(([name, part]) => [name, part.value])), weight };
+    const weight = parts.reduce((sum, [, part]) => sum + part.size, 1);
+    if (Array.isArray(value)) return { value: parts.map(([, part]) => part.value), size: weight };
+    return { value: Object.fromEntries(parts.map(([name, part]) => [name, part.value])), size: weight };
   }
 
   #resolveSetting(text: string, path: Path): Expansion {
@@ -145,12 +145,12 @@ export class ReferenceResolver {
       // Keep an unclosed `${` in an environment variable as literal text, because a generated password may contain it
       // by chance.
       if (end < 0 && this.#isInEnvironment)
-        return { value: result + text.slice(start), weight: text.length + result.length };
+        return { value: result + text.slice(start), size: text.length + result.length };
       if (end < 0) return this.#fail(path, 'has a reference without a closing }; write $${ for the text ${');
       if (this.#chainLength === MAX_CHAIN_LENGTH)
         return this.#fail(path, `has a chain of over ${MAX_CHAIN_LENGTH} references`);
       this.#chainLength++;
-      const found = this.#follow(text.slice(at, end), path);
+      const found = this.#evaluateReference(text.slice(at, end), path);
       this.#chainLength--;
       if (found.value === undefined || (start === 0 && end === text.length - 1)) return found;
       if (typeof found.value === 'object') return this.#fail(path, 'inserts an object or a list into a string');
@@ -158,7 +158,7 @@ export class ReferenceResolver {
       if (result.length > MAX_EXPANDED_SIZE) return this.#fail(path, 'is too large after expansion');
       at = end + 1;
     }
-    return { value: result + text.slice(at), weight: text.length + result.length };
+    return { value: result + text.slice(at), size: text.length + result.length };
   }
 
   /** Whether the string being expanded comes from the process environment, as opposed to a file. */
@@ -168,7 +168,7 @@ export class ReferenceResolver {
   }
 
   /** Returns the value of one reference, after applying its operator. */
-  #follow(reference: string, from: Path): Expansion {
+  #evaluateReference(reference: string, from: Path): Expansion {
     const parsed = parseReference(
       reference,
       (name) => this.#settingOf(name) !== null || this.#originOf(name) !== undefined,
@@ -258,7 +258,7 @@ export class ReferenceResolver {
     const { layer, definition } = this.#originOf(name) ?? {};
     if (definition === undefined) {
       const value = layer?.variables?.[name];
-      return value === undefined ? null : { value, weight: 1 };
+      return value === undefined ? null : { value, size: 1 };
     }
     if (!this.#expanded.has(definition))
       this.#expanded.set(definition, this.#expandFrom({ layer, definition }, definition.template, from));

@@ -14,11 +14,11 @@ import { valueAt } from './tree.js';
  */
 export function checkSecrets(
   settings: unknown,
-  { resolvedReferences: followed, uses }: ReferenceResolver,
+  { resolvedReferences: references, uses }: ReferenceResolver,
   reportProblem: ReportProblem,
   warn: ReportProblem,
 ): void {
-  for (const { from, to } of followed)
+  for (const { from, to } of references)
     for (const [subpath] of stringsIn(valueAt(settings, from), []))
       if (isInstance(valueAt(settings, [...to, ...subpath]), Secret))
         reportProblem(

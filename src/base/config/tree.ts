@@ -79,8 +79,8 @@ export function createReplacer(): (value: unknown, path: Path, replacement: unkn
  * exception, a group whose keys are all indexes of an earlier list is merged into those items.
  */
 export function merge(values: readonly unknown[]): unknown {
-  const last = values.findLastIndex((value) => !isGroup(value));
-  const [list, groups] = [values[last], values.slice(last + 1) as ConfigValues[]];
+  const lastNonGroupIndex = values.findLastIndex((value) => !isGroup(value));
+  const [list, groups] = [values[lastNonGroupIndex], values.slice(lastNonGroupIndex + 1) as ConfigValues[]];
   if (Array.isArray(list) && groups.length > 0 && groups.every((group) => hasOnlyIndexes(group, list)))
     return Object.values(merge([{ ...list }, ...groups]) as ConfigValues);
   if (groups.length <= 1) return values.at(-1);

@@ -25,8 +25,8 @@ export function checkNumber(name: string, value: unknown, range: NumberRange): n
   const isTooLarge = typeof value === 'number' && value > max;
   const isUnbounded = max === Number.MAX_VALUE || (max === Number.MAX_SAFE_INTEGER && !isTooLarge);
   const limit = isUnbounded ? `at least ${min}` : `from ${min} to ${max}`;
-  const fraction = max === Number.MAX_VALUE ? 'a finite number' : 'a number';
-  throw new InvalidOptionError(name, value, `${integer ? 'a whole number' : fraction} ${limit}`);
+  const numberDescription = max === Number.MAX_VALUE ? 'a finite number' : 'a number';
+  throw new InvalidOptionError(name, value, `${integer ? 'a whole number' : numberDescription} ${limit}`);
 }
 
 /**
@@ -290,13 +290,13 @@ export function suggestName(name: string, knownKeys: readonly string[]): string 
   const target = Object.hasOwn(SYNONYMS, normalize(name)) ? SYNONYMS[normalize(name)]! : normalize(name);
   const contains = (whole: string, part: string): boolean => part.length > 2 && whole.includes(part);
   const byLength = [...knownKeys].sort((a, b) => a.length - b.length);
-  const within = (typos: number): string | undefined =>
+  const findWithinTypos = (typos: number): string | undefined =>
     byLength.find((other) => other.length > 2 * typos && isWithinEditDistance(target, normalize(other), typos));
   return (
-    within(0) ??
-    within(1) ??
+    findWithinTypos(0) ??
+    findWithinTypos(1) ??
     byLength.find((other) => contains(normalize(other), target) || contains(target, normalize(other))) ??
-    within(2)
+    findWithinTypos(2)
   );
 }
 
@@ -305,9 +305,12 @@ export function isWithinEditDistance(a: string, b: string, typos: number): boole
   if (a === b || typos === 0) return a === b;
   let i = 0;
   while (a[i] === b[i]) i++;
-  const skipping = (inA: number, inB: number): boolean =>
+  const matchesAfterSkipping = (inA: number, inB: number): boolean =>
     isWithinEditDistance(a.slice(i + inA), b.slice(i + inB), typos - 1);
   return (
-    skipping(1, 0) || skipping(0, 1) || skipping(1, 1) || (a[i] === b[i + 1] && a[i + 1] === b[i] && skipping(2, 2))
+    matchesAfterSkipping(1, 0) ||
+    matchesAfterSkipping(0, 1) ||
+    matchesAfterSkipping(1, 1) ||
+    (a[i] === b[i + 1] && a[i + 1] === b[i] && matchesAfterSkipping(2, 2))
   );
 }

@@ -5,20 +5,20 @@
  */
 import { isObject } from './is-object.js';
 
-function isForeign(value: unknown, className: string): boolean {
+function isFromOtherRealm(value: unknown, className: string): boolean {
   if (!isObject(value) || value instanceof Object) return false;
   return Reflect.getPrototypeOf(value)?.constructor?.name === className;
 }
 
 export const isMap = (value: unknown): value is Map<unknown, unknown> =>
-  value instanceof Map || isForeign(value, 'Map');
+  value instanceof Map || isFromOtherRealm(value, 'Map');
 
-export const isSet = (value: unknown): value is Set<unknown> => value instanceof Set || isForeign(value, 'Set');
+export const isSet = (value: unknown): value is Set<unknown> => value instanceof Set || isFromOtherRealm(value, 'Set');
 
 /** Unlike `isPromise`, this excludes other thenables. */
 export const isNativePromise = (value: unknown): value is Promise<unknown> =>
-  value instanceof Promise || isForeign(value, 'Promise');
+  value instanceof Promise || isFromOtherRealm(value, 'Promise');
 
 /** Whether a value is an error of a built-in class, such as `TypeError`. */
 export const isErrorOf = (value: unknown, type: ErrorConstructor): boolean =>
-  value instanceof type || isForeign(value, type.name);
+  value instanceof type || isFromOtherRealm(value, type.name);

@@ -69,14 +69,14 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
   const clock = checkClock(options.clock);
   const deadline = clock.now() + timeoutMs;
   // Waits for a round of requests. Without `hedgeAfterMs`, asks all remaining members after half of the remaining time.
-  const decide = <T>(round: GatherCall<T>): Promise<Gathered<T>> => {
+  const awaitRound = <T>(round: GatherCall<T>): Promise<Gathered<T>> => {
     if (options.hedgeAfterMs !== undefined) return round.result;
     return round.result.finally(onDeadline(clock, Math.max(0, deadline - clock.now()) / 2, () => round.askAll()));
   };
   const order = (a: Answer, b: Answer): number => checkNumber('compare(a, b)', compare(a, b), ANY_NUMBER);
   const reads = new GatherCall(checkFunction('read', read), systems.read, { ...gatherOptions, stopRest: true });
   try {
-    const { yes } = await decide(reads);
+    const { yes } = await awaitRound(reads);
     const [source, value] = [...yes].reduce((newest, entry) => (order(entry[1], newest[1]) < 0 ? newest : entry));
     const { members } = systems.write;
     const upToDateMembers = members.filter((member) => yes.has(member) && order(yes.get(member)!, value) === 0);
@@ -92,7 +92,7 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
       first: members.filter((member) => yes.has(member)),
       timeoutMs: Math.max(1, deadline - clock.now()),
     });
-    const written = await decide(writes);
+    const written = await awaitRound(writes);
     return { value, repaired: [...written.yes.keys()].filter((member) => !upToDateMembers.includes(member)) };
   } catch (error) {
     reads.abort();

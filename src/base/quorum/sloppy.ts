@@ -83,14 +83,14 @@ class HomeWrite<Answer> {
   /** The requests that are pending or accepted, by member. */
   readonly calls = new Map<NodeId, GatherCall<Answer>>();
   /** The fallbacks that are assigned to this write. A fallback stands in for only one home at a time. */
-  readonly reserved = new Set<NodeId>();
+  readonly reservedFallbacks = new Set<NodeId>();
   readonly failedCalls: GatherCall<Answer>[] = [];
   /** The members that refused the write, each with its answer or error. */
   readonly no = new Map<NodeId, unknown>();
   /** The members at which the write may or may not have taken effect, each with its error. */
   readonly unknown = new Map<NodeId, unknown>();
   /** The member that accepted the write, and its answer. */
-  held: Held<Answer> | undefined;
+  accepted: Held<Answer> | undefined;
   isOpen = true;
   cancelHedge: Cancel | undefined;
 
@@ -103,7 +103,7 @@ class HomeWrite<Answer> {
    * home itself accepts.
    */
   get mayFreeFallback(): boolean {
-    return this.reserved.size > (this.calls.has(this.home) ? 0 : 1);
+    return this.reservedFallbacks.size > (this.calls.has(this.home) ? 0 : 1);
   }
 }
 
@@ -151,7 +151,7 @@ class SloppyCall<Answer> {
     this.#writes.push(write);
     onAbort(signal, () => {
       write.result.reject(signal.reason);
-      write.held = undefined;
+      write.accepted = undefined;
       this.#stop(write, signal.reason);
     });
     this.#ask(write, home);
@@ -183,15 +183,15 @@ class SloppyCall<Answer> {
   #onAccepted(write: HomeWrite<Answer>, held: Held<Answer>): void {
     if (write.isOpen) {
       this.#close(write);
-      write.result.resolve((write.held = held));
-    } else if (held.by === write.home && !this.quorum.isDecided && write.held !== undefined) {
+      write.result.resolve((write.accepted = held));
+    } else if (held.by === write.home && !this.quorum.isDecided && write.accepted !== undefined) {
       // The home accepted after a fallback did. The caller has not seen the result yet, so use the home's answer
       // instead, which frees the fallback.
-      write.calls.get(write.held.by)!.abort();
-      Object.assign(write.held, held);
+      write.calls.get(write.accepted.by)!.abort();
+      Object.assign(write.accepted, held);
     } else write.calls.get(held.by)!.abort();
-    for (const member of write.reserved)
-      if (member !== write.held?.by && write.reserved.delete(member)) this.#freeFallbacks.push(member);
+    for (const member of write.reservedFallbacks)
+      if (member !== write.accepted?.by && write.reservedFallbacks.delete(member)) this.#freeFallbacks.push(member);
     // Released fallbacks were appended to the list. Unless the user configured hedging, restore the order of the option
     // `fallbacks`, so that the automatic hedge does not change which fallback is asked next.
     if (this.#options.hedgeAfterMs === undefined && write.calls.size > 1)
@@ -202,7 +202,7 @@ class SloppyCall<Answer> {
   #onFailed(write: HomeWrite<Answer>, member: NodeId, error: unknown): void {
     write.failedCalls.push(write.calls.get(member)!);
     write.calls.delete(member);
-    write.reserved.delete(member);
+    write.reservedFallbacks.delete(member);
     // A timeout (`cause`) or an abort ends the whole call, so it needs no fallback.
     if (!(error instanceof QuorumNotReachedError) || error.cause !== undefined) return;
     if (write.isOpen) {
@@ -222,7 +222,7 @@ class SloppyCall<Answer> {
       const fallback = this.#freeFallbacks.shift();
       if (fallback !== undefined) {
         this.#waiting.delete(write);
-        write.reserved.add(fallback);
+        write.reservedFallbacks.add(fallback);
         this.#ask(write, fallback);
       } else if (
         write.calls.size === 0 &&
@@ -249,7 +249,7 @@ class SloppyCall<Answer> {
   /** Aborts all requests for a home, except the one whose answer the caller gets. */
   #stop(write: HomeWrite<Answer>, reason?: unknown): void {
     this.#close(write);
-    for (const call of [...write.calls.values(), ...write.failedCalls]) call.abort(reason, write.held?.by);
+    for (const call of [...write.calls.values(), ...write.failedCalls]) call.abort(reason, write.accepted?.by);
   }
 
   #close(write: HomeWrite<Answer>): void {

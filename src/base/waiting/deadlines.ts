@@ -26,7 +26,7 @@ export class Deadlines<Call> {
   /** The calls by deadline. Finished calls are removed lazily, once they outnumber the open calls. */
   readonly #calls = new EventQueue<Call>();
   /** The timers of individual calls, used only where the shared timer could be lost. */
-  readonly #ownTimers = new Map<Call, [deadline: number, cancel: Cancel]>();
+  readonly #perCallTimers = new Map<Call, [deadline: number, cancel: Cancel]>();
   #timerAt = Infinity;
   #cancelTimer: Cancel = () => {};
 
@@ -36,14 +36,14 @@ export class Deadlines<Call> {
 
   /** Adds an open call. */
   add(call: Call, deadline: number): void {
-    if (mayLoseTimers()) return this.#armOwn(call, deadline);
+    if (mayLoseTimers()) return this.#startPerCallTimer(call, deadline);
     const { count, isOpen } = this.#options;
     // Drop finished calls from the front of the queue, so that they can be garbage-collected while they are still
     // young, which is cheap.
     while (this.#calls.size > 0 && !isOpen(this.#calls.next!, this.#calls.nextAt)) this.#calls.take();
     if (this.#calls.size > 2 * count() + COMPACTION_SLACK) this.#calls.retain(isOpen);
     this.#calls.add(deadline, call);
-    if (deadline < this.#timerAt) this.#arm(deadline);
+    if (deadline < this.#timerAt) this.#startSharedTimer(deadline);
   }
 
   /**
@@ -51,30 +51,30 @@ export class Deadlines<Call> {
    * expire.
    */
   delete(call: Call): void {
-    this.#ownTimers.get(call)?.[1]();
-    this.#ownTimers.delete(call);
+    this.#perCallTimers.get(call)?.[1]();
+    this.#perCallTimers.delete(call);
   }
 
   /** Stops the timers. */
   close(): void {
-    for (const call of this.#ownTimers.keys()) this.delete(call);
+    for (const call of this.#perCallTimers.keys()) this.delete(call);
     this.#cancelTimer();
     this.#timerAt = Infinity;
   }
 
-  #armOwn(call: Call, deadline: number): void {
+  #startPerCallTimer(call: Call, deadline: number): void {
     const { clock, count, isOpen, expire } = this.#options;
     this.delete(call);
-    if (this.#ownTimers.size > 2 * count() + COMPACTION_SLACK)
-      for (const [other, [at]] of this.#ownTimers) if (!isOpen(other, at)) this.delete(other);
+    if (this.#perCallTimers.size > 2 * count() + COMPACTION_SLACK)
+      for (const [other, [at]] of this.#perCallTimers) if (!isOpen(other, at)) this.delete(other);
     const cancel = onDeadline(clock, deadline - clock.now(), () => {
       this.delete(call);
       if (isOpen(call, deadline)) expire(call);
     });
-    this.#ownTimers.set(call, [deadline, cancel]);
+    this.#perCallTimers.set(call, [deadline, cancel]);
   }
 
-  #arm(at: number): void {
+  #startSharedTimer(at: number): void {
     const { clock } = this.#options;
     this.#cancelTimer();
     // A test may have installed fake timers since `add`. This timer could then be lost, so record it as not set.
@@ -88,7 +88,7 @@ export class Deadlines<Call> {
     this.#timerAt = Infinity;
     for (let at = calls.nextAt; calls.size > 0; at = calls.nextAt) {
       const open = isOpen(calls.next!, at);
-      if (open && at > now) return this.#arm(at);
+      if (open && at > now) return this.#startSharedTimer(at);
       const call = calls.take()!;
       if (open) expire(call);
     }

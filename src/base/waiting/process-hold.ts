@@ -40,10 +40,10 @@ export function holdProcess(clock: Clock): Cancel {
   // would never end.
   if (!timer && !isFake(setInterval)) timer = setInterval(doNothing, MAX_INTERVAL_MS);
   if (holds++ === 0) timer?.ref?.();
-  let held = true;
+  let isHeld = true;
   return () => {
-    if (held && --holds === 0) timer?.unref?.();
-    held = false;
+    if (isHeld && --holds === 0) timer?.unref?.();
+    isHeld = false;
   };
 }
 

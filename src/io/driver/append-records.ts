@@ -16,20 +16,20 @@ export function appendRecords(
   onDurable: (count: number) => void,
 ): Promise<void> {
   let earlierAppends: Promise<void> | undefined;
-  let first = 0;
+  let chunkStart = 0;
   let bytes = 0;
   for (let i = 0; i < records.length; i++) {
     const { data } = records[i]!;
-    if (i > first && bytes + data.length > MAX_APPEND_BYTES) {
-      const append = checkWrite('append', journal.append(records.slice(first, i)));
+    if (i > chunkStart && bytes + data.length > MAX_APPEND_BYTES) {
+      const append = checkWrite('append', journal.append(records.slice(chunkStart, i)));
       earlierAppends = Promise.all([earlierAppends, append]).then(() => onDurable(i));
-      first = i;
+      chunkStart = i;
       bytes = 0;
     }
     bytes += data.length;
   }
-  if (first === 0) return checkWrite('append', journal.append(records));
-  return Promise.all([earlierAppends, checkWrite('append', journal.append(records.slice(first)))]).then(
+  if (chunkStart === 0) return checkWrite('append', journal.append(records));
+  return Promise.all([earlierAppends, checkWrite('append', journal.append(records.slice(chunkStart)))]).then(
     () => undefined,
   );
 }

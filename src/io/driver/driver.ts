@@ -54,7 +54,7 @@ export interface DriverOptions<Message, Command, Output, Write, State> {
 export class Driver<Message, Command, Output, Write, State> {
   readonly #options: DriverOptions<Message, Command, Output, Write, State>;
   #inbox: Input<Message, Command>[] = [];
-  #scheduled = false;
+  #isTurnScheduled = false;
   #isClosed = false;
   #writeCount = 0;
   #durableCount = 0;
@@ -73,7 +73,7 @@ export class Driver<Message, Command, Output, Write, State> {
 
   constructor(options: DriverOptions<Message, Command, Output, Write, State>) {
     this.#options = options;
-    this.#scheduled = options.startsAfter !== undefined;
+    this.#isTurnScheduled = options.startsAfter !== undefined;
     void options.startsAfter?.then(() => soon(options.clock, this.#runTurn));
   }
 
@@ -99,8 +99,8 @@ export class Driver<Message, Command, Output, Write, State> {
   input(input: Input<Message, Command>): void {
     if (this.#isClosed) return;
     this.#inbox.push(input);
-    if (this.#scheduled) return;
-    this.#scheduled = true;
+    if (this.#isTurnScheduled) return;
+    this.#isTurnScheduled = true;
     scheduleTurn(this.#options.clock, this.#runTurn);
   }
 
@@ -126,7 +126,7 @@ export class Driver<Message, Command, Output, Write, State> {
     } catch (error) {
       this.#fail(error);
     }
-    this.#scheduled = false;
+    this.#isTurnScheduled = false;
   };
 
   /**

@@ -28,25 +28,25 @@ export interface RequestHooks {
 
 /** The late requests of one channel, by request id. */
 export class LateRequests {
-  readonly #open = new Map<number, (from: NodeId, body: unknown) => void>();
+  readonly #replyHandlers = new Map<number, (from: NodeId, body: unknown) => void>();
 
   add(to: NodeId, id: number, sendCancel: () => void): LateRequest {
-    let isServed = true;
+    let isPeerWorking = true;
     const answer = new Promise((resolve) => {
-      this.#open.set(id, (from, body) => {
+      this.#replyHandlers.set(id, (from, body) => {
         if (from !== to) return;
-        isServed = false;
+        isPeerWorking = false;
         resolve(body);
       });
     });
     const cancel = (): void => {
-      if (isServed) sendCancel();
-      isServed = false;
+      if (isPeerWorking) sendCancel();
+      isPeerWorking = false;
     };
-    return { to, answer, cancel, release: () => (this.#open.delete(id), cancel()) };
+    return { to, answer, cancel, release: () => (this.#replyHandlers.delete(id), cancel()) };
   }
 
   reply(from: NodeId, id: number, body: unknown): void {
-    this.#open.get(id)?.(from, body);
+    this.#replyHandlers.get(id)?.(from, body);
   }
 }

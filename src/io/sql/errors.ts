@@ -269,14 +269,14 @@ export function preparedFaultOf(error: unknown): PreparedFault | undefined {
 
 function sqliteFault({ code, errcode }: DriverError, message: string): SqlFault {
   // Drivers report either the name or the number of a result code. The low byte of a number is the primary code.
-  const is = (names: RegExp, ...numbers: number[]): boolean =>
+  const hasResultCode = (names: RegExp, ...numbers: number[]): boolean =>
     names.test(String(code)) || numbers.includes(Number(errcode)) || numbers.includes(Number(errcode) & 0xff);
-  if (is(/^SQLITE_(BUSY|LOCKED)/, 5, 6)) return 'conflict';
-  if (is(/^SQLITE_CONSTRAINT_(UNIQUE|PRIMARYKEY|ROWID)$/, 1555, 2067, 2579)) return 'duplicate';
-  if (is(/^SQLITE_CONSTRAINT/, 19) && message.endsWith(LOCKED_BY_BRANCH)) return 'conflict';
+  if (hasResultCode(/^SQLITE_(BUSY|LOCKED)/, 5, 6)) return 'conflict';
+  if (hasResultCode(/^SQLITE_CONSTRAINT_(UNIQUE|PRIMARYKEY|ROWID)$/, 1555, 2067, 2579)) return 'duplicate';
+  if (hasResultCode(/^SQLITE_CONSTRAINT/, 19) && message.endsWith(LOCKED_BY_BRANCH)) return 'conflict';
   // Some drivers report only the primary result code. Drivers and ORMs may also add a prefix to the message.
   if (code === 'SQLITE_CONSTRAINT' && /(^|: | - )UNIQUE constraint failed: /.test(message)) return 'duplicate';
-  if (!is(/^SQLITE_ERROR$/, 1)) return 'other';
+  if (!hasResultCode(/^SQLITE_ERROR$/, 1)) return 'other';
   if (/(^|: | - )duplicate column name: /.test(message)) return 'duplicate';
   return /(^|: | - )(no such (table|column): |table \S+ has no column named )/.test(message) ? 'missing' : 'other';
 }

@@ -23,7 +23,7 @@ const MAX_BLOCKED_CHECKS = 120;
 interface HandlerShare {
   readonly slots: Slots;
   /** How many more blocked handlers may free their slots, and still leave one connection to the application. */
-  spare: number;
+  spareConnections: number;
 }
 
 const shares = /* @__PURE__ */ sharedWeakMap<KnownPool, HandlerShare>('handler-share.shares');
@@ -55,7 +55,8 @@ export async function inHandlerShare<Result, Answer>(
 ): Promise<Answer> {
   const pool = knownPoolOf(database);
   if (pool === undefined) return open(work);
-  if (!shares.has(pool)) shares.set(pool, { slots: new Slots(pool.share), spare: (pool.size ?? 0) - pool.share - 1 });
+  if (!shares.has(pool))
+    shares.set(pool, { slots: new Slots(pool.share), spareConnections: (pool.size ?? 0) - pool.share - 1 });
   const share = shares.get(pool)!;
   const { slots } = share;
   // `true` permits the use of all slots, including the slot that is normally reserved for session renewals.
@@ -69,8 +70,8 @@ export async function inHandlerShare<Result, Answer>(
   };
   // A handler with no running statement may be waiting for another handler, so keeping its slot could deadlock.
   const freeIfIdle = (): void => {
-    usesSpare = ++checks >= MAX_BLOCKED_CHECKS && share.spare > 0;
-    if (usesSpare) share.spare--;
+    usesSpare = ++checks >= MAX_BLOCKED_CHECKS && share.spareConnections > 0;
+    if (usesSpare) share.spareConnections--;
     if (usesSpare || (connection !== undefined && connection.pending === undefined)) free();
     else cancel = after(database.clock, IDLE_CHECK_MS, freeIfIdle);
   };
@@ -82,7 +83,7 @@ export async function inHandlerShare<Result, Answer>(
       return work(query);
     });
   } finally {
-    if (usesSpare) share.spare++;
+    if (usesSpare) share.spareConnections++;
     free();
   }
 }

@@ -111,7 +111,7 @@ function guardClient(
   send = createSender(statements),
   hasPromises = true,
 ): Members {
-  const queued =
+  const withQueue =
     (original: Method): Method =>
     (first, ...rest) => {
       const { text, sql = text, submit } = Object(first) as Members;
@@ -130,9 +130,9 @@ function guardClient(
     };
   const controlMethod = (text: string) => () => (proxy['query'] as Method).bind(null, text);
   const proxy = overlay(client, {
-    query: queued,
-    execute: queued,
-    batch: queued,
+    query: withQueue,
+    execute: withQueue,
+    batch: withQueue,
     prepare: withOpenCheck(statements),
     queryStream: withOpenCheck(statements),
     beginTransaction: controlMethod('BEGIN'),
@@ -151,7 +151,7 @@ function guardClient(
  * awaited, and never if they are fragments of another query.
  */
 function guardPostgres(sql: Members, statements: Statements): Members {
-  const queued =
+  const withQueue =
     (original: Method): Method =>
     (...args) => {
       const query = original(...args);
@@ -163,8 +163,8 @@ function guardPostgres(sql: Members, statements: Statements): Members {
       query.then = (...handlers) => (sent ??= statements.sendByDriver(text, start)).then(...handlers);
       return query;
     };
-  const apply = (_: unknown, __: unknown, args: unknown[]): unknown => queued(sql as unknown as Method)(...args);
-  return overlay(sql, { unsafe: queued, file: withOpenCheck(statements), release: doNothing }, { apply });
+  const apply = (_: unknown, __: unknown, args: unknown[]): unknown => withQueue(sql as unknown as Method)(...args);
+  return overlay(sql, { unsafe: withQueue, file: withOpenCheck(statements), release: doNothing }, { apply });
 }
 
 /**
@@ -173,7 +173,7 @@ function guardPostgres(sql: Members, statements: Statements): Members {
  */
 function guardSqlite(handle: Members, statements: Statements): Members {
   const hasEnded = (): boolean => (handle['inTransaction'] ?? handle['isTransaction']) === false;
-  const checked =
+  const withTransactionCheck =
     (original: Method): Method =>
     (...args) => {
       statements.checkOpen();
@@ -187,10 +187,15 @@ function guardSqlite(handle: Members, statements: Statements): Members {
         if (hasEnded()) statements.fail(failure ?? new QuorateError('transaction-over', message));
       }
     };
-  const methods = { run: checked, all: checked, get: checked, iterate: checked };
+  const methods = {
+    run: withTransactionCheck,
+    all: withTransactionCheck,
+    get: withTransactionCheck,
+    iterate: withTransactionCheck,
+  };
   const prepare =
     (original: Method): Method =>
     (...args) =>
       overlay(original(...args) as Members, methods);
-  return overlay(handle, { prepare, exec: checked });
+  return overlay(handle, { prepare, exec: withTransactionCheck });
 }

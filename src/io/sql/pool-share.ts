@@ -31,7 +31,7 @@ const RENEWAL_GRACE_MS = 2000;
 const MAX_HOLD_MS = 30_000;
 
 /** How long a renewal waits for the pool before it also opens a connection outside the pool. */
-const STARVED_MS = 100;
+const RENEWAL_STARVED_MS = 100;
 /**
  * How long any other call waits for the pool before it also connects outside the pool. This prevents a deadlock in
  * which transactions hold all pooled connections while they wait for that call.
@@ -139,7 +139,7 @@ class PoolShare {
     const served = new AbortController();
     return withAnySignal([signal, served.signal], async (waitSignal) => {
       const primary = this.acquire(signal, waitSignal);
-      const earlyLease = await waitAtMost(this.#waitLimit(STARVED_MS), primary);
+      const earlyLease = await waitAtMost(this.#waitLimit(RENEWAL_STARVED_MS), primary);
       if (earlyLease !== undefined) return earlyLease;
       const attempts = [primary, fallback.acquire(signal, waitSignal)];
       const first = await Promise.any(attempts).catch(() => primary);

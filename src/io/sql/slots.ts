@@ -7,8 +7,8 @@ import { deferred, onAbort } from '../../base/waiting/index.js';
  */
 export class Slots {
   readonly #size: number;
-  readonly #renewals = new Set<() => void>();
-  readonly #others = new Set<() => void>();
+  readonly #waitingRenewals = new Set<() => void>();
+  readonly #waitingCalls = new Set<() => void>();
   /**
    * The statement tags of freed slots (see `acquire`). They are reused, so that the server sees few distinct statement
    * texts.
@@ -29,7 +29,7 @@ export class Slots {
    */
   acquire(signal: AbortSignal | undefined, isRenewal: boolean): Promise<string> {
     signal?.throwIfAborted();
-    const queue = isRenewal ? this.#renewals : this.#others;
+    const queue = isRenewal ? this.#waitingRenewals : this.#waitingCalls;
     const { promise, resolve, reject } = deferred<string>();
     const admit = (): void => {
       unwatch?.();
@@ -69,8 +69,8 @@ export class Slots {
   }
 
   #admitAll(): void {
-    this.#admit(this.#renewals, this.#size);
-    if (this.#pauses === 0) this.#admit(this.#others, this.#size > 2 ? this.#size - 1 : this.#size);
+    this.#admit(this.#waitingRenewals, this.#size);
+    if (this.#pauses === 0) this.#admit(this.#waitingCalls, this.#size > 2 ? this.#size - 1 : this.#size);
   }
 
   #admit(queue: Set<() => void>, limit: number): void {

@@ -70,7 +70,7 @@ export class StatementWatch {
         connection.pending === statement &&
         ((await killSession(dialect, probe.query, connection.sessionId, text)) || this.#isMissing(probe));
       connection.isBroken = true; // a late kill must not hit the connection's next user
-      return this.#ask(stop).catch(() => true);
+      return this.#runOnProbe(stop).catch(() => true);
     }
     // On MySQL, a check can miss a running statement: the reported running time restarts inside a stored procedure, and
     // the probe may reach another primary. So check only the library's statements and handlers' data statements there.
@@ -78,7 +78,7 @@ export class StatementWatch {
       dialect === 'postgres' || OWN_STATEMENT.test(text) || (connection.isForHandler && isDataStatement(text));
     if (!canCheck || this.#ticks % TICKS_PER_CHECK !== 0) return false;
     // A failed check proves nothing, and is repeated.
-    return this.#ask((probe) => this.#isLost(probe, text)).catch(() => ((this.#misses = 0), false));
+    return this.#runOnProbe((probe) => this.#isLost(probe, text)).catch(() => ((this.#misses = 0), false));
   }
 
   async #isLost(probe: LeasedConnection, text: string): Promise<boolean> {
@@ -100,7 +100,7 @@ export class StatementWatch {
     return (this.#ticks * TICK_MS) / 1000;
   }
 
-  #ask(check: (probe: LeasedConnection) => Promise<boolean>): Promise<boolean> {
+  #runOnProbe(check: (probe: LeasedConnection) => Promise<boolean>): Promise<boolean> {
     const { clock } = this.#database;
     return withTimeout({ clock, timeoutMs: CHECK_TIMEOUT_MS, letsProcessExit: true, what: 'the database' }, (signal) =>
       scopeToCall(this.#database, signal).borrow((_query, _discard, probe) => check(probe)),

@@ -184,7 +184,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     exchange(); // This also acknowledges the peers' values, in case those peers are closing too.
     await this.#driver.taken();
     if (!isConfirmed()) {
-      const hasWaited = await this.#waits.briefly(isConfirmed, exchange);
+      const hasWaited = await this.#waits.untilOrTimeout(isConfirmed, exchange);
       if (hasWaited && !isConfirmed() && this.#driver.over === null) this.#report(unconfirmedError());
       exchange();
       await this.#driver.taken();

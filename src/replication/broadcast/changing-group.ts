@@ -38,12 +38,12 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
    * The starting sequence number from the handshake of each unlisted process. It is saved because the process may have
    * exited by the time it is admitted, and then cannot repeat its handshake.
    */
-  readonly #offers = new Map<NodeId, number>();
+  readonly #savedHandshakes = new Map<NodeId, number>();
   /**
    * The merged version vectors from each peer's first message after this member started. Peers retain only later values
    * for this member.
    */
-  #startCut: VersionVector = {};
+  #vectorAtStart: VersionVector = {};
   #firstContactAt: number | undefined;
 
   constructor(options: BroadcastOptions, state: BroadcastState, onStep: () => void) {
@@ -91,19 +91,19 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
   protected override onMessage(from: NodeId, message: BroadcastMessage, now: number): void {
     const { peers, seen } = this.state();
     const hasNewValues = lastSentBy(from, message) > (seen[from] ?? 0);
-    if (hasNewValues && (from in seen || from in this.#startCut)) this.#admit(from, now);
+    if (hasNewValues && (from in seen || from in this.#vectorAtStart)) this.#admit(from, now);
     const peer = peers[from];
     if (peer === undefined) {
       if (hasNewValues) evictOldest(this.#ignored.add(from), MAX_UNLISTED);
       if (message.type === 'seen' && message.knows === null)
-        evictOldest(this.#offers.set(from, message.first), MAX_UNLISTED);
+        evictOldest(this.#savedHandshakes.set(from, message.first), MAX_UNLISTED);
       return;
     }
     const isStarting = now - (this.#firstContactAt ??= now) < this.#giveUpAfterMs;
     if (isStarting && peer.run === null && message.type !== 'missing')
-      this.#startCut = mergeVectors(this.#startCut, message.type === 'seen' ? message.seen : message.after);
+      this.#vectorAtStart = mergeVectors(this.#vectorAtStart, message.type === 'seen' ? message.seen : message.after);
     if (message.type === 'value') this.#admitSenders(message.after, now);
-    if (message.type === 'seen') this.#admitOffers(message.seen, now);
+    if (message.type === 'seen') this.#admitFromHandshakes(message.seen, now);
     super.onMessage(from, message, now);
   }
 
@@ -125,9 +125,9 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
    * Admits each process with a saved handshake, once a peer's version vector (`reported`) includes a value that the
    * process meant for this member too.
    */
-  #admitOffers(reported: VersionVector, now: number): void {
-    for (const [id, first] of this.#offers) {
-      if ((this.state().seen[id] ?? -1) >= first - 1) this.#offers.delete(id);
+  #admitFromHandshakes(reported: VersionVector, now: number): void {
+    for (const [id, first] of this.#savedHandshakes) {
+      if ((this.state().seen[id] ?? -1) >= first - 1) this.#savedHandshakes.delete(id);
       else if ((reported[id] ?? 0) >= first) this.#admitSenders({ [id]: reported[id]! }, now);
     }
   }
@@ -136,9 +136,9 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
   #admitSenders(after: VersionVector, now: number): void {
     const { peers, seen } = this.state();
     for (const sender in after) {
-      const atStart = this.#startCut[sender];
+      const atStart = this.#vectorAtStart[sender];
       // This sender predates this member and has sent it no values, so it may have exited. Do not wait for its
-      // handshake; start from its position in `#startCut`.
+      // handshake; start from its position in `#vectorAtStart`.
       if (atStart !== undefined && !(sender in peers) && !this.#ignored.has(sender)) seen[sender] ??= atStart;
       const isAdmitted = after[sender]! > (seen[sender] ?? 0) && this.#admit(sender, now);
       if (isAdmitted) this.#startDelivery(sender, after[sender]!, now);
@@ -151,7 +151,7 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
    */
   #startDelivery(sender: NodeId, reported: number, now: number): void {
     const { peers, seen } = this.state();
-    const [first, last] = [this.#offers.get(sender), seen[sender]];
+    const [first, last] = [this.#savedHandshakes.get(sender), seen[sender]];
     if (last === undefined) {
       if (first !== undefined) seen[sender] = Math.min(first - 1, reported);
       peers[sender]!.start = { after: seen[sender] ?? reported, since: now };

@@ -16,7 +16,7 @@ const BULK_BYTES = 64 * 1024;
  * If a link has lost a message but has never reordered messages, this many further losses are retransmitted at once
  * (fast retransmit). The loss after that waits for the timeout again, to find out whether the link does reorder.
  */
-const PROMPT_REPEATS = 7;
+const MAX_FAST_RETRANSMITS = 7;
 
 /** How many messages with old entries may always be in flight to a lagging member, even if the link is congested. */
 export const CATCH_UP_MESSAGES = 4;
@@ -46,7 +46,7 @@ interface SentMessage {
   /** The last heartbeat round before this message. */
   readonly round: number;
   /** Retransmissions are not timed, since the acknowledgement may be for either copy (Karn's algorithm). */
-  readonly isRepeat: boolean;
+  readonly isRetransmission: boolean;
   /** Whether the member has reported that this message arrived after a gap. */
   wasEarly: boolean;
   /** Whether a message without entries was also sent at `start`. `wasEarly` may then refer to that message instead. */
@@ -75,9 +75,9 @@ export class SendWindow {
   #backoff = 1;
   /** Whether a message that was suspected to be lost has ever turned out to be only delayed. */
   #hasSeenDelay = false;
-  #promptRepeats = 0;
+  #fastRetransmitsLeft = 0;
   /** The position of the last heartbeat or commit notice. */
-  #lastEmpty = -1;
+  #lastEmptyPosition = -1;
   #hasDroppedEarly = false;
   /** The original of the message that is being retransmitted. */
   #presumedLost: SentMessage | null = null;
@@ -118,7 +118,7 @@ export class SendWindow {
 
   /** Records a message that takes the member from position `start` to `end`. */
   sent(start: number, end: number, bytes: number, now: number, round = 0): void {
-    if (start < (this.#inflight.at(-1)?.end ?? 0)) this.#goBack();
+    if (start < (this.#inflight.at(-1)?.end ?? 0)) this.#startRecovery();
     // Reset the positions on the first message, and when the member needs data from before the acknowledged position.
     // The messages that follow then do not count as retransmissions.
     if (this.#highestSent === 0 || start < this.#acknowledged) this.#acknowledged = this.#highestSent = start;
@@ -131,16 +131,16 @@ export class SendWindow {
       inflightBytes: this.#bytes,
       at: now,
       round,
-      isRepeat: start < this.#highestSent,
+      isRetransmission: start < this.#highestSent,
       wasEarly: false,
-      followsEmpty: start === this.#lastEmpty,
+      followsEmpty: start === this.#lastEmptyPosition,
     });
     this.#highestSent = Math.max(this.#highestSent, end);
   }
 
   /** Records a message without entries. */
   sentEmpty(position: number): void {
-    this.#lastEmpty = position;
+    this.#lastEmptyPosition = position;
   }
 
   /** Records that the member has everything up to `position`. */
@@ -156,8 +156,8 @@ export class SendWindow {
     }
     if (last === undefined && position <= this.#acknowledged) return;
     if (this.#presumedLost !== null) this.#measureAfterLoss(this.#presumedLost, now);
-    else if (last?.isRepeat === false && isOverdue) this.#measureAfterLoss(last, now);
-    else if (last?.isRepeat === false) this.#measure(last, bytesBefore - this.#bytes, now);
+    else if (last?.isRetransmission === false && isOverdue) this.#measureAfterLoss(last, now);
+    else if (last?.isRetransmission === false) this.#measure(last, bytesBefore - this.#bytes, now);
     if (this.#deadline !== null && !this.isRecovering) this.#hasSeenDelay = true;
     if (last !== undefined) this.isRecovering = false;
     this.#acknowledged = position;
@@ -199,10 +199,10 @@ export class SendWindow {
     if (oldest === undefined) return this.isRecovering || now - this.#waitingSince >= this.timeoutMs;
     if (answeredRound <= oldest.round) return false;
     this.#deadline ??= this.#waitingSince + this.timeoutMs;
-    if (this.#promptRepeats > 0 && !this.isRecovering) this.#promptRepeats--;
+    if (this.#fastRetransmitsLeft > 0 && !this.isRecovering) this.#fastRetransmitsLeft--;
     else if (now < this.#deadline) return false;
     else if (!this.#hasSeenDelay && !this.#options.ordered && this.#baseDelayMs < Infinity)
-      this.#promptRepeats = PROMPT_REPEATS;
+      this.#fastRetransmitsLeft = MAX_FAST_RETRANSMITS;
     this.markLost();
     return true;
   }
@@ -211,10 +211,10 @@ export class SendWindow {
   markLost(): void {
     this.#presumedLost ??= this.#inflight[0] ?? null;
     this.#backoff *= 2;
-    this.#goBack();
+    this.#startRecovery();
   }
 
-  #goBack(): void {
+  #startRecovery(): void {
     this.isRecovering = true;
     this.#inflight = [];
     this.#bytes = 0;

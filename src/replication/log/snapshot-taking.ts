@@ -143,11 +143,11 @@ export class SnapshotTaking {
     if (this.#pending === null && this.#isDue()) this.#schedule();
     // Throttle the snapshot in progress, but only until the log is halfway to the next snapshot. From then on it runs
     // at full speed, so that the log stays within its limits.
-    else if (this.#snapshot !== null && !this.#hasReached(0.5)) this.#snapshot.pacer.markBusy();
+    else if (this.#snapshot !== null && !this.#hasReachedThreshold(0.5)) this.#snapshot.pacer.markBusy();
   }
 
   /** Whether the entries or bytes since the last snapshot have reached a share of their thresholds. */
-  #hasReached(share: number): boolean {
+  #hasReachedThreshold(share: number): boolean {
     const { snapshotEveryEntries, snapshotEveryBytes } = this.#options;
     return (
       isDue(this.#entriesSince(), share * snapshotEveryEntries) || isDue(this.#bytesSince, share * snapshotEveryBytes)
@@ -156,9 +156,9 @@ export class SnapshotTaking {
 
   /** Whether the log has reached this member's staggered snapshot threshold; see `MAX_STAGGER`. */
   #isLogLong(): boolean {
-    if (!this.#hasReached(1 - MAX_STAGGER)) return false;
+    if (!this.#hasReachedThreshold(1 - MAX_STAGGER)) return false;
     const isLarge = this.#entriesSince() >= MIN_STAGGERED_ENTRIES || this.#bytesSince >= MIN_STAGGERED_BYTES;
-    return this.#hasReached(isLarge ? 1 - MAX_STAGGER * (this.#options.memberRank?.() ?? 0) : 1);
+    return this.#hasReachedThreshold(isLarge ? 1 - MAX_STAGGER * (this.#options.memberRank?.() ?? 0) : 1);
   }
 
   /**

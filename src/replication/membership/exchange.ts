@@ -54,8 +54,8 @@ export class Exchange {
   }
 
   start(now: number): void {
-    this.#syncAt = this.#earlySync(now); // sync soon: members that join together get incomplete lists
-    this.#healAt = this.#joining ? now : this.#nextHeal(now);
+    this.#syncAt = this.#earlySyncTime(now); // sync soon: members that join together get incomplete lists
+    this.#healAt = this.#joining ? now : this.#nextHealTime(now);
   }
 
   stop(): void {
@@ -68,7 +68,7 @@ export class Exchange {
    */
   onDisplaced(now: number): void {
     this.#syncAt = Infinity;
-    this.#healAt = this.#nextHeal(now);
+    this.#healAt = this.#nextHealTime(now);
   }
 
   join(seeds: readonly NodeId[], now: number): void {
@@ -79,12 +79,12 @@ export class Exchange {
 
   runDueTimers(now: number): void {
     if (this.#syncAt <= now) {
-      this.#syncAt = this.#nextSync(now);
+      this.#syncAt = this.#nextSyncTime(now);
       this.#syncWithRandomMember();
     }
     if (this.#healAt > now) return;
     const isDisplaced = this.#group.status === 'displaced';
-    this.#healAt = this.#joining && !isDisplaced ? now + this.#group.options.probeIntervalMs : this.#nextHeal(now);
+    this.#healAt = this.#joining && !isDisplaced ? now + this.#group.options.probeIntervalMs : this.#nextHealTime(now);
     if (this.#joining) this.#trySeeds();
     else if (isDisplaced) this.#syncWithRandomMember();
     else this.#retryAbsentMember();
@@ -125,7 +125,7 @@ export class Exchange {
     // Schedule the next sync early: a difference or a large gossip backlog suggests that the group has not converged
     // yet.
     if (differing !== null || members.length > 1 || queuedUpdates > LARGE_BACKLOG)
-      this.#syncAt = Math.min(this.#syncAt, this.#earlySync(now));
+      this.#syncAt = Math.min(this.#syncAt, this.#earlySyncTime(now));
     if (differing !== null && differing.length > 0) this.#send(from, false, differing);
     return differing === null;
   }
@@ -212,17 +212,17 @@ export class Exchange {
     return Math.floor(nextRandom(this.#group.random) * count);
   }
 
-  #earlySync(now: number): number {
+  #earlySyncTime(now: number): number {
     return now + EARLY_SYNC_FRACTION * this.#group.options.syncIntervalMs * (0.5 + nextRandom(this.#group.random));
   }
 
-  #nextSync(now: number): number {
+  #nextSyncTime(now: number): number {
     const { size, options, random } = this.#group;
     const scale = size <= SYNC_THRESHOLD ? 1 : Math.ceil(Math.log2(size / SYNC_THRESHOLD)) + 1;
     return now + options.syncIntervalMs * scale * (0.5 + nextRandom(random));
   }
 
-  #nextHeal(now: number): number {
+  #nextHealTime(now: number): number {
     return now + this.#group.options.healIntervalMs * (0.5 + nextRandom(this.#group.random));
   }
 }

@@ -217,11 +217,11 @@ export class MemberTable {
     return this.#liveMembers[this.#cursor++];
   }
 
-  /** Picks up to `count` distinct live members at random, excluding `without`. */
-  sample(count: number, random: RandomState, without: NodeId | null = null): Member[] {
+  /** Picks up to `count` distinct live members at random, excluding `excludedName`. */
+  sample(count: number, random: RandomState, excludedName: NodeId | null = null): Member[] {
     const { length } = this.#liveMembers;
     const found: Member[] = [];
-    const excluded = without === null ? undefined : this.#indexes[without];
+    const excluded = excludedName === null ? undefined : this.#indexes[excludedName];
     const limit = Math.min(count, length - (excluded === undefined ? 0 : 1));
     // Draw at random first. After too many duplicates, as in a small group, scan from the last index.
     for (let index = 0, tries = 0; found.length < limit; tries++) {

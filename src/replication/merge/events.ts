@@ -65,7 +65,7 @@ function actorsOf({ vector, beyond }: CausalContext): Iterable<NodeId> {
 }
 
 function rangesOfActor({ vector, beyond }: CausalContext, actor: NodeId): EventRanges {
-  const first = vector[actor] ?? 0;
-  const others = beyond[actor] ?? [];
-  return first > 0 ? [1, first, ...others] : others;
+  const contiguousCount = vector[actor] ?? 0;
+  const laterRanges = beyond[actor] ?? [];
+  return contiguousCount > 0 ? [1, contiguousCount, ...laterRanges] : laterRanges;
 }

@@ -32,7 +32,7 @@ export function callEndedError(): Error {
 }
 
 /** How many attempts a call keeps open. Bounds the memory of a call that has no timeout. */
-const MAX_KEPT = 8;
+const MAX_OPEN_ATTEMPTS = 8;
 
 /** The earlier attempts of one call. */
 export class Attempts implements RetriedCall {
@@ -44,7 +44,7 @@ export class Attempts implements RetriedCall {
    */
   isLongPoll = false;
   readonly #onAnswer: (answer: unknown) => void;
-  readonly #kept: LateRequest[] = [];
+  readonly #openAttempts: LateRequest[] = [];
 
   constructor(onAnswer: (answer: unknown) => void) {
     this.#onAnswer = onAnswer;
@@ -52,7 +52,7 @@ export class Attempts implements RetriedCall {
 
   /** Whether an earlier attempt may still be answered. */
   get isWaiting(): boolean {
-    return this.#kept.length > 0;
+    return this.#openAttempts.length > 0;
   }
 
   keep(request: LateRequest): void {
@@ -60,17 +60,18 @@ export class Attempts implements RetriedCall {
     if (this.isLongPoll) request.cancel();
     // Over the limit, drop an attempt from the middle, which is the least likely to be answered first. On a slow link
     // the oldest attempt is answered first, and after an outage the newest.
-    if (this.#kept.push(request) > MAX_KEPT) this.#kept.splice(MAX_KEPT / 2, 1)[0]!.release();
+    if (this.#openAttempts.push(request) > MAX_OPEN_ATTEMPTS)
+      this.#openAttempts.splice(MAX_OPEN_ATTEMPTS / 2, 1)[0]!.release();
     void request.answer.then((answer) => this.isEnded || this.#onAnswer(answer));
   }
 
   waitsFor(member: NodeId): boolean {
-    return this.#kept.some(({ to }) => to === member);
+    return this.#openAttempts.some(({ to }) => to === member);
   }
 
   end(): void {
     this.isEnded = true;
-    while (this.#kept.length > 0) this.#kept.pop()!.release();
+    while (this.#openAttempts.length > 0) this.#openAttempts.pop()!.release();
   }
 }
 

@@ -211,8 +211,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
         learn: (addresses) => this.#learn(addresses),
         // Switch only if the leader itself answered the poll, or is in this process. A leader that a follower names may
         // be unreachable from here.
-        onLeader: (by, leader) =>
-          by === leader || leader === transport.id ? this.follow(leader) : this.#signalRetry(),
+        onLeader: (reporter, leader) =>
+          reporter === leader || leader === transport.id ? this.follow(leader) : this.#signalRetry(),
         onFailure: (id) => this.#addresses.markUnreachable(id),
         onSilence: (id, cause) =>
           this.#abortRequests(

@@ -7,19 +7,19 @@ import type { ChannelRequests, RequestOptions } from '../../io/requests/request.
 import { Attempts, callEndedError, type RetriedCall } from './attempts.js';
 
 /** Round trips up to this duration, in milliseconds, fit within the normal timeouts and do not extend them. */
-const FAST_MS = 250;
+const FAST_ROUND_TRIP_MS = 250;
 
 /** The longest round trip to allow for, in milliseconds. */
 const MAX_ROUND_TRIP_MS = 15_000;
 
 /** A command above this size is expensive to send twice. */
-const LARGE_BYTES = 4096;
+const LARGE_COMMAND_BYTES = 4096;
 
 /**
  * The delay before a large command is resent to a member that may still have an earlier attempt, in milliseconds. If
  * the member commits that attempt in the meantime, the command is not sent again.
  */
-const COMMIT_MS = 500;
+const LARGE_RESEND_DELAY_MS = 500;
 
 /**
  * Sends requests to cluster members, and extends the timeouts for slow members. Round trips are measured only from
@@ -34,14 +34,14 @@ export class MemberRequests {
 
   constructor(requests: ChannelRequests) {
     this.#requests = requests;
-    requests.onPeerUp.add((id) => this.#record(id, 0));
+    requests.onPeerUp.add((id) => this.#recordRoundTrip(id, 0));
   }
 
   /** Sends one attempt of a call. */
   send(id: NodeId, body: unknown, options: RequestOptions, call: RetriedCall): Promise<unknown> {
     const send = (): Promise<unknown> => this.#send(id, body, options, call);
-    if (!isBytes(body) || body.length <= LARGE_BYTES || !call.waitsFor(id)) return send();
-    return sleepInBackground(this.#requests.clock, COMMIT_MS, options.signal).then(send);
+    if (!isBytes(body) || body.length <= LARGE_COMMAND_BYTES || !call.waitsFor(id)) return send();
+    return sleepInBackground(this.#requests.clock, LARGE_RESEND_DELAY_MS, options.signal).then(send);
   }
 
   #send(id: NodeId, body: unknown, options: RequestOptions, call: RetriedCall): Promise<unknown> {
@@ -49,10 +49,10 @@ export class MemberRequests {
     if (call.isEnded) return Promise.reject(callEndedError());
     if (!this.#roundTrips.has(id)) return requests.request(id, body, options, call);
     const sentAt = requests.clock.now();
-    const timeoutMs = this.#extend(id, options.timeoutMs ?? requests.timeoutMs);
+    const timeoutMs = this.#extendTimeout(id, options.timeoutMs ?? requests.timeoutMs);
     return requests.request(id, body, { ...options, timeoutMs }, call).then((answer) => {
       // The duration includes the member's work, so it is only an upper bound.
-      this.#record(id, Math.min(requests.clock.now() - sentAt, this.#roundTrips.get(id) ?? 0));
+      this.#recordRoundTrip(id, Math.min(requests.clock.now() - sentAt, this.#roundTrips.get(id) ?? 0));
       return answer;
     });
   }
@@ -66,25 +66,25 @@ export class MemberRequests {
     const { clock } = this.#requests;
     const sentAt = clock.now();
     const elapsedMs = (): number => clock.now() - sentAt;
-    const answer = await request(this.#extend(id, timeoutMs), {
+    const answer = await request(this.#extendTimeout(id, timeoutMs), {
       keep: (late) => {
-        const pings = this.#latePings.get(id) ?? new Attempts((ms) => this.#record(id, ms as number));
+        const pings = this.#latePings.get(id) ?? new Attempts((ms) => this.#recordRoundTrip(id, ms as number));
         this.#latePings.set(id, pings);
         pings.keep({ ...late, answer: late.answer.then(elapsedMs) });
       },
     });
-    this.#record(id, elapsedMs());
+    this.#recordRoundTrip(id, elapsedMs());
     return answer;
   }
 
-  #extend(id: NodeId, timeoutMs: number): number {
+  #extendTimeout(id: NodeId, timeoutMs: number): number {
     return timeoutMs + 2 * (this.#roundTrips.get(id) ?? 0);
   }
 
-  #record(id: NodeId, roundTripMs: number): void {
+  #recordRoundTrip(id: NodeId, roundTripMs: number): void {
     this.#latePings.get(id)?.end();
     this.#latePings.delete(id);
-    if (roundTripMs <= FAST_MS) this.#roundTrips.delete(id);
+    if (roundTripMs <= FAST_ROUND_TRIP_MS) this.#roundTrips.delete(id);
     else this.#roundTrips.set(id, Math.min(roundTripMs, MAX_ROUND_TRIP_MS));
   }
 }

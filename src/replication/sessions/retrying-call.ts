@@ -149,9 +149,9 @@ export class RetryingCall<Call, Result> implements RetriedCall {
   /** Whether `cancel` was called. */
   isEnded = false;
   /** The number of attempts since the proposer last signalled that a retry may succeed. Determines the backoff. */
-  #attempts = 0;
+  #attemptCount = 0;
   /** The abandoned attempts that may still be answered. Created lazily, because attempts are rarely abandoned. */
-  #earlier: Attempts | undefined;
+  #earlierAttempts: Attempts | undefined;
   #redirects = 0;
   #retrySignal: AbortSignal | undefined;
   /** Whether any attempt had an unknown outcome, so that the command may have been applied. */
@@ -186,16 +186,16 @@ export class RetryingCall<Call, Result> implements RetriedCall {
     if (!this.isEnded) this.#owner.pendingCalls.remove();
     this.#isSettled = this.isEnded = true;
     this.#cancelBackoff?.();
-    this.#earlier?.end();
+    this.#earlierAttempts?.end();
   }
 
   keep(request: LateRequest): void {
     if (this.isEnded) request.release();
-    else (this.#earlier ??= new Attempts((value) => this.#onLateAnswer(value))).keep(request);
+    else (this.#earlierAttempts ??= new Attempts((value) => this.#onLateAnswer(value))).keep(request);
   }
 
   waitsFor(member: NodeId): boolean {
-    return this.#earlier?.waitsFor(member) === true;
+    return this.#earlierAttempts?.waitsFor(member) === true;
   }
 
   /** A late refusal does not settle the call, because a later attempt may be applied. */
@@ -205,7 +205,7 @@ export class RetryingCall<Call, Result> implements RetriedCall {
 
   /** Proposes the command once. Uses callbacks instead of `async`, to save a stack frame and a promise per command. */
   #attempt(): void {
-    this.#attempts++;
+    this.#attemptCount++;
     this.#isInFlight = true;
     try {
       this.#retrySignal = this.#owner.proposer.news?.();
@@ -261,12 +261,12 @@ export class RetryingCall<Call, Result> implements RetriedCall {
   #backOff(): void {
     const { clock, random, minPauseMs, maxPauseMs } = this.#owner.rules;
     const retrySignal = this.#retrySignal;
-    if (retrySignal?.aborted === true) this.#attempts = 1;
-    const delayMs = backOffMs({ backoffMs: minPauseMs, maxBackoffMs: maxPauseMs }, this.#attempts, random);
+    if (retrySignal?.aborted === true) this.#attemptCount = 1;
+    const delayMs = backOffMs({ backoffMs: minPauseMs, maxBackoffMs: maxPauseMs }, this.#attemptCount, random);
     const cancel = clock.after(delayMs, () => (unwatch?.(), this.#attempt()));
     const retryNow = (): void => {
       cancel();
-      this.#attempts = 0;
+      this.#attemptCount = 0;
       this.start();
     };
     const unwatch = retrySignal && onAbort(retrySignal, retryNow);

@@ -114,14 +114,14 @@ export async function openSession<Result>(
   checkMethods('proposer', proposer, ['propose'], 'a replicated log, such as a RaftNode, or an object with propose');
   const resolved = resolveOptions(options);
   let lastAttempt: Promise<SessionAnswer> | undefined;
-  const watched: Proposer = {
+  const trackingProposer: Proposer = {
     propose: (command, settings, call?: RetriedCall) =>
       (lastAttempt = proposeAttempt(proposer, command, settings, call)),
     keepsAttempts: true,
     news: proposer.news?.bind(proposer),
   };
   try {
-    return new ClientSession(proposer, resolved, await open(watched, resolved, resolved.signal));
+    return new ClientSession(proposer, resolved, await open(trackingProposer, resolved, resolved.signal));
   } catch (error) {
     const mayBeOpen = lastAttempt !== undefined && !(isQuorateError(error) && error.outcome === 'failed');
     if (mayBeOpen && options.id === undefined) closeUnused(proposer, resolved, lastAttempt!).catch(ignoreCloseError);
@@ -170,14 +170,14 @@ async function proposeWithRetries<Result>(
   signal: AbortSignal | undefined,
 ): Promise<SessionAnswer<Result>> {
   const options = signal && { signal };
-  const open = new PendingCallTracker(rules.clock);
+  const pendingCalls = new PendingCallTracker(rules.clock);
   let attempts: RetryingCall<null, Result> | undefined;
   try {
     return await openCall<SessionAnswer<Result>>(Infinity, options, ({ resolve, reject }) => {
       const owner: CallOwner<null, Result> = {
         proposer,
         rules,
-        pendingCalls: open,
+        pendingCalls,
         encode: command,
         answered: (_, answer) => resolve(answer),
         failed: (_, error) => reject(error),
@@ -187,7 +187,7 @@ async function proposeWithRetries<Result>(
     });
   } finally {
     attempts?.cancel();
-    open.close();
+    pendingCalls.close();
   }
 }
 

@@ -92,7 +92,7 @@ const BACKOFF = { backoffMs: 20, maxBackoffMs: 1000 };
  */
 export class Caller {
   readonly #options: CallerOptions;
-  readonly #closed = new AbortController();
+  readonly #closeController = new AbortController();
   readonly #pendingQueries = new Set<PendingQuery>();
   readonly #deadlines: Deadlines<PendingQuery>;
   readonly #parts: Caller[] = [];
@@ -166,7 +166,7 @@ export class Caller {
     try {
       const payload = encodeCall(call);
       const options = signal && { signal };
-      const result = this.#session?.propose(payload, options) ?? this.#proposeFirst(payload, options);
+      const result = this.#session?.propose(payload, options) ?? this.#openAndPropose(payload, options);
       this.#commandsInFlight++;
       return result.then(this.#onResult, (error: unknown) => {
         this.#onSettled();
@@ -193,7 +193,7 @@ export class Caller {
   }
 
   /** Opens the session, then proposes the command. */
-  async #proposeFirst(payload: Uint8Array, options: CallOptions | undefined): Promise<CallResult> {
+  async #openAndPropose(payload: Uint8Array, options: CallOptions | undefined): Promise<CallResult> {
     return (await this.#waitForSession(options)).propose(payload, options);
   }
 
@@ -207,17 +207,17 @@ export class Caller {
       this.#session = null;
     }
     if (error.outcome === 'unknown') throw error;
-    return this.#proposeFirst(payload, options).then(valueOf);
+    return this.#openAndPropose(payload, options).then(valueOf);
   }
 
   /** Opens the session eagerly. If that fails, the first command tries again. */
   async open(): Promise<void> {
-    if (!this.#closed.signal.aborted) await this.#waitForSession(undefined);
+    if (!this.#closeController.signal.aborted) await this.#waitForSession(undefined);
   }
 
   /** Waits for the session. Opening is aborted once no call waits for it, since it keeps the process alive. */
   async #waitForSession(options: CallOptions | undefined): Promise<Session<CallResult>> {
-    if (this.#closed.signal.aborted) throw new ClosedError('the client of the state');
+    if (this.#closeController.signal.aborted) throw new ClosedError('the client of the state');
     const signal = checkSignal(options?.signal);
     const opening = (this.#opening ??= this.#open());
     opening.calls++;
@@ -232,14 +232,14 @@ export class Caller {
 
   #open(): PendingSession {
     const { clock, random, callTimeoutMs, route, keepAlive = false, reporting } = this.#options;
-    const end = new AbortController();
-    const options = { clock, random, callTimeoutMs, keepAlive, signal: end.signal, ...reporting };
-    return { session: openSession(new CommandRequests(route, clock), options), controller: end, calls: 0 };
+    const controller = new AbortController();
+    const options = { clock, random, callTimeoutMs, keepAlive, signal: controller.signal, ...reporting };
+    return { session: openSession(new CommandRequests(route, clock), options), controller, calls: 0 };
   }
 
   async #abandonSession(opening: PendingSession): Promise<void> {
     if (this.#opening === opening) this.#opening = null;
-    opening.controller.abort(this.#closed.signal.reason);
+    opening.controller.abort(this.#closeController.signal.reason);
     await (await opening.session.catch(() => null))?.close();
   }
 
@@ -274,7 +274,7 @@ export class Caller {
   ): Promise<Value> {
     const { clock, callTimeoutMs } = this.#options;
     const begin = ({ resolve, reject, deadline }: OpenCall<Value>): void => {
-      if (this.#closed.signal.aborted) throw new ClosedError('the client of the state');
+      if (this.#closeController.signal.aborted) throw new ClosedError('the client of the state');
       const query: PendingQuery = { name, reject };
       this.#pendingQueries.add(query);
       this.#deadlines.add(query, deadline);
@@ -302,7 +302,7 @@ export class Caller {
           if (!isQuorateError(error) || !isWorthRepeating(error)) throw error;
           query.lastFailure = error;
         }
-        const backoff = { ...BACKOFF, clock, random, signal: signal ?? this.#closed.signal };
+        const backoff = { ...BACKOFF, clock, random, signal: signal ?? this.#closeController.signal };
         failures = await backOffUntilWoken(backoff, failures, routeChanged);
         signal?.throwIfAborted();
         if (!this.#pendingQueries.has(query)) throw query.lastFailure;
@@ -333,7 +333,7 @@ export class Caller {
   /** Closes the session, and rejects the calls in flight. */
   async close(): Promise<void> {
     this.#session = null;
-    this.#closed.abort(new ClosedError('the client of the state', { outcome: 'unknown' }));
+    this.#closeController.abort(new ClosedError('the client of the state', { outcome: 'unknown' }));
     for (const { reject } of this.#pendingQueries) reject(new ClosedError('the client of the state'));
     this.#pendingQueries.clear();
     this.#deadlines.close();

@@ -50,7 +50,7 @@ export class ClockCheck {
   readonly #cancel: Cancel;
   #differences: readonly MemberProblem[] = [];
   #comparedAt: number;
-  #disagreed = false;
+  #disagreedAtLastPoll = false;
   /**
    * Whether a comparison with the other members' clocks has completed. Until then, the state's time relies on the local
    * clock alone.
@@ -64,8 +64,8 @@ export class ClockCheck {
     this.#cancel = every(clock, POLL_EVERY_MS, async () => {
       const { disagrees } = time;
       // Compare at once when the local clock jumps, then at short intervals while it disagrees with the state clock.
-      const everyMs = !disagrees ? COMPARE_EVERY_MS : this.#disagreed ? COMPARE_AFTER_JUMP_MS : 0;
-      this.#disagreed = disagrees;
+      const everyMs = !disagrees ? COMPARE_EVERY_MS : this.#disagreedAtLastPoll ? COMPARE_AFTER_JUMP_MS : 0;
+      this.#disagreedAtLastPoll = disagrees;
       if (clock.now() - this.#comparedAt >= everyMs) await this.#compare();
     });
   }

@@ -46,7 +46,7 @@ const SESSION_LIMITS = { maxSessions: 4096, sessionTimeoutMs: 600_000 };
  */
 export class Housekeeping {
   readonly #options: HousekeepingOptions;
-  readonly #closed = new AbortController();
+  readonly #closeController = new AbortController();
   readonly #pause: WakeablePause;
   #isRunning = false;
 
@@ -64,15 +64,15 @@ export class Housekeeping {
     this.#isRunning = true;
     const { done, report } = this.#options;
     const onError = (error: unknown): void =>
-      void (isExpectedError(error) || this.#closed.signal.aborted || report(error));
-    for (let task = this.#nextTask(); !this.#closed.signal.aborted; task = this.#nextTask()) {
+      void (isExpectedError(error) || this.#closeController.signal.aborted || report(error));
+    for (let task = this.#nextTask(); !this.#closeController.signal.aborted; task = this.#nextTask()) {
       if (task === null && this.#hasSessionLimits()) break;
       await task?.().catch(onError);
       // Wait until this member has applied the proposal, or until it is time to retry.
-      await this.#pause.wait(RETRY_MS, this.#closed.signal);
+      await this.#pause.wait(RETRY_MS, this.#closeController.signal);
     }
     this.#isRunning = false;
-    if (!this.#closed.signal.aborted) await done().catch(onError);
+    if (!this.#closeController.signal.aborted) await done().catch(onError);
   }
 
   #hasSessionLimits(): boolean {
@@ -100,6 +100,6 @@ export class Housekeeping {
   }
 
   close(): void {
-    this.#closed.abort();
+    this.#closeController.abort();
   }
 }

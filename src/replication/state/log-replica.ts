@@ -154,10 +154,10 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     this.state = caller.calls();
     this.local = this.#localQueries();
     this.watch = this.#watches.open.bind(this.#watches) as WatchQuery<State>;
-    const operator = clusterCalls({ ...settings, route });
-    this.clusterStatus = operator.clusterStatus;
-    this.changeMembers = operator.changeMembers;
-    this.transferLeadership = operator.transferLeadership;
+    const adminCalls = clusterCalls({ ...settings, route });
+    this.clusterStatus = adminCalls.clusterStatus;
+    this.changeMembers = adminCalls.changeMembers;
+    this.transferLeadership = adminCalls.transferLeadership;
     this.#start(leaderNotifier);
   }
 
@@ -235,13 +235,13 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   }
 
   async applied<Value>(call: () => Value | Promise<Value>): Promise<Value> {
-    const sent = (): number => this.#route.sentToOthers + this.#maintenance.dispatcher.delegated;
-    const sentBefore = sent();
+    const countRemoteRequests = (): number => this.#route.sentToOthers + this.#maintenance.dispatcher.delegated;
+    const countBefore = countRemoteRequests();
     const result = call();
     if (!isPromise(result)) return result;
     const value = await result;
     // If another member handled the call, this member may not have applied its changes yet.
-    if (sent() > sentBefore) await this.#catchUp();
+    if (countRemoteRequests() > countBefore) await this.#catchUp();
     return value;
   }
 

@@ -105,12 +105,12 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
         minResultBytes: definition.leastResultBytes,
       },
     );
-    const parts = this.#parts();
+    const parts = this.#createParts();
     this.#calls = new CallLog(parts, definition.version ?? 1, onWarning);
     this.#updates = new UpdateLog(parts);
   }
 
-  #parts(): MachineParts {
+  #createParts(): MachineParts {
     return {
       contents: () => this.contents,
       observer: () => this.observer,
@@ -172,7 +172,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
       if (this.contents.chain !== null) answers.push(this.#applyUpdate(entries[answers.length]!));
       else if (this.#calls.apply(entries, answers)) this.#beginUpdates(entries[answers.length - 1]!.index);
     }
-    this.#applied();
+    this.#notifyApplied();
     return answers;
   }
 
@@ -204,7 +204,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
     return isBatch(entry) ? (answers as unknown as CommandAnswer) : answers[0]!;
   }
 
-  #applied(): void {
+  #notifyApplied(): void {
     this.time.reached(this.contents.time);
     this.#onApplied();
   }
@@ -256,7 +256,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     await this.#sessions.restore(chunks);
     this.observer.changedAll();
-    this.#applied();
+    this.#notifyApplied();
   }
 
   /** Runs a query on the committed state. @param reads - records the query's reads */

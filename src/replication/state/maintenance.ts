@@ -52,7 +52,7 @@ export class ReplicaMaintenance {
   readonly commands: CommandService;
   readonly #logKind: LogKind;
   /** Resolves when a snapshot covers the entries before the last changeover; `null` if no such snapshot is pending. */
-  #changingOver: Promise<void> | null = null;
+  #pendingChangeover: Promise<void> | null = null;
   readonly #settings: CheckedSettings;
   readonly #parts: ReplicaParts<ReplicaNode>;
   readonly #report: Report;
@@ -154,7 +154,7 @@ export class ReplicaMaintenance {
   /** The log format that a restart would replay. */
   get replicates(): 'updates' | 'calls' {
     const { contents, changeover } = this.#parts.machine;
-    const isChanging = this.#changingOver !== null || changeover?.needsSnapshot === true;
+    const isChanging = this.#pendingChangeover !== null || changeover?.needsSnapshot === true;
     // Until a snapshot covers a format switch, a restart would still replay entries of the previous format.
     return (contents.chain === null) === isChanging ? 'updates' : 'calls';
   }
@@ -190,9 +190,9 @@ export class ReplicaMaintenance {
 
   async #completeChangeover(changeover: Changeover): Promise<void> {
     const finished = finishChangeover(changeover, this.#parts.node, this.#settings.clock).catch(this.#reportFailure);
-    if (changeover.needsSnapshot) this.#changingOver = finished;
+    if (changeover.needsSnapshot) this.#pendingChangeover = finished;
     await finished;
-    if (this.#changingOver === finished) this.#changingOver = null;
+    if (this.#pendingChangeover === finished) this.#pendingChangeover = null;
     this.#programsChanged(); // Run housekeeping again, to announce the data checksum that the switch produced.
   }
 
@@ -220,7 +220,7 @@ export class ReplicaMaintenance {
   /** Takes a snapshot, so that the next start, which may run another release, replays as few calls as possible. */
   async prepareRestart(): Promise<void> {
     const { machine, node } = this.#parts;
-    await this.#changingOver;
+    await this.#pendingChangeover;
     if (machine.contents.chain === null && machine.contents.store.canRedo && machine.hasRunCalls)
       await node.snapshot().catch(this.#reportFailure);
   }

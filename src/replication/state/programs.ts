@@ -60,7 +60,7 @@ export class Programs {
   readonly #commands = new Map<NodeId, ReadonlySet<string>>();
   /** A cache of the commands that all members are known to have. */
   readonly #available = new Set<string>();
-  readonly #facts: Map<NodeId, ProgramVersionInfo>;
+  readonly #versionInfo: Map<NodeId, ProgramVersionInfo>;
   #batches: boolean | undefined;
   /** Counts the announcements that were applied here. */
   announcements = 0;
@@ -73,7 +73,7 @@ export class Programs {
   ) {
     for (const [member, commands] of Object.entries(all)) this.#commands.set(member, new Set(commands));
     this.#batches = batches;
-    this.#facts = new Map(Object.entries(facts));
+    this.#versionInfo = new Map(Object.entries(facts));
   }
 
   /**
@@ -99,13 +99,13 @@ export class Programs {
     if (typeof member !== 'string') return;
     this.announcements++;
     this.#available.clear();
-    this.#facts.delete(member);
+    this.#versionInfo.delete(member);
     if (commands === null) this.#commands.delete(member);
     if (!Array.isArray(commands)) return;
     if (this.#batches === false && !commands.includes(BATCHES)) this.#batches = undefined;
     if (this.#commands.size >= MAX_MEMBERS && !this.#commands.has(member)) return;
     this.#commands.set(member, new Set(commands));
-    if (isVersionInfo(facts)) this.#facts.set(member, facts);
+    if (isVersionInfo(facts)) this.#versionInfo.set(member, facts);
   }
 
   /** Returns an error naming a member whose program lacks this command; `null` if all members have it. */
@@ -138,12 +138,12 @@ export class Programs {
 
   /** A member's announced version information; `undefined` if there is none. */
   factsOf(member: NodeId): ProgramVersionInfo | undefined {
-    return this.#facts.get(member);
+    return this.#versionInfo.get(member);
   }
 
   /** The version information of all members, as plain data for a snapshot. */
   get allFacts(): Record<NodeId, ProgramVersionInfo> {
-    return Object.fromEntries(this.#facts);
+    return Object.fromEntries(this.#versionInfo);
   }
 
   /** The commands of all members, as plain data for a snapshot. */

@@ -57,8 +57,8 @@ export class StateScheduler {
    * The cutoff for expiry: entries with an earlier slot (expiry time plus tiebreakers) are hidden from the running
    * function. A new array for each run; `null` if none is hidden.
    */
-  #horizon: ExpirySlot | null = null;
-  #command = 0;
+  #expiryCutoff: ExpirySlot | null = null;
+  #countedCommandIndex = 0;
   #count = 0;
 
   constructor(options: StateSchedulerOptions) {
@@ -87,10 +87,10 @@ export class StateScheduler {
    */
   hideExpired(time: number): void {
     const { next, nextCall: call } = this;
-    this.#horizon = null;
+    this.#expiryCutoff = null;
     if (next === undefined || next[0] > time) return;
-    const horizon: ExpirySlot = call !== undefined && call[0] <= time ? [...call] : [time + 1, 0, 0];
-    if (isBefore(next, horizon)) this.#horizon = horizon;
+    const cutoff: ExpirySlot = call !== undefined && call[0] <= time ? [...call] : [time + 1, 0, 0];
+    if (isBefore(next, cutoff)) this.#expiryCutoff = cutoff;
   }
 
   /** Removes the entry in a slot. Returns it if it is a scheduled call. */
@@ -135,10 +135,10 @@ export class StateScheduler {
     const slotOf = (key: StateKey): ExpirySlot | undefined => slots().get(key);
     let hidden: ExpiredEntries | undefined;
     const expired = (): ExpiredEntries | undefined => {
-      const horizon = this.#horizon;
-      if (horizon === null || slots().isEmpty) return undefined;
-      if (hidden?.horizon !== horizon)
-        hidden = new ExpiredEntries({ name, kind, timetable: this.#timetable, slotOf }, horizon);
+      const cutoff = this.#expiryCutoff;
+      if (cutoff === null || slots().isEmpty) return undefined;
+      if (hidden?.horizon !== cutoff)
+        hidden = new ExpiredEntries({ name, kind, timetable: this.#timetable, slotOf }, cutoff);
       return hidden;
     };
     return { get: (key) => slotOf(key)?.[0], set, delete: forget, expired, commands };
@@ -156,7 +156,7 @@ export class StateScheduler {
     this.overdueBudget!--;
     // Never schedule before the expiry cutoff. The cutoff would move back to the call, and expired entries would
     // reappear.
-    return Math.max(time, this.#horizon?.[0] ?? 0);
+    return Math.max(time, this.#expiryCutoff?.[0] ?? 0);
   }
 
   #map<V>(name: string, kind: string): MapCollection<StateKey, V> {
@@ -166,8 +166,8 @@ export class StateScheduler {
   /** Returns the next value of a counter that restarts with each command. */
   #nextCount(): number {
     const { index } = this.#options.context;
-    if (index !== this.#command) this.#count = 0;
-    this.#command = index;
+    if (index !== this.#countedCommandIndex) this.#count = 0;
+    this.#countedCommandIndex = index;
     return this.#count++;
   }
 }

@@ -43,7 +43,7 @@ export class SharedMachine implements Machine {
       while (end < entries.length && tagOf(entries[end]!.data) === tag) end++;
       const sameTagEntries = entries
         .slice(answers.length, end)
-        .map(({ index, data }) => ({ index, data: untagged(data) }));
+        .map(({ index, data }) => ({ index, data: stripTag(data) }));
       const [results] = this.#machinesOf(tag).map(
         (machine) => machine.apply(sameTagEntries) as readonly CommandAnswer[],
       );
@@ -60,7 +60,7 @@ export class SharedMachine implements Machine {
   }
 
   checkCommand(entry: Uint8Array): void {
-    for (const machine of this.#machinesOf(tagOf(entry))) machine.checkCommand!(untagged(entry));
+    for (const machine of this.#machinesOf(tagOf(entry))) machine.checkCommand!(stripTag(entry));
   }
 
   firstCommand(): Uint8Array {
@@ -72,14 +72,14 @@ export class SharedMachine implements Machine {
   }
 
   snapshot(): Chunks {
-    return framed(this.#machines.map((machine) => machine.snapshot()));
+    return frameSnapshots(this.#machines.map((machine) => machine.snapshot()));
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const reader = new SnapshotReader(chunks);
     const count = await reader.count('the number of states');
     if (count !== this.#machines.length) throw this.#unknownFormat(`the snapshot has ${count} states`);
-    for (const machine of this.#machines) await machine.restore(unframed(reader));
+    for (const machine of this.#machines) await machine.restore(readFramedChunks(reader));
   }
 
   #unknownFormat(problem: string): QuorateError {
@@ -92,11 +92,11 @@ function tagOf(entry: Uint8Array): number | null {
   return entry[0]! >= TAG ? entry[0]! : null;
 }
 
-function untagged(entry: Uint8Array): Uint8Array {
+function stripTag(entry: Uint8Array): Uint8Array {
   return tagOf(entry) === null ? entry : entry.subarray(1);
 }
 
-async function* framed(snapshots: readonly Chunks[]): AsyncGenerator<Uint8Array> {
+async function* frameSnapshots(snapshots: readonly Chunks[]): AsyncGenerator<Uint8Array> {
   yield encodeCount(snapshots.length);
   for (const snapshot of snapshots) {
     for await (const chunk of snapshot) if (chunk.length > 0) yield joinBytes([encodeCount(chunk.length), chunk]);
@@ -104,7 +104,7 @@ async function* framed(snapshots: readonly Chunks[]): AsyncGenerator<Uint8Array>
   }
 }
 
-async function* unframed(reader: SnapshotReader): AsyncGenerator<Uint8Array> {
+async function* readFramedChunks(reader: SnapshotReader): AsyncGenerator<Uint8Array> {
   for (;;) {
     const length = await reader.count('the size of a chunk');
     if (length === 0) return;

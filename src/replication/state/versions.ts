@@ -89,14 +89,14 @@ export class Versions {
   }
 
   /** The version to which `member` should now migrate or revert the data; `null` if it should do neither. */
-  migrationTarget(member: NodeId, data = this.data): number | null {
-    const { version, reverts, failure } = this.#factsOf(member, data);
-    const agreed = failure !== null || data === 0 ? data : this.#majorityVersion(data);
-    if (agreed === data || this.#options.kind.isOutvoted(member)) return null;
-    if (agreed > data) return version === agreed ? agreed : null;
+  migrationTarget(member: NodeId, dataVersion = this.data): number | null {
+    const { version, reverts, failure } = this.#versionInfoOf(member, dataVersion);
+    const agreed = failure !== null || dataVersion === 0 ? dataVersion : this.#majorityVersion(dataVersion);
+    if (agreed === dataVersion || this.#options.kind.isOutvoted(member)) return null;
+    if (agreed > dataVersion) return version === agreed ? agreed : null;
     const { id, rollback } = this.#options;
-    if (member === id && this.#majorityVersion(data, rollback?.confirmed) !== agreed) return null;
-    return version === data && reverts ? agreed : null;
+    if (member === id && this.#majorityVersion(dataVersion, rollback?.confirmed) !== agreed) return null;
+    return version === dataVersion && reverts ? agreed : null;
   }
 
   /** Whether most voters have announced an older version than that of the data. */
@@ -109,7 +109,7 @@ export class Versions {
     const { data } = this;
     const { peers, kind } = this.#options;
     const fits = (version: number): boolean => (data === 0 ? version !== NO_STATE : version === data);
-    return peers.all.filter((member) => fits(this.#factsOf(member, data).version) && !kind.isOutvoted(member));
+    return peers.all.filter((member) => fits(this.#versionInfoOf(member, data).version) && !kind.isOutvoted(member));
   }
 
   /** The members that can migrate the data to the majority's version; empty if it already has that version. */
@@ -129,7 +129,7 @@ export class Versions {
     if (uncommitted === undefined && contents.store.mayHaveKindConflict) contents.showCommitted();
     const isOutvoted = kind.isOutvoted(id);
     if (!isOutvoted && (data === 0 || data === this.program)) return contents.store.kindConflict;
-    const { message, remedy } = isOutvoted ? divergedProblem(id, 'most members') : this.#difference(data);
+    const { message, remedy } = isOutvoted ? divergedProblem(id, 'most members') : this.#describeMismatch(data);
     return new QuorateError(isOutvoted ? 'not-deterministic' : this.differenceCode, `${message}; ${remedy}`);
   }
 
@@ -146,15 +146,15 @@ export class Versions {
 
   /** Describes the version mismatch between the program and the data. */
   get difference(): MemberProblem {
-    return { member: this.#options.id, reason: 'version-differs', ...this.#difference(this.data) };
+    return { member: this.#options.id, reason: 'version-differs', ...this.#describeMismatch(this.data) };
   }
 
   /** Whether there is a version mismatch that may resolve without restarting any member. */
   get isSettling(): boolean {
-    return this.#differs && this.#isChanging;
+    return this.#hasMismatch && this.#isChanging;
   }
 
-  get #differs(): boolean {
+  get #hasMismatch(): boolean {
     return this.data !== 0 && this.program !== NO_STATE && this.data !== this.program;
   }
 
@@ -176,20 +176,20 @@ export class Versions {
   /** Whether the version mismatch can only be resolved by changing a program, not by restarting other members. */
   get isStuck(): boolean {
     const { data, program: current } = this;
-    if (!this.#differs) return false;
+    if (!this.#hasMismatch) return false;
     if (current > data) return this.#failure !== null;
     return !this.serving.some((member) => {
-      const { reverts, failure } = this.#factsOf(member, data);
+      const { reverts, failure } = this.#versionInfoOf(member, data);
       return reverts && failure === null;
     });
   }
 
   get problems(): MemberProblem[] {
-    const hasFailed = this.#failure !== null || (this.#differs && this.#failedMember() !== undefined);
+    const hasFailed = this.#failure !== null || (this.#hasMismatch && this.#failedMember() !== undefined);
     return this.isStuck || hasFailed ? [this.difference] : [];
   }
 
-  #difference(data: number): Pick<MemberProblem, 'message' | 'remedy'> {
+  #describeMismatch(data: number): Pick<MemberProblem, 'message' | 'remedy'> {
     const { id, machine } = this.#options;
     const failed = this.#failedMember();
     if (this.program === NO_STATE)
@@ -199,7 +199,7 @@ export class Versions {
       };
     const problem = `the data has version ${data}, and the program of ${id} has version ${this.program}`;
     if (failed !== undefined) {
-      const message = `${problem}; on ${failed}, ${this.#factsOf(failed, data).failure}`;
+      const message = `${problem}; on ${failed}, ${this.#versionInfoOf(failed, data).failure}`;
       return { message, remedy: `nothing was changed: correct the migration, or run version ${data}` };
     }
     if (machine.contents.chain === null) return { message: problem, remedy: 'first upgrade quorate on all members' };
@@ -213,34 +213,37 @@ export class Versions {
 
   #failedMember(): NodeId | undefined {
     return [this.#options.id, ...this.#options.peers.all].find(
-      (member) => this.#factsOf(member, this.data).failure !== null,
+      (member) => this.#versionInfoOf(member, this.data).failure !== null,
     );
   }
 
   /**
-   * The majority's version: the highest version above `data` that most voters have reached, or else the lowest below it
+   * The majority's version: the highest version above `dataVersion` that most voters have reached, or else the lowest below it
    * to which most have rolled back.
    */
-  #majorityVersion(data: number, counted = this.#options.peers.voters): number {
+  #majorityVersion(dataVersion: number, counted = this.#options.peers.voters): number {
     const { peers } = this.#options;
-    const voters = peers.voters.filter((member) => this.#factsOf(member, data).version !== NO_STATE);
+    const voters = peers.voters.filter((member) => this.#versionInfoOf(member, dataVersion).version !== NO_STATE);
     const versions = voters.map((member) => {
-      const { wanted, failure } = this.#factsOf(member, data);
+      const { wanted, failure } = this.#versionInfoOf(member, dataVersion);
       // A member whose migration failed still counts towards the new version, so that the next upgraded member attempts
       // the migration too. Otherwise that member would report ready, and the faulty rollout would continue.
-      const hasVote = failure === null || (wanted > data && !peers.anyLacksFeature('migration-turns'));
-      return hasVote && counted.includes(member) ? wanted : data;
+      const hasVote = failure === null || (wanted > dataVersion && !peers.anyLacksFeature('migration-turns'));
+      return hasVote && counted.includes(member) ? wanted : dataVersion;
     });
     versions.sort((a, b) => a - b);
-    const [lower = data, upper = data] = [versions[(versions.length - 1) >> 1], versions[versions.length >> 1]];
-    return lower > data ? lower : Math.min(upper, data);
+    const [lower = dataVersion, upper = dataVersion] = [
+      versions[(versions.length - 1) >> 1],
+      versions[versions.length >> 1],
+    ];
+    return lower > dataVersion ? lower : Math.min(upper, dataVersion);
   }
 
   /**
    * A member's announced version information. A member that has announced nothing is assumed to have the data's
    * version.
    */
-  #factsOf(member: NodeId, data: number): ProgramVersionInfo {
+  #versionInfoOf(member: NodeId, data: number): ProgramVersionInfo {
     const { id, machine } = this.#options;
     if (member === id) return this.facts;
     return (

@@ -20,7 +20,8 @@ interface Target {
 /** Removes all jobs in a state, and returns their number. */
 export async function clearJobs(target: Target, state: JobState): Promise<number> {
   const { link, queue, signal } = target;
-  const clearListed = async (): Promise<number> => removeIfIn(state, target, await allIds({ ...target, state }));
+  const clearListed = async (): Promise<number> =>
+    removeIfStillInState(state, target, await allIds({ ...target, state }));
   if (state === 'waiting' || state === 'running') await link.returnPrefetched(queue);
   if (state !== 'waiting') return clearListed();
 
@@ -29,19 +30,19 @@ export async function clearJobs(target: Target, state: JobState): Promise<number
   const running = await mapById({ ...target, state: 'running' }, ({ attempts, runAt }) => ({ attempts, runAt }));
   const deadline = link.clock.now() + RETURN_TIMEOUT_MS;
   let count = await clearListed();
-  for (let uncertain = link.withoutStarted(queue, [...running.keys()]); uncertain.length > 0;) {
+  for (let possiblyPrefetched = link.withoutStarted(queue, [...running.keys()]); possiblyPrefetched.length > 0;) {
     const isLastCheck = link.clock.now() >= deadline;
-    const stillRunning = await filterByState('running', target, uncertain);
-    if (stillRunning.length < uncertain.length) {
+    const stillRunning = await filterByState('running', target, possiblyPrefetched);
+    if (stillRunning.length < possiblyPrefetched.length) {
       const returned = await mapById({ ...target, state: 'waiting' }, (job) => wasReturned(job, running.get(job.id)));
-      count += await removeIfIn(
+      count += await removeIfStillInState(
         'waiting',
         target,
-        uncertain.filter((id) => returned.get(id)),
+        possiblyPrefetched.filter((id) => returned.get(id)),
       );
     }
-    uncertain = isLastCheck ? [] : link.withoutStarted(queue, stillRunning);
-    if (uncertain.length > 0) await sleep(link.clock, MAX_PREFETCH_MS / 2, signal);
+    possiblyPrefetched = isLastCheck ? [] : link.withoutStarted(queue, stillRunning);
+    if (possiblyPrefetched.length > 0) await sleep(link.clock, MAX_PREFETCH_MS / 2, signal);
   }
   return count;
 }
@@ -57,7 +58,7 @@ function wasReturned(job: StoredJob, before: Pick<StoredJob, 'attempts' | 'runAt
 }
 
 /** Removes the batches in reverse, so that a removal does not unblock a job that is about to be removed. */
-function removeIfIn(state: JobState, target: Target, ids: readonly string[]): Promise<number> {
+function removeIfStillInState(state: JobState, target: Target, ids: readonly string[]): Promise<number> {
   return countChanged(batchesOf(ids).reverse(), async (batch) => {
     const unchanged = await filterByState(state, target, batch);
     return unchanged.length === 0 ? [] : removeJobs(target.link, target.queue, unchanged, target.signal);

@@ -168,11 +168,11 @@ export async function waitReasonsOf(
 ): Promise<(WaitReason | null)[]> {
   const waiting = jobs.filter(({ state }) => state === 'waiting');
   if (waiting.length === 0) return jobs.map(() => null);
-  const holds = (await engine.holds?.(name, { signal })) ?? {
+  const queueStatus = (await engine.holds?.(name, { signal })) ?? {
     ...(await engine.counts(name, { signal })),
     ...(await ifSupported(engine.stalls?.(name, { signal }))),
   };
-  const { now = clock.wall(), isPaused, isRateLimited } = holds;
+  const { now = clock.wall(), isPaused, isRateLimited } = queueStatus;
   const keys = [...new Set(waiting.flatMap(({ key }) => key ?? []))];
   const keyPages = await countInBatches(keys, signal, async (key) => {
     const keyPage = await ifSupported(engine.listKey?.(name, { key, after: null, limit: 1 }, { signal }));

@@ -391,7 +391,7 @@ export class Worker implements AsyncDisposable {
       return succeeded(await traceAttempt(run, () => this.#handle(run)));
     } catch (thrown) {
       if (run.cancelled === 'dead') return CANCELLED;
-      return isQuorateError(run.reason, 'closed') ? REQUEUED : this.#failed(run, thrown);
+      return isQuorateError(run.reason, 'closed') ? REQUEUED : this.#resultOfFailure(run, thrown);
     } finally {
       this.#runSeconds.add((clock.now() - startedAt) / 1000);
     }
@@ -416,7 +416,7 @@ export class Worker implements AsyncDisposable {
     return this.#runner.run({ what: `the job ${id}`, stuckWaitMs: holdMs, onStuck }, start, run);
   }
 
-  #failed({ stored }: JobRun, thrown: unknown): AttemptResult {
+  #resultOfFailure({ stored }: JobRun, thrown: unknown): AttemptResult {
     const { isDead, backoffMs, postponeMs } = decideRetry(thrown, stored.attempts, this.#rules, this.#link.random);
     if (postponeMs !== undefined) {
       // The health check measures starvation from `putOffUntil`, the end of the job's first postponement, so that

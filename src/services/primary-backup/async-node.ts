@@ -67,7 +67,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   #rollback: Promise<void> | null = null;
   /** Counts rollbacks, so that a call can detect one that interrupted it. */
   #rollbackCount = 0;
-  #failed: Error | null = null;
+  #failure: Error | null = null;
   #isClosed = false;
 
   /**
@@ -142,7 +142,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
       if (!this.#isClosed) await this.#start(resolveNodeOptions(this.#options));
     } catch (error) {
       if (this.#isClosed) return;
-      this.#failed = nodeFailedError(error);
+      this.#failure = nodeFailedError(error);
       emitFailure(error, () => this.emit('failed', error), onError);
     }
   }
@@ -157,12 +157,12 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     onInterrupted = (): Promise<Value> => this.#call(options, call),
   ): Promise<Value> {
     if (this.#rollback !== null) await unlessAborted(this.#rollback, checkSignal(options?.signal));
-    if (this.#failed !== null) throw this.#failed;
-    const rewinds = this.#rollbackCount;
+    if (this.#failure !== null) throw this.#failure;
+    const rollbacksBefore = this.#rollbackCount;
     try {
       return await call(this.#node);
     } catch (error) {
-      if (this.#rollbackCount === rewinds || this.#isClosed || !isQuorateError(error, 'closed')) throw error;
+      if (this.#rollbackCount === rollbacksBefore || this.#isClosed || !isQuorateError(error, 'closed')) throw error;
       return onInterrupted();
     }
   }
@@ -260,7 +260,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
 
   /** Returns this member's status. On the primary, a failover could lose the entries applied beyond `commitIndex`. */
   status(): PrimaryBackupStatus {
-    const [status, failed] = [this.#node.status(), this.#failed];
+    const [status, failed] = [this.#node.status(), this.#failure];
     return failed === null ? status : { ...status, failed, problems: [failureProblem(status.id, failed)] };
   }
 

@@ -89,8 +89,8 @@ export function parseRecord(text: string): EpochRecord | undefined {
   const record = parseFields(value, FIELDS);
   if (record === undefined || (value as { readonly format?: unknown }).format !== FORMAT) return undefined;
   const { primary, inSync, copies } = record;
-  const isSet = new Set(inSync).size === inSync.length && inSync.includes(primary);
-  const isValid = isSet && copies >= 1 && copies <= inSync.length;
+  const isValidInSyncSet = new Set(inSync).size === inSync.length && inSync.includes(primary);
+  const isValid = isValidInSyncSet && copies >= 1 && copies <= inSync.length;
   if (!isValid) return undefined;
   // Version 0.2.0 ignores these fields, and drops them when it writes.
   return {

@@ -71,7 +71,7 @@ export class Cluster {
       const problem = this.topology.problemOf(server);
       if (problem?.isMisconfigured === true || isQuorateError(server.failure, 'wrong-server')) throw problem!.error;
     }
-    if (this.topology.primary === undefined) throw this.routing.noPrimary();
+    if (this.topology.primary === undefined) throw this.routing.noPrimaryError();
     this.#reported = new Map();
     this.#onTopologyChange();
   }
@@ -148,7 +148,7 @@ export class Cluster {
       if (kind === undefined) reported.delete(server.name);
       else if (reported.get(server.name) !== kind) {
         reported.set(server.name, kind);
-        this.#report(problem?.error ?? this.routing.noPrimary(), server.name);
+        this.#report(problem?.error ?? this.routing.noPrimaryError(), server.name);
       }
     }
   }

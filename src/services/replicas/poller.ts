@@ -49,8 +49,8 @@ export class Poller {
   async run(signal: AbortSignal): Promise<void> {
     const { pollMs, hasWaiters } = this.#options;
     for (;;) {
-      const isQuick = this.#failures < MAX_FAST_POLL_FAILURES && hasWaiters();
-      await this.#pause.wait(isQuick ? Math.min(FAST_POLL_MS, pollMs) : pollMs, signal);
+      const shouldPollFast = this.#failures < MAX_FAST_POLL_FAILURES && hasWaiters();
+      await this.#pause.wait(shouldPollFast ? Math.min(FAST_POLL_MS, pollMs) : pollMs, signal);
       if (signal.aborted) return;
       await this.poll();
     }

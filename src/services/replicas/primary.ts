@@ -42,15 +42,15 @@ export function findPrimary(servers: readonly KnownServer[]): KnownServer | stri
     const names = candidates.map(({ name }) => name).join(' and ');
     return `${names} take writes, so each could be the primary; keep one, and stop the others or make them read-only replicas`;
   }
-  const [found] = candidates;
-  if (found === undefined) {
+  const [candidate] = candidates;
+  if (candidate === undefined) {
     const former = writable.find((server) => !newest.includes(server) && server.failure === undefined);
     if (former === undefined) return 'no reachable server takes writes; start the primary, or promote a replica';
     return `${former.name} takes writes, but timeline ${timeline} is newer than its timeline; start the newer primary, or add it to servers`;
   }
-  const successor = newest.find((other) => hasTakenOver(other, found));
-  if (successor === undefined) return found;
-  return `${found.name} takes writes, but ${successor.name} took over from it and now fails (${fullReasonOf(successor.failure)}); restart ${successor.name}`;
+  const successor = newest.find((other) => hasTakenOver(other, candidate));
+  if (successor === undefined) return candidate;
+  return `${candidate.name} takes writes, but ${successor.name} took over from it and now fails (${fullReasonOf(successor.failure)}); restart ${successor.name}`;
 }
 
 /** Whether a server became writable after `earlier`, and has writes that `earlier` lacks. */

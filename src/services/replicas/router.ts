@@ -106,7 +106,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
   readonly #settings: RouterSettings;
   readonly #cluster: Cluster;
   readonly #entries: SessionEntries;
-  readonly #nesting = new FallbackContext();
+  readonly #fallbackContext = new FallbackContext();
   readonly #reads = { replica: 0, primary: 0, fallback: 0 };
 
   constructor(settings: RouterSettings, cluster: Cluster) {
@@ -204,7 +204,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     kind: 'read' | 'write',
     work: Work<Result>,
     options: ReadRouteOptions,
-    mayRepeat: () => boolean,
+    mayRetry: () => boolean,
     attempt = 1,
   ): Promise<Result> {
     const { session, signal, timeoutMs = this.#settings.timeoutMs } = options;
@@ -212,21 +212,21 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     // `undefined` requires the primary. `Infinity` lets a session read from any replica within `maxLagMs`.
     const maxAgeMs = kind === 'write' ? undefined : (options.maxAgeMs ?? (session && Infinity));
     const route = await this.#cluster.route(
-      { startedAt: this.#settings.clock.now(), seen, maxAgeMs, outer: this.#nesting.outer },
+      { startedAt: this.#settings.clock.now(), seen, maxAgeMs, outer: this.#fallbackContext.outer },
       timeoutMs,
       signal,
     );
     if (kind === 'read') this.#reads[route.kind]++;
     let result: Result;
     try {
-      result = await (route.fallback ? this.#nesting.run(route.fallback, () => work(route)) : work(route));
+      result = await (route.fallback ? this.#fallbackContext.run(route.fallback, () => work(route)) : work(route));
     } catch (error) {
-      const willRetry = attempt < MAX_ATTEMPTS && isWorthRepeating(route, error) && mayRepeat();
+      const willRetry = attempt < MAX_ATTEMPTS && isRetryable(route, error) && mayRetry();
       // Advance the session even though the call failed: its work may have read data, or committed, before it threw.
       if (session !== undefined && !willRetry) this.#recordRead(session, route, seen);
       this.#onFailure(route, error);
       if (!willRetry) throw error;
-      return this.#call(kind, work, options, mayRepeat, attempt + 1);
+      return this.#call(kind, work, options, mayRetry, attempt + 1);
     }
     this.#cluster.release(route, false);
     if (session === undefined) return result;
@@ -297,7 +297,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
  * Whether another attempt may succeed: the server was unavailable, or a standby cancelled the read because of a
  * recovery conflict.
  */
-function isWorthRepeating({ kind }: Route, error: unknown): boolean {
+function isRetryable({ kind }: Route, error: unknown): boolean {
   return (
     isQuorateError(error, 'database-unavailable') || (kind === 'replica' && classifySqlError(error) === 'conflict')
   );

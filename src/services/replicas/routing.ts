@@ -98,9 +98,9 @@ export class Routing {
   timeoutOf(request: RouteRequest, timeoutMs: number): QuorateError {
     const { primary } = this.#topology;
     const { maxFallbacks } = this.#options;
-    if (primary === undefined) return this.noPrimary();
+    if (primary === undefined) return this.noPrimaryError();
     if (request.maxAgeMs === undefined || this.#fallbacksOn(primary) < maxFallbacks)
-      return this.noPrimary(
+      return this.noPrimaryError(
         `the session is ahead of ${primary.name}, and not all servers answered within ${timeoutMs} ms`,
       );
     const problem = `no replica caught up within ${timeoutMs} ms, and the primary is at its limit of ${maxFallbacks} fallback reads`;
@@ -108,7 +108,7 @@ export class Routing {
   }
 
   /** Builds the `no-primary` error, which includes the error of each failing server. */
-  noPrimary(why = this.#topology.whyNoPrimary): QuorateError {
+  noPrimaryError(why = this.#topology.whyNoPrimary): QuorateError {
     const failing = [...this.#topology.servers.values()].filter(({ failure }) => failure !== undefined);
     const reasons = failing.map(({ name, failure }) => ` (${name}: ${fullReasonOf(failure)})`).join('');
     return new QuorateError('no-primary', `the primary is not known: ${why}${reasons}`, { cause: failing[0]?.failure });
@@ -122,15 +122,15 @@ export class Routing {
     const mayBorrow = outer?.isRunning === true && outer.nested === 0;
     if (!mayBorrow && this.#fallbacksOn(primary) >= this.#options.maxFallbacks) return undefined;
     const fallback = { isRunning: true, nested: 0 };
-    const count = (change: number): void => {
+    const adjustCounts = (change: number): void => {
       this.#fallbacks.set(primary.name, this.#fallbacksOn(primary) + change);
       if (outer !== undefined) outer.nested += change;
     };
     const done = (): void => {
       fallback.isRunning = false;
-      count(-1);
+      adjustCounts(-1);
     };
-    count(1);
+    adjustCounts(1);
     return { ...routeTo(primary, 'fallback', done), fallback };
   }
 
@@ -193,7 +193,7 @@ export class Routing {
     // have been promoted, so the session's write is not necessarily lost.
     const author = down.find((each) => each.sample?.isWritable === false && each.sample.writer === mark.writer);
     if (author !== undefined && sample.timeline === undefined)
-      return this.noPrimary(
+      return this.noPrimaryError(
         `${seenText}, so ${author.name} may have taken over from ${name}; make ${author.name} reachable`,
       );
     if (areForeign(sample, seen.marks)) {
@@ -204,7 +204,7 @@ export class Routing {
       );
     }
     if (down.length > 0 && Number(mark.writer) > (sample.timeline ?? Infinity))
-      return this.noPrimary(`${seenText}, which is on a later timeline than ${name}; start the newer primary`);
+      return this.noPrimaryError(`${seenText}, which is on a later timeline than ${name}; start the newer primary`);
     const end = endOf(sample, mark);
     return sessionLostError(
       `${seenText}, but the primary ${name} ${end ? `has that log only up to ${end.index}` : 'cannot confirm that position'}`,

@@ -80,12 +80,12 @@ export class SessionEntries {
    */
   addMarks(session: Session, marks: readonly LogMark[], primary: Observation): void {
     for (const mark of marks) {
-      const isRaised = raise(session, this.#shardOf(mark), mark.index);
+      const isRaised = raiseIndex(session, this.#shardOf(mark), mark.index);
       if (!isRaised || mark.writer !== primary.writer || primary.history.length === 1) continue;
       const isReplaced = (old: LogMark): boolean =>
         old.log === mark.log && old.writer !== mark.writer && old.index <= mark.index && includes(primary, old);
       const replaced = this.seenBy(session).marks.filter(isReplaced);
-      drop(session, (shard) => replaced.some((old) => this.#shardOf(old) === shard));
+      dropEntries(session, (shard) => replaced.some((old) => this.#shardOf(old) === shard));
     }
   }
 
@@ -95,17 +95,17 @@ export class SessionEntries {
    */
   addRead(session: Session, { by, timeMs }: Access, covered: SessionHistory, isOnReplica: boolean): void {
     const [reads, writes] = [`${this.#prefix}r.`, `${this.#prefix}w.`];
-    drop(
+    dropEntries(
       session,
       (shard, position) =>
         covered.token[shard] === position && (shard.startsWith(reads) || (isOnReplica && shard.startsWith(writes))),
     );
-    raise(session, reads + by, timeMs);
+    raiseIndex(session, reads + by, timeMs);
   }
 
   /** Adds a write whose position is not known. */
   addWrite(session: Session, { by, timeMs }: Access): void {
-    raise(session, `${this.#prefix}w.${by}`, timeMs);
+    raiseIndex(session, `${this.#prefix}w.${by}`, timeMs);
   }
 
   /**
@@ -114,7 +114,7 @@ export class SessionEntries {
    */
   dropWrite(session: Session, writer: string, covered: SessionToken): void {
     const shard = `${this.#prefix}w.${writer}`;
-    if (shard in covered) drop(session, (name, position) => name === shard && position === covered[shard]);
+    if (shard in covered) dropEntries(session, (name, position) => name === shard && position === covered[shard]);
   }
 
   #shardOf({ log, writer }: LogMark): string {
@@ -123,13 +123,13 @@ export class SessionEntries {
 }
 
 /** Raises the session's index for a shard. Returns whether it changed. */
-function raise(session: Session, shard: string, index: number): boolean {
+function raiseIndex(session: Session, shard: string, index: number): boolean {
   if ((session.seen[shard]?.index ?? -1) >= index) return false;
   session.seen = { ...session.seen, [shard]: { epoch: 0, index } };
   return true;
 }
 
-function drop(session: Session, isDropped: (shard: string, position: Position) => boolean): void {
+function dropEntries(session: Session, isDropped: (shard: string, position: Position) => boolean): void {
   const entries = Object.entries(session.seen);
   session.seen = Object.fromEntries(entries.filter(([shard, position]) => !isDropped(shard, position)));
 }

@@ -133,11 +133,11 @@ export class Topology {
     this.primary = typeof found === 'string' ? undefined : found;
     if (typeof found === 'string') this.whyNoPrimary = found;
     else if (found.sample !== this.latest) this.#addSample(found.sample);
-    for (const server of known) this.#confirm(server);
+    for (const server of known) this.#updateUnconfirmed(server);
     this.followers = known.flatMap((server) => this.#asFollower(server) ?? []);
   }
 
-  #confirm(server: KnownServer): void {
+  #updateUnconfirmed(server: KnownServer): void {
     const { latest } = this;
     const isConfirmed = (sample: Sample | undefined): boolean =>
       latest === undefined || sample === undefined || sample.position.every((mark) => includes(latest, mark));

@@ -59,8 +59,8 @@ export class ShardFailures {
     if (attemptMs >= MAX_GAP_MS) this.#lastSlowFailureAt = now;
     // Estimate how long an attempt takes to fail. Use the shorter of the last two attempts, because the first failed
     // attempt also includes the time in which it ran normally.
-    const usualMs = Math.min(attemptMs, this.#lastFailures.get(shard)?.attemptMs ?? 0);
-    this.#lastFailures.set(shard, { attemptMs, failingUntil: now + MIN_FAILING_MS + 2 * usualMs });
+    const timeToFailMs = Math.min(attemptMs, this.#lastFailures.get(shard)?.attemptMs ?? 0);
+    this.#lastFailures.set(shard, { attemptMs, failingUntil: now + MIN_FAILING_MS + 2 * timeToFailMs });
     let streak = this.#streaks.get(shard);
     if (streak === undefined || startedAt >= Math.max(streak.lastAt + MAX_GAP_MS, streak.declinedUntil))
       this.#streaks.set(shard, (streak = this.#newStreak(now, startedAt)));

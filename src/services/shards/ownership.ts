@@ -68,7 +68,7 @@ export class ShardOwnership {
     this.owned = { ...guard, releasing: this.#releasing.signal, signal, requireValid };
     this.#backoff = new WakeablePause(options.clock);
     const unwatch = onAbort(session.signal, () => this.lose(session.signal.reason));
-    this.ended = this.#hold(options).finally(unwatch);
+    this.ended = this.#runUntilReleased(options).finally(unwatch);
   }
 
   /** Whether new work may begin. Checks the session against the clock. */
@@ -131,7 +131,7 @@ export class ShardOwnership {
   }
 
   /** Starts `run`, waits until the shard is released, and then gives the remaining work `drainMs` to finish. */
-  async #hold(options: OwnershipOptions): Promise<void> {
+  async #runUntilReleased(options: OwnershipOptions): Promise<void> {
     const { drainMs, clock, report } = options;
     const { shard, releasing } = this.owned;
     const released = deferred();

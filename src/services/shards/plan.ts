@@ -57,12 +57,12 @@ export function plan(owners: Owners, members: readonly string[], spreads = false
     ? byName
     : [...byName].sort((a, b) => Number(counts.get(b)! > share) - Number(counts.get(a)! > share));
   const quotas = new Map(ranked.map((member, rank) => [member, share + Number(rank < remainder)]));
-  const take = (member: string | undefined): string | undefined => {
+  const takeFromQuota = (member: string | undefined): string | undefined => {
     if (member === undefined || (quotas.get(member) ?? 0) === 0) return undefined;
     quotas.set(member, quotas.get(member)! - 1);
     return member;
   };
-  const keptOwners = owners.map(take);
+  const keptOwners = owners.map(takeFromQuota);
   const freeSlots = byName.flatMap((member) => Array<string>(quotas.get(member)!).fill(member));
   return keptOwners.map((owner) => owner ?? freeSlots.pop());
 }
@@ -83,32 +83,32 @@ export function planPreferred(
   members: readonly { readonly term: string; readonly prefers?: Preferences | undefined }[],
 ): Owners {
   const sessionIdsOf = (subset: typeof members): string[] => subset.map(({ term }) => term).sort();
-  const all = members.flatMap(({ term, prefers }) => (prefers === undefined ? [] : [{ ...prefers, term }]));
+  const preferences = members.flatMap(({ term, prefers }) => (prefers === undefined ? [] : [{ ...prefers, term }]));
   const sessionIds = sessionIdsOf(members);
-  if (all.length < members.length) return plan(owners, sessionIds);
+  if (preferences.length < members.length) return plan(owners, sessionIds);
   const hasOrphans = owners.some((owner) => owner === undefined || !sessionIds.includes(owner));
   // For each shard, the members that decline it, ordered by the time of their first failure.
-  const declining = owners.map((_, shard) =>
-    all
+  const declinersByShard = owners.map((_, shard) =>
+    preferences
       .filter(({ declines }) => shard in declines)
       .sort((a, b) => a.declines[shard]! - b.declines[shard]! || (a.term < b.term ? -1 : 1))
       .map(({ term }) => term),
   );
   // Count a declined shard against the quota of the member that declined it first. Otherwise that possibly faulty
   // member would be given a healthy shard in exchange.
-  const ownersForQuota = owners.map((owner, shard) => declining[shard]![0] ?? owner);
-  const spreads = all.every((member) => member.spreads);
-  const active = sessionIdsOf(all.filter(({ term, waits }) => !waits || owners.includes(term)));
+  const ownersForQuota = owners.map((owner, shard) => declinersByShard[shard]![0] ?? owner);
+  const spreads = preferences.every((member) => member.spreads);
+  const active = sessionIdsOf(preferences.filter(({ term, waits }) => !waits || owners.includes(term)));
   // If some shards have no live owner, add waiting members (those within `joinDelayMs`) until one more would take
   // shards from an active member. If all members are waiting, they have started together, so all of them are added.
-  const admitsAll = !all.every(isCurrent) || all.every(({ waits }) => waits);
+  const admitsAll = !preferences.every(isCurrent) || preferences.every(({ waits }) => waits);
   for (const waiting of hasOrphans ? sessionIds.filter((term) => !active.includes(term)) : []) {
     if (!admitsAll && takesFromMembers(ownersForQuota, [...active, waiting])) break;
     active.push(waiting);
   }
   return plan(ownersForQuota, active, spreads).map((planned, shard) => {
-    if (planned === undefined || !declining[shard]!.includes(planned)) return planned;
-    const willing = sessionIds.filter((term) => !declining[shard]!.includes(term));
+    if (planned === undefined || !declinersByShard[shard]!.includes(planned)) return planned;
+    const willing = sessionIds.filter((term) => !declinersByShard[shard]!.includes(term));
     return willing.find((term) => term === owners[shard]) ?? willing[shard % willing.length] ?? planned;
   });
 }

@@ -125,8 +125,10 @@ export class MemberTerm {
   /** Counts a failure of the work on a shard. */
   failed(shard: number): void {
     const now = this.#settings.clock.now();
-    const isUsual = [...this.#settings.view.members.values()].every(({ prefers }) => prefers?.hadSlowFailure === true);
-    this.#failures.add(shard, now - (this.#attemptStarts.get(shard) ?? now), isUsual);
+    const isSlowFailureUsual = [...this.#settings.view.members.values()].every(
+      ({ prefers }) => prefers?.hadSlowFailure === true,
+    );
+    this.#failures.add(shard, now - (this.#attemptStarts.get(shard) ?? now), isSlowFailureUsual);
     this.#attemptStarts.set(shard, now);
     this.#resetIfAllFail();
     this.#pause.wake();
@@ -155,7 +157,7 @@ export class MemberTerm {
     const { store, clock, report } = this.#settings;
     const { signal } = this.#session;
     const limit = { clock, signal, timeoutMs: WRITE_TIMEOUT_MS, what: store.engine, letsProcessExit: true };
-    const failed = (error: unknown): void => {
+    const onWriteError = (error: unknown): void => {
       if (!signal.aborted && !isQuorateError(error, 'conflict')) reportUnlessOutage(report)(error);
     };
     for (let rounds = 1; !signal.aborted; rounds++) {
@@ -167,7 +169,7 @@ export class MemberTerm {
       );
       const writes = this.#reconcile().slice(0, MAX_WRITES);
       if (writes.length === 0) rounds = 0;
-      await Promise.all(writes.map((write) => withTimeout(limit, write).catch(failed)));
+      await Promise.all(writes.map((write) => withTimeout(limit, write).catch(onWriteError)));
       await this.#pause.wait(
         rounds === 0 ? nextPreferenceChangeMs : backOffMs(BACKOFF, rounds, randomOf(store)),
         signal,

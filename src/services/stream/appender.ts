@@ -50,14 +50,14 @@ export interface AppendRequest {
 
 interface PendingAppend extends AppendRequest, QueuedAppend {
   readonly bytes: number;
-  readonly since: number;
+  readonly queuedAt: number;
   readonly result: Deferred<AppendResult>;
   /** The promise that the caller awaits: `result`, raced against the caller's signal. */
   readonly awaited: Promise<AppendResult>;
   /** Whether the call was sent before, in which case some of its records may already be written. */
   wasSent: boolean;
   /** When the call first found its key locked by a transaction. */
-  heldSince: number | undefined;
+  lockedSince: number | undefined;
 }
 
 /** A call, split into per-partition appends for one attempt. */
@@ -126,11 +126,11 @@ export class Appender {
       bytes,
       result,
       awaited,
-      since: this.log.link.clock.now(),
+      queuedAt: this.log.link.clock.now(),
       weight: Math.max(records.length, (bytes * MAX_RECORDS) / this.#requestBytes),
       state: 'ready',
       wasSent: false,
-      heldSince: undefined,
+      lockedSince: undefined,
     });
     return awaited;
   }
@@ -159,7 +159,7 @@ export class Appender {
     const unanswered = new Set(calls);
     const start = link.clock.now();
     // The timeout runs from the newest call, so that batches queued during an outage do not each wait a full timeout.
-    const remainingMs = Math.max(1, link.timeoutMs - (start - Math.max(...calls.map(({ since }) => since))));
+    const remainingMs = Math.max(1, link.timeoutMs - (start - Math.max(...calls.map(({ queuedAt: since }) => since))));
     const attempt = async (signal: AbortSignal): Promise<void> => {
       // Opening a missing stream would create it without versions, and calls with `expected` would then be refused.
       // Refuse them first, so that they do not create the stream.
@@ -251,7 +251,7 @@ export class Appender {
   async #retryOrFail(call: PendingAppend, answer: Appended, refusal: unknown): Promise<void> {
     const { clock } = this.log.link;
     const untilFree = 'refused' in answer ? answer.untilFree : undefined;
-    const timeoutMs = (call.heldSince ??= clock.now()) + LOCK_WAIT_MS - clock.now();
+    const timeoutMs = (call.lockedSince ??= clock.now()) + LOCK_WAIT_MS - clock.now();
     if (timeoutMs <= 0 || untilFree === undefined) return this.#fail(call, refusal);
     this.#queue.setState(call, 'held');
     const limit = { clock, timeoutMs, signal: call.signal, what: 'a held key' };
@@ -287,13 +287,13 @@ export class Appender {
     if (records.length === 1 || expected !== null)
       return [{ partition: this.#partitionOf(info, records[0]!), records, expected, mayBePassed }];
     const appends = new Set<Append & { readonly records: NewRecord[]; bytes: number }>();
-    const open = new Map<number, Append & { readonly records: NewRecord[]; bytes: number }>();
+    const currentByPartition = new Map<number, Append & { readonly records: NewRecord[]; bytes: number }>();
     for (const record of records) {
       const partition = this.#partitionOf(info, record);
       const bytes = recordBytes(record);
-      if ((open.get(partition)?.bytes ?? Infinity) + bytes > MAX_APPEND_BYTES)
-        open.set(partition, { partition, records: [], expected, bytes: 0 });
-      const append = open.get(partition)!;
+      if ((currentByPartition.get(partition)?.bytes ?? Infinity) + bytes > MAX_APPEND_BYTES)
+        currentByPartition.set(partition, { partition, records: [], expected, bytes: 0 });
+      const append = currentByPartition.get(partition)!;
       append.records.push(record);
       append.bytes += bytes;
       // Move this append to the end of the set.

@@ -35,7 +35,7 @@ export class Cursor {
    * The partitions that may have unread records, in read order. The value is the partition's end offset, if all
    * wake-ups reported the same offset.
    */
-  readonly #due: Map<number, number | undefined>;
+  readonly #pendingPartitions: Map<number, number | undefined>;
 
   /**
    * @param report - called with the error if an outage continues for a long time
@@ -55,7 +55,7 @@ export class Cursor {
     this.#report = throttleReports(log.link.clock, report);
     this.#pause = new WakeablePause(log.link.clock);
     this.offsets = new Map(offsets);
-    this.#due = new Map(Array.from(offsets.keys(), (partition) => [partition, undefined]));
+    this.#pendingPartitions = new Map(Array.from(offsets.keys(), (partition) => [partition, undefined]));
     this.#readAhead = new ReadAhead(log, opened.info);
     this.#unfollow = opened.tail.follow(this);
   }
@@ -67,8 +67,8 @@ export class Cursor {
 
   /** Signals that a partition may have new records. `end` is the partition's end offset, if known. */
   wake(partition: number, end?: number): void {
-    const differs = this.#due.has(partition) && this.#due.get(partition) !== end;
-    this.#due.set(partition, differs ? undefined : end);
+    const differs = this.#pendingPartitions.has(partition) && this.#pendingPartitions.get(partition) !== end;
+    this.#pendingPartitions.set(partition, differs ? undefined : end);
     this.#pause.wake();
   }
 
@@ -83,7 +83,7 @@ export class Cursor {
     return withAnySignal([callerSignal, closed], async (signal) => {
       for (;;) {
         signal.throwIfAborted();
-        const [partition] = this.#due.keys();
+        const [partition] = this.#pendingPartitions.keys();
         if (partition === undefined) await holdProcessUntil(clock, this.#pause.wait(Infinity, signal));
         else {
           const from = this.offsets.get(partition)!;
@@ -98,7 +98,7 @@ export class Cursor {
   async #read(partition: number, from: number, signal: AbortSignal, gate: ReadGate): Promise<RecordPage> {
     const { link } = this.#log;
     const { clock, random } = link;
-    this.#due.delete(partition); // before the request, so that an append during it is not missed
+    this.#pendingPartitions.delete(partition); // before the request, so that an append during it is not missed
     const attempt = (from: number): Promise<RecordPage> =>
       link.attempt(signal, (signal) => this.#readAhead.read(partition, from, signal));
     const read = (from: number): Promise<RecordPage> =>
@@ -113,8 +113,8 @@ export class Cursor {
       );
     const page = await this.#log.evictIfDeleted(this.#opened, this.#truncationCheck.read(partition, from, read));
     this.offsets.set(partition, page.next);
-    if (page.next < page.end) this.#due.set(partition, undefined);
-    else if (this.#due.get(partition) === page.next) this.#due.delete(partition); // the wake-up was for this page
+    if (page.next < page.end) this.#pendingPartitions.set(partition, undefined);
+    else if (this.#pendingPartitions.get(partition) === page.next) this.#pendingPartitions.delete(partition); // the wake-up was for this page
     return page;
   }
 }

@@ -35,10 +35,10 @@ export class IdCollisionResolver {
 
   /** Like `StreamEngine.append`, but resolves id collisions between keys. */
   append(appends: readonly Append[]): Promise<readonly Appended[]> {
-    return appends.some((append) => this.#mayCollide(append)) ? this.#inRounds(appends) : this.#send(appends);
+    return appends.some((append) => this.#mayCollide(append)) ? this.#appendInRounds(appends) : this.#send(appends);
   }
 
-  async #inRounds(appends: readonly Append[]): Promise<readonly Appended[]> {
+  async #appendInRounds(appends: readonly Append[]): Promise<readonly Appended[]> {
     const answers: Appended[] = [];
     let hasWritten = false;
     try {

@@ -67,7 +67,7 @@ export class Log {
    */
   async open(callerSignal: AbortSignal): Promise<OpenedStream> {
     if (this.#opened !== undefined) return this.#opened;
-    const info = await this.shared.ask('open', callerSignal, (signal) => this.#define({ signal }));
+    const info = await this.shared.ask('open', callerSignal, (signal) => this.#openInEngine({ signal }));
     return (this.#opened ??= { info, tail: new Tail(this.link, info), sweeper: new Sweeper(this, info) });
   }
 
@@ -111,7 +111,7 @@ export class Log {
    */
   async useIn<Result>(query: DriverQuery, request: (info: StreamInfo) => Promise<Result>): Promise<Result> {
     if (this.#opened !== undefined) return this.evictIfDeleted(this.#opened, request(this.#opened.info));
-    const result = await request(await this.#define({ query }));
+    const result = await request(await this.#openInEngine({ query }));
     // A rollback would undo a stream that the transaction created, so its info must not be cached. Open the stream
     // again outside the transaction to fill the cache. If that fails, the next append reports the error.
     this.link.attempt(this.link.closed, (signal) => this.open(signal)).catch(() => null);
@@ -221,7 +221,7 @@ export class Log {
     return offsets;
   }
 
-  async #define(options: { readonly signal?: AbortSignal; readonly query?: DriverQuery }): Promise<StreamInfo> {
+  async #openInEngine(options: { readonly signal?: AbortSignal; readonly query?: DriverQuery }): Promise<StreamInfo> {
     const { name, link } = this;
     const { partitions = 1, versioned = false, ...limits } = this.#settings;
     const layout = { name, id: link.newId(), hash: HASH, partitions, versioned };

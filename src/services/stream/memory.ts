@@ -49,12 +49,12 @@ class Partition {
     }
     const ids = new Set<string>();
     const digests = new Map(records.map((record) => [record, givenDigest(info, record)]));
-    const repeats = records.map((record) => {
+    const duplicateVersions = records.map((record) => {
       const digest = this.keys.get(record.key!) === null ? undefined : digests.get(record);
       return digest && givenIds.versionOf(digest);
     });
     const newRecords = records.filter(
-      ({ id }, at) => repeats[at] === undefined && !this.recentIds.has(id) && !ids.has(id) && ids.add(id),
+      ({ id }, at) => duplicateVersions[at] === undefined && !this.recentIds.has(id) && !ids.has(id) && ids.add(id),
     );
     const refused = info.versioned && newRecords.length > 0 ? this.#findRefusal(info, newRecords, expected) : undefined;
     if (refused !== undefined) return { refused };
@@ -71,7 +71,9 @@ class Partition {
       if (digest !== undefined) givenIds.add(digest, version ?? 0, time);
       this.bytes += Engine.recordBytes(record);
     }
-    const version = info.versioned ? (repeats.at(-1) ?? this.recentIds.get(records.at(-1)!.id)!.version) : null;
+    const version = info.versioned
+      ? (duplicateVersions.at(-1) ?? this.recentIds.get(records.at(-1)!.id)!.version)
+      : null;
     return { added: newRecords.length, next: this.end, version };
   }
 

@@ -26,7 +26,7 @@ export class Sweeper {
   readonly #stopped = new AbortController();
   #info: StreamInfo;
   #refreshedAt: number;
-  #bytes = 0;
+  #appendedBytes = 0;
 
   constructor(log: Log, info: StreamInfo) {
     const { clock, engine, closed } = log.link;
@@ -40,10 +40,10 @@ export class Sweeper {
 
   /** Counts appended bytes, and triggers an early sweep once enough have accumulated. */
   appended(bytes: number): void {
-    this.#bytes += bytes;
-    const isBeyondSlack = this.#bytes >= (this.#info.maxBytes ?? Infinity) * SLACK;
-    if (!isBeyondSlack && !(this.#bytes >= REFRESH_BYTES && this.#mayRefresh)) return;
-    this.#bytes = 0;
+    this.#appendedBytes += bytes;
+    const isBeyondSlack = this.#appendedBytes >= (this.#info.maxBytes ?? Infinity) * SLACK;
+    if (!isBeyondSlack && !(this.#appendedBytes >= REFRESH_BYTES && this.#mayRefresh)) return;
+    this.#appendedBytes = 0;
     this.#pause.wake();
   }
 

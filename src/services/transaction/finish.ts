@@ -50,14 +50,14 @@ export async function runFenced<Result>(
     const state = verdict === 'late' ? 'cancelled before its work began' : 'committed earlier';
     throw new QuorateError('branch-ended', `${nameOf(names)} was ${state}; begin another transaction`);
   } catch (error) {
-    throw isLockTimeout(error) ? lockTimeout(names, error) : error;
+    throw isLockTimeout(error) ? lockTimeoutError(names, error) : error;
   }
 }
 
 /**
  * The error for a branch that stops waiting for a row lock, since it may hold a lock that the other transaction needs.
  */
-export function lockTimeout(names: BranchNames, cause: unknown): QuorateError {
+export function lockTimeoutError(names: BranchNames, cause: unknown): QuorateError {
   const message = `${nameOf(names)} waited too long for a row that another transaction has changed; cancel this transaction, and begin another`;
   return new QuorateError('lock-timeout', message, { cause });
 }
@@ -96,8 +96,8 @@ export async function endBranch(
     // A commit is complete here. A rollback must also be recorded in the fence table, or a delayed call could run the
     // branch again.
     if ((await end()) && decision === 'commit') return;
-    const isOver = await (decision === 'commit' ? wasCommitted(fence, context) : blockRerun(fence, context));
-    if (isOver) return;
+    const hasEnded = await (decision === 'commit' ? wasCommitted(fence, context) : blockRerun(fence, context));
+    if (hasEnded) return;
     context.signal.throwIfAborted();
     if (clock.now() >= deadline) {
       throw new QuorateError('branch-busy', `the work of ${nameOf(context)} still runs; try again later`);

@@ -38,30 +38,30 @@ class Conversion {
       case 'bigint':
         return String(value);
       case 'object':
-        return value === null ? null : this.#object(value);
+        return value === null ? null : this.#convertObject(value);
       default:
         return undefined;
     }
   }
 
-  #object(value: object): Json | undefined {
+  #convertObject(value: object): Json | undefined {
     if (isBytes(value)) return toBase64(value.subarray(0, MAX_VALUES));
     if (isDate(value)) return Number.isNaN(value.getTime()) ? 'Invalid Date' : value.toISOString();
     if (this.#ancestors.has(value)) return OMITTED;
     this.#ancestors.add(value);
-    const json = this.#members(value);
+    const json = this.#convertContents(value);
     this.#ancestors.delete(value);
     return json;
   }
 
-  #members(value: object): Json {
-    if (isError(value)) return this.#entries(Object.entries(errorFieldsOf(value)));
-    if (isMap(value)) return this.#entries(value);
-    if (Array.isArray(value) || isSet(value)) return this.#list(value as Iterable<unknown>);
-    return this.#entries(Object.entries(value));
+  #convertContents(value: object): Json {
+    if (isError(value)) return this.#convertEntries(Object.entries(errorFieldsOf(value)));
+    if (isMap(value)) return this.#convertEntries(value);
+    if (Array.isArray(value) || isSet(value)) return this.#convertList(value as Iterable<unknown>);
+    return this.#convertEntries(Object.entries(value));
   }
 
-  #list(items: Iterable<unknown>): Json {
+  #convertList(items: Iterable<unknown>): Json {
     const list: Json[] = [];
     for (const item of items) {
       list.push(this.convert(item) ?? null);
@@ -70,7 +70,7 @@ class Conversion {
     return list;
   }
 
-  #entries(entries: Iterable<readonly [unknown, unknown]>): Json {
+  #convertEntries(entries: Iterable<readonly [unknown, unknown]>): Json {
     const converted: [string, Json][] = [];
     for (const [name, value] of entries) {
       const json = this.convert(value);

@@ -77,7 +77,7 @@ function parseNumber(digits: string, word: string, max = Infinity): number {
 /** The settings that a server's agent has reported. */
 interface AgentSettings {
   /** The requested fraction of the configured weight; `absoluteWeight` overrides it. */
-  readonly part: number | undefined;
+  readonly weightFactor: number | undefined;
   readonly absoluteWeight: number | undefined;
   /** Whether the operator allows new requests: false after `drain` or `maint`. */
   readonly admitted: boolean;
@@ -93,7 +93,7 @@ interface ServerWithAgent extends NodeState, AgentSettings {
 
 /** The settings before an agent's first report: the server is up, and has its full configured weight. */
 const DEFAULT_SETTINGS: AgentSettings = {
-  part: 1,
+  weightFactor: 1,
   absoluteWeight: undefined,
   admitted: true,
   keepsSessions: false,
@@ -182,7 +182,7 @@ export class AgentWeights {
     const hasWeight = weightFactor !== undefined || absoluteWeight !== undefined;
     this.#applySettings(node, server, {
       ...server,
-      ...(hasWeight ? { part: weightFactor, absoluteWeight } : {}),
+      ...(hasWeight ? { weightFactor, absoluteWeight } : {}),
       ...(admitted === undefined ? {} : { admitted, keepsSessions }),
       up,
     });
@@ -205,7 +205,7 @@ export class AgentWeights {
 function withEffectiveWeight(server: Omit<ServerWithAgent, 'appliedWeight'>): ServerWithAgent {
   const {
     weight,
-    part: weightFactor = 1,
+    weightFactor: weightFactor = 1,
     absoluteWeight = weight * Math.min(weightFactor, MAX_WEIGHT_FACTOR),
     admitted,
     keepsSessions,

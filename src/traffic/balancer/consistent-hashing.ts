@@ -128,8 +128,8 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   pick(context: Context): Lease {
     const key = this.affinityKeyOf(context);
     const active = this.active();
-    const home = key.length === 0 ? undefined : this.#acceptingMember(this.#hash.get(key));
-    return home === undefined ? this.#pickOther(context, key, active) : this.#trackLease(home);
+    const preferred = key.length === 0 ? undefined : this.#acceptingMember(this.#hash.get(key));
+    return preferred === undefined ? this.#pickOther(context, key, active) : this.#trackLease(preferred);
   }
 
   /** Picks a server for a request that has no key, or whose preferred server cannot take it. */

@@ -162,7 +162,7 @@ function chooseInterval(
   // its duration also limits the interval. The epsilon allows for rounding.
   const to = Math.min(longest, pArrival * durationMs * (1 - 2 * Number.EPSILON));
   if (to < from) throw new UnattainableQualityError('mistakeDurationMs', durationMs, from / pArrival);
-  const search = { link, detectionMs, from, to, arrivalProbability: link.worst ? 1 : pArrival };
+  const search = { link, detectionMs, from, to, arrivalProbability: link.isWorstCase ? 1 : pArrival };
   const found = longestInterval(search, recurrenceMs);
   if (found !== undefined) return found;
   throw new UnattainableQualityError('mistakeRecurrenceMs', recurrenceMs, longestRecurrenceMs(search));

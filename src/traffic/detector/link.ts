@@ -99,7 +99,7 @@ export interface LinkModel {
   readonly loss: number;
   readonly delay: DelayDistribution;
   /** Whether `delay` is a worst-case bound rather than the real distribution. */
-  readonly worst: boolean;
+  readonly isWorstCase: boolean;
 }
 
 /**
@@ -111,7 +111,9 @@ export interface LinkModel {
 export function resolveLink({ loss, delay }: LinkBehaviour): LinkModel {
   checkNumber('loss', loss, { min: 0, max: 1, integer: false });
   checkOptions('delay', delay, 'a distribution, or { meanMs, varianceMs2 }');
-  return 'exceeds' in delay ? { loss, delay, worst: false } : { loss, delay: worstDelay(delay), worst: true };
+  return 'exceeds' in delay
+    ? { loss, delay, isWorstCase: false }
+    : { loss, delay: worstDelay(delay), isWorstCase: true };
 }
 
 /**

@@ -145,7 +145,7 @@ function checkShift(name: string, shiftMs: number, intervalMs: number): void {
 function mistakeQuality(link: LinkModel, intervalMs: number, shiftMs: number): MistakeQuality {
   const pArrival = arrivalProbability(link, shiftMs + intervalMs);
   const pAllMissing = allMissingProbability(link, intervalMs, shiftMs);
-  if (link.worst) return toQuality(intervalMs / pAllMissing, intervalMs / pArrival, pAllMissing);
+  if (link.isWorstCase) return toQuality(intervalMs / pAllMissing, intervalMs / pArrival, pAllMissing);
   if (pArrival === 0) return ALWAYS_MISTAKEN;
   const suspectedMs = meanSuspectedMs(link, intervalMs, shiftMs);
   if (suspectedMs === undefined) return NEVER_MISTAKEN;

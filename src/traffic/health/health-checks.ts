@@ -219,8 +219,8 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #clock: Clock;
   readonly #nodes = new Map<string, ServerState>();
   readonly #listeners = new Listeners<[node: string, healthy: boolean]>();
-  readonly #recoveries = new Listeners<[node: string]>();
-  readonly #passes = new Listeners<[node: string]>();
+  readonly #recoveryListeners = new Listeners<[node: string]>();
+  readonly #passedCheckListeners = new Listeners<[node: string]>();
   /** Servers that wait for their check, oldest first. */
   readonly #due = new Set<ServerState>();
   readonly #failureFromResult: (checkResult: unknown) => Error | null;
@@ -295,12 +295,12 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
    * check.
    */
   onRecovery(listener: (node: string) => void): () => void {
-    return this.#recoveries.add(listener);
+    return this.#recoveryListeners.add(listener);
   }
 
   /** @internal */
   onPassedCheck(listener: (node: string) => void): () => void {
-    return this.#passes.add(listener);
+    return this.#passedCheckListeners.add(listener);
   }
 
   /** The status of each server, in the order in which they were added. */
@@ -409,8 +409,8 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     this.#schedule(server, Math.max(0, startedAt + interval - this.#clock.now()));
     this.#reportIfDown(server, wasHealthy);
     if (server.healthy !== wasHealthy) this.#listeners.emit(server.node, server.healthy);
-    if (success && server.successes === this.#settings.healthyThreshold) this.#recoveries.emit(server.node);
-    if (success) this.#passes.emit(server.node);
+    if (success && server.successes === this.#settings.healthyThreshold) this.#recoveryListeners.emit(server.node);
+    if (success) this.#passedCheckListeners.emit(server.node);
   }
 
   /**

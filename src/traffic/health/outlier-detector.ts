@@ -283,8 +283,8 @@ export class OutlierDetector {
 
   #eject(server: ServerStats, reason: EjectionReason, now: number): void {
     const { size } = this.#ejected;
-    const full = size / this.#nodes.size >= this.maxEjected || size + 1 >= this.#nodes.size;
-    if (full || this.#ejected.has(server)) return;
+    const isAtLimit = size / this.#nodes.size >= this.maxEjected || size + 1 >= this.#nodes.size;
+    if (isAtLimit || this.#ejected.has(server)) return;
     // If no request has succeeded since the last ejection, undo the multiplier's decay. The server has not recovered:
     // with slow or rare requests, it just took several intervals to fail again.
     server.multiplier = Math.max(server.multiplier, server.unrecoveredMultiplier);

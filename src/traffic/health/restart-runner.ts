@@ -153,7 +153,7 @@ export class RestartRunner {
     if (this.#options.requireOthers === false) return;
     const deadline = this.#clock.now() + withinMs;
     while (!signal?.aborted) {
-      const error = await this.#findErrorOfOthers(node);
+      const error = await this.#findUnhealthyPeerError(node);
       if (error === undefined) return;
       const remainingMs = deadline - this.#clock.now();
       if (remainingMs <= 0) throw error;
@@ -161,7 +161,7 @@ export class RestartRunner {
     }
   }
 
-  async #findErrorOfOthers(node: string): Promise<Error | undefined> {
+  async #findUnhealthyPeerError(node: string): Promise<Error | undefined> {
     for (const other of this.#nodes) {
       if (other === node) continue;
       const { healthy, cause } = await this.#checkHealth(other, this.#times.stepDeadlineMs);

@@ -90,9 +90,9 @@ export class ResponseWatcher {
   /** Responses that are not being read, each with the time at which its server stops counting as busy. */
   readonly #unread = new Map<FetchAttempt, number>();
   readonly #deadlines: Deadlines<FetchAttempt>;
-  /** The original prototype of the last response. `#wrapper` is reused as long as responses have this prototype. */
-  #original: object | null = null;
-  #wrapper: object | null = null;
+  /** The original prototype of the last response. `#wrappedPrototype` is reused as long as responses have this prototype. */
+  #originalPrototype: object | null = null;
+  #wrappedPrototype: object | null = null;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -111,10 +111,10 @@ export class ResponseWatcher {
       return response;
     }
     const original = Object.getPrototypeOf(response) as Response;
-    if (original !== this.#original) this.#wrapper = wrapPrototype(original, this);
-    this.#original = original;
+    if (original !== this.#originalPrototype) this.#wrappedPrototype = wrapPrototype(original, this);
+    this.#originalPrototype = original;
     this.startUnreadTimer(attempt);
-    return attachAttempt(response, attempt, this.#wrapper);
+    return attachAttempt(response, attempt, this.#wrappedPrototype);
   }
 
   /** Starts or restarts the timer for an unread body. */

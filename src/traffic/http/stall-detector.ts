@@ -17,7 +17,7 @@ const STALL_FACTOR = 3;
 export class StallDetector {
   readonly #clock: Clock;
   /** For each server: when it last succeeded or became busy, and how long after that it counts as stalled. */
-  readonly #silences = new WeakMap<Member, { since: number; readonly limitMs: number }>();
+  readonly #progress = new WeakMap<Member, { since: number; readonly limitMs: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -25,19 +25,19 @@ export class StallDetector {
 
   /** Whether a server with requests in flight has stopped completing them. */
   hasStalled(member: Member): boolean {
-    const silence = this.#silences.get(member);
-    return silence !== undefined && this.#clock.now() - silence.since > silence.limitMs;
+    const progress = this.#progress.get(member);
+    return progress !== undefined && this.#clock.now() - progress.since > progress.limitMs;
   }
 
   /** Wraps the lease of a new request, to record its duration if it succeeds. */
   watch(member: Member, lease: Lease): Lease {
     const startedAt = this.#clock.now();
-    const silence = this.#silences.get(member);
-    if (silence !== undefined && member.inFlight === 1) silence.since = startedAt; // idle time does not count
+    const progress = this.#progress.get(member);
+    if (progress !== undefined && member.inFlight === 1) progress.since = startedAt; // idle time does not count
     return observeLease(lease, (result) => {
       if (result?.failed === true || result?.aborted === true) return;
       const now = this.#clock.now();
-      this.#silences.set(member, { since: now, limitMs: Math.max(MIN_STALL_MS, STALL_FACTOR * (now - startedAt)) });
+      this.#progress.set(member, { since: now, limitMs: Math.max(MIN_STALL_MS, STALL_FACTOR * (now - startedAt)) });
     });
   }
 }

@@ -51,15 +51,15 @@ export class WeightedLeastBusy extends NginxLeastConnections {
   }
 
   /**
-   * Returns the least busy server with the same weight as `due`, the server that round robin chose. Failing servers are
-   * never substitutes. If `due` itself is failing, it is replaced only by a server that is less busy.
+   * Returns the least busy server with the same weight as `scheduled`, the server that round robin chose. Failing servers are
+   * never substitutes. If `scheduled` itself is failing, it is replaced only by a server that is less busy.
    */
-  #leastBusyPeer(due: SmoothMember, candidates: readonly SmoothMember[]): SmoothMember {
-    const limit = this.#failing.has(due) ? due.inFlight : Infinity;
+  #leastBusyPeer(scheduled: SmoothMember, candidates: readonly SmoothMember[]): SmoothMember {
+    const limit = this.#failing.has(scheduled) ? scheduled.inFlight : Infinity;
     const peers = candidates.filter(
-      (peer) => peer.weight === due.weight && peer.inFlight < limit && !this.#failing.has(peer),
+      (peer) => peer.weight === scheduled.weight && peer.inFlight < limit && !this.#failing.has(peer),
     );
-    return peers.length === 0 ? due : this.leastBusyOf(peers);
+    return peers.length === 0 ? scheduled : this.leastBusyOf(peers);
   }
 
   #choose(candidates: readonly SmoothMember[]): SmoothMember {

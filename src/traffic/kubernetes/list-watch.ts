@@ -61,23 +61,23 @@ export class ListWatch<Cache extends ObjectCache> {
   async run(): Promise<void> {
     const { client, signal } = this.#settings;
     for (let isFirst = true; !signal.aborted; isFirst = false)
-      await sleepInBackground(client.clock, await this.#round(isFirst), signal);
+      await sleepInBackground(client.clock, await this.#runRound(isFirst), signal);
   }
 
   /** Lists if necessary, then runs one watch. Returns the backoff before the next round. */
-  async #round(isFirst: boolean): Promise<number> {
+  async #runRound(isFirst: boolean): Promise<number> {
     const { random, report, signal } = this.#settings;
-    const resumes = this.#state !== undefined;
+    const isResuming = this.#state !== undefined;
     let retryAfterMs = 0;
     try {
-      if (!resumes) await this.#list(isFirst);
+      if (!isResuming) await this.#list(isFirst);
       await this.#watch();
     } catch (error) {
       if (signal.aborted) return 0;
       if (!RESUMABLE.some((code) => isQuorateError(error, code))) this.#state = undefined;
       // `compacted` (410 Gone) means that the `resourceVersion` has expired. That is normal when resuming a watch, so
       // report it only if the version came from a fresh list.
-      if (resumes && isQuorateError(error, 'compacted')) return backOffMs(this.#settings, 1, random);
+      if (isResuming && isQuorateError(error, 'compacted')) return backOffMs(this.#settings, 1, random);
       report(error);
       retryAfterMs = Math.min(retryAfterOf(error) ?? 0, MAX_RETRY_AFTER_MS);
     }

@@ -26,8 +26,8 @@ export function isQueueFull(error: unknown): boolean {
 export class QueueRetries {
   readonly #clock: Clock;
   readonly #send: (attempt: Attempt) => Promise<unknown>;
-  readonly #refusalByCall = new WeakMap<object, unknown>();
-  readonly #turns = new KeyedMutex<NodeId>('calls that wait for the transport');
+  readonly #queueFullErrorByCall = new WeakMap<object, unknown>();
+  readonly #retryMutex = new KeyedMutex<NodeId>('calls that wait for the transport');
 
   constructor(clock: Clock, send: (attempt: Attempt) => Promise<unknown>) {
     this.#clock = clock;
@@ -35,9 +35,9 @@ export class QueueRetries {
   }
 
   request(attempt: Attempt): Promise<unknown> {
-    if (this.#refusalByCall.has(attempt.call)) return this.#sendInTurn(attempt);
+    if (this.#queueFullErrorByCall.has(attempt.call)) return this.#sendInTurn(attempt);
     const response = this.#send(attempt);
-    response.catch((error: unknown) => isQueueFull(error) && this.#refusalByCall.set(attempt.call, error));
+    response.catch((error: unknown) => isQueueFull(error) && this.#queueFullErrorByCall.set(attempt.call, error));
     return response;
   }
 
@@ -53,10 +53,10 @@ export class QueueRetries {
       // pause.
       if (await waitAtMost({ clock, timeoutMs: 1 }, wasRefused)) await sleep(clock, PAUSE_MS);
     };
-    this.#turns
+    this.#retryMutex
       .startWithin(to, limit, sendAndPause)
       .catch((error: unknown) =>
-        reject(isQuorateError(error, 'timeout') && !signal?.aborted ? this.#refusalByCall.get(call) : error),
+        reject(isQuorateError(error, 'timeout') && !signal?.aborted ? this.#queueFullErrorByCall.get(call) : error),
       );
     return promise;
   }

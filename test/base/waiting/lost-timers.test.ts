@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { inMicrotask } from '../../../src/base/core/microtask.js';
 import { mayLoseTimers, systemClock } from '../../../src/base/core/system.js';
 import { Deadlines } from '../../../src/base/waiting/deadlines.js';
-import { ServerQueue, waitsFor } from '../../../src/traffic/balancer/layers/server-queue.js';
+import { ServerQueue, tagWithWaitKey } from '../../../src/traffic/balancer/layers/server-queue.js';
 import { OverloadedError } from '../../../src/base/core/errors.js';
 import { Cache } from '../../../src/traffic/cache/cache.js';
 import { LeakyQueue } from '../../../src/traffic/resilience/limits/leaky-queue.js';
@@ -103,7 +103,7 @@ it('LeakyQueue keeps its pace, and admits calls again, after the timers of a ful
 it('ServerQueue polls with one timer, at a steady interval, after its timer was discarded', async () => {
   const queue = new ServerQueue(100, 5000, systemClock);
   const pick = vi.fn((): object => {
-    throw waitsFor(new OverloadedError('the server', 1), {});
+    throw tagWithWaitKey(new OverloadedError('the server', 1), {});
   });
   queue.acquire(pick).catch(() => {});
   discardTimers();

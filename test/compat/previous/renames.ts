@@ -24,4 +24,5 @@ export const RENAMES: readonly Rename[] = [
     movedTo: 'base/codec/value-types.ts',
     exports: { packDates: 'packTypes', unpackDates: 'unpackTypes' },
   },
+  { file: 'traffic/balancer/layers/server-queue.ts', exports: { waitsFor: 'tagWithWaitKey' } },
 ];

@@ -12,14 +12,14 @@ import type { Shard } from './shard-map.js';
 export function withEvenPrimaries(current: readonly Shard[], planned: readonly Shard[]): string[][] {
   const replicas = planned.flatMap(({ nodes }) => nodes);
   const replicasByNode = groupBy(replicas, (node) => node);
-  const firstNode = 2 + planned.length;
+  const firstNodeVertex = 2 + planned.length;
   const network = new FlowNetwork(
-    firstNode + replicasByNode.size,
+    firstNodeVertex + replicasByNode.size,
     planned.length + replicas.length + 2 * replicasByNode.size,
   );
   const vertices = new Map<string, number>();
   for (const [node, { length }] of replicasByNode) {
-    const vertex = firstNode + vertices.size;
+    const vertex = firstNodeVertex + vertices.size;
     const share = (length * planned.length) / replicas.length;
     vertices.set(node, vertex);
     network.addEdge(vertex, 1, Math.floor(share), 0);

@@ -179,7 +179,7 @@ class PlacementSolver {
     const network = this.#networkFor(candidates);
     const { links, optional } = this.#connect(
       network,
-      this.#shufflesCandidates ? candidates.map(shuffled) : candidates,
+      this.#shufflesCandidates ? candidates.map(shuffleCandidates) : candidates,
     );
     const total = candidates.length * this.#replicas;
     // The plan is fair only if the flow fills the minimum share of every node and zone. That is always possible if
@@ -227,11 +227,11 @@ class PlacementSolver {
     const cost = shards.length * this.#replicas + 1;
     const optional: number[] = [];
     let zoneVertex = 2 + shards.length;
-    const firstNode = zoneVertex + sum(candidates.map(({ size }) => size));
+    const firstNodeVertex = zoneVertex + sum(candidates.map(({ size }) => size));
     this.#shares.forEach((share, nodeIndex) => {
       const least = Math.floor(share);
-      network.addEdge(firstNode + nodeIndex, 1, least, 0);
-      optional.push(network.addEdge(firstNode + nodeIndex, 1, Math.ceil(share) - least, cost));
+      network.addEdge(firstNodeVertex + nodeIndex, 1, least, 0);
+      optional.push(network.addEdge(firstNodeVertex + nodeIndex, 1, Math.ceil(share) - least, cost));
     });
     const links = shards.map(({ nodes }, shard) => {
       const shardEdges: ShardEdges = { nodeIndexes: [], edges: [] };
@@ -243,7 +243,7 @@ class PlacementSolver {
         for (const nodeIndex of nodeIndexes) {
           const copyCost = nodes.includes(this.#nodes[nodeIndex]!.node) ? 0 : 1;
           shardEdges.nodeIndexes.push(nodeIndex);
-          shardEdges.edges.push(network.addEdge(zoneVertex, firstNode + nodeIndex, 1, copyCost));
+          shardEdges.edges.push(network.addEdge(zoneVertex, firstNodeVertex + nodeIndex, 1, copyCost));
         }
         zoneVertex++;
       }
@@ -314,10 +314,10 @@ export function fairShares(amount: number, constraints: readonly ShareConstraint
     // Freeze some shares, and redistribute the rest in the next round. If clamping raised the total, freeze those that
     // hit their minimum; if it lowered the total, those that hit their maximum.
     unfrozen = unfrozen.filter((i) => {
-      const over = shares[i]! - constraints[i]!.weight * amountPerWeight;
-      const settled = clampedAmount > TOLERANCE ? over > 0 : clampedAmount < -TOLERANCE ? over < 0 : true;
-      if (settled) remaining -= shares[i]!;
-      return !settled;
+      const adjustment = shares[i]! - constraints[i]!.weight * amountPerWeight;
+      const isFrozen = clampedAmount > TOLERANCE ? adjustment > 0 : clampedAmount < -TOLERANCE ? adjustment < 0 : true;
+      if (isFrozen) remaining -= shares[i]!;
+      return !isFrozen;
     });
   }
   return shares.map(snapToInteger);
@@ -366,7 +366,7 @@ function allCandidates(shards: number, zones: readonly Zone[]): Candidates[] {
  * Shuffles a shard's zones, and the nodes of each zone with a separate seed. With a single seed, zones of equal size
  * would get the same order, so the same nodes would always hold replicas together.
  */
-function shuffled(candidates: Candidates, shard: number): Candidates {
+function shuffleCandidates(candidates: Candidates, shard: number): Candidates {
   const seed = derive32(shard, 0);
   const zones = orderForShard([...candidates.keys()], seed);
   return new Map(zones.map((zone) => [zone, orderForShard(candidates.get(zone)!, derive32(seed, zone))]));

@@ -56,7 +56,7 @@ interface IncompleteShard {
    */
   readonly fitsAllReplicas: boolean;
   /** Removals of old replicas that wait until all new replicas have been added. */
-  readonly heldRemovals: PendingMove[];
+  readonly deferredRemovals: PendingMove[];
 }
 
 /**
@@ -98,13 +98,13 @@ export class Rebalancer {
     const additions = moves.filter(({ to }) => to !== null);
     for (const [id, { length: missingReplicas }] of groupBy(additions, ({ shard }) => shard)) {
       const fitsAllReplicas = map.shard(id)!.nodes.length + missingReplicas <= MAX_REPLICAS;
-      this.#incomplete.set(id, { missingReplicas, isAbandoned: false, fitsAllReplicas, heldRemovals: [] });
+      this.#incomplete.set(id, { missingReplicas, isAbandoned: false, fitsAllReplicas, deferredRemovals: [] });
     }
     for (const move of moves) {
       const step = firstStep(move);
       if (step === null) continue;
       const pending = { move, step, attempts: 0 };
-      if (step.type === 'add' || !this.#holdRemoval(pending)) this.#waiting.push(pending);
+      if (step.type === 'add' || !this.#deferRemoval(pending)) this.#waiting.push(pending);
     }
   }
 
@@ -154,7 +154,7 @@ export class Rebalancer {
     const target = this.#target.shard(shard)!.nodes;
     const isComplete = target.every((node) => nodes.includes(node));
     this.#map = this.#map.assign(shard, isComplete ? inOrder(nodes, target) : nodes);
-    if (step.type === 'add') this.#added(step, move);
+    if (step.type === 'add') this.#onReplicaAdded(step, move);
     else this.#finished++;
     return this.#map;
   }
@@ -173,9 +173,11 @@ export class Rebalancer {
 
   /** The waiting, running, finished and abandoned moves. */
   status(): RebalancerStatus {
-    const held = sum(Array.from(this.#incomplete.values(), ({ heldRemovals }) => heldRemovals.length));
+    const deferredCount = sum(
+      Array.from(this.#incomplete.values(), ({ deferredRemovals: heldRemovals }) => heldRemovals.length),
+    );
     return {
-      waiting: this.#waiting.length + held,
+      waiting: this.#waiting.length + deferredCount,
       running: Array.from(this.#running.values(), ({ step }) => step),
       finished: this.#finished,
       abandoned: [...this.#abandoned],
@@ -186,29 +188,29 @@ export class Rebalancer {
    * Queues the removals that were waiting for a new replica. They go to the front of the queue, so that the surplus
    * replicas are freed soon.
    */
-  #added(step: MoveStep, move: Move): void {
+  #onReplicaAdded(step: MoveStep, move: Move): void {
     const shard = this.#incomplete.get(move.shard)!;
     if (--shard.missingReplicas === 0) {
       this.#incomplete.delete(move.shard);
-      this.#waiting.unshift(...shard.heldRemovals);
+      this.#waiting.unshift(...shard.deferredRemovals);
     }
     if (move.from === null) {
       this.#finished++;
       return;
     }
     const removal: PendingMove = { move, step: { ...step, type: 'remove', node: move.from }, attempts: 0 };
-    if (!this.#holdRemoval(removal)) this.#waiting.unshift(removal);
+    if (!this.#deferRemoval(removal)) this.#waiting.unshift(removal);
   }
 
   /**
    * Defers a removal until the shard has all its new replicas, because the old replica may be the only live copy, or
    * the only copy in its zone. Returns false if the removal may start now.
    */
-  #holdRemoval(removal: PendingMove): boolean {
+  #deferRemoval(removal: PendingMove): boolean {
     const shard = this.#incomplete.get(removal.move.shard);
     if (shard === undefined || !shard.fitsAllReplicas) return false;
     if (shard.isAbandoned) this.#abandoned.push(removal.move);
-    else shard.heldRemovals.push(removal);
+    else shard.deferredRemovals.push(removal);
     return true;
   }
 
@@ -217,7 +219,7 @@ export class Rebalancer {
     if (step.type === 'remove') return;
     const shard = this.#incomplete.get(move.shard)!;
     shard.isAbandoned = true;
-    for (const removal of shard.heldRemovals.splice(0)) this.#abandoned.push(removal.move);
+    for (const removal of shard.deferredRemovals.splice(0)) this.#abandoned.push(removal.move);
   }
 
   #stop(step: MoveStep): PendingMove {

@@ -97,11 +97,12 @@ export async function* replayGroup(
 
 /** Merges the record locations of both tables in append order. */
 function* mergeLocations(entries: EntryTable, unindexed: EntryTable): Generator<RecordLocation> {
-  let [entry, other] = [entries.first, unindexed.first];
-  while (entry <= entries.last || other <= unindexed.last) {
+  let [entry, unindexedNumber] = [entries.first, unindexed.first];
+  while (entry <= entries.last || unindexedNumber <= unindexed.last) {
     const isEntry =
-      other > unindexed.last || (entry <= entries.last && entries.positionOf(entry) < unindexed.positionOf(other));
-    const [table, index] = isEntry ? [entries, entry++] : [unindexed, other++];
+      unindexedNumber > unindexed.last ||
+      (entry <= entries.last && entries.positionOf(entry) < unindexed.positionOf(unindexedNumber));
+    const [table, index] = isEntry ? [entries, entry++] : [unindexed, unindexedNumber++];
     yield { position: table.positionOf(index), size: table.sizeOf(index) };
   }
 }

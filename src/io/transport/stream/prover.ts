@@ -39,14 +39,14 @@ export function createProver(option: Secret | readonly Secret[] | undefined): Pr
   if (option === undefined) return null;
   const checked = checkSecrets(option);
   const subtle = platformCrypto();
-  const importer = (secrets: readonly Uint8Array<ArrayBuffer>[]): (() => Promise<CryptoKey[]>) => {
+  const createLazyKeyLoader = (secrets: readonly Uint8Array<ArrayBuffer>[]): (() => Promise<CryptoKey[]>) => {
     let imported: Promise<CryptoKey[]> | null = null;
     const importKey = (bytes: Uint8Array<ArrayBuffer>): Promise<CryptoKey> =>
       subtle.importKey('raw', bytes, HMAC, false, ['sign', 'verify']);
     return () => (imported ??= Promise.all(secrets.map(importKey)));
   };
-  const keys = importer(checked);
-  const variantKeys = importer(checked.flatMap(secretVariants));
+  const keys = createLazyKeyLoader(checked);
+  const variantKeys = createLazyKeyLoader(checked.flatMap(secretVariants));
   return {
     async sign(role, transcript) {
       const [first] = await keys();

@@ -18,12 +18,12 @@ export class SendBuffer {
     return this.#used;
   }
 
-  /** Appends a length-prefixed frame, copying `body`. `first` is the channel number, or 0 for a control frame. */
-  append(first: number, body: Uint8Array): void {
+  /** Appends a length-prefixed frame, copying `body`. `channel` is the channel number, or 0 for a control frame. */
+  append(channel: number, body: Uint8Array): void {
     const length = 1 + body.length;
     const start = this.#reserve(LENGTH_BYTES + length);
     const at = writeLength(this.#bytes, start, length);
-    this.#bytes[at] = first;
+    this.#bytes[at] = channel;
     this.#bytes.set(body, at + 1);
   }
 

@@ -74,12 +74,12 @@ export class RangeSet {
 
   /** The count and hash sum of the entries from the key `from` (inclusive) to the key `to` (exclusive). */
   sum(from: string, to: string | null): RangeSum {
-    return this.#sumOf(this.#seek(from), this.#end(to));
+    return this.#sumOf(this.#seek(from), this.#endPosition(to));
   }
 
   /** The entries from the key `from` (inclusive) to the key `to` (exclusive). */
   *entries(from: string, to: string | null): Generator<RangeEntry, void, undefined> {
-    const end = this.#end(to);
+    const end = this.#endPosition(to);
     for (let { page, at } = this.#seek(from); page <= end.page && page < this.#pages.length; page++, at = 0) {
       const last = page === end.page ? end.at : this.#pages[page]!.keys.length;
       for (; at < last; at++) yield this.#pages[page]!.entry(at);
@@ -88,12 +88,12 @@ export class RangeSet {
 
   /** Splits a range into at most `count` parts of about equal size. No part is empty, unless the range is. */
   *parts(from: string, to: string | null, count: number): Generator<RangePart, void, undefined> {
-    const end = this.#end(to);
+    const end = this.#endPosition(to);
     let start = this.#seek(from);
     let { count: left } = this.#sumOf(start, end);
     for (let parts = Math.min(count, left); parts > 1; parts--) {
       const length = Math.ceil(left / parts);
-      const next = this.#after(start, length);
+      const next = this.#positionAfter(start, length);
       yield { ...this.#sumOf(start, next), to: this.#boundAt(next) };
       start = next;
       left -= length;
@@ -101,7 +101,7 @@ export class RangeSet {
     yield { ...this.#sumOf(start, end), to };
   }
 
-  #end(to: string | null): Position {
+  #endPosition(to: string | null): Position {
     return to === null ? { page: this.#pages.length, at: 0 } : this.#seek(to);
   }
 
@@ -117,7 +117,7 @@ export class RangeSet {
   }
 
   /** The position `count` entries further on. An entry must exist there. */
-  #after({ page, at }: Position, count: number): Position {
+  #positionAfter({ page, at }: Position, count: number): Position {
     let left = at + count;
     while (left >= this.#pages[page]!.keys.length) left -= this.#pages[page++]!.keys.length;
     return { page, at: left };

@@ -12,7 +12,7 @@ export class ChangeListeners {
    * True during the follow-up notification of `notifyOfWrite`. A write that a listener makes then schedules no further
    * follow-up, which would loop forever.
    */
-  #isRepeating = false;
+  #isInFollowUp = false;
 
   constructor(replica: Replica, clock: Clock) {
     this.#replica = replica;
@@ -35,16 +35,16 @@ export class ChangeListeners {
   notifyOfWrite(): void {
     if (this.#listeners.size === 0) return;
     const { store, actor } = this.#replica;
-    const reported = newestCount(store.context, actor);
+    const notifiedWriteCount = newestCount(store.context, actor);
     this.notify();
-    if (this.#isRepeating) return;
+    if (this.#isInFollowUp) return;
     soon(this.#clock, () => {
-      if (newestCount(store.context, actor) === reported) return;
-      this.#isRepeating = true;
+      if (newestCount(store.context, actor) === notifiedWriteCount) return;
+      this.#isInFollowUp = true;
       try {
         this.notify();
       } finally {
-        this.#isRepeating = false;
+        this.#isInFollowUp = false;
       }
     });
   }

@@ -53,9 +53,9 @@ export class CounterTakeover {
   #witnesses: Set<NodeId> | null = new Set();
   #claim: Entry | undefined;
   /** The number of this run's write that the peers must confirm, in step 2 or 4. */
-  #awaited: number | undefined;
+  #awaitedWrite: number | undefined;
   /** The counters that are left to rewrite; `undefined` until the claim is confirmed. */
-  #remaining: Site[] | undefined;
+  #countersToRewrite: Site[] | undefined;
 
   constructor(replica: Replica, shape: MergeShape, requestEvents: (peer: NodeId) => void) {
     this.#requestEvents = requestEvents;
@@ -77,7 +77,7 @@ export class CounterTakeover {
   /** Sets the current peers. Writes the claim once this run's witnesses include all witnesses of an ended run. */
   setPeers(peers: readonly NodeId[]): void {
     this.#peers = peers;
-    if (this.#witnesses === null || this.#hasListed(peers)) return;
+    if (this.#witnesses === null || this.#areAllWitnesses(peers)) return;
     for (const peer of peers) this.#witnesses.add(peer);
     const bytes = JSON.stringify([...this.#witnesses]).length;
     if (this.#witnesses.size > MAX_WITNESSES || bytes > this.#replica.maxValueBytes) this.#witnesses = null;
@@ -89,7 +89,7 @@ export class CounterTakeover {
 
   /** Asks the peers that have not confirmed the awaited write, or whose events have not arrived. */
   askPeers(): void {
-    if (this.#awaited === undefined) return;
+    if (this.#awaitedWrite === undefined) return;
     for (const peer of this.#peers) if (!this.#hasConfirmed(peer)) this.#requestEvents(peer);
   }
 
@@ -98,8 +98,8 @@ export class CounterTakeover {
    * confirmation: it comes from a dropped transfer, and lists only the events that both replicas have.
    */
   onCompared(peer: NodeId, events: CausalContext, isCaughtUp = true): void {
-    if (this.#awaited !== undefined && !this.#hasConfirmed(peer)) {
-      if (hasDot(events, this.#replica.actor, this.#awaited)) {
+    if (this.#awaitedWrite !== undefined && !this.#hasConfirmed(peer)) {
+      if (hasDot(events, this.#replica.actor, this.#awaitedWrite)) {
         const lacking = this.#replica.store.lackingOf(events);
         if (isCaughtUp || !isEmpty(lacking)) this.#confirmed.set(peer, lacking);
       } else if (this.#quickRetries-- > 0) this.#requestEvents(peer);
@@ -111,32 +111,32 @@ export class CounterTakeover {
   advance(): void {
     const claim = this.#claim;
     if (claim === undefined) return;
-    if (this.#remaining === undefined) {
+    if (this.#countersToRewrite === undefined) {
       if (!this.#isConfirmed()) return;
       const contested = new Set(this.#claims.entries.filter((other) => other !== claim).flatMap(claimedRuns));
       for (const run of claimedRuns(claim)) if (!contested.has(run)) this.inherited.add(run);
-      this.#remaining = this.#counters();
-      this.#awaited = undefined;
+      this.#countersToRewrite = this.#counters();
+      this.#awaitedWrite = undefined;
     }
-    if (this.#remaining.length === 0) return this.#settle();
-    for (const site of this.#remaining.splice(-BATCH_SIZE)) absorbShares(site, this.inherited);
-    if (this.#remaining.length > 0 || this.inherited.size <= MAX_KEPT_TAKEN) return;
+    if (this.#countersToRewrite.length === 0) return this.#settle();
+    for (const site of this.#countersToRewrite.splice(-BATCH_SIZE)) absorbShares(site, this.inherited);
+    if (this.#countersToRewrite.length > 0 || this.inherited.size <= MAX_KEPT_TAKEN) return;
     this.#confirmed.clear();
-    this.#awaited = newestCount(this.#replica.store.context, claim.actor);
+    this.#awaitedWrite = newestCount(this.#replica.store.context, claim.actor);
   }
 
   /** Completes step 4, once all peers have confirmed the writes that absorbed the shares. */
   #settle(): void {
-    if (this.#awaited === undefined || !this.#isConfirmed()) return;
-    this.#replica.settledCount = this.#awaited;
-    this.#awaited = undefined;
+    if (this.#awaitedWrite === undefined || !this.#isConfirmed()) return;
+    this.#replica.settledCount = this.#awaitedWrite;
+    this.#awaitedWrite = undefined;
   }
 
   #isConfirmed(): boolean {
     return this.#witnesses !== null && [...this.#witnesses].every((peer) => this.#hasConfirmed(peer));
   }
 
-  #hasListed(peers: unknown): boolean {
+  #areAllWitnesses(peers: unknown): boolean {
     return Array.isArray(peers) && peers.every((peer: NodeId) => this.#witnesses?.has(peer));
   }
 
@@ -147,10 +147,10 @@ export class CounterTakeover {
   #claimableMarkers(): Entry[] {
     const { store, actor } = this.#replica;
     const runs = Object.keys(store.context.vector).filter((run) => run !== RETIREMENTS);
-    const hasListedWriters = this.#hasListed(runs.map(replicaOf).filter((id) => id !== replicaOf(actor)));
+    const hasListedWriters = this.#areAllWitnesses(runs.map(replicaOf).filter((id) => id !== replicaOf(actor)));
     return new Site(this.#replica, ENDED_RUNS).entries
       .filter((marker) => replicaOf(marker.actor) === replicaOf(actor) && store.hasEnded(marker.actor))
-      .filter((marker) => (marker.value.length === 0 ? hasListedWriters : this.#hasListed(valueOf(marker))));
+      .filter((marker) => (marker.value.length === 0 ? hasListedWriters : this.#areAllWitnesses(valueOf(marker))));
   }
 
   #hasConfirmed(peer: NodeId): boolean {
@@ -170,14 +170,14 @@ export class CounterTakeover {
     const replaced: Entry[] = [];
     for (const marker of markers) {
       const claims = this.#claims.entries.filter((claim) => claim.actor === marker.actor);
-      const more = [marker.actor, ...claims.flatMap(claimedRuns).filter((run) => referenced.has(run))];
-      if ((runs.length + more.length) * (actor.length + RUN_BYTES) > maxValueBytes) continue;
-      runs.push(...more);
+      const markerRuns = [marker.actor, ...claims.flatMap(claimedRuns).filter((run) => referenced.has(run))];
+      if ((runs.length + markerRuns.length) * (actor.length + RUN_BYTES) > maxValueBytes) continue;
+      runs.push(...markerRuns);
       replaced.push(marker, ...claims);
     }
     if (!runs.some((run) => referenced.has(run))) return;
-    this.#awaited = this.#claims.write(runs, replaced);
-    this.#claim = store.entryOf(actor, this.#awaited);
+    this.#awaitedWrite = this.#claims.write(runs, replaced);
+    this.#claim = store.entryOf(actor, this.#awaitedWrite);
   }
 
   get #claims(): Site {

@@ -3,7 +3,7 @@ import { compareBytes, copyBytes } from '../../../base/core/bytes.js';
 
 const MIN_CACHED_BYTES = 1024;
 
-let last: { readonly bytes: Uint8Array; readonly context: CausalContext } | undefined;
+let lastDecoded: { readonly bytes: Uint8Array; readonly context: CausalContext } | undefined;
 
 /**
  * Decodes the causal context (the set of writes that a peer has seen) from a message. The last large result is cached,
@@ -12,7 +12,7 @@ let last: { readonly bytes: Uint8Array; readonly context: CausalContext } | unde
  */
 export function decodePeerContext(bytes: Uint8Array): CausalContext {
   if (bytes.length < MIN_CACHED_BYTES) return decodeContext(bytes);
-  if (last === undefined || compareBytes(last.bytes, bytes) !== 0)
-    last = { context: decodeContext(bytes), bytes: copyBytes(bytes) };
-  return last.context;
+  if (lastDecoded === undefined || compareBytes(lastDecoded.bytes, bytes) !== 0)
+    lastDecoded = { context: decodeContext(bytes), bytes: copyBytes(bytes) };
+  return lastDecoded.context;
 }

@@ -130,7 +130,7 @@ export class JoinLeaveTracker {
   handOver(askPeers: () => void): Promise<boolean> {
     this.#unconfirmed = copyContext(this.#store.context);
     const isAlone = (): boolean => (this.#peers ?? []).every((peer) => this.#unavailablePeers.has(peer));
-    return this.#waits.briefly(() => isEmpty(this.#unconfirmed!) || (this.isShared && isAlone()), askPeers);
+    return this.#waits.untilOrTimeout(() => isEmpty(this.#unconfirmed!) || (this.isShared && isAlone()), askPeers);
   }
 
   #checkReady(): boolean {

@@ -86,7 +86,7 @@ export class MergedCounter {
     if (!Number.isSafeInteger(total))
       throw new QuorateError('overflow', 'the counter would exceed the safe integers; use another key');
     this.#site.write(
-      continuesSum && keepsTaken(this.#site, share) ? [total, run, share.taken] : [total, run],
+      continuesSum && mustKeepAbsorbedList(this.#site, share) ? [total, run, share.taken] : [total, run],
       replaced,
     );
     if (!continuesSum && inherited?.size) absorbShares(this.#site, inherited);
@@ -99,7 +99,7 @@ export class MergedCounter {
  */
 export const MAX_KEPT_TAKEN = 8;
 
-function keepsTaken(site: Site, share: Share): boolean {
+function mustKeepAbsorbedList(site: Site, share: Share): boolean {
   const { taken } = share;
   if (taken.length <= MAX_KEPT_TAKEN) return taken.length > 0;
   if (taken.some(([, , , at]) => at > (site.replica.settledCount ?? 0))) return true;

@@ -14,7 +14,7 @@ import type { SendWindow } from '../../consensus/send-window.js';
 const MAX_SILENT_TIMEOUTS = 30;
 
 /** The errors after which the same request may succeed. */
-const LOST_REQUEST = ['timeout', 'unreachable', 'connection-lost', 'overloaded', 'reply-dropped'];
+const RETRYABLE_CODES = ['timeout', 'unreachable', 'connection-lost', 'overloaded', 'reply-dropped'];
 
 export interface DownloadOptions {
   readonly from: NodeId;
@@ -39,11 +39,11 @@ export class CheckpointDownload {
    * The offset of the next chunk to request. The sender chooses the chunk size, so this offset is a guess that assumes
    * that all chunks are as large as the last one.
    */
-  #next = 0;
+  #nextOffset = 0;
   #chunkBytes: number;
   /** The end of the last chunk that had an unexpected size. */
-  #steadyFrom = -Infinity;
-  #size = 0;
+  #sizeChangeOffset = -Infinity;
+  #totalBytes = 0;
 
   constructor(options: DownloadOptions, expectedChunkBytes: number) {
     this.#options = options;
@@ -54,18 +54,18 @@ export class CheckpointDownload {
   async read(offset: number): Promise<CheckpointPiece | null> {
     const { window, clock } = this.#options;
     if (!this.#requested.has(offset)) this.cancel();
-    if (this.#requested.size === 0 || this.#next <= offset) this.#requestAt(offset);
+    if (this.#requested.size === 0 || this.#nextOffset <= offset) this.#requestAt(offset);
     // If the chunk size changes, the read-ahead requests have the wrong offsets and are wasted. So read ahead by at
     // most the number of bytes that have arrived since the last size change.
-    const end = Math.min(this.#size, offset + (offset - this.#steadyFrom));
-    while (this.#next < end && window.hasBulkRoom) this.#requestAt(this.#next);
+    const end = Math.min(this.#totalBytes, offset + (offset - this.#sizeChangeOffset));
+    while (this.#nextOffset < end && window.hasBulkRoom) this.#requestAt(this.#nextOffset);
     const chunk = await this.#awaitChunk(offset);
     window.acknowledge(offset + this.#chunkBytes, clock.now());
     this.#requested.delete(offset);
     const bytes = chunk?.data.length ?? 0;
-    if (bytes !== this.#chunkBytes) this.#steadyFrom = offset + bytes;
+    if (bytes !== this.#chunkBytes) this.#sizeChangeOffset = offset + bytes;
     this.#chunkBytes = bytes;
-    this.#size = chunk?.size ?? 0;
+    this.#totalBytes = chunk?.size ?? 0;
     return chunk;
   }
 
@@ -94,15 +94,15 @@ export class CheckpointDownload {
   /** Counts a chunk as in flight, and requests it unless it has arrived. Earlier requests stay open. */
   #requestAt(offset: number): void {
     const { from, requests, window, clock, electionTimeoutMs } = this.#options;
-    this.#next = offset + this.#chunkBytes;
-    window.sent(offset, this.#next, this.#chunkBytes, clock.now());
+    this.#nextOffset = offset + this.#chunkBytes;
+    window.sent(offset, this.#nextOffset, this.#chunkBytes, clock.now());
     if (!this.#requested.has(offset)) this.#requested.set(offset, newRequestedChunk());
     const { resolve, reject, signal } = this.#requested.get(offset)!;
     if (signal.aborted) return;
     requests
       .request(from, offset, { signal, timeoutMs: MAX_SILENT_TIMEOUTS * electionTimeoutMs })
       .then((answer) => resolve(parseChunk(answer, offset, from)))
-      .catch((error: unknown) => (isQuorateError(error) && LOST_REQUEST.includes(error.code)) || reject(error));
+      .catch((error: unknown) => (isQuorateError(error) && RETRYABLE_CODES.includes(error.code)) || reject(error));
   }
 }
 

@@ -99,7 +99,7 @@ export function handlePreVote(node: Node, from: NodeId, ballot: Ballot): void {
   state.preVotes.push(from);
   if (!isQuorumWith(node, state.preVotes)) return;
   state.preVotes = null;
-  awaitPages(node, true);
+  extendElectionTimer(node, true);
   askForPromises(node);
 }
 
@@ -107,7 +107,7 @@ export function handlePreVote(node: Node, from: NodeId, ballot: Ballot): void {
  * Restarts the election timer. If a quorum has answered (`canWin`), the timeout is extended, because a large page of
  * votes may be slow to arrive.
  */
-function awaitPages(node: Node, canWin: boolean): void {
+function extendElectionTimer(node: Node, canWin: boolean): void {
   resetElectionTimer(node);
   if (canWin) node.state.timers.election += PAGE_TIMEOUTS * node.options.electionTimeoutMs;
 }
@@ -144,7 +144,7 @@ export function handlePromised(node: Node, from: NodeId, message: Promised): voi
   if (message.next === null) leadIfQuorum(node);
   else {
     const answered = state.promises.filter(({ next }) => next !== state.chosenIndex + 1).map(({ id }) => id);
-    awaitPages(node, isQuorumWith(node, answered));
+    extendElectionTimer(node, isQuorumWith(node, answered));
     send(node, from, { type: 'prepare', ballot: message.ballot, from: message.next });
   }
   // Count the promise as a pre-vote too: an older version without pre-votes answers the request with a promise.

@@ -22,7 +22,7 @@ export const PATCH_CREDIT = 64;
  * The placeholder for `applied` in a proposal with a patch. Its key is deliberately invalid, so that a node on version
  * 0.4.0 drops the message instead of accepting an empty table.
  */
-const PATCHED = { 'see patch': 0 };
+const APPLIED_PLACEHOLDER = { 'see patch': 0 };
 
 /** A list in which `[start, end]` stands for a slice of an earlier list. */
 type Edits<Item> = readonly (Item | [start: number, end: number])[];
@@ -44,7 +44,7 @@ export function toPatch(proposal: Proposal, base: Accepted): Proposal | undefine
     applied,
     replies: diff(base.replies!, replies),
   };
-  return { ...rest, applied: PATCHED, patch };
+  return { ...rest, applied: APPLIED_PLACEHOLDER, patch };
 }
 
 /** Rebuilds the full proposal from a patch. Returns `undefined` if the patch cannot be applied to `base`. */
@@ -64,7 +64,7 @@ export function fromPatch(proposal: Proposal, base: Accepted): Proposal | undefi
  * A checksum of the table's key order. Slices refer to rows by position, so both nodes must have the same order, and a
  * codec that sorts keys can change it.
  */
-function orderOf({ applied }: Content): number {
+function keyOrderChecksum({ applied }: Content): number {
   return crc32(encoder.encode(Object.keys(applied).join('\n')));
 }
 

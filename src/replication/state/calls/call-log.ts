@@ -65,11 +65,11 @@ export class CallLog {
     if (contents.programs.batches !== true) return this.#applyCommands([entry])[0]!;
     // Each command needs a unique, increasing number, but the commands of a batch share one log index. So use the log
     // index or the previous number plus one, whichever is higher.
-    const numbered = (data: Uint8Array): CommittedCommand => ({
+    const assignNumber = (data: Uint8Array): CommittedCommand => ({
       index: (contents.number = Math.max(contents.number + 1, entry.index)),
       data,
     });
-    const answers = this.#applyCommands(splitBatch(entry.data).map(numbered));
+    const answers = this.#applyCommands(splitBatch(entry.data).map(assignNumber));
     // The answer goes to the member that proposed the batch, which expects an array.
     return isBatch(entry.data) ? (answers as unknown as CommandAnswer) : answers[0]!;
   }

@@ -69,7 +69,7 @@ export class EffectComparison {
   readonly #options: EffectComparisonOptions;
   /** The first difference with each member. */
   readonly #problems = new Map<NodeId, MemberProblem>();
-  #comparedTo = 0;
+  #lastComparedIndex = 0;
   readonly close: Cancel;
 
   constructor(options: EffectComparisonOptions) {
@@ -84,8 +84,8 @@ export class EffectComparison {
 
   async #compare(): Promise<void> {
     const { effects, others, effectsOf } = this.#options;
-    if (effects.lastIndex === this.#comparedTo) return;
-    this.#comparedTo = effects.lastIndex;
+    if (effects.lastIndex === this.#lastComparedIndex) return;
+    this.#lastComparedIndex = effects.lastIndex;
     for (const member of others()) {
       const theirs = await effectsOf(member).catch(() => null); // the member may be down, or not in development mode
       const name = effects.firstDifferingFrom(theirs);

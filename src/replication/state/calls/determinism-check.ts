@@ -20,7 +20,7 @@ export class DeterminismCheck {
   readonly #warn: Warn;
   readonly #effects: CommandEffects;
   /** How often each command was run twice. */
-  readonly #checked = new Map<string, number>();
+  readonly #checkCounts = new Map<string, number>();
 
   /** @param effects - records the effects of the checked commands */
   constructor(warn: Warn, effects: CommandEffects) {
@@ -34,9 +34,9 @@ export class DeterminismCheck {
    */
   run(store: Store, call: StateCall, index: number, time: number): CallResult {
     const { name } = call;
-    const checked = this.#checked.get(name) ?? 0;
+    const checked = this.#checkCounts.get(name) ?? 0;
     if (checked >= CHECKED_RUNS) return store.run(call, index, time);
-    this.#checked.set(name, checked + 1);
+    this.#checkCounts.set(name, checked + 1);
     // Clear the record of any use of `Date` or `Math.random` by an earlier command.
     takeUsedGlobal();
     const first = effectOf(store, store.run(call, index, time));
@@ -59,7 +59,7 @@ export class DeterminismCheck {
 
   /** Warns, and stops checking this command. */
   #warnAbout(name: string, message: string): void {
-    this.#checked.set(name, CHECKED_RUNS);
+    this.#checkCounts.set(name, CHECKED_RUNS);
     this.#warn(new QuorateError('not-deterministic', message));
   }
 }

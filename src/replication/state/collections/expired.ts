@@ -37,21 +37,21 @@ export class ExpiredEntries {
    */
   readonly #replaced = new Map<Key, number>();
 
-  constructor(map: ExpiringMap, horizon: ExpirySlot) {
+  constructor(map: ExpiringMap, cutoff: ExpirySlot) {
     this.#map = map;
-    this.horizon = horizon;
+    this.horizon = cutoff;
   }
 
   get size(): number {
     const { name, kind, timetable } = this.#map;
-    let size = this.#countBeforeHorizonTime;
+    let size = this.#countBeforeCutoffTime;
     for (const entry of timetable.values({ from: [this.horizon[0], 0, 0], to: this.horizon })) {
       if (entry[0] === name && entry[1] === kind) size++;
     }
     return size;
   }
 
-  get #countBeforeHorizonTime(): number {
+  get #countBeforeCutoffTime(): number {
     const { name, kind, timetable } = this.#map;
     return timetable.countsOf(name, kind).sumBefore(this.horizon[0]);
   }
@@ -71,13 +71,13 @@ export class ExpiredEntries {
   /** Filters expired entries out of an iteration. @param stored - how many entries the map stores */
   omitFrom<K extends StateKey, V>(read: (skips: SkipsPage) => Iterable<[K, V]>, stored: number): Iterable<[K, V]> {
     // Every stored entry has expired, so skip all pages.
-    if (this.#countBeforeHorizonTime === stored) return read(() => true);
+    if (this.#countBeforeCutoffTime === stored) return read(() => true);
     const replacedBefore = this.#replaced.size;
     const isExpired = (key: StateKey): boolean =>
       this.has(key) || (this.#replaced.get(identityOf(key)) ?? -1) >= replacedBefore;
     const entries = read((page, keys) => {
-      const cachedHorizon = expiredPages.get(page);
-      if (cachedHorizon !== undefined && !isBefore(this.horizon, cachedHorizon)) return true;
+      const cachedCutoff = expiredPages.get(page);
+      if (cachedCutoff !== undefined && !isBefore(this.horizon, cachedCutoff)) return true;
       if (!keys().every(isExpired)) return false;
       expiredPages.set(page, this.horizon);
       return true;

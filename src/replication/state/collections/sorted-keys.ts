@@ -37,7 +37,7 @@ export class SortedKeys<K extends StateKey> {
     if (this.#abbreviations === null && isBefore(keys[keys.length - 1]!, key)) return keys.length;
     const abbreviations = this.#abbreviations ?? this.#abbreviate();
     if (!key.startsWith(this.#prefix)) return key < this.#prefix ? 0 : keys.length;
-    const target = abbreviated(key, this.#prefix.length);
+    const target = abbreviationOf(key, this.#prefix.length);
     const hint = this.#nextIndexHint;
     const isNext = hint < keys.length && abbreviations[hint] === target && keys[hint] === key;
     const index = isNext ? hint : this.#search(abbreviations, target, key);
@@ -60,14 +60,14 @@ export class SortedKeys<K extends StateKey> {
 
   #abbreviate(): number[] {
     const prefix = (this.#prefix = commonPrefix(this.keys[0]!, this.keys.at(-1)!));
-    return (this.#abbreviations = this.keys.map((key) => abbreviated(key, prefix.length)));
+    return (this.#abbreviations = this.keys.map((key) => abbreviationOf(key, prefix.length)));
   }
 
   insertKey(at: number, key: K): void {
     insert(this.keys, at, key);
     if (this.#abbreviations === null) return;
     const fits = typeof key === 'string' && key.startsWith(this.#prefix);
-    if (fits) insert(this.#abbreviations, at, abbreviated(key, this.#prefix.length));
+    if (fits) insert(this.#abbreviations, at, abbreviationOf(key, this.#prefix.length));
     else this.#abbreviations = null;
   }
 
@@ -119,7 +119,7 @@ function commonPrefix(first: StateKey, last: StateKey): string {
  * Packs the code units from offset `from` into a number. A lower number means a lower key; equal numbers are
  * inconclusive.
  */
-function abbreviated(key: StateKey, from: number): number {
+function abbreviationOf(key: StateKey, from: number): number {
   if (typeof key !== 'string') return typeof key === 'number' ? -1 : Infinity;
   let number = 0;
   let unit = 0;

@@ -14,9 +14,9 @@ const AMPLE_BYTES = 5 * 1024 ** 3;
 export function addDiskGauge(replica: { readonly node: object }, directory: string): void {
   const internals = internalsOf(replica.node);
   const remedy = `enlarge the volume or free space on it, for example with quorate stream trim ${seeRecoveryGuide('full-disk')}`;
-  internals.measureDisk = () => measure(directory);
+  internals.measureDisk = () => measureDiskUsage(directory);
   capacityOf(replica).add(() => {
-    const disk = measure(directory);
+    const disk = measureDiskUsage(directory);
     if (disk === null) return null;
     const reserve = internals.diskGuard?.reserveOf(disk) ?? 0;
     // Warn at 80 % usage, or later on a large disk, but always well before free space falls to the node's disk reserve.
@@ -26,7 +26,7 @@ export function addDiskGauge(replica: { readonly node: object }, directory: stri
 }
 
 /** Measures the disk's usage. As in `df`, blocks that are reserved for root count as neither used nor free. */
-function measure(directory: string): DiskUsage | null {
+function measureDiskUsage(directory: string): DiskUsage | null {
   try {
     const stats = statfsSync(directory);
     const { blocks, bfree, bavail } = stats;

@@ -203,7 +203,7 @@ async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
   const closeAll = async (): Promise<void> => {
     for (const part of opened.splice(0).reverse()) await part.close();
   };
-  const onWarning = options.onWarning ?? developmentWarning(options);
+  const onWarning = options.onWarning ?? defaultWarningHandler(options);
   try {
     const rejoining = rejoin ? await connectForRejoin(options) : null;
     if (rejoining !== null) opened.push(rejoining.cluster);
@@ -230,7 +230,7 @@ async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
         transport,
         options.moved === true ? preferConfigured(pendingAddresses) : isolateFromOriginal(options, transport),
       );
-    const open = nodeOpener({ ...options, cluster }, { set: podSet, openNode, opened });
+    const open = createNodeOpener({ ...options, cluster }, { set: podSet, openNode, opened });
     const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
     const replica = await openLogReplica(settings, open, { closeOthers: closeAll, serveBackup: backups.serve });
     opened.push(watchHeap(capacityOf(replica)));
@@ -238,9 +238,9 @@ async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
     if (options.exitOnFailure === true)
       exitOnFailure(replica.node, reporter(options, `${id} failed, so its process exits`));
     if (rejoining !== null) {
-      const vote = rejoinAsVoter(rejoining, isNew, reporter(options, `${id} cannot rejoin yet`));
-      opened.push(vote);
-      replica.ready = readyAsVoter(replica, { ...reporting, clock, isNew, regained: vote.ended });
+      const voterRejoin = rejoinAsVoter(rejoining, isNew, reporter(options, `${id} cannot rejoin yet`));
+      opened.push(voterRejoin);
+      replica.ready = readyAsVoter(replica, { ...reporting, clock, isNew, regained: voterRejoin.ended });
     }
     if (options.moved === true) {
       const report = reporter(options, `${id} cannot store its new address yet`);
@@ -258,7 +258,7 @@ async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
 }
 
 /** Returns a function that opens the node as an initial member, a joining member, or a pod of a StatefulSet. */
-function nodeOpener<Node extends ReplicaNode>(
+function createNodeOpener<Node extends ReplicaNode>(
   options: MemberOptions & { readonly cluster: string },
   { set: podSet, openNode, opened }: { set: PodSet | null; openNode: OpenNode<Node>; opened: Resources },
 ): (parts: NodeParts) => Promise<Node> {
@@ -331,7 +331,7 @@ function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions
  * Returns the default `onWarning` handler, which enables the development checks unless `NODE_ENV` is `production`. This
  * dependence on `NODE_ENV` is kept for compatibility. Do not make any other behaviour depend on it.
  */
-function developmentWarning(options: LogOptions): MemberOptions['onWarning'] {
+function defaultWarningHandler(options: LogOptions): MemberOptions['onWarning'] {
   if (process.env['NODE_ENV'] === 'production') return undefined;
   return ({ message, code }) => warn(options, code, message);
 }

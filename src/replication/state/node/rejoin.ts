@@ -150,7 +150,9 @@ export function readyAsVoter(
     const limit = { clock, signal, timeoutMs: Math.max(0, begunAt + timeoutMs - clock.now()), what: 'the leader' };
     try {
       // The second `ready` waits until this member has applied the change.
-      await withTimeout(limit, (end) => regained.then(() => ready({ signal: end, timeoutMs: Infinity })));
+      await withTimeout(limit, (timeoutSignal) =>
+        regained.then(() => ready({ signal: timeoutSignal, timeoutMs: Infinity })),
+      );
     } catch (error) {
       if (signal?.aborted === true || !(error instanceof TimeoutError)) throw error;
       warn(rejoining, 'not-ready', `${id} serves calls, but does not vote yet; stop no other member until it does`);

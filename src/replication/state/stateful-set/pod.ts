@@ -98,12 +98,12 @@ class Pod implements MembershipManager {
   readonly #hellos = new Map<NodeId, Hello & { readonly at: number }>();
   readonly #closeController = new AbortController();
   readonly #pause: WakeablePause;
-  readonly #stops: Cancel[];
+  readonly #cleanups: Cancel[];
   readonly #running: Promise<void>;
   #volume: Volume;
   /** Whether the volume metadata is durable. No hello is sent until it is. */
   #isStored: boolean;
-  #welcomed: Volume | null = null;
+  #volumeFromWelcome: Volume | null = null;
   /** Since when the conditions for a bootstrap have held. */
   #canBootstrapSince: number | null = null;
 
@@ -117,7 +117,7 @@ class Pod implements MembershipManager {
     this.#isStored = this.#volume === storedVolume;
     if (this.#volume.founding !== null) gate.open(clusterOf(this.#volume.founding));
     this.#channel = transport.channel(`${group}/pods`);
-    this.#stops = [
+    this.#cleanups = [
       this.#channel.listen({ message: (from, message) => this.#receive(from, message) }),
       every(clock, HELLO_EVERY * electionTimeoutMs, async () => this.#sendHellos()),
     ];
@@ -137,7 +137,7 @@ class Pod implements MembershipManager {
 
   close(): Promise<void> {
     this.#closeController.abort();
-    for (const stop of this.#stops) stop();
+    for (const stop of this.#cleanups) stop();
     return this.#running;
   }
 
@@ -162,7 +162,7 @@ class Pod implements MembershipManager {
     const { set, clock, transport } = this.#options;
     const message = ordinalOf(set, from) === null ? null : parsePodMessage(value);
     if (message?.type === 'welcome' && message.volume.id === this.#volume.id) {
-      this.#welcomed = message.volume;
+      this.#volumeFromWelcome = message.volume;
       this.#pause.wake();
     }
     if (message?.type !== 'hello' || !isSameDomain(message.domain, set.domain)) return;
@@ -219,7 +219,7 @@ class Pod implements MembershipManager {
    * then open the gate.
    */
   async #enterCluster(): Promise<void> {
-    const initialVolumes = findOwnBootstrap(this.#view()) ?? this.#welcomed?.founding ?? this.#dueBootstrap();
+    const initialVolumes = findOwnBootstrap(this.#view()) ?? this.#volumeFromWelcome?.founding ?? this.#dueBootstrap();
     if (initialVolumes === null) return;
     const volume = { id: this.#volume.id, founding: initialVolumes };
     if (initialVolumes.includes(volume.id) && !(await this.#bootstrap(initialVolumes))) return;
@@ -264,8 +264,8 @@ class Pod implements MembershipManager {
     const wasMember = Object.hasOwn(this.#node.status().addresses, step.id);
     const limit = { clock, timeoutMs: STEP_TIMEOUT * electionTimeoutMs, signal: this.#closeController.signal };
     try {
-      await withTimeout({ ...limit, what: `the membership change for ${step.id}` }, (end) =>
-        applyMembershipStep(step, this.#node, set, end),
+      await withTimeout({ ...limit, what: `the membership change for ${step.id}` }, (signal) =>
+        applyMembershipStep(step, this.#node, set, signal),
       );
     } catch (error) {
       if (!this.#closeController.signal.aborted && !isExpectedError(error)) this.#report(error);

@@ -47,9 +47,9 @@ export class Epoch {
   readonly contents: StateContents;
   /** The data version, including uncommitted updates. */
   version: number;
-  #number: number;
+  #lastCommandNumber: number;
   #time: number;
-  readonly #sessions: (commands: readonly CommittedCommand[]) => readonly CommandAnswer[];
+  readonly #applyThroughSessions: (commands: readonly CommittedCommand[]) => readonly CommandAnswer[];
   readonly #writer = new UpdateWriter();
   /** Scheduled commands that this program lacks, and that were reported. */
   readonly #reportedUnknown = new Set<string>();
@@ -75,9 +75,9 @@ export class Epoch {
     const contents = (this.contents = machine.contents);
     this.index = contents.chain!.epoch;
     this.version = contents.chain!.version;
-    this.#number = contents.number;
+    this.#lastCommandNumber = contents.number;
     this.#time = contents.time;
-    this.#sessions = machine.forkSessions((command) => this.#run(command));
+    this.#applyThroughSessions = machine.forkSessions((command) => this.#run(command));
   }
 
   /** Begins the next update. Its time is never earlier than that of the previous update. */
@@ -96,7 +96,8 @@ export class Epoch {
     const call = `${name} ${to}`;
     store.scheduler.hideExpired(this.#time);
     const refusal =
-      this.#lostRuns.refusalOf(call) ?? this.#addInternal(store.migrate(name, other, ++this.#number, this.#time));
+      this.#lostRuns.refusalOf(call) ??
+      this.#addInternal(store.migrate(name, other, ++this.#lastCommandNumber, this.#time));
     this.#endRun(call);
     if (refusal !== null) return `${name} from version ${this.version} to ${to} failed: ${refusal.message}`;
     this.#migratedFrom = this.version;
@@ -167,7 +168,7 @@ export class Epoch {
     if (store.hasCommand(call.name)) {
       // Clone the stored arguments, so that they are mutable, as in any other call.
       const refusal = this.#addInternal(
-        this.#runCall(structuredClone({ name: call.name, args: call.args }), ++this.#number, slot.join()),
+        this.#runCall(structuredClone({ name: call.name, args: call.args }), ++this.#lastCommandNumber, slot.join()),
       );
       if (refusal !== null)
         this.#failures.push(
@@ -175,7 +176,7 @@ export class Epoch {
         );
       return;
     }
-    store.context.begin(++this.#number, this.#time);
+    store.context.begin(++this.#lastCommandNumber, this.#time);
     store.changes.during(() => call.postpone(UNKNOWN_RETRY_MS));
     this.#addInternal(undefined);
     if (this.#reportedUnknown.has(call.name)) return;
@@ -202,7 +203,7 @@ export class Epoch {
     const ms = this.#clock.now() - this.#lastMeasuredAt;
     this.#lastMeasuredAt += ms;
     if (ms >= (this.#slowest?.ms ?? SLOW_MS))
-      this.#slowest = { id: `${this.index} ${this.#number}`, call: idOf(source), ms };
+      this.#slowest = { id: `${this.index} ${this.#lastCommandNumber}`, call: idOf(source), ms };
   }
 
   /**
@@ -234,12 +235,12 @@ export class Epoch {
   /** Runs session commands. Must be the last step of an update. */
   runCommands(commands: Uint8Array[]): void {
     this.#commands = commands;
-    this.#answers = this.#sessions(commands.map((data) => ({ index: ++this.#number, data })));
+    this.#answers = this.#applyThroughSessions(commands.map((data) => ({ index: ++this.#lastCommandNumber, data })));
   }
 
   #run({ index, data }: CommittedCommand): CallResult {
     const { store } = this.contents;
-    const position = index - (this.#number - this.#commands.length + 1);
+    const position = index - (this.#lastCommandNumber - this.#commands.length + 1);
     const call = readCall(data);
     // An announcement keeps its payload, because each member applies it when the update commits.
     if ('name' in call && call.name === ANNOUNCEMENT) return undefined;
@@ -263,7 +264,7 @@ export class Epoch {
     const [commands, results, answers, failures] = [this.#commands, this.#results, this.#answers, this.#failures];
     const { version } = this;
     const update = {
-      number: this.#number,
+      number: this.#lastCommandNumber,
       time: this.#time,
       version,
       isLast,

@@ -74,8 +74,8 @@ export class Primary {
    * that are due by then.
    */
   #round: { readonly time: number; requests: number } | null = null;
-  #isBeginning = false;
-  #isStepping = false;
+  #isBeginningEpoch = false;
+  #isStepScheduled = false;
   /**
    * The uncommitted update that deletes expired entries. Only one such update is in flight at a time, so that a mass
    * expiry does not delay client commands.
@@ -108,8 +108,8 @@ export class Primary {
 
   /** Schedules a step. Even without commands, a step handles due entries, migrations and the switch back to calls. */
   wake(): void {
-    if (this.#isStepping) return;
-    this.#isStepping = true;
+    if (this.#isStepScheduled) return;
+    this.#isStepScheduled = true;
     inMicrotask(this.#step);
   }
 
@@ -135,7 +135,7 @@ export class Primary {
   }
 
   readonly #step = (): void => {
-    this.#isStepping = false;
+    this.#isStepScheduled = false;
     const { machine, clock } = this.#options;
     const { contents } = machine;
     if (contents.chain === null) return this.#rejectWaiting(replacedError());
@@ -150,13 +150,13 @@ export class Primary {
     if (prepared?.update.isLast === true) this.resign(replacedError());
     const hasMoreDue = prepared !== null && epoch.hasDue;
     if (this.#waiting.length === 0 && this.#round === null && !hasMoreDue) return;
-    this.#isStepping = true;
+    this.#isStepScheduled = true;
     soon(clock, this.#step);
   };
 
   async #beginEpoch(): Promise<void> {
-    if (this.#isBeginning) return;
-    this.#isBeginning = true;
+    if (this.#isBeginningEpoch) return;
+    this.#isBeginningEpoch = true;
     const { machine, clock, propose, prepare, displaced } = this.#options;
     try {
       const answer = await propose(EPOCH_START);
@@ -169,7 +169,7 @@ export class Primary {
     } catch (error) {
       this.#rejectWaiting(error);
     } finally {
-      this.#isBeginning = false;
+      this.#isBeginningEpoch = false;
     }
   }
 

@@ -23,8 +23,8 @@ export class WatchForwarder {
   readonly #clock: Clock;
   readonly #ask: Ask;
   readonly #rounds = new SentRounds();
-  #open = 0;
-  #lastProbe: unknown;
+  #pendingCount = 0;
+  #lastProbeAnswer: unknown;
   #stopProbing: Cancel = () => {};
 
   constructor(clock: Clock, ask: Ask) {
@@ -34,7 +34,7 @@ export class WatchForwarder {
 
   /** @throws QuorateError with code `unavailable` if the request or its answer was lost */
   async forward(request: WatchRequest, callerSignal?: AbortSignal, hooks?: RequestHooks): Promise<unknown> {
-    if (this.#open++ === 0) this.#stopProbing = every(this.#clock, PROBE_MS, () => this.#probe());
+    if (this.#pendingCount++ === 0) this.#stopProbing = every(this.#clock, PROBE_MS, () => this.#probe());
     try {
       return await this.#rounds.track((round, lost) =>
         withAnySignal([callerSignal, lost], (signal) =>
@@ -42,13 +42,13 @@ export class WatchForwarder {
         ),
       );
     } finally {
-      if (--this.#open === 0) this.#stopProbing();
+      if (--this.#pendingCount === 0) this.#stopProbing();
     }
   }
 
   async #probe(): Promise<void> {
-    this.#rounds.next(this.#lastProbe);
-    this.#lastProbe = NO_ANSWER;
-    this.#lastProbe = await this.#ask(READ, { timeoutMs: PROBE_MS }).catch(() => NO_ANSWER);
+    this.#rounds.next(this.#lastProbeAnswer);
+    this.#lastProbeAnswer = NO_ANSWER;
+    this.#lastProbeAnswer = await this.#ask(READ, { timeoutMs: PROBE_MS }).catch(() => NO_ANSWER);
   }
 }

@@ -144,18 +144,18 @@ export class WatchHub implements ChangeObserver {
 
   #wait(group: WatchGroup, signal: AbortSignal | undefined): Promise<WatchAnswer> {
     return new Promise((resolve, reject) => {
-      const end = (): void => (unwatch?.(), this.#remove(waiting));
-      const waiting: Waiter = { group, answer: (answer) => (end(), resolve(answer)) };
+      const end = (): void => (unwatch?.(), this.#remove(waiter));
+      const waiter: Waiter = { group, answer: (answer) => (end(), resolve(answer)) };
       const unwatch = signal && onAbort(signal, () => (end(), reject(signal.reason)));
-      group.waiting.add(waiting);
+      group.waiting.add(waiter);
       this.#count++;
-      this.#deadlines.add(waiting, this.#options.clock.now() + (group.hasReadTime ? TIME_QUERY_REFRESH_MS : WAIT_MS));
+      this.#deadlines.add(waiter, this.#options.clock.now() + (group.hasReadTime ? TIME_QUERY_REFRESH_MS : WAIT_MS));
     });
   }
 
-  #remove(waiting: Waiter): void {
-    const { group } = waiting;
-    group.waiting.delete(waiting);
+  #remove(waiter: Waiter): void {
+    const { group } = waiter;
+    group.waiting.delete(waiter);
     this.#count--;
     this.#dropIfUnused(group);
   }
@@ -211,7 +211,7 @@ export class WatchHub implements ChangeObserver {
       // Ignore the error here. The waiting clients are told below to poll again, and that request throws it.
     }
     if (answer?.digest !== group.digest || reads.hasReadTime !== group.hasReadTime) {
-      for (const waiting of [...group.waiting]) waiting.answer(answer ?? { digest: group.digest });
+      for (const waiter of [...group.waiting]) waiter.answer(answer ?? { digest: group.digest });
       return;
     }
     this.#stale.delete(group);

@@ -9,7 +9,7 @@ export interface Span<Item> {
   /** Orders spans that have the same start. */
   readonly number: number;
   /** The highest `to` in this subtree. */
-  reach: StateKey;
+  maxEnd: StateKey;
   left: Span<Item> | null;
   right: Span<Item> | null;
 }
@@ -38,7 +38,7 @@ export class IntervalTree<Item> {
 
   /** Appends the items of all ranges that contain `key` to `found`. */
   find(key: StateKey, found: Item[], tree = this.#root): void {
-    for (; tree !== null && isBefore(key, tree.reach); tree = tree.right) {
+    for (; tree !== null && isBefore(key, tree.maxEnd); tree = tree.right) {
       this.find(key, found, tree.left);
       if (isBefore(key, tree.from)) return;
       if (isBefore(key, tree.to)) found.push(tree.item);
@@ -59,8 +59,9 @@ function priorityOf({ number }: Span<unknown>): number {
 function withChildren<Item>(node: Span<Item>, left: Tree<Item>, right: Tree<Item>): Span<Item> {
   node.left = left;
   node.right = right;
-  node.reach = node.to;
-  for (const child of [left, right]) if (child !== null && isBefore(node.reach, child.reach)) node.reach = child.reach;
+  node.maxEnd = node.to;
+  for (const child of [left, right])
+    if (child !== null && isBefore(node.maxEnd, child.maxEnd)) node.maxEnd = child.maxEnd;
   return node;
 }
 

@@ -42,12 +42,12 @@ export class SentRounds {
    * @param answer - the answer to the previous probe. Watch answers that were in flight then have arrived by now
    */
   next(answer: unknown): void {
-    const probed = this.#round++;
-    const held = (answer as ReadAnswer | undefined)?.rounds;
-    if (held === undefined) return;
+    const probedRound = this.#round++;
+    const countsAtMember = (answer as ReadAnswer | undefined)?.rounds;
+    if (countsAtMember === undefined) return;
     for (const [round, { count, lost }] of this.#open) {
-      const LostError = held[round] === undefined ? RoundMissingError : ResendError;
-      if (round < probed && count > (held[round] ?? 0))
+      const LostError = countsAtMember[round] === undefined ? RoundMissingError : ResendError;
+      if (round < probedRound && count > (countsAtMember[round] ?? 0))
         lost.abort(new LostError('unavailable', 'a message of a watch was lost'));
     }
   }

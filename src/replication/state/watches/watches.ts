@@ -158,13 +158,14 @@ export class Watches {
 
   #retry(name: string, request: WatchRequest, signal: AbortSignal, call: RetriedCall): Promise<unknown> {
     const { clock, random, withRetries, callTimeoutMs, routeChanged } = this.#options;
-    let missing = 0;
+    let missingCount = 0;
     const ask = (): Promise<unknown> =>
       this.#ask(request, signal, call).catch(async (error: unknown) => {
         // If the member repeatedly reports that it no longer has the request, its answer is probably large and still in
         // transit, while the small probe replies arrive first. Back off, since each resend adds another large answer.
-        missing = error instanceof RoundMissingError ? missing + 1 : 0;
-        if (missing > 1) await sleepInBackground(clock, Math.min(PROBE_MS * 3 ** (missing - 1), WAIT_MS), signal);
+        missingCount = error instanceof RoundMissingError ? missingCount + 1 : 0;
+        if (missingCount > 1)
+          await sleepInBackground(clock, Math.min(PROBE_MS * 3 ** (missingCount - 1), WAIT_MS), signal);
         throw error;
       });
     if (request.digest === null) return withRetries(name, ask, signal);

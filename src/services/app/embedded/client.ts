@@ -34,22 +34,22 @@ export interface AppClient<State extends AnyState = AnyState, ExtraCalls = objec
  */
 export function openAppClient<State extends AnyState, ExtraCalls extends object = object>(
   options: AppOptionsOf<ClientOptions, State>,
-  extraCalls: (operator: OperatorRoute) => ExtraCalls = () => ({}) as ExtraCalls,
+  extraCalls: (admin: OperatorRoute) => ExtraCalls = () => ({}) as ExtraCalls,
 ): AppClient<State, ExtraCalls> {
   const clientOptions = { ...pickOptions(options, `${CLIENT_KEYS} transport`), members: [...options.members] };
   let route: LeaderRoute;
-  const cluster = openClientWith({ ...clientOptions, group: GROUP, state: appState<State>(options) }, (operator) => {
-    route = operator.route;
-    return extraCalls(operator);
+  const cluster = openClientWith({ ...clientOptions, group: GROUP, state: appState<State>(options) }, (admin) => {
+    route = admin.route;
+    return extraCalls(admin);
   });
   try {
-    const operator = clusterCallsOf(cluster);
+    const admin = clusterCallsOf(cluster);
     const stateParts = partsOfState<State>(cluster, options);
-    const jobs = Object.assign(stateParts.jobs, { cluster: operator });
+    const jobs = Object.assign(stateParts.jobs, { cluster: admin });
     const clientOf = (group: string): StateClient<typeof storeState> =>
       openClientWith({ ...clientOptions, group, state: storeState }, () => ({}), route);
-    const store = Object.assign(toStoreClient(clientOf(STORE_GROUP), options), operator);
-    const streams = createClientStreams(clientOf(STREAMS_GROUP), operator, options);
+    const store = Object.assign(toStoreClient(clientOf(STORE_GROUP), options), admin);
+    const streams = createClientStreams(clientOf(STREAMS_GROUP), admin, options);
     return {
       ...stateParts,
       store,

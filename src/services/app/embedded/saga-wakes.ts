@@ -53,10 +53,10 @@ export function embeddedWakes(part: PartClient<typeof wakesState>, clock: Clock,
     let failures = 0;
     while (!signal.aborted) {
       try {
-        let seen: number | undefined;
+        let lastCount: number | undefined;
         for await (const count of part.watch('countWakes', [], { signal })) {
-          const wakes = seen === undefined ? null : await calls.readWakes(seen, count);
-          [seen, failures] = [count, 0];
+          const wakes = lastCount === undefined ? null : await calls.readWakes(lastCount, count);
+          [lastCount, failures] = [count, 0];
           // `undefined` tells the listener that wakes may have been missed, so that any saga may have changed.
           for (const wake of wakes ?? [undefined]) listener(wake);
           await sleepInBackground(clock, BATCH_DELAY_MS, signal);

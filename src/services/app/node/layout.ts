@@ -90,7 +90,7 @@ export async function prepareLayout(database: Database, naming: TableNaming, log
   }
   const scan = (): Promise<SchemaScan> => database.connection((query) => scanSchemas(database, query, naming));
   let result = await scan();
-  const loss = lossOf(result, naming);
+  const loss = describeDataLoss(result, naming);
   if (result.store === undefined) {
     // Decide under an advisory lock: processes with different database roles could otherwise create different kinds of
     // store concurrently.
@@ -118,7 +118,7 @@ export async function prepareLayout(database: Database, naming: TableNaming, log
  * Describes a partial loss of the app's data: either the store or all other tables are missing. That can happen when a
  * migration tool or a dump covers only one of the two schemas. Returns `undefined` if nothing is missing.
  */
-function lossOf(
+function describeDataLoss(
   { mainSchema, store, storeSchema, others }: SchemaScan,
   { prefix = 'quorate' }: TableNaming,
 ): string | undefined {

@@ -29,7 +29,7 @@ export class ConsulReader {
    * @param afterIndex - blocks until Consul's modification index exceeds this value, for up to a minute
    */
   readKey(key: string, signal: AbortSignal | undefined, afterIndex?: bigint): Promise<Listing> {
-    return this.#listing(key, '', signal, afterIndex);
+    return this.#readListing(key, '', signal, afterIndex);
   }
 
   /**
@@ -38,7 +38,7 @@ export class ConsulReader {
    * @param afterIndex - see {@link ConsulReader.readKey}
    */
   async readPrefix(prefix: string, signal: AbortSignal | undefined, afterIndex?: bigint): Promise<Listing> {
-    const listing = await this.#listing(prefix, '&recurse', signal, afterIndex);
+    const listing = await this.#readListing(prefix, '&recurse', signal, afterIndex);
     if (afterIndex === undefined) await this.#checkAccessIfEmpty(listing.entries, signal);
     return listing;
   }
@@ -79,7 +79,7 @@ export class ConsulReader {
     const { pairs, failure } = await this.#client.transact(operations, { signal, kind: 'read' });
     if (failure !== undefined) throw unavailableError('Consul', failure.What, { outcome: 'failed' });
     await this.#checkAccessIfEmpty(pairs, signal);
-    return Array.from(new Map(pairs.map((pair) => [pair.Key, this.#entry(pair)])).values()).sort(byKey);
+    return Array.from(new Map(pairs.map((pair) => [pair.Key, this.#toEntry(pair)])).values()).sort(byKey);
   }
 
   /**
@@ -90,7 +90,7 @@ export class ConsulReader {
     if (found.length === 0) await this.readKey(PROBE_KEY, signal);
   }
 
-  #listing(key: string, options: string, signal: AbortSignal | undefined, afterIndex?: bigint): Promise<Listing> {
+  #readListing(key: string, options: string, signal: AbortSignal | undefined, afterIndex?: bigint): Promise<Listing> {
     const wait = afterIndex === undefined ? '' : `&index=${afterIndex}&wait=${WAIT_MS}ms`;
     return this.#client.request({
       path: `kv/${this.#keys.path(key)}?consistent${options}${wait}`,
@@ -98,13 +98,13 @@ export class ConsulReader {
       accept: 404,
       ...(afterIndex !== undefined && { kind: 'wait' }),
       decode: (answer, response) => ({
-        entries: ((answer ?? []) as readonly ConsulPair[]).map((pair) => this.#entry(pair)).sort(byKey),
+        entries: ((answer ?? []) as readonly ConsulPair[]).map((pair) => this.#toEntry(pair)).sort(byKey),
         revision: consulIndexOf(response),
       }),
     });
   }
 
-  #entry({ Key, Value, ModifyIndex }: ConsulPair): Entry {
+  #toEntry({ Key, Value, ModifyIndex }: ConsulPair): Entry {
     return new StoredEntry(this.#keys.decode(Key), fromBase64(Value ?? ''), BigInt(ModifyIndex));
   }
 }

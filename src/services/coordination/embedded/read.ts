@@ -165,18 +165,18 @@ export function readRange(state: ReadableStore, request: RangeRequest): RangeRes
     matches++;
     if (!isSorted || rows.length < limit) rows.push(keyRow);
   }
-  if (!isSorted) rows = sorted(rows, sortBy, descending).slice(0, limit);
+  if (!isSorted) rows = sortRows(rows, sortBy, descending).slice(0, limit);
   return { rows: keysOnly ? rows.map(withoutValue) : rows, count, more: matches > rows.length, revision };
 }
 
-function sorted(rows: readonly KeyRow[], by: Required<RangeRequest>['sortBy'], descending: boolean): KeyRow[] {
+function sortRows(rows: readonly KeyRow[], by: Required<RangeRequest>['sortBy'], descending: boolean): KeyRow[] {
   const valueOf = ([key, row]: KeyRow): string | number => (by === 'key' ? key : row[ROW_FIELDS[by]]);
   const order = descending ? -1 : 1;
   return [...rows].sort((a, b) => (valueOf(a) < valueOf(b) ? -order : valueOf(a) > valueOf(b) ? order : 0));
 }
 
-function withoutValue([key, [, ...numbers]]: KeyRow): KeyRow {
-  return [key, ['', ...numbers] as unknown as Row];
+function withoutValue([key, [, ...metadata]]: KeyRow): KeyRow {
+  return [key, ['', ...metadata] as unknown as Row];
 }
 
 /** Extracts the key range from a request. A collection would mistake the other fields for options. */

@@ -81,7 +81,7 @@ function runBranch(
   if (Math.max(compare.length, success.length, failure.length) > MAX_OPERATIONS) {
     throw refusal('too-large', `a transaction has at most ${MAX_OPERATIONS} steps; split it`);
   }
-  const succeeded = compare.every((comparison) => holds(state, comparison));
+  const succeeded = compare.every((comparison) => comparisonHolds(state, comparison));
   const operations = succeeded ? success : failure;
   return { succeeded, results: operations.map((operation) => runOperation(state, operation, writer, writtenKeys)) };
 }
@@ -125,7 +125,7 @@ function put(
   return { type: 'put', previous: withPrevious && before !== undefined ? [key, before] : null };
 }
 
-function holds(state: WritableStore, comparison: Comparison): boolean {
+function comparisonHolds(state: WritableStore, comparison: Comparison): boolean {
   const { from, to } = comparison;
   const isOneKey = to === `${from}\0`;
   const rows = isOneKey

@@ -125,7 +125,7 @@ async function evaluateComparison(
     const [lease, operand] = [BigInt(row?.[4] ?? ''), BigInt(comparison.than)];
     return comparison.is === '<' ? lease < operand : lease > operand;
   };
-  const unchanged = ([key, row]: KeyRow): Comparison => ({
+  const unchangedCondition = ([key, row]: KeyRow): Comparison => ({
     from: key,
     to: `${key}\0`,
     what: 'modified',
@@ -137,9 +137,9 @@ async function evaluateComparison(
     return isMet(undefined);
   }
   const failingRow = rows.find(([, row]) => !isMet(row));
-  if (failingRow !== undefined) conditions.push(unchanged(failingRow));
+  if (failingRow !== undefined) conditions.push(unchangedCondition(failingRow));
   else if (!isLeaseOrdering(comparison)) conditions.push(comparison);
-  else conditions.push(unchanged(rows[0]!), { ...range, what: 'modified', is: '<', than: revision + 1 });
+  else conditions.push(unchangedCondition(rows[0]!), { ...range, what: 'modified', is: '<', than: revision + 1 });
   return failingRow === undefined;
 }
 

@@ -208,7 +208,10 @@ export async function deleteTicket(
  *
  * @throws ClosedError
  */
-export function unlessClosing<Held extends Pick<Grant, 'release'>>(store: CoordinationStore, grant: Held): Held {
+export function unlessClosing<Releasable extends Pick<Grant, 'release'>>(
+  store: CoordinationStore,
+  grant: Releasable,
+): Releasable {
   if (!holdersOf(store).refusesCaller) return grant;
   void grant.release();
   throw new ClosedError('the store');

@@ -128,15 +128,15 @@ export class LocalLockQueue {
       // Only calls that were already waiting when the first call aborted may take over. Otherwise the key could stay in
       // the store's queue forever and starve the calls behind it, such as the readers behind a waiting writer.
       let endIndex: number | undefined;
-      const passOn = (): void => {
+      const handOverToSuccessor = (): void => {
         unwatch?.();
         const successor = this.#takeSuccessor(waiter, (endIndex ??= this.#enteredCount));
         if (successor === null) return controller.abort(waiter.signal.reason);
         waiter.reject(waiter.signal.reason);
         waiter = successor;
-        unwatch = onAbort(waiter.signal, passOn);
+        unwatch = onAbort(waiter.signal, handOverToSuccessor);
       };
-      unwatch = onAbort(signal, passOn);
+      unwatch = onAbort(signal, handOverToSuccessor);
       signal = controller.signal;
       forwardLastError(signal, (error) => {
         recordLastError(waiter.signal, error);

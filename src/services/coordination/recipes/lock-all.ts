@@ -59,7 +59,7 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
     take: (lock: QueueLock, signal: AbortSignal) => Promise<Grant | Refusal>,
   ): Promise<HeldLocks | Refusal> => {
     const grants = new Map<QueueLock, Grant>();
-    let held: HeldLocks | undefined;
+    let heldLocks: HeldLocks | undefined;
     try {
       for (const lock of ordered) {
         // A lock that is already held may be lost while waiting for the next.
@@ -69,16 +69,16 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
         grants.set(lock, grant);
       }
       for (const grant of grants.values()) grant.requireHeld();
-      held = new HeldLocks(requested.map((lock) => grants.get(lock)!));
-      return held;
+      heldLocks = new HeldLocks(requested.map((lock) => grants.get(lock)!));
+      return heldLocks;
     } finally {
-      if (held === undefined) for (const grant of grants.values()) void grant.release();
+      if (heldLocks === undefined) for (const grant of grants.values()) void grant.release();
     }
   };
   const wait = (callerSignal: AbortSignal | undefined): Promise<HeldLocks> =>
-    queueLocally(requested, callerSignal, (shared) =>
-      retryWhenLost(store, shared, () =>
-        takeAll<never>(shared, (lock, signal) => lockInternals.get(lock)?.wait(signal) ?? lock.lock({ signal })),
+    queueLocally(requested, callerSignal, (sharedSignal) =>
+      retryWhenLost(store, sharedSignal, () =>
+        takeAll<never>(sharedSignal, (lock, signal) => lockInternals.get(lock)?.wait(signal) ?? lock.lock({ signal })),
       ),
     );
   const tryTakeAll = (callerSignal: AbortSignal | undefined): Promise<HeldLocks | null> =>
@@ -92,7 +92,9 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
         ),
     });
   const callInfo = { call: 'lockAll', what: description, logging: logOptionsOf(store) };
-  return withLockOptions(store, callInfo, options, wait, tryTakeAll).then((held) => unlessClosing(store, held));
+  return withLockOptions(store, callInfo, options, wait, tryTakeAll).then((heldLocks) =>
+    unlessClosing(store, heldLocks),
+  );
 }
 
 /** Returns a string that is equal for calls whose grants are interchangeable. */
@@ -126,11 +128,11 @@ async function queueLocally(
   if (signal === undefined || internals.length < locks.length) return wait(signal);
   const name = kindOf(locks);
   const isShared = internals.every(({ kind }) => kind.isShared === true);
-  const held = await LocalLockQueue.of(locks[0]!.store, name).enter(isShared, signal, wait, name);
-  for (const [index, grant] of held.grants.entries()) {
+  const heldLocks = await LocalLockQueue.of(locks[0]!.store, name).enter(isShared, signal, wait, name);
+  for (const [index, grant] of heldLocks.grants.entries()) {
     if (isInstance(grant, LockTicket)) grant.reportTo(internals[index]!.queue.report);
   }
-  return held;
+  return heldLocks;
 }
 
 function checkLocks(locks: readonly QueueLock[]): readonly QueueLock[] {

@@ -103,7 +103,7 @@ export class QueueLock {
     const signal = signalOf('tryLock', options, this.#queue.logging);
     return tryInRound(this.store, this.#queue.kindOf(this.#kind), {
       signal,
-      countFree: (shared) => this.#countFree(shared),
+      countFree: (sharedSignal) => this.#countFree(sharedSignal),
       take: (onRefused) => this.#tryTake(signal, onRefused),
     }).then((grant) => grant && unlessClosing(this.store, grant));
   }

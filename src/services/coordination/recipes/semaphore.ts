@@ -74,7 +74,7 @@ export class Semaphore {
     const wait = async (signal: AbortSignal | undefined): Promise<Grant> => {
       const permit = await PermitWaiters.wait(this.#store, this.#kind, signal, (waiters) =>
         retryWhenLost(this.#store, waiters.signal, () =>
-          this.#permits.inSession(true, waiters.signal, (shared) => this.#takeTurn(waiters, shared)),
+          this.#permits.inSession(true, waiters.signal, (sharedSignal) => this.#takeTurn(waiters, sharedSignal)),
         ),
       );
       permit.reportTo(this.#permits.report);
@@ -88,10 +88,10 @@ export class Semaphore {
   async tryAcquire(options?: CallOptions): Promise<Grant | null> {
     const callerSignal = signalOf('tryAcquire', options, this.#permits.logging);
     const isGranted = async ({ place, signal }: QueuePosition): Promise<boolean> =>
-      (await this.#withPermits([place], signal)).length > 0;
+      (await this.#filterPermitHolders([place], signal)).length > 0;
     return tryInRound(this.#store, this.#kind, {
       signal: callerSignal,
-      countFree: (shared) => this.#permits.inSession(false, shared, (signal) => this.#countFree(signal)),
+      countFree: (sharedSignal) => this.#permits.inSession(false, sharedSignal, (signal) => this.#countFree(signal)),
       take: (onRefused) => this.#permits.tryJoin(isGranted, callerSignal, SHARED_TICKET, onRefused),
     }).then((permit) => permit && unlessClosing(this.#store, permit));
   }
@@ -129,7 +129,9 @@ export class Semaphore {
   ): Promise<boolean> {
     const tickets = new Set<QueueTicket>();
     const grantFree = async (): Promise<boolean> => {
-      for (const ticket of await retryCall(this.#store, signal, () => this.#withPermits([...tickets], signal))) {
+      for (const ticket of await retryCall(this.#store, signal, () =>
+        this.#filterPermitHolders([...tickets], signal),
+      )) {
         ticket.requireHeld();
         tickets.delete(ticket);
         waiters.grant(ticket);
@@ -159,7 +161,7 @@ export class Semaphore {
   }
 
   /** Returns the tickets that are among the first `#maxPermits` in the queue, and so hold permits, oldest first. */
-  async #withPermits(tickets: readonly QueueTicket[], signal: AbortSignal): Promise<QueueTicket[]> {
+  async #filterPermitHolders(tickets: readonly QueueTicket[], signal: AbortSignal): Promise<QueueTicket[]> {
     const { entries } = await this.#store.list(this.#permits.prefix, { signal });
     const hasPermit = (ticket: QueueTicket): boolean => {
       if (!entries.some(({ key }) => key === ticket.key)) throw new SessionLostError('the engine has ended it');

@@ -24,15 +24,15 @@ export function checkForStorage<Value>(
   value: Value,
   check: (value: unknown) => Value,
 ): { checked: Value; stored: Value } {
-  const input = jsonOf(value); // before `check`, which may change it in place
+  const inputJson = jsonOf(value); // before `check`, which may change it in place
   const checked = check(value);
-  if (input === undefined || input === jsonOf(checked)) return { checked, stored: checked };
+  if (inputJson === undefined || inputJson === jsonOf(checked)) return { checked, stored: checked };
   const read: Read = (form) => tryOrUndefined(() => check(JSON.parse(JSON.stringify(form))));
   // The comparisons throw for a circular result.
   const isStable = tryOrUndefined(() => survivesJson(checked) && isSame(read(checked), checked));
-  if (isStable === true || read(JSON.parse(input)) === undefined) return { checked, stored: checked };
-  const completed = tryOrUndefined(() => addGeneratedDefaults(JSON.parse(input), checked, read));
-  return { checked, stored: (completed ?? JSON.parse(input)) as Value };
+  if (isStable === true || read(JSON.parse(inputJson)) === undefined) return { checked, stored: checked };
+  const completed = tryOrUndefined(() => addGeneratedDefaults(JSON.parse(inputJson), checked, read));
+  return { checked, stored: (completed ?? JSON.parse(inputJson)) as Value };
 }
 
 function isContainer(value: unknown): value is Record<string, unknown> {

@@ -150,7 +150,7 @@ export class SqlStoreEngine implements StoreEngine {
       last: lastRevision,
       result,
     } = await this.access.transaction(signal, async (tables) => {
-      const checkRevision = this.#expectRevision(tables);
+      const checkRevision = this.#beginRollbackCheck(tables);
       checkRevision(await tables.revision());
       const firstRevision = await tables.begin(count);
       return {
@@ -163,7 +163,7 @@ export class SqlStoreEngine implements StoreEngine {
     return result;
   }
 
-  #expectRevision({ qualifier }: StoreTables): (revision: bigint) => bigint {
+  #beginRollbackCheck({ qualifier }: StoreTables): (revision: bigint) => bigint {
     const detector = this.#rollbacks.get(qualifier) ?? new RollbackDetector('the database', this.#report, WRITES_LOST);
     this.#rollbacks.set(qualifier, detector);
     return detector.beginCheck();
@@ -193,7 +193,7 @@ export class SqlStoreEngine implements StoreEngine {
   async #listAll(queries: readonly RangeQuery[], signal: AbortSignal): Promise<readonly Listing[]> {
     const list = (): ReturnType<StoreTables['list']> =>
       this.access.read(signal, async (tables) => {
-        const checkRevision = this.#expectRevision(tables);
+        const checkRevision = this.#beginRollbackCheck(tables);
         const found = await tables.list(queries);
         for (const { revision } of found.listings) checkRevision(revision);
         return found;

@@ -19,10 +19,10 @@ export interface BatchedCall<Result> {
  * @param request - receives the calls that are not aborted, applies all or none, and returns a result for each
  */
 export async function sendBatch<Result, Details>(
-  all: readonly (BatchedCall<Result> & Details)[],
+  batch: readonly (BatchedCall<Result> & Details)[],
   request: (calls: readonly Details[], signal: AbortSignal) => Promise<readonly Result[]>,
 ): Promise<void> {
-  const calls = all.filter(({ signal }) => !signal.aborted);
+  const calls = batch.filter(({ signal }) => !signal.aborted);
   if (calls.length === 0) return;
   const [signal, unwatch] = signalOfAll(calls.map((call) => call.signal));
   try {
@@ -35,19 +35,19 @@ export async function sendBatch<Result, Details>(
       await sendBatch(calls.slice(half), request);
     } else for (const { result } of calls) result.reject(error);
   }
-  for (const end of unwatch) end();
+  for (const removeListener of unwatch) removeListener();
 }
 
 /** Returns a signal that aborts once all `signals` have aborted, and the functions that remove its listeners. */
 function signalOfAll(signals: readonly AbortSignal[]): [AbortSignal, readonly Cancel[]] {
   if (signals.length === 1) return [signals[0]!, []];
-  const all = new AbortController();
-  if (signals.some(isMaintenance)) markAsMaintenance(all.signal);
+  const controller = new AbortController();
+  if (signals.some(isMaintenance)) markAsMaintenance(controller.signal);
   let waiting = signals.length;
   const unwatch = signals.map((signal) =>
     onAbort(signal, () => {
-      if (--waiting === 0) all.abort(signal.reason);
+      if (--waiting === 0) controller.abort(signal.reason);
     }),
   );
-  return [all.signal, unwatch];
+  return [controller.signal, unwatch];
 }

@@ -117,7 +117,7 @@ export class ZooKeeperEngine implements StoreEngine {
     sessionConnection?: Connection,
   ): Promise<Result> {
     return this.#call(callerSignal, sessionConnection, async (signal) =>
-      action(new ZnodeRequests(sessionConnection ?? (await this.#connected(signal)), signal)),
+      action(new ZnodeRequests(sessionConnection ?? (await this.#getConnection(signal)), signal)),
     );
   }
 
@@ -136,7 +136,7 @@ export class ZooKeeperEngine implements StoreEngine {
     }
   }
 
-  async #connected(signal: AbortSignal): Promise<Connection> {
+  async #getConnection(signal: AbortSignal): Promise<Connection> {
     for (;;) {
       if (this.#connection.ended.aborted) this.#connection = this.#connect();
       try {

@@ -57,16 +57,16 @@ export async function listEntries(
   while (stack.length > 0 && entries.length < limit) {
     const needed = limit - entries.length;
     // Read further ahead after empty folders, since more are likely to follow.
-    const next = stack.splice(-Math.min(needed + emptyFolders, READ_CONCURRENCY)).reverse();
-    const firstFolder = next.findIndex(({ isFolder }) => isFolder);
-    const keys = next.splice(0, Math.min(firstFolder < 0 ? next.length : firstFolder, needed));
+    const batch = stack.splice(-Math.min(needed + emptyFolders, READ_CONCURRENCY)).reverse();
+    const firstFolder = batch.findIndex(({ isFolder }) => isFolder);
+    const keys = batch.splice(0, Math.min(firstFolder < 0 ? batch.length : firstFolder, needed));
     // Read the leading keys, and replace the remaining folders with their children. With a limit, the folders wait for
     // the next iteration, because the keys alone may reach the limit.
-    const [read, rest] = await Promise.all([
+    const [readEntries, rest] = await Promise.all([
       Promise.all(keys.filter(({ key }) => reader.only?.has(key) ?? true).map(({ key }) => readEntry(reader, key))),
-      keys.length > 0 && limit < Infinity ? next : Promise.all(next.map(expand)),
+      keys.length > 0 && limit < Infinity ? batch : Promise.all(batch.map(expand)),
     ]);
-    for (const entry of read) if (entry !== null) entries.push(entry);
+    for (const entry of readEntries) if (entry !== null) entries.push(entry);
     for (const child of rest.flat().reverse()) stack.push(child);
   }
   const revision = entries.reduce(

@@ -173,15 +173,15 @@ export class SlotRuns {
     const record = await this.#updateSlot(slot, start, guard);
     const attempt = record?.open.find(([other]) => other === slot)?.[2];
     if (attempt === undefined) return;
-    let end: OpenRuns | null = null;
+    let finalEntry: OpenRuns | null = null;
     if (attempt > MAX_ATTEMPTS) {
       const why = `its replica died or lost its lock ${MAX_ATTEMPTS} times; check the handler, or raise ttlMs`;
       const message = `the slot ${isoOf(slot)} of the schedule ${this.#name} was abandoned: ${why}`;
       this.#reportRun(new QuorateError('job-failed', message, { outcome: 'unknown' }), { slot });
-    } else if (!(await this.#run(record!, slot, attempt, grant))) end = [slot, 1, attempt - 1];
+    } else if (!(await this.#run(record!, slot, attempt, grant))) finalEntry = [slot, 1, attempt - 1];
     // This write does not require the lock: a finished run should be recorded even if the lock was just lost. The token
     // comparison skips the write if another attempt has started.
-    await this.#updateSlot(slot, (open) => (open[3] === token ? end : open));
+    await this.#updateSlot(slot, (open) => (open[3] === token ? finalEntry : open));
   }
 
   /** Runs the handler. Returns `false` if `close` interrupted it. @throws SessionLostError */

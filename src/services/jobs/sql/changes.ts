@@ -59,8 +59,8 @@ export async function renew(
     return { seq, progress, checkpoint, outcome, moment: sql`${session.now} + ${transitionOf(renewal).ms}` };
   });
   const claims = renewals.map(({ seq, claim }) => sql`WHEN ${seq} THEN ${claim}`);
-  const isHeld = sql`AND stage = ${RUNNING} AND claim = CASE seq ${joinSql(claims, ' ')} END AND NOT ${HAS_CANCEL_MARK}`;
-  return (await session.update(changes, isHeld)) === renewals.length;
+  const isStillLeased = sql`AND stage = ${RUNNING} AND claim = CASE seq ${joinSql(claims, ' ')} END AND NOT ${HAS_CANCEL_MARK}`;
+  return (await session.update(changes, isStillLeased)) === renewals.length;
 }
 
 /**
@@ -335,9 +335,9 @@ export async function reschedule(
   await session.update(changes);
   // Add a wake-up row for each job that is blocked by its key. A concurrent claim may have consumed the key's earlier
   // wake-up row, but skipped the job because this transaction was changing it.
-  const held = jobs.filter(({ entry }) => entry.stage <= HELD);
+  const blockedByKey = jobs.filter(({ entry }) => entry.stage <= HELD);
   await session.insert(
     'notes',
-    held.map(({ entry }) => ({ queue, line: entry.line, moment: -entry.priority })),
+    blockedByKey.map(({ entry }) => ({ queue, line: entry.line, moment: -entry.priority })),
   );
 }

@@ -102,7 +102,7 @@ export async function readSummary(
 }
 
 /** How long until a job may start, if the rates allow it. */
-export function waitOf(summary: QueueSummary, { concurrency = Infinity }: JobLimits): number {
+export function msUntilClaimable(summary: QueueSummary, { concurrency = Infinity }: JobLimits): number {
   const { now, isPaused, hasWakeups, hasReady, hasOverThrottled, dueAt, throttledUntil, leaseEndsAt, running } =
     summary;
   if (isPaused) return Infinity;
@@ -347,7 +347,7 @@ class JobSelector {
     );
     await this.#buckets.write();
     const summary = await readSummary(session, queue, limits, this.#expiredWaitMs === Infinity ? -1 : this.#now);
-    const waitMs = Math.max(Math.min(waitOf(summary, limits), this.#expiredWaitMs), this.#buckets.waitMs);
+    const waitMs = Math.max(Math.min(msUntilClaimable(summary, limits), this.#expiredWaitMs), this.#buckets.waitMs);
     const lost = new Set(this.#taken.filter(({ stage }) => stage === RUNNING).map(({ seq }) => seq));
     return {
       entries: this.#taken,

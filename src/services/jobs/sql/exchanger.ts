@@ -3,7 +3,7 @@ import type { TableAccess } from '../../../io/sql/table-access.js';
 import { sql, textOrNull } from '../../../io/sql/template.js';
 import type { Claim, Exchanged, Settlement } from '../engine.js';
 import { renew, settle, type ChangeResult } from './changes.js';
-import { hasLimits, readSummary, startOnce, waitOf } from './claim.js';
+import { hasLimits, readSummary, startOnce, msUntilClaimable } from './claim.js';
 import { FLOOR_MS, ClaimHints, probeSnapshot } from './hints.js';
 import { PlanCache } from './plans.js';
 import { claimInPostgres, type ClaimOutcome } from './postgres-claim.js';
@@ -128,7 +128,7 @@ export class Exchanger {
         (session) => readSummary(session, call.queue, limits),
         outcomeIfLost,
       );
-      const waitMs = waitOf(summary, limits);
+      const waitMs = msUntilClaimable(summary, limits);
       const nextInMs = waitMs === Infinity ? null : waitMs;
       if (waitMs > 0) return { claimed: { jobs: [], nextInMs }, leavesWork: false };
     }

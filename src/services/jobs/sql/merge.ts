@@ -155,11 +155,11 @@ async function overwrite(session: JobSession, queue: string, replacements: reado
 async function findPrevious(session: JobSession, jobs: readonly JobEntry[]): Promise<Map<number, number>> {
   // To use the key index, PostgreSQL needs a range condition on `standing` (see `selectByKey`), while SQLite needs an
   // equality.
-  const has = (standing: number): Sql =>
+  const hasStanding = (standing: number): Sql =>
     session.dialect === 'postgres' ? sql`standing BETWEEN ${standing} AND ${standing}` : sql`standing = ${standing}`;
   const select = (seq: Sql | number, key: Sql | string): Sql => {
     const last = (condition: Sql): Sql => session.first(1, session.selectByKey(raw('seq'), key, condition, 'DESC'));
-    return sql`SELECT ${seq} AS job, coalesce((${last(sql`${has(LATER)} AND seq < ${seq}`)}), (${last(has(NEXT))})) AS earlier`;
+    return sql`SELECT ${seq} AS job, coalesce((${last(sql`${hasStanding(LATER)} AND seq < ${seq}`)}), (${last(hasStanding(NEXT))})) AS earlier`;
   };
   // MySQL does not scan an index range in a correlated subquery.
   const rows = await session.runBatched(jobs, (batch) =>

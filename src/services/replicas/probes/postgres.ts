@@ -47,17 +47,19 @@ export type Timelines = Map<string, readonly LogMark[]>;
 
 /** Creates the probe of one PostgreSQL server. */
 export function postgresProbe(timelines: Timelines): Probe {
-  const flushLeftovers = createWalFlusher();
-  let highestSeen = 1;
+  const flushLingeringWal = createWalFlusher();
+  let highestSeenTimeline = 1;
   return async (query): Promise<Observation> => {
     const row = await queryStrings(query, COLUMNS, FROM);
     const isWritable = row.standby === 'false';
     const index = isWritable ? endOfLastRecord(row) : parseLsn(row.replayed);
     const walPosition = { log: row.cluster, writer: row.timeline, index };
     const serverTimeMs = Number(row.time);
-    if (isWritable) await flushLeftovers(query, index, parseLsn(row.flushed), serverTimeMs);
-    const history = isWritable ? [walPosition, ...(await earlierTimelines(query, row, timelines, highestSeen))] : [];
-    highestSeen = Math.max(highestSeen, Number(row.timeline));
+    if (isWritable) await flushLingeringWal(query, index, parseLsn(row.flushed), serverTimeMs);
+    const history = isWritable
+      ? [walPosition, ...(await earlierTimelines(query, row, timelines, highestSeenTimeline))]
+      : [];
+    highestSeenTimeline = Math.max(highestSeenTimeline, Number(row.timeline));
     return {
       isWritable,
       writer: walPosition.writer,
@@ -90,11 +92,11 @@ function endOfLastRecord({ inserted, page, segment }: ProbeRow): number {
  * an empty transaction that has a transaction id makes the primary send that WAL.
  */
 function createWalFlusher(): (query: Query, inserted: number, flushed: number, timeMs: number) => Promise<void> {
-  let awaited = { index: 0, dueMs: Infinity };
+  let pendingFlush = { index: 0, dueMs: Infinity };
   return async (query, inserted, flushed, timeMs) => {
-    if (flushed >= awaited.index) awaited = { index: inserted, dueMs: timeMs + UNFLUSHED_MS };
-    if (flushed >= inserted || timeMs < awaited.dueMs) return;
-    awaited.dueMs = Infinity;
+    if (flushed >= pendingFlush.index) pendingFlush = { index: inserted, dueMs: timeMs + UNFLUSHED_MS };
+    if (flushed >= inserted || timeMs < pendingFlush.dueMs) return;
+    pendingFlush.dueMs = Infinity;
     await query('SELECT txid_current()');
   };
 }
@@ -102,32 +104,32 @@ function createWalFlusher(): (query: Query, inserted: number, flushed: number, t
 /**
  * Finds where the ancestors of a primary's timeline ended, as far as possible.
  *
- * @param highestSeen - the highest timeline that this server reported before. A promotion skips numbers that other
+ * @param highestSeenTimeline - the highest timeline that this server reported before. A promotion skips numbers that other
  *   servers have used
  */
 async function earlierTimelines(
   query: Query,
   row: ProbeRow,
   timelines: Timelines,
-  highestSeen: number,
+  highestSeenTimeline: number,
 ): Promise<readonly LogMark[]> {
   const { cluster: log, replayed, received } = row;
   const timeline = Number(row.timeline);
-  let ends = timeline === 1 ? [] : timelines.get(`${log}/${timeline}`);
-  if (ends !== undefined) return ends;
-  ends = await readHistoryFile(query, log, timeline);
+  let ancestorEnds = timeline === 1 ? [] : timelines.get(`${log}/${timeline}`);
+  if (ancestorEnds !== undefined) return ancestorEnds;
+  ancestorEnds = await readHistoryFile(query, log, timeline);
   // Without the history file, infer where the timeline forked: a promoted server's replay LSN stays at the point of
   // promotion. That holds only until it restarts, which an empty `received` LSN reveals.
-  if (ends === undefined && received !== '' && highestSeen === timeline - 1) {
+  if (ancestorEnds === undefined && received !== '' && highestSeenTimeline === timeline - 1) {
     const before = timelines.get(`${log}/${timeline - 1}`) ?? [];
     const fork = parseLsn(replayed);
     const earlier = before.map((walPosition) => ({ ...walPosition, index: Math.min(walPosition.index, fork) }));
-    ends = [...earlier, { log, writer: `${timeline - 1}`, index: fork }];
+    ancestorEnds = [...earlier, { log, writer: `${timeline - 1}`, index: fork }];
   }
-  ends = ends?.slice(-MAX_TIMELINES) ?? [];
+  ancestorEnds = ancestorEnds?.slice(-MAX_TIMELINES) ?? [];
   evictOldest(timelines, MAX_TIMELINES - 1);
-  timelines.set(`${log}/${timeline}`, ends);
-  return ends;
+  timelines.set(`${log}/${timeline}`, ancestorEnds);
+  return ancestorEnds;
 }
 
 /** Reads a timeline's history file; `undefined` if the user lacks the permission. */

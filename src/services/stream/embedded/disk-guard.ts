@@ -41,18 +41,18 @@ export class DiskGuard {
   /** Sends requests to the other members. Set once the member is open, if it has a disk. */
   peers: Pick<Peers, 'others' | 'reachable' | 'ask'> | undefined;
   readonly #deps: DiskGuardDeps;
-  /** For each member, how high `#admitted` may grow before its disk has only the reserved space left. */
+  /** For each member, how high `#admittedBytes` may grow before its disk has only the reserved space left. */
   #ceilings = new Map<NodeId, number>();
   /** The running total of the disk space of all admitted appends. */
-  #admitted = 0;
+  #admittedBytes = 0;
   /** The running total of the disk space of the appends that have finished. */
-  #completed = 0;
+  #completedBytes = 0;
   #measuredAt = -Infinity;
   #measuring: Promise<void> | undefined;
   /**
    * The disk measurement that an append is waiting for. Later appends wait for it too, so that they do not overtake.
    */
-  #waiting: Promise<void> | undefined;
+  #awaitedMeasurement: Promise<void> | undefined;
   #checkedAtBytes = 0;
 
   constructor(deps: DiskGuardDeps) {
@@ -85,21 +85,21 @@ export class DiskGuard {
     // A record is written twice: to the log, and to its file.
     const bytes = 2 * request.records.length + FRAME_BYTES * recordCountOf(request) + ENTRY_BYTES;
     const age = this.#deps.clock.now() - this.#measuredAt;
-    if (age > STALE_MS || this.#findFullMember(bytes) !== undefined) this.#waiting = this.#measure();
+    if (age > STALE_MS || this.#findFullMember(bytes) !== undefined) this.#awaitedMeasurement = this.#measure();
     else if (age > RENEW_MS) void this.#measure();
-    if (this.#waiting !== undefined) await this.#waiting;
-    this.#waiting = undefined;
+    if (this.#awaitedMeasurement !== undefined) await this.#awaitedMeasurement;
+    this.#awaitedMeasurement = undefined;
     const member = this.#findFullMember(bytes);
     if (member !== undefined) {
       const remedy = `enlarge it, or remove records with quorate stream trim ${seeRecoveryGuide('full-disk')}`;
       throw streamFull(request, `the disk of the member ${member} is nearly full; ${remedy}`);
     }
-    this.#admitted += bytes;
-    return append().finally(() => (this.#completed += bytes));
+    this.#admittedBytes += bytes;
+    return append().finally(() => (this.#completedBytes += bytes));
   }
 
   #findFullMember(bytes: number): NodeId | undefined {
-    for (const [member, ceiling] of this.#ceilings) if (this.#admitted + bytes > ceiling) return member;
+    for (const [member, ceiling] of this.#ceilings) if (this.#admittedBytes + bytes > ceiling) return member;
     return undefined;
   }
 
@@ -117,7 +117,7 @@ export class DiskGuard {
    */
   async #measureAll(): Promise<void> {
     const { id, clock, measure } = this.#deps;
-    const [peers, completed] = [this.peers!, this.#completed];
+    const [peers, completed] = [this.peers!, this.#completedBytes];
     const ceilingOf = async (member: NodeId): Promise<[NodeId, number]> => {
       const disk = member === id ? measure() : await this.#fetchUsage(member);
       return [member, disk ? completed + this.#spareOf(disk) : (this.#ceilings.get(member) ?? Infinity)];

@@ -37,19 +37,19 @@ export function withoutRepeats(state: StreamsState, request: AppendChange): Filt
   const stream = state.streams.get(request.name);
   if (request.given === undefined || stream?.info.id !== request.id) return { change: request, versions: [] };
   const parts = splitAppends(stream, request);
-  const found = parts.map((part) => part.records.map((_, at) => state.versionOfRepeat(part, at)));
-  if (found.flat().every((version) => version === undefined)) return { change: request, versions: [] };
+  const duplicateVersions = parts.map((part) => part.records.map((_, at) => state.versionOfRepeat(part, at)));
+  if (duplicateVersions.flat().every((version) => version === undefined)) return { change: request, versions: [] };
   const [appends, records, given]: [number[], Uint8Array[], (Digest | undefined)[]] = [[], [], []];
   for (const [index, part] of parts.entries()) {
-    const kept = [...part.records.keys()].filter((at) => found[index]![at] === undefined);
-    appends.push(part.number, part.expected, kept.length);
-    for (const at of kept) {
+    const newRecordIndexes = [...part.records.keys()].filter((at) => duplicateVersions[index]![at] === undefined);
+    appends.push(part.number, part.expected, newRecordIndexes.length);
+    for (const at of newRecordIndexes) {
       records.push(encodedRecord(part.bytes, part.records[at]!));
       given.push(part.given[at]);
     }
   }
   const change = { ...request, appends, records: joinBytes(records), given: encodeDigests(given) };
-  return { change, versions: found.map((versions) => versions.at(-1)) };
+  return { change, versions: duplicateVersions.map((versions) => versions.at(-1)) };
 }
 
 /** Converts the outcomes of a filtered append to those of the original request. */

@@ -249,10 +249,10 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   async #install(state: StreamsState): Promise<void> {
     await this.#reconciling;
     const oldSegments = this.state.segments();
-    const trusted = ({ name, from }: RecordFile): number => oldSegments.get(name)?.to ?? from;
+    const trustedEnd = ({ name, from }: RecordFile): number => oldSegments.get(name)?.to ?? from;
     [this.#erasedUpTo, this.#servableIndex, this.#deletableCount] = [this.state.index, -1, 0];
     this.state = state;
-    this.#reconciling = this.#reconcile(findGaps(this.#disk, state, trusted), (gaps) => {
+    this.#reconciling = this.#reconcile(findGaps(this.#disk, state, trustedEnd), (gaps) => {
       this.repairs.add(gaps, this.#erasedUpTo);
       return this.repairs.untilFetched(gaps);
     });

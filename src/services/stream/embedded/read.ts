@@ -108,16 +108,16 @@ export async function readKey(
 ): Promise<KeyPage> {
   const { version, last: lastPosition, erasedAt } = partition.keys.get(digestOfKey(partition, key));
   if (erasedAt > 0) throw keyErased(info, key);
-  const highest = after + MAX_RECORDS;
+  const maxVersion = after + MAX_RECORDS;
   /** The frames of the key, newest first. */
   const found: { readonly position: number; readonly head: Frame }[] = [];
   const frameAt = partition.walkBack();
   for (let [currentVersion, position] = [version, lastPosition]; currentVersion > after;) {
-    const head = await frameAt(position, currentVersion > highest ? headBytes(true) : TYPICAL_FRAME_BYTES);
-    if (currentVersion <= highest) found.push({ position, head });
+    const head = await frameAt(position, currentVersion > maxVersion ? headBytes(true) : TYPICAL_FRAME_BYTES);
+    if (currentVersion <= maxVersion) found.push({ position, head });
     const skipVersion = Math.floor((currentVersion - 1) / SKIP_INTERVAL) * SKIP_INTERVAL;
     [currentVersion, position] =
-      skipVersion >= highest ? [skipVersion, head.links.leap] : [currentVersion - 1, head.links.previous];
+      skipVersion >= maxVersion ? [skipVersion, head.links.leap] : [currentVersion - 1, head.links.previous];
   }
   const frames: Uint8Array[] = [];
   let bytes = 0;

@@ -204,21 +204,21 @@ export class StreamsService {
   async #queryAndRepair(request: Query, signal: AbortSignal | undefined): Promise<unknown> {
     const { machine, report } = this.#deps;
     const { repairs } = machine;
-    const tried = new Map<string, FetchRound>();
+    const repairRoundsByError = new Map<string, FetchRound>();
     for (;;) {
       try {
         return await this.#query(request);
       } catch (error) {
         if (!(error instanceof DamageError)) throw error;
         const file = machine.state.segments().get(error.file.name);
-        const earlier = tried.get(error.message);
+        const earlier = repairRoundsByError.get(error.message);
         if (earlier !== undefined) throw await this.#unreadableError(error, file?.partition, earlier);
         // A command may have dropped the record meanwhile.
         if (file !== undefined && error.position >= file.start && !repairs.has(error)) {
           repairs.suspect(error);
           report(error);
         }
-        tried.set(error.message, await unlessAborted(repairs.round(), signal));
+        repairRoundsByError.set(error.message, await unlessAborted(repairs.round(), signal));
       }
     }
   }

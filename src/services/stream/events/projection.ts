@@ -150,14 +150,14 @@ export class Projection<Written = unknown, Event = Written> {
     const report = reporter(reporting, `the projection ${group} could not be marked as ready; retrying`);
     const { ready, latest } = await this.#beforeStart(version, checkSignal(signal));
     const rules = { ...rest, from: 'start', whenTrimmed: 'stop' } as const;
-    const claimed = new WakeablePause(clock);
+    const claimWakeUp = new WakeablePause(clock);
     const onClaim = async (isBehind: boolean, signal: AbortSignal): Promise<void> => {
       if (isBehind) await this.#markBehind(version, signal);
-      claimed.wake(); // an earlier owner may have marked the version as behind
+      claimWakeUp.wake(); // an earlier owner may have marked the version as behind
     };
     const consumer = new Consumer(this.#stream.parts, group, handler, rules, { mayGiveUp: false, onClaim });
     const closing = new AbortController();
-    const announce = async (): Promise<never> => {
+    const publishReadiness = async (): Promise<never> => {
       const { signal } = closing;
       if (!ready.has(version)) {
         const start = await this.#log.call(signal, (info, signal) => this.#log.offsetsOf(info, 'start', signal));
@@ -166,16 +166,18 @@ export class Projection<Written = unknown, Event = Written> {
       if (ready.has(version) && latest !== version) await this.#mark({ mark: 'started', version }, signal);
       for (;;) {
         await this.#markWhenReady(version, maxLagMs, signal);
-        await claimed.wait(Infinity, signal);
+        await claimWakeUp.wait(Infinity, signal);
       }
     };
     // This rejects only when the projector or the engine is closed.
-    const announcing = retryForever({ ...BACK_OFF, clock, random, signal: closing.signal }, announce, report).catch(
-      () => null,
-    );
+    const publishing = retryForever(
+      { ...BACK_OFF, clock, random, signal: closing.signal },
+      publishReadiness,
+      report,
+    ).catch(() => null);
     const close = async (): Promise<void> => {
       closing.abort(new ClosedError('the projector'));
-      await Promise.all([consumer.close(), announcing]);
+      await Promise.all([consumer.close(), publishing]);
       unregister();
     };
     const unregister = link.adopt({ close });

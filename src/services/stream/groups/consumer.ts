@@ -213,8 +213,9 @@ export class Consumer implements AsyncDisposable {
     const serve = async (): Promise<void> => {
       this.#replayId = undefined;
       const opened = await link.attempt(signal, (signal) => log.open(signal));
-      const ends = (signal: AbortSignal): Promise<Offsets> => startsAtEnd(log, opened.info, group, signal);
-      const starts = rules.from === 'end' ? await log.evictIfDeleted(opened, link.attempt(signal, ends)) : undefined;
+      const readStartOffsets = (signal: AbortSignal): Promise<Offsets> => startsAtEnd(log, opened.info, group, signal);
+      const starts =
+        rules.from === 'end' ? await log.evictIfDeleted(opened, link.attempt(signal, readStartOffsets)) : undefined;
       const source = {
         ...sourceOf(log, opened, rules.from, starts),
         ...{ origin: opened.info, skipsTrimmed: rules.whenTrimmed === 'skip', until: Infinity },
@@ -235,7 +236,7 @@ export class Consumer implements AsyncDisposable {
     for (const release of releases) release();
   }
 
-  #accept(requests: readonly GroupRequest[]): void {
+  #handleRequests(requests: readonly GroupRequest[]): void {
     const { signal } = this.#draining;
     this.#requests = requests;
     for (const run of this.#runs) run.failures?.accept(requests);
@@ -291,7 +292,7 @@ export class Consumer implements AsyncDisposable {
       });
     const { id, ttlMs } = rules;
     const drainMs = rules.drainMs + GRACE_MS; // aborted handlers keep their partition while they clean up
-    const onRequests = (requests: readonly GroupRequest[]): void => this.#accept(requests);
+    const onRequests = (requests: readonly GroupRequest[]): void => this.#handleRequests(requests);
     const member = { id, ttlMs, drainMs, starts: source.starts, report: this.#reportEngine, run, onRequests };
     const membership = await link.engine.groups.join(source.opened.info, group, member, { signal: callerSignal });
     const unlink = linkAbort(stop, [callerSignal]);

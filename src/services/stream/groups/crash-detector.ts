@@ -72,11 +72,11 @@ export class CrashDetector {
     const backlog = this.#backlog;
     // Only an advancing offset proves health: other keys may finish while the oldest record is about to crash the
     // process. A search for a poison record ends at its deadline either way.
-    const canSurvive = offset !== this.#offset || this.#isSearching;
+    const mayResetCount = offset !== this.#offset || this.#isSearching;
     this.#offset = offset;
     if (
       backlog !== undefined &&
-      (offset >= backlog.end || (canSurvive && this.#link.clock.now() >= backlog.survivedAt))
+      (offset >= backlog.end || (mayResetCount && this.#link.clock.now() >= backlog.survivedAt))
     )
       this.markSurvived();
     if (this.#metadata.strikes !== undefined) this.#keepStrikes((suspectOffset) => suspectOffset >= offset);

@@ -19,7 +19,7 @@ const UPDATE_MS = 10_000;
 /** The maximum size of a stuck record's description in the commit metadata, in bytes. */
 const MAX_BYTES = 1000;
 
-interface TrackerParts {
+interface FailureTrackerDeps {
   readonly clock: Clock;
   readonly assignment: Assignment;
   readonly metadata: CommitMetadata;
@@ -30,7 +30,7 @@ interface TrackerParts {
 
 /** Tracks the failing records of one partition, and applies an operator's request to skip one. */
 export class FailureTracker {
-  readonly #parts: TrackerParts;
+  readonly #parts: FailureTrackerDeps;
   /** The unfinished records that have failed, by offset. */
   readonly #failing = new Map<number, StuckRecord>();
   /**
@@ -40,7 +40,7 @@ export class FailureTracker {
   readonly #stuck = new Map<number, AbortController>();
   #publishedAt = -Infinity;
 
-  constructor(parts: TrackerParts) {
+  constructor(parts: FailureTrackerDeps) {
     const { metadata, assignment } = parts;
     this.#parts = parts;
     if (metadata.stuck === undefined) return;
@@ -125,8 +125,14 @@ export class FailureTracker {
 /** Shortens the longest strings until the record fits. Engines store the note inside JSON, so it is escaped twice. */
 function truncateToFit(record: StuckRecord): StuckRecord {
   for (let length = MAX_BYTES; ; length = Math.floor(length * 0.9)) {
-    const cut = (text: string): string => (text.length > length ? `${storableReason(text.slice(0, length))}…` : text);
-    const short = { ...record, id: cut(record.id), key: record.key && cut(record.key), error: cut(record.error) };
+    const truncate = (text: string): string =>
+      text.length > length ? `${storableReason(text.slice(0, length))}…` : text;
+    const short = {
+      ...record,
+      id: truncate(record.id),
+      key: record.key && truncate(record.key),
+      error: truncate(record.error),
+    };
     if (byteLength(JSON.stringify(JSON.stringify(short))) <= MAX_BYTES) return short;
   }
 }

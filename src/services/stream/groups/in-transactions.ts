@@ -129,7 +129,7 @@ class TransactionRunner {
     // SQLite runs one transaction at a time, so its conflicts are not caused by batches.
     const limit = this.#table.database.dialect === 'sqlite' ? 0 : batchLimiter.limit;
     let tries = 0;
-    let done = 0;
+    let handledCount = 0;
     let current: StoredRecord | undefined;
     const work = async (query: Query): Promise<void> => {
       const isRetry = tries++ > 0; // the database retries only after a conflict
@@ -139,14 +139,18 @@ class TransactionRunner {
       // the transaction, and the next record would then be blamed.
       const canContinue = (): boolean =>
         clock.now() < until && !run.releasing.aborted && !statementsOf(query)?.hasFailed;
-      for (done = 0; done === 0 || (done < batch.length && canContinue() && batchLimiter.tryExtend(this)); done++) {
-        current = batch[done]!;
+      for (
+        handledCount = 0;
+        handledCount === 0 || (handledCount < batch.length && canContinue() && batchLimiter.tryExtend(this));
+        handledCount++
+      ) {
+        current = batch[handledCount]!;
         if (!(await this.#replayGuard.tryClaim(query, run.originalOf(current)))) continue;
         await run.attempt(current, { attempt: this.#attemptsOf(current) + 1, query });
       }
       current = undefined;
       signal.throwIfAborted();
-      await this.#writePosition(query, offsetAfter(done), null);
+      await this.#writePosition(query, offsetAfter(handledCount), null);
     };
     run.releasing.throwIfAborted();
     assignment.requireValid();
@@ -155,18 +159,18 @@ class TransactionRunner {
     } catch (error) {
       signal.throwIfAborted();
       if (isDatabaseError(error, current !== undefined)) throw error;
-      const failed = current ?? (done === 1 ? batch[0] : undefined);
+      const failed = current ?? (handledCount === 1 ? batch[0] : undefined);
       if (limit > 0 && classifySqlError(error) === 'conflict') batchLimiter.lower(limit);
       else if (failed !== undefined) this.#fail(failed, error);
-      else if (done > 1) this.#isolateUntil = offsetAfter(done);
+      else if (handledCount > 1) this.#isolateUntil = offsetAfter(handledCount);
       else throw error; // no transaction was begun
       return 0;
     } finally {
       batchLimiter.end(this);
     }
-    processor.counts.handled += done;
-    run.advance(offsetAfter(done));
-    return done;
+    processor.counts.handled += handledCount;
+    run.advance(offsetAfter(handledCount));
+    return handledCount;
   }
 
   #attemptsOf({ offset }: StoredRecord): number {

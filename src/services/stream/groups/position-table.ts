@@ -135,7 +135,7 @@ export class PositionTable {
     // cannot have been rolled back, so omit the field. A pending seek then moves the row immediately.
     const next = resume(before, assignment, found === undefined ? { ...metadata, at: undefined } : metadata);
     const seek = assignment.seek?.id ?? before.seek;
-    const moves = next.offset !== before.offset || seek !== before.seek;
+    const mustUpdateRow = next.offset !== before.offset || seek !== before.seek;
     // Only a new seek clears the last record's fingerprint. An engine restored from a backup may report an older seek,
     // and the fingerprint is needed to detect that restore.
     const hasNewSeek = seek !== before.seek && newSeekOf(assignment, metadata) !== null;
@@ -152,9 +152,9 @@ export class PositionTable {
       if ((await this.#run(query, `SELECT 1 AS held FROM ${table} WHERE ${IS_OWNED_SQL}`, claim)).length === 0)
         throw notOwnerError(claim);
     };
-    if (moves) await autocommitWrite(database, move);
+    if (mustUpdateRow) await autocommitWrite(database, move);
     this.#exists = true;
-    return { ...next, last, death: moves ? null : textOrNull(row['death']) };
+    return { ...next, last, death: mustUpdateRow ? null : textOrNull(row['death']) };
   }
 
   /** The positions of a group. A missing table has none. */
@@ -191,10 +191,10 @@ export class PositionTable {
     const update = `UPDATE ${table} SET place = $3, death = $4, owner = $6 WHERE place = $5 AND ${IS_OWNED_SQL}`;
     const isMysql = this.database.dialect === 'mysql';
     // Without an idle timeout, a process that freezes here would keep the row locked against the next owner.
-    const held = this.database.dialect === 'postgres' ? SET_IDLE_TIMEOUT : '1';
+    const returningSql = this.database.dialect === 'postgres' ? SET_IDLE_TIMEOUT : '1';
     let rows = await this.#run(
       query,
-      isMysql ? update : `${update} RETURNING ${held} AS held`,
+      isMysql ? update : `${update} RETURNING ${returningSql} AS held`,
       claim,
       offset,
       death,

@@ -98,7 +98,7 @@ export async function hasReached(ref: GroupRef, offsets: Offsets, signal: AbortS
  * database.
  */
 export async function hasRolledBack(ref: GroupRef, signal: AbortSignal, timeoutMs = Infinity): Promise<boolean> {
-  if (readerOf(ref) === undefined) return false;
+  if (positionReaderOf(ref) === undefined) return false;
   const stored = await fetchGroup(ref.log, ref.group, signal);
   const { partitions } = await clampToDatabase(ref, stored, signal, timeoutMs);
   return partitions.some(({ offset }, partition) => offset !== stored.partitions[partition]!.offset);
@@ -128,7 +128,7 @@ async function clampToDatabase(
 ): Promise<StoredGroup> {
   const { log, group, table } = ref;
   const { copies = [] } = stored;
-  const read = readerOf(ref);
+  const read = positionReaderOf(ref);
   if (read === undefined || !copies.includes(true)) return stored;
   const readPositions = (signal: AbortSignal): Promise<Offsets> =>
     (table ?? log).shared.ask(`applied ${group}`, signal, (signal) => log.use(signal, ({ info }) => read(info)));
@@ -140,6 +140,6 @@ async function clampToDatabase(
   return { ...stored, partitions };
 }
 
-function readerOf({ log, group, table }: GroupRef): LocalConsumer['applied'] {
+function positionReaderOf({ log, group, table }: GroupRef): LocalConsumer['applied'] {
   return table === undefined ? findLocalConsumer(log, group)?.applied : (info) => table.read(info, group);
 }

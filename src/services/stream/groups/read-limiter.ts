@@ -16,7 +16,7 @@ const RECORD_OVERHEAD_BYTES = 1024;
 export class ReadLimiter {
   readonly #isBusy: () => boolean;
   readonly #queue = new LinkedMap<Deferred, Deferred>();
-  #reads = 0;
+  #activeReads = 0;
   #pendingBytes = 0;
 
   /** @param isBusy - whether records wait for a handler, or to become dead letters. Call `admit` when that ends. */
@@ -33,7 +33,7 @@ export class ReadLimiter {
       await unlessAborted(permit.promise, signal);
       return await read();
     } finally {
-      if (!this.#queue.delete(permit)) this.#reads--;
+      if (!this.#queue.delete(permit)) this.#activeReads--;
       this.admit();
     }
   }
@@ -49,12 +49,12 @@ export class ReadLimiter {
   admit(): void {
     while (
       this.#queue.size > 0 &&
-      this.#reads < MAX_READS &&
+      this.#activeReads < MAX_READS &&
       (this.#pendingBytes < MAX_PENDING_BYTES || !this.#isBusy())
     ) {
       const permit = this.#queue.first!;
       this.#queue.delete(permit);
-      this.#reads++;
+      this.#activeReads++;
       permit.resolve();
     }
   }

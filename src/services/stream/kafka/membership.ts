@@ -40,11 +40,11 @@ export class KafkaMembership implements PartitionOwner {
   memberId = '';
   readonly #context: MembershipContext;
   readonly #closed = new AbortController();
-  readonly #renewed: WakeablePause;
+  readonly #leaseWakeUp: WakeablePause;
   readonly #failures: ShardFailures;
   readonly #sessionLoop: Promise<unknown>;
   /** The partitions whose last commit the broker has acknowledged. */
-  readonly #confirmed = new Set<number>();
+  readonly #acknowledgedPartitions = new Set<number>();
   #session: ConsumerSession | undefined;
   #assigned: readonly number[] = [];
   #validUntil = -Infinity;
@@ -59,7 +59,7 @@ export class KafkaMembership implements PartitionOwner {
     this.retryOptions = context.retryOptions;
     this.#context = context;
     this.#failures = new ShardFailures(context.retryOptions.clock);
-    this.#renewed = new WakeablePause(context.retryOptions.clock);
+    this.#leaseWakeUp = new WakeablePause(context.retryOptions.clock);
     // This rejects only when the membership or the engine is closed.
     this.#sessionLoop = retryForever(
       { ...context.retryOptions, signal },
@@ -113,10 +113,10 @@ export class KafkaMembership implements PartitionOwner {
   async commit(partition: number, commit: KafkaCommit): Promise<void> {
     const metadata = toMetadata({ ...commit, owner: this.member.id, member: this.memberId });
     const offsets = [{ topic: this.#context.stream.name, partition, offset: String(commit.offset), metadata }];
-    this.#confirmed.delete(partition);
+    this.#acknowledgedPartitions.delete(partition);
     await this.#session?.consumer.commitOffsets(offsets).catch((error: unknown) => Promise.reject(fromKafka(error)));
     // A crashing kafkajs consumer resolves without sending the request.
-    if (!this.#confirmed.has(partition)) throw unavailableError('Kafka', 'the consumer has stopped');
+    if (!this.#acknowledgedPartitions.has(partition)) throw unavailableError('Kafka', 'the consumer has stopped');
   }
 
   /** Waits up to `drainMs` for the work on its partitions to end, and leaves the group. */
@@ -155,7 +155,7 @@ export class KafkaMembership implements PartitionOwner {
     this.#listen(session);
     session.start(stream.name);
     for (; !sessionEnd.signal.aborted; this.checkSession())
-      await this.#renewed.wait(
+      await this.#leaseWakeUp.wait(
         this.ownedPartitions.size === 0 ? Infinity : this.#validUntil - clock.now(),
         sessionEnd.signal,
       );
@@ -176,7 +176,7 @@ export class KafkaMembership implements PartitionOwner {
       answeredAt = clock.now();
       this.#validUntil = since + this.member.ttlMs;
       if (answeredAt < this.#validUntil) this.#setOwned(this.#assigned, 'Kafka has given it to another consumer');
-      this.#renewed.wake();
+      this.#leaseWakeUp.wake();
     };
     session.on('group_join', ({ memberId, memberAssignment }) => {
       const partitions = memberAssignment[stream.name] ?? [];
@@ -200,7 +200,8 @@ export class KafkaMembership implements PartitionOwner {
       this.updateWork();
     });
     session.on('commit_offsets', ({ topics }) => {
-      for (const { partition } of topics.flatMap(({ partitions }) => partitions)) this.#confirmed.add(partition);
+      for (const { partition } of topics.flatMap(({ partitions }) => partitions))
+        this.#acknowledgedPartitions.add(partition);
     });
   }
 

@@ -87,9 +87,9 @@ export class OwnedPartition {
     const { signal } = this.#lost;
     const { retryOptions, member } = this.#owner;
     const work = (): Promise<void> => (this.#owner.isWorking ? this.#run() : this.#changed.wait(Infinity, signal));
-    const failed = (error: unknown): void => this.#owner.reportFailure(this.#partition, error);
+    const onFailure = (error: unknown): void => this.#owner.reportFailure(this.#partition, error);
     try {
-      while (!signal.aborted) await retryForever({ ...retryOptions, signal }, work, failed);
+      while (!signal.aborted) await retryForever({ ...retryOptions, signal }, work, onFailure);
     } catch (error) {
       // A dependency of the run was closed. The next heartbeat creates a new `OwnedPartition`.
       if (!signal.aborted) member.report(error);

@@ -45,7 +45,7 @@ async function readLast(
  * Yields a key's messages up to `last`, in pages.
  * @param hasEarlier - whether the predecessor of a message may be needed too
  */
-async function* history(
+async function* readHistory(
   partition: Partition,
   last: Message,
   hasEarlier: (message: Message) => boolean,
@@ -84,7 +84,7 @@ export async function readKey(
   if (last === null || version <= afterVersion) return { records: [], version };
   const hasEarlier = (message: Message): boolean => versionedRecords(message)[0]!.version! > afterVersion + 1;
   let records: readonly StoredRecord[] = [];
-  for await (const messages of history(partition, last, hasEarlier, signal)) {
+  for await (const messages of readHistory(partition, last, hasEarlier, signal)) {
     const all = [...records, ...messages.flatMap(versionedRecords).filter((record) => record.version! > afterVersion)];
     records = firstPage(all);
     if (records.length < all.length) break;
@@ -102,12 +102,12 @@ export async function readKey(
 export async function eraseKey(partition: Partition, key: string, signal: Signal): Promise<void> {
   const subject = partition.subjectOf(key);
   await partition.info(signal);
-  for (let tried = -1; ;) {
+  for (let lastTriedSequence = -1; ;) {
     const last = await partition.get(signal, { last_by_subj: subject });
     if (isErased(last)) break;
     const previous = last?.sequence ?? 0;
-    if (previous === tried) throw staleResponseError();
-    await partition.publish(signal, [erasedDraft(partition.slotOf(key, (tried = previous)))]);
+    if (previous === lastTriedSequence) throw staleResponseError();
+    await partition.publish(signal, [erasedDraft(partition.slotOf(key, (lastTriedSequence = previous)))]);
   }
   for (let from = 1; ;) {
     const message = await partition.next(signal, from, subject);
@@ -153,7 +153,7 @@ export async function findDeleted(partition: Partition, signal: Signal): Promise
 export class KeyStates {
   /** An LRU cache, with the least recently used key first. */
   readonly #cache = new Map<string, { readonly sequence: number; readonly ids: Map<string, RecordLocation> }>();
-  #count = 0;
+  #cachedIdCount = 0;
 
   /** Loads a key's version and recent record ids. Returns `null` if the key was erased. */
   async load(partition: Partition, key: string, signal: Signal): Promise<KeyState | null> {
@@ -168,7 +168,7 @@ export class KeyStates {
       cached !== undefined && cached.sequence <= sequence ? cached : {};
     const since = last.time - DEDUPE_WINDOW_MS;
     const hasEarlier = (message: Message): boolean => previousOf(message) > cachedSequence && message.time >= since;
-    for await (const messages of history(partition, last, hasEarlier, signal))
+    for await (const messages of readHistory(partition, last, hasEarlier, signal))
       for (const { id, offset, time, version } of messages.flatMap(versionedRecords)) {
         ids.delete(id);
         ids.set(structuredClone(id), { offset, time, version }); // a substring would keep the whole payload in memory
@@ -179,18 +179,18 @@ export class KeyStates {
     }
     this.#evict(name);
     for (const oldest of this.#cache.keys()) {
-      if (this.#count + ids.size <= MAX_CACHED_IDS) break;
+      if (this.#cachedIdCount + ids.size <= MAX_CACHED_IDS) break;
       this.#evict(oldest);
     }
     this.#cache.set(name, { sequence, ids });
-    this.#count += ids.size;
+    this.#cachedIdCount += ids.size;
     return { sequence, version, ids };
   }
 
   #evict(name: string): { readonly sequence: number; readonly ids: Map<string, RecordLocation> } | undefined {
     const cached = this.#cache.get(name);
     this.#cache.delete(name);
-    this.#count -= cached?.ids.size ?? 0;
+    this.#cachedIdCount -= cached?.ids.size ?? 0;
     return cached;
   }
 }

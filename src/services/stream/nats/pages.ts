@@ -54,8 +54,8 @@ export async function readPage(partition: Partition, from: number, signal: Signa
   const range = { from: first, count: Math.min(MAX_RECORDS, last + 1 - first) };
   const found = await partition.scan(signal, range, state.bytes / Math.max(1, state.messages));
   const messages = found.filter(({ sequence }) => sequence <= last);
-  const reached = messages.at(-1)?.sequence ?? last;
-  if (reached + 1 - first > messages.length) {
+  const lastReadSequence = messages.at(-1)?.sequence ?? last;
+  if (lastReadSequence + 1 - first > messages.length) {
     // Some messages of the range are missing. If they were just trimmed, `readState` throws. If the partition has no
     // gaps, the response was stale. Otherwise they were deleted individually, and are skipped.
     const currentState = await readState();
@@ -69,7 +69,7 @@ export async function readPage(partition: Partition, from: number, signal: Signa
   const records = firstPage(all);
   return {
     records,
-    next: records.length < all.length ? records.at(-1)!.offset + 1 : offsetOf(stream, reached + 1),
+    next: records.length < all.length ? records.at(-1)!.offset + 1 : offsetOf(stream, lastReadSequence + 1),
     end,
   };
 }

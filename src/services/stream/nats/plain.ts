@@ -59,14 +59,14 @@ async function publishInOrder(
 ): Promise<ReadonlyMap<string, NonNullable<Ack>>> {
   const acks = new Map<string, NonNullable<Ack>>();
   for (let unsent = all, maxChain = MAX_RECORDS; unsent.length > 0; unsent = unsent.filter(({ id }) => !acks.has(id))) {
-    const distinct = countDistinct(unsent);
-    if (distinct < unsent.length && partition.replicas === undefined) await partition.info(signal);
+    const distinctKeyCount = countDistinct(unsent);
+    if (distinctKeyCount < unsent.length && partition.replicas === undefined) await partition.info(signal);
     // Chains are unsafe on a replicated stream. Each replica checks the chain independently, and newer servers remember
     // the id of a refused message, so its resend would count as a duplicate.
-    const linked =
-      distinct < unsent.length && partition.replicas === 1 ? Math.min(countChainable(unsent), maxChain) : 0;
-    const drafts = unsent.slice(0, Math.max(distinct, linked)).map(({ draft }, index) => {
-      const isLinked = linked > distinct && index > 0;
+    const chainLength =
+      distinctKeyCount < unsent.length && partition.replicas === 1 ? Math.min(countChainable(unsent), maxChain) : 0;
+    const drafts = unsent.slice(0, Math.max(distinctKeyCount, chainLength)).map(({ draft }, index) => {
+      const isLinked = chainLength > distinctKeyCount && index > 0;
       return isLinked ? { ...draft, headers: [...draft.headers, onlyAfter(unsent[index - 1]!.draft)] } : draft;
     });
     const before = acks.size;

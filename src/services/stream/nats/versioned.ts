@@ -35,7 +35,7 @@ interface KeyBatch {
 
 interface PublishAttempt {
   /** The batch that is being published. */
-  readonly run: KeyBatch;
+  readonly batch: KeyBatch;
   /** The batch's records that are not duplicates. */
   readonly fresh: readonly NewRecord[];
   readonly draft: MessageDraft;
@@ -96,7 +96,7 @@ export class VersionedAppends {
       }
       keys.add(key);
       for (const { id } of fresh) ids.add(id);
-      attempts.push({ run: batch, fresh, draft: this.#draftOf(batch, fresh) });
+      attempts.push({ batch, fresh, draft: this.#draftOf(batch, fresh) });
     }
     return attempts;
   }
@@ -130,7 +130,7 @@ export class VersionedAppends {
     return undefined;
   }
 
-  async #handleAck({ run: batch, fresh, draft }: PublishAttempt, ack: Ack): Promise<void> {
+  async #handleAck({ batch, fresh, draft }: PublishAttempt, ack: Ack): Promise<void> {
     const { append, key } = batch;
     const head = this.#keys.get(key)!;
     if (ack === null || (!ack.isNew && hasSlotId(draft))) {

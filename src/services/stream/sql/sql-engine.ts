@@ -110,11 +110,11 @@ export class SqlStreamEngine implements Engine.StreamEngine {
       // Prefer another connection, since a stream created in the user's transaction blocks all other users until the
       // commit. Errors are ignored here, because the fallback hits them again.
       let created: Engine.StreamInfo | undefined;
-      const outside = access.transaction(signal, open).then(
+      const openingOutside = access.transaction(signal, open).then(
         (stream) => (created = stream),
         () => null,
       );
-      await waitAtMost({ clock: access.database.clock, signal, timeoutMs: SECOND_CONNECTION_MS }, outside);
+      await waitAtMost({ clock: access.database.clock, signal, timeoutMs: SECOND_CONNECTION_MS }, openingOutside);
       // The other connection may still create the stream. Use a different id here, so that `open` can detect whose row
       // was stored.
       return created ?? catalog.open(session, { ...definition, id: `${definition.id.slice(-63)}_` });
@@ -211,11 +211,11 @@ export class SqlStreamEngine implements Engine.StreamEngine {
     keyQuery: Parameters<Engine.StreamEngine['readKey']>[1],
     { signal, query }: Engine.InTransaction = {},
   ): EngineResult<'readKey'> {
-    const inside = async (session: StreamSession): EngineResult<'readKey'> =>
+    const readInTransaction = async (session: StreamSession): EngineResult<'readKey'> =>
       reads.readKey(session, await catalog.requireStream(session, stream), keyQuery, true);
-    if (query !== undefined) return this.access.inUserTransaction(query, signal, inside);
+    if (query !== undefined) return this.access.inUserTransaction(query, signal, readInTransaction);
     const page = await readInOpenTransaction(this.access, signal, async (session) => {
-      const { records, version } = await inside(session);
+      const { records, version } = await readInTransaction(session);
       return { records: await withOffsets(session, partOf(stream, keyQuery.partition), records), version };
     });
     return page ?? this.#runRead(stream, signal, (session) => reads.readKey(session, stream, keyQuery, false));

@@ -14,7 +14,7 @@ import { prepareTables } from '../../../io/sql/format.js';
 import { SqlTable } from '../../../io/sql/table.js';
 import { branchKinds, type Branch, type BranchContext, type BranchWork } from '../branch.js';
 import { BranchFence } from '../fence.js';
-import { lockTimeout, nameOf, type BranchNames } from '../finish.js';
+import { lockTimeoutError, nameOf, type BranchNames } from '../finish.js';
 import type { SetupAndTeardown, Dialect } from './dialect.js';
 import { mysql } from './dialects/mysql.js';
 import { postgres } from './dialects/postgres.js';
@@ -153,7 +153,7 @@ export class AtBranches {
         }),
       );
     const { verdict, result } = await this.#schemaWatch.withCurrentTables(attempt).catch((error: unknown) => {
-      throw isLockedByBranch(error) ? lockTimeout(context, error) : error;
+      throw isLockedByBranch(error) ? lockTimeoutError(context, error) : error;
     });
     if (verdict !== 'late') return result as Result;
     throw new QuorateError(

@@ -214,10 +214,14 @@ export class Installer {
         this.warnInexact(name, `its column ${column} is gone, and open branches have values of it`);
       const { table } = await describeTable(dialect, query, name);
       const { definitions: statements } = await this.#triggersOf(query, table);
-      const recorders = (await this.#dropTriggers(query, name)).filter(({ isBefore }) => !isBefore);
+      const recordingTriggers = (await this.#dropTriggers(query, name)).filter(({ isBefore }) => !isBefore);
       await runAll(query, statements);
       // Warn now, because a later undo can no longer detect that triggers were missing.
-      if (dialect.withoutTriggers !== undefined && description.images.length > 0 && recorders.length < EVENTS.length)
+      if (
+        dialect.withoutTriggers !== undefined &&
+        description.images.length > 0 &&
+        recordingTriggers.length < EVENTS.length
+      )
         this.warn(
           `${name.text} had lost triggers; if branches wrote to it meanwhile and abort, restore those rows by hand`,
         );

@@ -76,8 +76,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * The results of `commit` calls since this node opened. {@link outcome} needs them, because the protocols do not
    * store most aborts.
    */
-  readonly #answered: Outcomes = {};
-  #stopping = false;
+  readonly #commitResults: Outcomes = {};
+  #isStopping = false;
 
   /**
    * Opens a node: recovers its state from the journal and the participant, and joins the group.
@@ -162,7 +162,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   async commit(transaction: string, participants: Iterable<NodeId>, options?: CallOptions): Promise<CommitDecision> {
     this.#driver.requireOpen();
     checkOptionKeys('commit', options, 'signal', this.#options);
-    if (this.#stopping) throw new ClosedError('the node');
+    if (this.#isStopping) throw new ClosedError('the node');
     const command = {
       type: 'commit',
       transaction: checkTransaction(transaction),
@@ -190,7 +190,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     this.#driver.requireOpen();
     checkTransaction(transaction);
     const decision = this.#options.protocol.outcome?.(this.#state, transaction);
-    if (decision === undefined) return outcomeOf(this.#answered, transaction) ?? 'unknown';
+    if (decision === undefined) return outcomeOf(this.#commitResults, transaction) ?? 'unknown';
     await this.#journal.flushed; // until then, a crash could undo the decision
     return decision;
   }
@@ -236,7 +236,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
 
   /** Closes the node gracefully: refuses new calls, and waits for pending calls, which end within `callTimeoutMs`. */
   async stop(): Promise<void> {
-    this.#stopping = true;
+    this.#isStopping = true;
     if (this.#driver.over === null) await holdProcessUntil(this.#options.clock, this.#calls.drained());
     await this.close();
   }
@@ -261,7 +261,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       case 'end':
         return this.#resource.end(output.transaction, output.decision);
       case 'decided':
-        recordOutcome(this.#answered, output.transaction, output.decision);
+        recordOutcome(this.#commitResults, output.transaction, output.decision);
         return this.#calls.take(output.transaction)?.resolve(output.decision);
       case 'refused':
         return this.#calls.take(output.transaction)?.reject(overloadedError(output.limit));

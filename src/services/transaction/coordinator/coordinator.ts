@@ -364,10 +364,10 @@ export class Coordinator implements AsyncDisposable {
     while (!this.#isClosing || this.#runs.size > 0) {
       this.#schedule.beginPoll();
       try {
-        await leaseRenewer.runPoll(() => this.#poll(), this.#storeFailed);
+        await leaseRenewer.runPoll(() => this.#poll(), this.#onStoreError);
         this.#storeProblem = null;
       } catch (error) {
-        this.#storeFailed(error);
+        this.#onStoreError(error);
         this.#schedule.backOff();
       }
       do await this.#schedule.wait();
@@ -400,7 +400,7 @@ export class Coordinator implements AsyncDisposable {
     }
   }
 
-  readonly #storeFailed = (error: unknown): void => {
+  readonly #onStoreError = (error: unknown): void => {
     // During shutdown, the application may close the store while the last poll is still running.
     if (this.#isClosing && isQuorateError(error, 'closed')) return;
     const message = `the store of transactions does not answer: ${reasonOf(error)}`;

@@ -52,7 +52,7 @@ export class EarlyCompensations {
     return [...this.#runningSince.values()].some((since) => this.#ledger.ageMs - since >= MAX_IN_MEMORY_WAIT_MS);
   }
 
-  #due(): ExecutedStep[] {
+  #stepsToCompensate(): ExecutedStep[] {
     const { steps } = this.#host;
     const isDue = (step: ExecutedStep): boolean =>
       needsEarlyCancel(step) && !this.#ledger.history.isFinished('cancel', step.label);
@@ -65,13 +65,13 @@ export class EarlyCompensations {
    * suspended, a slow compensation would delay the end of the wait.
    */
   startDue(): void {
-    for (const step of this.#due())
+    for (const step of this.#stepsToCompensate())
       if (!hasTimeout(step) && !this.#started.has(step)) this.#started.set(step, this.#start(step));
   }
 
   /** The failed steps to compensate before `next` runs. */
   dueBefore(next: ExecutedStep): ExecutedStep[] {
-    const [{ steps }, due] = [this.#host, this.#due()];
+    const [{ steps }, due] = [this.#host, this.#stepsToCompensate()];
     // If a step timed out, its compensation is likely to hang too. So `next` waits for that compensation only if `next`
     // may be a retry of the same work.
     const mayBeRetryOf = (step: ExecutedStep): boolean => step.name === next.name || next.branch.cancel !== undefined;
@@ -100,7 +100,7 @@ export class EarlyCompensations {
     const compensate = async (): Promise<void> => {
       await ledger.flush(); // once its failure is stored, the step cannot run again
       this.#runningSince.set(step, ledger.ageMs);
-      const finished = await this.#undo(step, this.#host.signal);
+      const finished = await this.#compensate(step, this.#host.signal);
       this.#runningSince.delete(step);
       ledger.addMarks(finished.done);
       resolve(finished);
@@ -121,13 +121,13 @@ export class EarlyCompensations {
     const isRepeated = !isAborted && steps.slice(steps.indexOf(step) + 1).some(isRepeat);
     const [problem] = isRepeated
       ? ['it has been repeated since']
-      : (await this.#undo(step, new AbortController().signal, true)).problems;
+      : (await this.#compensate(step, new AbortController().signal, true)).problems;
     if (problem === undefined) return;
     const message = `a step of transaction ${id} succeeded after its ${isAborted ? 'abort' : 'timeout'}, and ${problem}; undo it by hand`;
     this.#settings.report.attention(id, message, needsAttentionError(message));
   }
 
-  #undo(step: ExecutedStep, signal: AbortSignal, isRepeat = false): Promise<FinishResult> {
+  #compensate(step: ExecutedStep, signal: AbortSignal, isRepeat = false): Promise<FinishResult> {
     const settings = { ...this.#settings, saga: this.#definition.name, options: this.#definition.options, signal };
     return finishSteps({ cancel: [step], confirm: [], stranded: [], isRepeat }, this.#ledger, settings);
   }

@@ -163,7 +163,7 @@ export class StepErrorCodec {
     const prototype = Object.getPrototypeOf(error) as object;
     const declaredClass = this.#nearestDeclared(prototype);
     const fields = {
-      ...fieldsOf(error, keysOf(error), depth),
+      ...fieldsOf(error, errorKeysOf(error), depth),
       name,
       message: toPlainData(message, 0),
       ...(depth > 0 && isJson(details) && { details }),
@@ -239,7 +239,7 @@ function storedData(data: unknown, keepsDates: boolean): SerializedStepError {
 
 /** The fields of an error that can be stored as they are. */
 function storableFieldsOf(error: Error): Record<string, unknown> {
-  const fields = ['message', ...keysOf(error)].map((key) => [key, readProperty(error, key)] as const);
+  const fields = ['message', ...errorKeysOf(error)].map((key) => [key, readProperty(error, key)] as const);
   return Object.fromEntries(fields.filter(([, value]) => isJson(value) && isData(value)));
 }
 
@@ -260,7 +260,7 @@ function prototypesFrom(prototype: object | null): object[] {
 }
 
 /** The fields of an error and the getters of its classes, without its cause and stack. */
-function keysOf(error: Error): string[] {
+function errorKeysOf(error: Error): string[] {
   const getters = prototypesFrom(Object.getPrototypeOf(error) as object).flatMap((ancestor) =>
     Object.getOwnPropertyNames(ancestor).filter(
       (key) => Object.getOwnPropertyDescriptor(ancestor, key)!.get !== undefined,
@@ -275,7 +275,7 @@ function isCompleteCopy(copy: unknown, original: unknown): boolean {
   if (isDate(copy)) return isDate(original);
   if (typeof copy !== 'object' || copy === null || typeof original !== 'object' || original === null) return false;
   if (!isError(original) && !Array.isArray(original) && !isPlain(original)) return false;
-  const keys = [...Object.getOwnPropertyNames(original), ...(isError(original) ? keysOf(original) : [])];
+  const keys = [...Object.getOwnPropertyNames(original), ...(isError(original) ? errorKeysOf(original) : [])];
   return keys.every((key) => {
     const stored = Object.hasOwn(copy, key) ? readProperty(copy, key) : undefined; // class getters could recurse forever
     return key === 'stack' || key === '__proto__' || isCompleteCopy(stored, readProperty(original, key));

@@ -29,7 +29,7 @@ export interface FinishResult {
 }
 
 /** Attempts per operation before moving on to the next step. */
-const FIRST_ATTEMPTS = 3;
+const MAX_IMMEDIATE_ATTEMPTS = 3;
 
 /** How many prepared branches are confirmed at the same time. */
 export const MAX_CONCURRENT_CONFIRMS = 8;
@@ -60,7 +60,7 @@ export async function finishSteps(
   const { clock, random, options, signal } = settings;
   const done: StepRecord[] = [];
   const problems: string[] = [];
-  let hasFinal = false;
+  let hasPermanentFailure = false;
   let retryAfterMs = 0;
   const finish = async (operation: 'confirm' | 'cancel', step: ExecutedStep): Promise<void> => {
     const { label, branch } = step;
@@ -84,13 +84,13 @@ export async function finishSteps(
         break;
       } catch (error) {
         const isLast =
-          isFinal(error) || requestedDelayMs(error) > 0 || ledger.attempts > 0 || attempt === FIRST_ATTEMPTS;
+          isFinal(error) || requestedDelayMs(error) > 0 || ledger.attempts > 0 || attempt === MAX_IMMEDIATE_ATTEMPTS;
         if (!isLast) {
           await sleepInBackground(clock, stepBackoffMs(attempt, options, random), signal);
           continue;
         }
         retryAfterMs = Math.max(retryAfterMs, requestedDelayMs(error));
-        hasFinal ||= isFinal(error);
+        hasPermanentFailure ||= isFinal(error);
         problems.push(`${operation === 'cancel' ? 'undoing' : 'confirming'} ${label} fails: ${fullReasonOf(error)}`);
         break;
       }
@@ -98,7 +98,7 @@ export async function finishSteps(
   };
   for (const step of [...plan.cancel, ...plan.stranded]) await finish('cancel', step);
   for (const batch of confirmBatches(plan.confirm)) await Promise.all(batch.map((step) => finish('confirm', step)));
-  return { done, problems, isFinal: hasFinal, retryAfterMs };
+  return { done, problems, isFinal: hasPermanentFailure, retryAfterMs };
 }
 
 /** @throws FinalError unless `recall` shows that a step without a compensation had no effect */

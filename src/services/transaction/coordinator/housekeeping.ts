@@ -21,7 +21,7 @@ export class Housekeeping {
   readonly #openedAt: number;
   #ranAt = -Infinity;
   /** Set while consecutive polls find the coordinator at `maxRunning`. */
-  #full: { readonly since: number; isReported: boolean } | undefined;
+  #atCapacity: { readonly since: number; isReported: boolean } | undefined;
 
   constructor(settings: CoordinatorSettings, sagas: Registrations) {
     this.#settings = settings;
@@ -30,7 +30,7 @@ export class Housekeeping {
   }
 
   async runIfDue(now: number, isFull = false): Promise<void> {
-    this.#full = isFull ? (this.#full ?? { since: now, isReported: false }) : undefined;
+    this.#atCapacity = isFull ? (this.#atCapacity ?? { since: now, isReported: false }) : undefined;
     if (now - this.#ranAt < HOUSEKEEPING_INTERVAL_MS) return;
     const { store, keepMs, leaseMs, report, hasTransactionsOption } = this.#settings;
     this.#ranAt = now;
@@ -55,7 +55,7 @@ export class Housekeeping {
   }
 
   #reportIfFull(now: number, overdue: readonly string[]): void {
-    const full = this.#full;
+    const full = this.#atCapacity;
     if (full === undefined || full.isReported || now - full.since < HOUSEKEEPING_INTERVAL_MS) return;
     const names = overdue.filter((name) => this.#sagas.byName.has(name));
     if (names.length === 0) return;

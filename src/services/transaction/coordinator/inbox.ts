@@ -63,12 +63,12 @@ export class SagaInbox {
    */
   nextSlot(name: string, isWanted: (marker: StoredEvent) => boolean = () => false): number {
     const queue = this.#queues.get(name) ?? [];
-    const isFree = this.#isFreeIn(name);
-    const index = queue.findIndex((event, at) => (event.result === undefined ? isWanted(event) : isFree(at + 1)));
+    const isUnconsumed = this.#isUnconsumedIn(name);
+    const index = queue.findIndex((event, at) => (event.result === undefined ? isWanted(event) : isUnconsumed(at + 1)));
     return 1 + (index < 0 ? queue.length : index);
   }
 
-  #isFreeIn(name: string): (slot: number) => boolean {
+  #isUnconsumedIn(name: string): (slot: number) => boolean {
     const [taken, takenByEventCalls] = [this.#taken.get(name), this.#takenByEventCalls(name)];
     return (slot) => taken?.has(slot) !== true && !takenByEventCalls.has(slot);
   }
@@ -119,7 +119,7 @@ export class SagaInbox {
         this.#ledger.add(slotName(name, slot), inSlot(slot, CLOSING_MARKER));
       }
     }
-    const unread = eventsIn(this.#queues).filter(({ name, slot }) => this.#isFreeIn(name)(slot));
+    const unread = eventsIn(this.#queues).filter(({ name, slot }) => this.#isUnconsumedIn(name)(slot));
     return unread.map(({ name, slot }) => [name, slot]);
   }
 }

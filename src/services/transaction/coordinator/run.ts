@@ -97,10 +97,10 @@ export class SagaRun {
   get wakeOn(): readonly string[] {
     const { wakeOn } = this.#execution.waits;
     // Only long runs poll for an abort. A short run detects the abort at its next write, which saves a query.
-    return this.#mayBeAborted && this.#isLong ? [...wakeOn, ABORT] : wakeOn;
+    return this.#mayBeAborted && this.#isLongRunning ? [...wakeOn, ABORT] : wakeOn;
   }
 
-  get #isLong(): boolean {
+  get #isLongRunning(): boolean {
     return this.#ledger.ageMs - this.#claimedAtAgeMs >= Math.min(this.#settings.pollMs, MAX_IN_MEMORY_WAIT_MS);
   }
 
@@ -357,7 +357,7 @@ export class SagaRun {
    * read.
    */
   get #mayHaveEvents(): boolean {
-    return this.#isLong || this.#wasNotified || this.#execution.waits.involvesEvents;
+    return this.#isLongRunning || this.#wasNotified || this.#execution.waits.involvesEvents;
   }
 
   async #continue(continuation: Continuation, finished: FinishResult): Promise<RunEnd> {

@@ -32,7 +32,7 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
     host.wait(call, wait);
   };
   const step = (name: string, action: unknown, options: FunctionStepOptions<unknown> = {}) =>
-    promiseOf((call) => {
+    createStepPromise((call) => {
       checkStepName(name);
       checkOptionKeys('step', options, 'pivot maxAttempts timeoutMs isFinal undo', logging);
       const { timeoutMs = Infinity } = options;
@@ -41,9 +41,9 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
     });
   return Object.assign(step, {
     version,
-    sleep: (name: string, ms: number) => promiseOf((call) => host.wait(call, checkWait('sleep', name, ms))),
+    sleep: (name: string, ms: number) => createStepPromise((call) => host.wait(call, checkWait('sleep', name, ms))),
     event: (name: string, options: EventOptions = {}) =>
-      promiseOf((call) => {
+      createStepPromise((call) => {
         const { timeoutMs = Infinity } = checkOptionKeys(
           'event',
           checkOptions('options', options),
@@ -53,24 +53,25 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
         waitForEvent(call, checkWait('event', name, timeoutMs));
       }),
     select: (options: SagaSelectOptions) =>
-      promiseOf((call) => {
+      createStepPromise((call) => {
         checkOptionKeys('select', checkOptions('options', options), 'events timeoutMs untilAgeMs', logging);
         const resolve = (events: unknown): void => call.resolve((events as unknown[])[0] ?? null);
         waitForEvent({ ...call, resolve }, checkSelect(options));
       }),
     closeInbox: () =>
-      promiseOf((call) => {
+      createStepPromise((call) => {
         isInboxClosed = true;
         host.wait(call, CLOSE_INBOX);
       }),
-    continueAsNew: (input: unknown) => promiseOf(() => host.continueAsNew(encodeResult('the input', input, logging))),
+    continueAsNew: (input: unknown) =>
+      createStepPromise(() => host.continueAsNew(encodeResult('the input', input, logging))),
   }) as WorkflowStep;
 }
 
 /**
  * Creates the promise for a step or wait, and passes its resolvers to `begin`. If `begin` throws, the promise rejects.
  */
-function promiseOf(begin: (call: StepCall) => void): Promise<unknown> {
+function createStepPromise(begin: (call: StepCall) => void): Promise<unknown> {
   let settle!: Omit<StepCall, 'promise'>;
   const promise = new StepPromise((resolve, reject) => (settle = { resolve, reject }));
   promise.markHandled();

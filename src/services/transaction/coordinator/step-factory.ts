@@ -43,12 +43,12 @@ export class StepFactory {
    * (`hasGaps`), that owner may have run the step. The exception is a step without a compensation that follows an
    * outcome first produced in this execution, which counts as not run.
    */
-  #progressWithoutRecord(hasUndo: boolean, cause: ExecutedStep | undefined): StepProgress {
+  #progressWithoutRecord(hasCompensation: boolean, cause: ExecutedStep | undefined): StepProgress {
     const { history, attempts } = this.#ledger;
     if (!history.hasGaps) return { attempts: 0, effect: 'none' };
     const isNew = ({ label, branch, hasOutcome }: ExecutedStep): boolean =>
       hasOutcome && branch.recall === undefined && history.outcomeOf(label) === undefined;
-    const isAfterNew = !hasUndo && causesOf(cause).some(isNew);
+    const isAfterNew = !hasCompensation && causesOf(cause).some(isNew);
     return { attempts, effect: isAfterNew ? 'none' : 'possible' };
   }
 

@@ -88,12 +88,16 @@ function finalEntries(transaction: TransactionHistory, history: History, labels:
   // has an outcome.
   const isFinishing =
     isAbort || (state === 'committing' && labels.every((label) => history.outcomeOf(label) !== undefined));
-  const unmarked = hasEnded(state) ? 'done or settled' : isFinishing && attempts > 0 ? 'retrying' : 'pending';
+  const statusWithoutMarker = hasEnded(state)
+    ? 'done or settled'
+    : isFinishing && attempts > 0
+      ? 'retrying'
+      : 'pending';
   const entriesOf = (operation: 'confirm' | 'cancel', type: TimelineEntry['type']): TimelineEntry[] =>
     labels.flatMap((name) => {
       if (history.isFinished(operation, name)) return { type, name, status: 'done' };
       return history.dutiesOf(name)?.includes(operation) && isDue(operation, name)
-        ? { type, name, status: unmarked }
+        ? { type, name, status: statusWithoutMarker }
         : [];
     });
   return [...entriesOf('cancel', 'compensation').reverse(), ...entriesOf('confirm', 'confirmation')];

@@ -50,14 +50,14 @@ export class HeldSlots {
     const releaseSlot = (): void => {
       this.#waiting.delete(request);
       this.#granted.delete(request);
-      this.#admit();
+      this.#grantFreeSlots();
     };
     const mayWait = firstCalls.has(context) || this.#hasSlot(request);
     const mustQueue = mayWait && [...this.#waiting].some((other) => other.pool === pool);
     if (!mustQueue && this.#holdersOf(pool).length < pool.maxOpen) this.#granted.add(request);
     else if (mayWait) this.#waiting.add(request);
     else throw new OverloadedError('HeldBranches', pool.maxOpen);
-    this.#admit();
+    this.#grantFreeSlots();
     return this.#granted.has(request) ? releaseSlot : this.#wait(request, context.signal, releaseSlot);
   }
 
@@ -78,7 +78,7 @@ export class HeldSlots {
    * Grants free slots. Transactions that already hold a slot go first, and the last slot is reserved for them, which
    * prevents most deadlocks.
    */
-  #admit(): void {
+  #grantFreeSlots(): void {
     for (const request of [...this.#waitingHolders, ...this.#waiting]) {
       const { pool, granted: grant } = request;
       const limit = this.#hasSlot(request) ? pool.maxOpen : Math.max(pool.maxOpen - 1, 1);
@@ -86,7 +86,7 @@ export class HeldSlots {
       this.#granted.add(request);
       grant.resolve();
     }
-    const victim = this.#deadlocked(this.#waitingHolders).at(-1);
+    const victim = this.#findDeadlocked(this.#waitingHolders).at(-1);
     if (victim === undefined) return;
     this.#waiting.delete(victim);
     const message = `transaction ${victim.transaction} is in a deadlock over the ${victim.pool.maxOpen} slots of HeldBranches; begin another transaction, or raise maxOpen`;
@@ -94,14 +94,14 @@ export class HeldSlots {
   }
 
   /** The requests that wait only for each other's slots. */
-  #deadlocked(requests: SlotRequest[]): SlotRequest[] {
+  #findDeadlocked(requests: SlotRequest[]): SlotRequest[] {
     const isWaiting = (holder: SlotRequest): boolean =>
       requests.some((request) => request.transaction === holder.transaction);
     const blocked = requests.filter(({ pool }) => {
       const holders = this.#holdersOf(pool);
       return holders.length >= pool.maxOpen && holders.every(isWaiting);
     });
-    return blocked.length === requests.length ? blocked : this.#deadlocked(blocked);
+    return blocked.length === requests.length ? blocked : this.#findDeadlocked(blocked);
   }
 
   /** The waiting requests of transactions that have a slot. */

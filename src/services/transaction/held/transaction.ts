@@ -15,7 +15,7 @@ export class HeldTransaction<Result> {
   readonly ended: Promise<Outcome>;
   /** Whether the branch has promised the coordinator to wait for the decision. */
   hasVoted = false;
-  #check: (() => Promise<unknown>) | null = null;
+  #checkCanCommit: (() => Promise<unknown>) | null = null;
   #outcome: Outcome | null = null;
   readonly #decided = deferred();
 
@@ -34,7 +34,8 @@ export class HeldTransaction<Result> {
           throw new QuorateError('branch-ended', 'the branch was cancelled during its work');
         // The check that runs at voting time. It fails on a dead connection or a violated deferred constraint, which
         // would otherwise surface only at COMMIT, after the decision.
-        this.#check = () => query(database.dialect === 'postgres' ? 'SET CONSTRAINTS ALL IMMEDIATE' : 'SELECT 1');
+        this.#checkCanCommit = () =>
+          query(database.dialect === 'postgres' ? 'SET CONSTRAINTS ALL IMMEDIATE' : 'SELECT 1');
         finished.resolve(result);
         await this.#decided.promise;
         await (this.#outcome === 'commit' ? commit(query) : query('ROLLBACK').catch(() => {}));
@@ -55,9 +56,9 @@ export class HeldTransaction<Result> {
    * constraint fails.
    */
   async vote(): Promise<boolean> {
-    if (this.#outcome !== null || this.#check === null) return false;
+    if (this.#outcome !== null || this.#checkCanCommit === null) return false;
     this.hasVoted = true;
-    await this.#check();
+    await this.#checkCanCommit();
     return true;
   }
 

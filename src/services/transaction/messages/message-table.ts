@@ -235,9 +235,9 @@ export class MessageTable {
    * than fit in `work_mem` or than its statistics predict.
    */
   #isNotHeldBack(inRanges: string): string {
-    const held = `FROM ${this.name} WHERE due > 0 AND ${inRanges}`;
-    if (this.database.dialect !== 'postgres') return `message_key NOT IN (SELECT message_key ${held})`;
-    return `jsonb_exists((SELECT jsonb_object_agg(message_key, true) ${held}), message_key) IS NOT TRUE`;
+    const blockedRows = `FROM ${this.name} WHERE due > 0 AND ${inRanges}`;
+    if (this.database.dialect !== 'postgres') return `message_key NOT IN (SELECT message_key ${blockedRows})`;
+    return `jsonb_exists((SELECT jsonb_object_agg(message_key, true) ${blockedRows}), message_key) IS NOT TRUE`;
   }
 
   /** Lists the failed messages, ordered by the time of their next attempt. */

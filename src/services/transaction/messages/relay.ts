@@ -82,7 +82,7 @@ const MAX_READ_AHEAD = 1000;
  * Throttles the query for messages of other lanes, which scans the whole backlog. The delay before the next query is
  * `factor` times the duration of the last query, and at least `minMs`.
  */
-const SEARCH_PAUSE = { factor: 20, minMs: 100 };
+const LANE_SEARCH_DELAY = { factor: 20, minMs: 100 };
 
 /** How long a key keeps its slot while other keys wait, in milliseconds. */
 const TIME_SLICE_MS = 1000;
@@ -273,7 +273,7 @@ export class Relay implements AsyncDisposable {
     if (fresh.length === BATCH_SIZE) this.wake();
     for (const message of fresh) this.#enqueue(message, readNumber, false);
     for (const message of retries) this.#enqueue(message, readNumber, true);
-    this.#start();
+    this.#startQueuedGroups();
     if (this.#work.laneOf !== undefined && retries.length === BATCH_SIZE) {
       const suspects = [...this.#groups.values()].filter(({ isSuspect }) => isSuspect);
       await this.#readOtherLanes(new Set(suspects.map(({ lane }) => lane!)), true);
@@ -294,7 +294,7 @@ export class Relay implements AsyncDisposable {
     const count = lanes.length < MAX_READ_AHEAD ? await this.#readOtherLanes(new Set(lanes), false) : 0;
     if (count === BATCH_SIZE) return this.wake();
     const now = this.#clock.now();
-    const pauseMs = Math.max(SEARCH_PAUSE.factor * (now - startedAt), SEARCH_PAUSE.minMs);
+    const pauseMs = Math.max(LANE_SEARCH_DELAY.factor * (now - startedAt), LANE_SEARCH_DELAY.minMs);
     this.#nextSearchAt = now + Math.min(pauseMs, this.#ttlMs);
   }
 
@@ -309,7 +309,7 @@ export class Relay implements AsyncDisposable {
     // queue messages twice.
     const messages = [...batch.fresh, ...batch.retries].filter((message) => !lanes.has(this.#work.laneOf!(message)));
     for (const message of messages) this.#enqueue(message, this.#readCount, retries);
-    this.#start();
+    this.#startQueuedGroups();
     return messages.length;
   }
 
@@ -322,7 +322,7 @@ export class Relay implements AsyncDisposable {
     this.#scheduler.add(group);
   }
 
-  #start(): void {
+  #startQueuedGroups(): void {
     for (let group = this.#scheduler.next(); group !== undefined; group = this.#scheduler.next())
       void this.#sendGroup(group);
   }
@@ -343,7 +343,7 @@ export class Relay implements AsyncDisposable {
     this.#scheduler.end(group, this.#clock.now() - startedAt);
     if (messages.length > 0) this.#scheduler.add({ ...group, isSuspect: false });
     else this.#groups.delete(key);
-    this.#start();
+    this.#startQueuedGroups();
     const mayHaveMissed =
       this.#hasMore || group.isSuspect || this.#readCount > readNumber || this.#idleWaiters.length > 0;
     if (mayHaveMissed || this.#closing.signal.aborted) this.wake();

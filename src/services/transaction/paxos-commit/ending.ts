@@ -29,8 +29,8 @@ export function learnDecision(pc: PaxosCommit, tx: Transaction, decision: Commit
   if (hasCaller) output(pc, { type: 'decided', transaction, decision });
   // A commit needed this participant's vote, so if it has no work (`idle`), it has already finished and forgotten the
   // transaction.
-  const isOver = work === 'ended' || (work === 'idle' && decision === 'committed');
-  if (isOver || !roles.participants.includes(pc.id)) return finish(pc, tx, null);
+  const hasFinishedWork = work === 'ended' || (work === 'idle' && decision === 'committed');
+  if (hasFinishedWork || !roles.participants.includes(pc.id)) return finish(pc, tx, null);
   tx.work = 'ending';
   output(pc, { type: 'end', transaction, decision });
 }

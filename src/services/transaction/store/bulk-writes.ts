@@ -139,7 +139,7 @@ export class BulkWrites {
       return true;
     });
     if (results.length > 0) await this.#addResults(query, results);
-    for (const group of this.#groupsOf(changes)) await this.#change(query, group);
+    for (const group of this.#groupsOf(changes)) await this.#updateRows(query, group);
     await this.wake(
       query,
       updates.filter((_, index) => allowed[index]),
@@ -190,13 +190,14 @@ export class BulkWrites {
   #groupsOf(changes: ReadonlyMap<string, RowChange>): Iterable<Map<string, RowChange>> {
     const groups = new Map<string, Map<string, RowChange>>();
     for (const [id, change] of changes) {
-      const form = assignments(this.#dialect, change, () => '?').join();
-      if (form !== '') groups.set(form, (groups.get(form) ?? new Map<string, RowChange>()).set(id, change));
+      const setClause = assignments(this.#dialect, change, () => '?').join();
+      if (setClause !== '')
+        groups.set(setClause, (groups.get(setClause) ?? new Map<string, RowChange>()).set(id, change));
     }
     return groups.values();
   }
 
-  async #change(query: Query, changes: ReadonlyMap<string, RowChange>): Promise<void> {
+  async #updateRows(query: Query, changes: ReadonlyMap<string, RowChange>): Promise<void> {
     const parameters = new Parameters();
     const [first] = changes.values();
     const set = assignments(this.#dialect, first!, (column, read) => {

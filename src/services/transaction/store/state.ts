@@ -261,11 +261,11 @@ export function stepKeyRange(id: string, fromStep = ''): { readonly from: string
 function put(state: Writable, id: string, row: StoredTransaction): void {
   const { rows, due, ended } = state;
   const before = rows.get(id);
-  const moves = before?.at !== row.at || hasEnded(before.state) !== hasEnded(row.state);
-  if (before !== undefined && moves) (hasEnded(before.state) ? ended : due).delete(timeKey(before.at, id));
+  const needsReindex = before?.at !== row.at || hasEnded(before.state) !== hasEnded(row.state);
+  if (before !== undefined && needsReindex) (hasEnded(before.state) ? ended : due).delete(timeKey(before.at, id));
   rows.set(id, row);
   countBytes(state, row.name, rowBytes(id, row) - rowBytes(id, before));
-  if (moves) (hasEnded(row.state) ? ended : due).set(timeKey(row.at, id), id);
+  if (needsReindex) (hasEnded(row.state) ? ended : due).set(timeKey(row.at, id), id);
 }
 
 function remove(state: Writable, id: string): void {

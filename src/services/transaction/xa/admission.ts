@@ -57,7 +57,7 @@ export class Admission {
   readonly #active = new Set<AdmissionRequest>();
   readonly #ranks = new Map<string, number>();
   /** How many admitted branches are known to hold a connection. */
-  #holding = 0;
+  #connectionsInUse = 0;
   /** The most connections that the pool was seen to hand out at once. */
   #observedPoolSize = 0;
   #probe: 'due' | 'running' | 'resting' = 'due';
@@ -174,34 +174,34 @@ export class Admission {
   #probePool(): Promise<void> {
     const database = this.#database;
     return database.connection(async () => {
-      let held = 1;
+      let heldByProbe = 1;
       const second = database.connection(async () => {
-        this.#observedPoolSize = Math.max(this.#observedPoolSize, this.#holding + held + 1);
+        this.#observedPoolSize = Math.max(this.#observedPoolSize, this.#connectionsInUse + heldByProbe + 1);
       });
       // An error only means that the server is at its connection limit, so it is ignored.
       await waitAtMost({ clock: database.clock, timeoutMs: PROBE_MS }, second).catch(() => {});
-      held = 0;
+      heldByProbe = 0;
     });
   }
 
   /** Counts the connection of a branch from its first statement to its last. */
   #trackConnection(bounds: BranchBounds): BranchBounds {
     let isHolding = false;
-    const hold = (holds: boolean): void => {
-      this.#holding += Number(holds) - Number(isHolding);
+    const setHolding = (holds: boolean): void => {
+      this.#connectionsInUse += Number(holds) - Number(isHolding);
       isHolding = holds;
     };
     return {
       ...bounds,
       async begin(query) {
-        hold(true);
+        setHolding(true);
         await bounds.begin(query).catch((error: unknown) => {
-          hold(false);
+          setHolding(false);
           throw error;
         });
       },
-      end: (query) => bounds.end(query).finally(() => hold(false)),
-      undo: (query) => bounds.undo(query).finally(() => hold(false)),
+      end: (query) => bounds.end(query).finally(() => setHolding(false)),
+      undo: (query) => bounds.undo(query).finally(() => setHolding(false)),
     };
   }
 }

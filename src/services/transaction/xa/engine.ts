@@ -71,7 +71,7 @@ export function decode(text: string): string {
 }
 
 /** The error for a branch that is run again before its first run has ended. */
-export function alreadyPrepared({ transaction, branch }: BranchId): QuorateError {
+export function alreadyPreparedError({ transaction, branch }: BranchId): QuorateError {
   const message = `branch ${branch} of transaction ${transaction} is still running, or was prepared by an earlier call; cancel the transaction`;
   // `unknown` makes the coordinator cancel the branch.
   return new QuorateError('branch-prepared', message, { outcome: 'unknown' });

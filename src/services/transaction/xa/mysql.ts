@@ -12,7 +12,7 @@ import { fullReasonOf, preparedFaultOf } from '../../../io/sql/errors.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { lockTimeoutSql } from '../finish.js';
 import {
-  alreadyPrepared,
+  alreadyPreparedError,
   decode,
   encode,
   splitCounter,
@@ -80,7 +80,7 @@ export function mysqlXa(fenceTable: string, format = OWN_FORMAT): XaEngine {
         async begin(query) {
           await lockTimeoutSql.mysql.begin(query, lockTimeoutMs);
           await query(`XA START ${name}`).catch((error: unknown) => {
-            throw preparedFaultOf(error) === 'exists' ? alreadyPrepared(id) : error;
+            throw preparedFaultOf(error) === 'exists' ? alreadyPreparedError(id) : error;
           });
         },
         async end(query) {

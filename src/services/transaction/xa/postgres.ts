@@ -8,7 +8,7 @@ import { preparedFaultOf } from '../../../io/sql/errors.js';
 import { commandOf, type Row } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
 import {
-  alreadyPrepared,
+  alreadyPreparedError,
   decode,
   encode,
   IN_XA,
@@ -65,7 +65,7 @@ export const postgresXa: XaEngine = {
         const [row] = await statement('postgres', lock)(query);
         if (row!['is_free'] === true) return;
         await query('ROLLBACK');
-        throw alreadyPrepared(id);
+        throw alreadyPreparedError(id);
       },
       async end(query) {
         const answer = await query(`PREPARE TRANSACTION '${name}'`).catch((error: unknown) => {

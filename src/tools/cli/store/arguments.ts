@@ -47,14 +47,14 @@ export function isStoreCommand([noun = '']: readonly string[]): boolean {
 export function parseStoreCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
   const [noun, ...others] = args;
   if (noun === 'cluster') return clusterCommand(others, environment) ?? { type: 'help', topic: noun, json: false };
-  if (noun === 'kv') return keyCommand(others, environment);
-  return lockCommand(noun as 'lock' | 'elect', others, environment);
+  if (noun === 'kv') return parseKeyCommand(others, environment);
+  return parseLockCommand(noun as 'lock' | 'elect', others, environment);
 }
 
 /** Prepended to a negative number, so that it is not parsed as an option. Real arguments cannot contain NUL. */
 const ESCAPE = '\0';
 
-function keyCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
+function parseKeyCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
   const isOperand = (index: number): boolean => !/^--(store|member|cluster|secret-file)$/.test(args[index - 1] ?? '');
   const marked = args.map((arg, index) => (/^-\.?\d/.test(arg) && isOperand(index) ? ESCAPE + arg : arg));
   const { values, positionals } = parseOptions(marked, { ...STORE_OPTIONS, ...MOVE_OPTIONS });
@@ -79,7 +79,11 @@ function keyCommand(args: readonly string[], environment: NodeJS.ProcessEnv): St
   return { type: verb, json, store: storeChoice(values, environment), key: key ?? '', value: value ?? '' };
 }
 
-function lockCommand(type: 'lock' | 'elect', args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
+function parseLockCommand(
+  type: 'lock' | 'elect',
+  args: readonly string[],
+  environment: NodeJS.ProcessEnv,
+): StoreCommand {
   const end = args.indexOf('--');
   const [lockArgs, command] = end < 0 ? [args, []] : [args.slice(0, end), args.slice(end + 1)];
   const { values, positionals } = parseOptions(lockArgs, LOCK_OPTIONS);

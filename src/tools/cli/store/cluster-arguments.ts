@@ -125,7 +125,7 @@ export function clusterCommand(
   if (unsupportedOption !== undefined) throw usageError(`--${unsupportedOption} is not an option of cluster ${verb}`);
   if ((verb === 'start' || verb === 'status') && operands.length > 0)
     throw usageError(`cluster ${verb} takes options only, found ${operands.map(quoteArg).join(' ')}`);
-  if (verb === 'start') return startCommand(values, environment);
+  if (verb === 'start') return parseStartCommand(values, environment);
   const operation = operationOf(verb, operands, values);
   const store = storeChoice(values, environment);
   if (store.url !== null) {
@@ -166,7 +166,7 @@ function identityOf(values: Values, environment: NodeJS.ProcessEnv): MemberIdent
   return { id, store };
 }
 
-function startCommand(values: Values, environment: NodeJS.ProcessEnv): StartCommand {
+function parseStartCommand(values: Values, environment: NodeJS.ProcessEnv): StartCommand {
   const keys = journalKeysOf(values);
   const groupService = hostedServiceOf(values);
   const identity: MemberIdentity = podOf(values, environment) ?? identityOf(values, environment);

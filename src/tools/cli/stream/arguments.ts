@@ -114,8 +114,8 @@ function actionOf(type: Verb, [stream, group, operand, offset]: readonly string[
         throw usageError('--last and --from both say where to begin; give one');
       return {
         ...{ type, stream: stream!, follow },
-        from: from === undefined ? countOf('--last', last ?? '10', MAX_RECORDS) : parseFrom('--from', from),
-        partition: partition === undefined ? undefined : countOf('--partition', partition, MAX_PARTITIONS - 1),
+        from: from === undefined ? parseCount('--last', last ?? '10', MAX_RECORDS) : parseFrom('--from', from),
+        partition: partition === undefined ? undefined : parseCount('--partition', partition, MAX_PARTITIONS - 1),
       };
     }
     case 'trim':
@@ -128,12 +128,12 @@ function actionOf(type: Verb, [stream, group, operand, offset]: readonly string[
       return {
         type,
         ...names,
-        partition: countOf('PARTITION', operand!, MAX_PARTITIONS - 1),
-        offset: countOf('OFFSET', offset!, Number.MAX_SAFE_INTEGER),
+        partition: parseCount('PARTITION', operand!, MAX_PARTITIONS - 1),
+        offset: parseCount('OFFSET', offset!, Number.MAX_SAFE_INTEGER),
       };
     case 'dead':
       if (values.drop !== true)
-        return { type, ...names, limit: countOf('--limit', values.limit ?? '100', MAX_RECORDS, 1) };
+        return { type, ...names, limit: parseCount('--limit', values.limit ?? '100', MAX_RECORDS, 1) };
       if (values.limit !== undefined) throw usageError('--drop deletes all dead letters; leave out --limit');
       return { type: 'drop', ...names };
     default:
@@ -141,7 +141,7 @@ function actionOf(type: Verb, [stream, group, operand, offset]: readonly string[
   }
 }
 
-function countOf(option: string, text: string, max: number, min = 0): number {
+function parseCount(option: string, text: string, max: number, min = 0): number {
   const count = parseNumberOption(option, text, max, min);
   if (Number.isInteger(count)) return count;
   throw usageError(`${option} must be a whole number, found ${quoteArg(text)}`);

@@ -95,14 +95,16 @@ function resolvePrograms(
   const defaultCwd = versions === undefined ? folder : null;
   const root = typeof versions === 'string' ? resolve(folder, versions) : '';
   const isInVersion = (cwd: string): boolean => {
-    const beside = resolve(folder, cwd);
-    const isOtherFolder = (path: string): boolean => path !== beside && existsSync(path);
+    const pathFromConfig = resolve(folder, cwd);
+    const isOtherFolder = (path: string): boolean => path !== pathFromConfig && existsSync(path);
     const existsInVersion = (): boolean =>
       existsSync(root) && readdirSync(root).some((version) => isOtherFolder(resolve(root, version, cwd)));
-    if (!existsSync(beside)) return existsInVersion();
+    if (!existsSync(pathFromConfig)) return existsInVersion();
     // Ignore errors such as a missing permission to list the versions, because this check only produces a warning.
     if (tryOrUndefined(existsInVersion) !== true) return false;
-    warn(`the cwd ${cwd} is ${beside}, not the folder of that name in each version, so deploys do not change it`);
+    warn(
+      `the cwd ${cwd} is ${pathFromConfig}, not the folder of that name in each version, so deploys do not change it`,
+    );
     return false;
   };
   const resolved = programsOf(programs).map(([name, program]): [string, ProgramOptions] => {

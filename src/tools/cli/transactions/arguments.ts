@@ -87,7 +87,7 @@ export function parseTransactionCommand(args: readonly string[], environment: No
   const { json = false, stuck, limit, reason } = values;
   if (values.help === true) return { type: 'help', json };
   const [verb = 'list', ...ids] = positionals;
-  if (values.node !== undefined) return nodeCommand(verb, ids, values, values.node);
+  if (values.node !== undefined) return parseNodeCommand(verb, ids, values, values.node);
   if (verb !== 'list' && (stuck ?? limit) !== undefined)
     throw usageError('--stuck and --limit are only for listing transactions');
   if (verb !== 'abort' && reason !== undefined) throw usageError('--reason is only for transactions abort');
@@ -111,7 +111,7 @@ export function parseTransactionCommand(args: readonly string[], environment: No
 
 type Values = ReturnType<typeof parseOptions<typeof TRANSACTION_OPTIONS>>['values'];
 
-function nodeCommand(verb: string, ids: readonly string[], values: Values, nodes: readonly string[]): NodeCommand {
+function parseNodeCommand(verb: string, ids: readonly string[], values: Values, nodes: readonly string[]): NodeCommand {
   const { cluster, group = 'two-phase-commit', reason, json = false } = values;
   const secretFile = secretFileOf(values);
   if ((values.database ?? values.table ?? values.member) !== undefined)

@@ -44,7 +44,7 @@ export interface SearchResult {
 /** Reads views with a concurrency limit and a timeout, so that the status page cannot overload a storage engine. */
 export class ViewReader {
   readonly #clock: Clock;
-  #reads = 0;
+  #readsInFlight = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -57,11 +57,11 @@ export class ViewReader {
         'not-found',
         `the part has no view ${name}; it has ${Object.keys(views).join(', ') || 'none'}`,
       );
-    if (this.#reads >= MAX_READS) throw new OverloadedError('the number of views being read', MAX_READS);
+    if (this.#readsInFlight >= MAX_READS) throw new OverloadedError('the number of views being read', MAX_READS);
     const timeoutOptions = { clock: this.#clock, timeoutMs: READ_TIMEOUT_MS, what: `the view ${name}` };
     return withTimeout(timeoutOptions, (signal) => {
-      this.#reads++; // until the engine answers, which may be after the timeout
-      return views[name]!({ ...request, signal }).finally(() => this.#reads--);
+      this.#readsInFlight++; // until the engine answers, which may be after the timeout
+      return views[name]!({ ...request, signal }).finally(() => this.#readsInFlight--);
     });
   }
 }

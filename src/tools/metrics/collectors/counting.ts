@@ -42,10 +42,10 @@ const COUNT_TIMEOUT_MS = 20_000;
  * @throws InvalidOptionError
  */
 export function countInBackground<Counts>(
-  { functionName: call, label, engine, count, minPauseMs }: CountingTask<Counts>,
+  { functionName, label, engine, count, minPauseMs }: CountingTask<Counts>,
   options: CountingOptions,
 ): () => (Counts & { readonly ageMs: number }) | null {
-  checkOptionKeys(call, checkOptions('options', options), COUNTING_KEYS);
+  checkOptionKeys(functionName, checkOptions('options', options), COUNTING_KEYS);
   const everyMs = checkNumber('everyMs', options.everyMs ?? 10_000, { min: 1, integer: false });
   const [clock, signal] = [checkClock(options.clock), checkSignal(options.signal)];
   const report = reporter(options, `the ${label} on ${engine} cannot be counted, and their metrics are missing`);

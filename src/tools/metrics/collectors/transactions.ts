@@ -53,15 +53,19 @@ export function storeGauges(): Metric<StoreReading>[] {
     gauge('quorate_transactions_counted', 'Whether the store could be counted.', ({ store }) =>
       store === undefined ? undefined : store !== null,
     ),
-    byName('quorate_transactions_open', 'Transactions that have not ended.', ({ open }) => open),
-    byName('quorate_transactions_stuck', 'Transactions that need attention.', ({ stuck }) => stuck),
-    byName('quorate_transactions_suspended', 'Sagas that sleep or wait for an event.', ({ waiting = 0 }) => waiting),
-    byName(
+    gaugeByTransactionName('quorate_transactions_open', 'Transactions that have not ended.', ({ open }) => open),
+    gaugeByTransactionName('quorate_transactions_stuck', 'Transactions that need attention.', ({ stuck }) => stuck),
+    gaugeByTransactionName(
+      'quorate_transactions_suspended',
+      'Sagas that sleep or wait for an event.',
+      ({ waiting = 0 }) => waiting,
+    ),
+    gaugeByTransactionName(
       'quorate_transactions_oldest_seconds',
       'The age of the oldest open transaction.',
       ({ oldestMs }) => oldestMs / 1000,
     ),
-    byName(
+    gaugeByTransactionName(
       'quorate_transactions_overdue_seconds',
       'The longest wait of a due transaction for a coordinator.',
       ({ overdueMs }) => overdueMs / 1000,
@@ -69,7 +73,11 @@ export function storeGauges(): Metric<StoreReading>[] {
   ];
 }
 
-function byName(name: string, help: string, read: (count: TransactionCount) => number): Metric<StoreReading> {
+function gaugeByTransactionName(
+  name: string,
+  help: string,
+  read: (count: TransactionCount) => number,
+): Metric<StoreReading> {
   return gauge(
     name,
     help,

@@ -109,7 +109,7 @@ export class Agent implements AsyncDisposable {
     this.#unlock = unlock;
     this.#supervision = new Supervision(settings.rules);
     this.#continuesPreviousAgent = readJson(join(this.#directory, SESSION_FILE)) === this.#id.boot;
-    const report = (error: unknown): void => this.#fail('problem', error);
+    const report = (error: unknown): void => this.#reportAndEmit('problem', error);
     this.#assignments = new Assignments(directory, settings, this.#continuesPreviousAgent, this.#clock, report);
     this.#mailbox = new Mailbox(directory);
     this.downloads = new Downloads(directory, settings.versions);
@@ -123,9 +123,11 @@ export class Agent implements AsyncDisposable {
     const listed = new Set(wanted.map(({ name }) => name));
     // A program that has a folder but is no longer listed gets a placeholder command, so that it can be adopted and
     // then stopped.
-    const others = readdirSync(join(this.#directory, 'programs')).filter((name) => !listed.has(name));
+    const unlistedNames = readdirSync(join(this.#directory, 'programs')).filter((name) => !listed.has(name));
     const removed =
-      others.length === 0 ? [] : checkPrograms(Object.fromEntries(others.map((name) => [name, { command: ['gone'] }])));
+      unlistedNames.length === 0
+        ? []
+        : checkPrograms(Object.fromEntries(unlistedNames.map((name) => [name, { command: ['gone'] }])));
     const now = this.#clock.now();
     const all = [...wanted, ...removed];
     this.#supervision.set(all, now);
@@ -179,7 +181,7 @@ export class Agent implements AsyncDisposable {
     const [publishError] = catchErrors(() => this.#publish());
     const error = problem ?? publishError;
     const reason = error === undefined ? null : reasonOf(error);
-    if (reason !== null && reason !== this.#lastReportedProblem) this.#fail('problem', error);
+    if (reason !== null && reason !== this.#lastReportedProblem) this.#reportAndEmit('problem', error);
     this.#lastReportedProblem = reason;
     const now = this.#clock.now();
     this.#cancelTick = this.#clock.after(Math.min(TICK_MS, this.#supervision.wakeAfter(now) - now), () => this.#tick());
@@ -250,7 +252,7 @@ export class Agent implements AsyncDisposable {
     try {
       const version = program.assignedVersion;
       const stale = program.stalePath(version, this.#settings.versions);
-      if (stale !== null) this.#fail('problem', stale);
+      if (stale !== null) this.#reportAndEmit('problem', stale);
       program.start(version, this.#settings.versions, this.#settings.keepRuns);
       this.#emit('program-started', `${name} starts${version === null ? '' : ` with version ${version}`}`);
       void this.#watchExit(name);
@@ -292,20 +294,20 @@ export class Agent implements AsyncDisposable {
       if (this.#lastStates.get(name) === state) continue;
       if (state === 'ready') this.#emit('program-ready', `${name} is ready`);
       if (state === 'failed')
-        this.#fail(
+        this.#reportAndEmit(
           'program-failed',
           new QuorateError('program-failed', `${name} exited too often, and will not be restarted`),
         );
       if (name === ' rollout') this.#emit('rollout-changed', rolloutText(rollout!));
       if (name !== ' change') continue;
       if (change!.phase === 'reverted')
-        this.#fail('options-changed', new QuorateError('change-undone', changeText(change!)));
+        this.#reportAndEmit('options-changed', new QuorateError('change-undone', changeText(change!)));
       else this.#emit('options-changed', changeText(change!));
     }
     this.#lastStates = states;
   }
 
-  #fail(event: string, error: unknown): void {
+  #reportAndEmit(event: string, error: unknown): void {
     this.#report(error);
     this.#emit(event, reasonOf(error));
   }

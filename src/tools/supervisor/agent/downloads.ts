@@ -30,13 +30,13 @@ export class Downloads {
    * The name of the temporary download folder. It is derived from the agent's directory, so a restarted agent cleans up
    * its own leftovers, and agents that share a versions folder do not collide.
    */
-  readonly #scratch: string;
+  readonly #tempFolderName: string;
   readonly #closed = new AbortController();
   #queueTail: Promise<void> = Promise.resolve();
 
   constructor(directory: string, versions: string | null) {
     this.#versions = versions;
-    this.#scratch = `.fetch-${createHash('sha256').update(directory).digest('hex').slice(0, 16)}`;
+    this.#tempFolderName = `.fetch-${createHash('sha256').update(directory).digest('hex').slice(0, 16)}`;
   }
 
   /** Whether the agent needs a folder for this version, and has none. */
@@ -50,14 +50,14 @@ export class Downloads {
     const versions = requireVersions(this.#versions);
     const folder = join(versions, checkVersion(version));
     const controller = new AbortController();
-    const unlink = linkAbort(controller, [signal, this.#closed.signal]);
+    const removeAbortListeners = linkAbort(controller, [signal, this.#closed.signal]);
     const fetched = this.#queueTail.then(async () => {
       controller.signal.throwIfAborted();
-      if (!existsSync(folder)) await install(source, folder, join(versions, this.#scratch), controller.signal);
+      if (!existsSync(folder)) await install(source, folder, join(versions, this.#tempFolderName), controller.signal);
       checkDigest(folder, source);
       await nodeFileLayer.syncDirectory(versions, 'metadata-file');
     });
-    this.#queueTail = fetched.then(unlink, unlink);
+    this.#queueTail = fetched.then(removeAbortListeners, removeAbortListeners);
     await unlessAborted(fetched, controller.signal);
   }
 

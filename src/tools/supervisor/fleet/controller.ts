@@ -32,7 +32,7 @@ export class Controller {
    * The revision of this controller's last write. Snapshots (`FleetView`) from before that write are ignored. It is
    * reset to -1 once a snapshot includes the write.
    */
-  #revision = -1n;
+  #lastWriteRevision = -1n;
 
   /**
    * @param doesUpgrades - `false` if the elected controller runs an older release; that controller then handles
@@ -46,9 +46,9 @@ export class Controller {
 
   /** Takes the next step, if one is due. Returns what the upgrade and the change wait for. */
   async next(view: FleetView, signal: AbortSignal): Promise<Record<'upgrade' | 'change', Progress>> {
-    if (view.revision >= this.#revision || view.revision === 0n) {
+    if (view.revision >= this.#lastWriteRevision || view.revision === 0n) {
       this.#record = this.#step(view);
-      this.#revision = -1n; // from now on, an older snapshot means that the store has lost writes
+      this.#lastWriteRevision = -1n; // from now on, an older snapshot means that the store has lost writes
       if (this.#record !== view.record) await this.#store(this.#record, view, signal);
     }
     const change = this.#record?.change;
@@ -88,7 +88,7 @@ export class Controller {
     const { store, prefix, report } = this.#deps;
     const ifRevision = before.revision;
     try {
-      this.#revision = await store.put(`${prefix}versions`, JSON.stringify(record), { ifRevision, signal });
+      this.#lastWriteRevision = await store.put(`${prefix}versions`, JSON.stringify(record), { ifRevision, signal });
       const change = record.change?.rollout;
       if (change?.phase === 'reverted' && before.record.change?.rollout?.phase !== 'reverted')
         report(new QuorateError('change-undone', changeText(change)));

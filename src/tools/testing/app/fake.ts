@@ -48,9 +48,11 @@ function wrap<Value extends object>(name: string, value: Value, owner: object | 
     apply(real, self: unknown, args) {
       // A query builder sends its request when it is awaited.
       if (isThenable(owner) && Reflect.get(owner, 'then') === real)
-        return (call({ name, isAsync: true }, async () => owner) as Promise<unknown>).then(...(args as []));
+        return (callWithFaultPoints({ name, isAsync: true }, async () => owner) as Promise<unknown>).then(
+          ...(args as []),
+        );
       const unwrapped = args.map((arg: object) => handles.get(arg) ?? arg);
-      const result = call(method, () => Reflect.apply(real as () => unknown, owner, unwrapped));
+      const result = callWithFaultPoints(method, () => Reflect.apply(real as () => unknown, owner, unwrapped));
       return owner !== undefined && result === owner ? (self ?? owner) : wrapResult(name, result);
     },
     set: (_, key, next) => Reflect.set(value, key, next),
@@ -107,7 +109,7 @@ const propertiesOf = (object: object): { readonly value?: unknown; readonly get?
 const isReadOnly = (object: object, key: PropertyKey): boolean =>
   Object.getOwnPropertyDescriptor(object, key)?.writable === false;
 
-function call(method: FakeMethod, invoke: () => unknown): unknown {
+function callWithFaultPoints(method: FakeMethod, invoke: () => unknown): unknown {
   const caller = processes.getStore();
   if (caller === undefined || caller === caller.world.test) return invoke();
   // A crashed process can still get here, for example if an earlier call in the same `Promise.all` crashed it. Its call

@@ -52,8 +52,8 @@ export function openTestApp<State extends AnyState = AnyState, Result = unknown>
   options?: TestAppOptions<State, Result> & { readonly database?: undefined },
   main?: TestProgram<State, Result>['start'],
 ): Promise<TestApp<State, Result>>;
-export async function openTestApp(given: object = {}, main?: unknown): Promise<unknown> {
-  const options: TestAppOptions & { readonly database?: object } = given;
+export async function openTestApp(rawOptions: object = {}, main?: unknown): Promise<unknown> {
+  const options: TestAppOptions & { readonly database?: object } = rawOptions;
   checkOptionKeys('openTestApp', checkOptions('options', options), KEYS);
   const settings = checkSettings('openTestApp', pickOptions(options, 'members seed wallMs electionTimeoutMs'));
   const state = checkDefinition<AnyState>(options.state ?? defineState({}, {}));

@@ -265,13 +265,13 @@ function settleCases(test: JobTest): ConformanceCase[] {
     }),
     test('lets a repeated settlement hold and change nothing, until the job is claimed, retried or removed', async (f) => {
       await f.add('a');
-      const ends = [
+      const finalSettlements = [
         [{ type: 'retry', delayMs: 0, isUncounted: true }, () => f.claimNext('a'), 0],
         [{ type: 'dead' }, () => f.engine.retry(f.queue, ['a']), 1],
         [{ type: 'done' }, () => f.engine.remove(f.queue, ['a']), 1],
       ] as const;
       let job = await f.claimNext('a');
-      for (const [index, [settlement, moveOn, attempts]] of ends.entries()) {
+      for (const [index, [settlement, moveOn, attempts]] of finalSettlements.entries()) {
         await f.settle(job, { ...settlement, outcome: 'first' });
         const stored = await f.assertJob('a', { attempts, token: job.token });
         assert(job.token > index, `a token above ${index}`, job.token);

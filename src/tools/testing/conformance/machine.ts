@@ -49,18 +49,18 @@ export function machineCases<Message, Command, Output, Write, State>(
     },
   });
   return [
-    eachRun('wants its first wake at once, and arms its timers then', firstWake),
+    eachRun('wants its first wake at once, and arms its timers then', checkFirstWake),
     eachRun('returns NOTHING exactly when there is nothing to do', takesUntilNothing),
     eachRun('does the same for the same inputs', isDeterministic),
-    eachRun('changes nothing about its inputs', frozenInputs),
+    eachRun('changes nothing about its inputs', checkInputsUnchanged),
     eachRun('never touches again what it gave away', keepsEffectsIntact),
     eachRun('goes on alike from a copy of its state, at every step', resumesFromCopies),
-    eachRun('has plain data for a state', plainState),
+    eachRun('has plain data for a state', checkPlainState),
     eachRun('changes nothing when it is looked at', hasPureGetters),
     eachRun('lets effects wait for writes that it has made only', waitsForWrites),
     eachRun('comes to rest when it is woken', advancesWakeAt),
-    ...(supports.earlyWakesIdle ? [eachRun('does nothing at a wake that comes too early', earlyWakes)] : []),
-    eachRun('sends plain data only', plainMessages),
+    ...(supports.earlyWakesIdle ? [eachRun('does nothing at a wake that comes too early', checkEarlyWakes)] : []),
+    eachRun('sends plain data only', checkPlainMessages),
     ...(setup.parseMessage === undefined ? [] : parsingCases(setup, runs)),
   ];
 }
@@ -68,7 +68,7 @@ export function machineCases<Message, Command, Output, Write, State>(
 type AnyRun<M, C, O, W, S> = RecordedRun<M, C, O, W, S>;
 type AnySetup<M, C, O, W, S> = MachineSetup<M, C, O, W, S>;
 
-function firstWake<M, C, O, W, S>({ seed }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
+function checkFirstWake<M, C, O, W, S>({ seed }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
   const machine = setup.start(seed);
   assertEqual('wakeAt of a new machine', machine.wakeAt, -Infinity);
   machine.step({ type: 'wake' }, 5000);
@@ -97,7 +97,10 @@ function isDeterministic<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, 
   }
 }
 
-function frozenInputs<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
+function checkInputsUnchanged<M, C, O, W, S>(
+  { seed, steps }: AnyRun<M, C, O, W, S>,
+  setup: AnySetup<M, C, O, W, S>,
+): void {
   const machine = setup.start(seed);
   for (const [stepIndex, step] of steps.entries()) {
     const input = freezeDeep(structuredClone(step.input));
@@ -144,7 +147,7 @@ function resumesFromCopies<M, C, O, W, S>(
   }
 }
 
-function plainState<M, C, O, W, S>({ seed }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
+function checkPlainState<M, C, O, W, S>({ seed }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
   const run = recordRun(setup, seed);
   const machine = setup.start(seed);
   checkPlain('the state', machine.state(), 'state');
@@ -191,7 +194,7 @@ function advancesWakeAt<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, s
   }
 }
 
-function earlyWakes<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
+function checkEarlyWakes<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup: AnySetup<M, C, O, W, S>): void {
   for (const [stepIndex, { state, wakeAt, now }] of steps.entries()) {
     if (wakeAt <= now) continue;
     const machine = setup.resume(structuredClone(state), seed);
@@ -203,7 +206,7 @@ function earlyWakes<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, setup
   }
 }
 
-function plainMessages<M, C, O, W, S>({ steps }: AnyRun<M, C, O, W, S>): void {
+function checkPlainMessages<M, C, O, W, S>({ steps }: AnyRun<M, C, O, W, S>): void {
   for (const { live } of steps) {
     for (const { messages } of live) for (const { message } of messages) checkPlain('a message', message, 'message');
   }

@@ -4,7 +4,7 @@ import { assert, rejects, assertEqual, skipUnless, type ConformanceCase } from '
 import { pairsOf, type StoreTest } from './store-fixture.js';
 
 /** Keys that an engine might mistake for paths, patterns or escapes, in sorted order. */
-const ODD_KEYS = [' ', '%2F', '*', '..', '/', '//', 'a', 'a b', 'a/', 'a/b', 'a>', 'é', '日本', '🐑'];
+const EDGE_CASE_KEYS = [' ', '%2F', '*', '..', '/', '//', 'a', 'a b', 'a/', 'a/b', 'a>', 'é', '日本', '🐑'];
 
 /** Conformance cases for reading, writing and listing the keys of a coordination store. */
 export function entryCases(test: StoreTest): ConformanceCase[] {
@@ -124,19 +124,20 @@ function listCases(test: StoreTest): ConformanceCase[] {
       assertEqual('the first ten', pairsOf((await store.list('a/', { limit: 10 })).entries).length, 3);
     }),
     test('takes keys as they are', async (store) => {
-      for (const key of [...ODD_KEYS].reverse()) await store.put(key, `value of ${key}`);
+      for (const key of [...EDGE_CASE_KEYS].reverse()) await store.put(key, `value of ${key}`);
       const { entries } = await store.list('');
       assertEqual(
         'the entries',
         entries.map(({ key }) => key),
-        ODD_KEYS,
+        EDGE_CASE_KEYS,
       );
-      for (const key of ODD_KEYS) assertEqual(`the value of ${key}`, (await store.get(key))?.text, `value of ${key}`);
+      for (const key of EDGE_CASE_KEYS)
+        assertEqual(`the value of ${key}`, (await store.get(key))?.text, `value of ${key}`);
       assertEqual('what begins with a/', pairsOf((await store.list('a/')).entries), [
         'a/=value of a/',
         'a/b=value of a/b',
       ]);
-      for (const key of ODD_KEYS) assertEqual(`deleting ${key}`, await store.delete(key), true);
+      for (const key of EDGE_CASE_KEYS) assertEqual(`deleting ${key}`, await store.delete(key), true);
     }),
     test('finds who stands before in a queue', async (store) => {
       const tokens: bigint[] = [];

@@ -80,16 +80,16 @@ async function everyValue(fixture: TransportFixture): Promise<void> {
 
 async function neverReenters(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
-  let inside = '';
-  let caught = '';
+  let activeCall = '';
+  let reenteredCall = '';
   const within = <T>(callName: string, call: () => T): T => {
-    inside = callName;
+    activeCall = callName;
     const result = call();
-    inside = '';
+    activeCall = '';
     return result;
   };
   const onEvent = (): void => {
-    caught ||= inside;
+    reenteredCall ||= activeCall;
   };
   within('listen', () => b.channel('c').listen({ message: onEvent, peer: onEvent }));
   const answers = fixture.watch(a, 'c', onEvent);
@@ -100,7 +100,8 @@ async function neverReenters(fixture: TransportFixture): Promise<void> {
     () => answers.messages.length > 0,
     () => within('send', () => b.channel('c').send('a', 'x')),
   );
-  if (caught !== '') throw new ConformanceError(`expected no call of a listener inside ${caught}; saw one`);
+  if (reenteredCall !== '')
+    throw new ConformanceError(`expected no call of a listener inside ${reenteredCall}; saw one`);
 }
 
 async function channelsApart(fixture: TransportFixture): Promise<void> {

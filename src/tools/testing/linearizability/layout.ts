@@ -102,15 +102,15 @@ function assignLanes(placed: readonly Omit<Bar, 'row'>[]): Pick<Layout, 'bars' |
   const lanes: Lane[] = [];
   let firstRow = 0;
   for (const process of processes) {
-    const ends: number[] = [];
+    const rowRightEdges: number[] = [];
     for (const bar of byProcess.get(process)!.sort((a, b) => a.left - b.left)) {
-      const free = ends.findIndex((end) => end < bar.left);
-      const row = free === -1 ? ends.length : free;
-      ends[row] = bar.right;
+      const free = rowRightEdges.findIndex((end) => end < bar.left);
+      const row = free === -1 ? rowRightEdges.length : free;
+      rowRightEdges[row] = bar.right;
       bars.push({ ...bar, row: firstRow + row });
     }
-    lanes.push({ process, firstRow, rows: ends.length });
-    firstRow += ends.length;
+    lanes.push({ process, firstRow, rows: rowRightEdges.length });
+    firstRow += rowRightEdges.length;
   }
   return { bars, lanes, rows: firstRow };
 }

@@ -90,9 +90,9 @@ export class SimulatedDisk<Write, Checkpoint> {
     let records = 0;
     for (const operation of this.#queue) {
       // An operation survives whole with a probability of 30%. With 20%, an append is torn and keeps a random prefix.
-      const survives = random();
-      if (survives < 0.7) {
-        if (operation.writes !== null && survives < 0.2) {
+      const draw = random();
+      if (draw < 0.7) {
+        if (operation.writes !== null && draw < 0.2) {
           records = Math.floor(random() * operation.writes.length);
           this.#push(operation.writes, records);
         }

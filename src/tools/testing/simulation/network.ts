@@ -95,9 +95,9 @@ export class SimulatedNetwork {
   deliver(delivery: Delivery): void {
     const { from, to } = delivery;
     if (!this.connected(from, to)) return;
-    const held = this.#clogged.size === 0 ? undefined : this.#clogged.get(keyOf(from, to));
-    if (held === undefined) delivery.arrive();
-    else held.push(delivery);
+    const bufferedMessages = this.#clogged.size === 0 ? undefined : this.#clogged.get(keyOf(from, to));
+    if (bufferedMessages === undefined) delivery.arrive();
+    else bufferedMessages.push(delivery);
   }
 
   /** Cuts links; the function that is returned ends this cut. A link stays cut until all its cuts have ended. */
@@ -121,17 +121,17 @@ export class SimulatedNetwork {
   /** Holds back messages on `links`, until the returned function is called. */
   clog(links: readonly Link[]): () => void {
     const fresh = links.map(([from, to]) => keyOf(from, to)).filter((key) => !this.#clogged.has(key));
-    const held = fresh.map((key): [string, Delivery[]] => [key, []]);
-    for (const [key, deliveries] of held) this.#clogged.set(key, deliveries);
+    const bufferedMessages = fresh.map((key): [string, Delivery[]] => [key, []]);
+    for (const [key, deliveries] of bufferedMessages) this.#clogged.set(key, deliveries);
     return () => {
-      for (const [key, deliveries] of held) if (this.#clogged.get(key) === deliveries) this.#unclog(key);
+      for (const [key, deliveries] of bufferedMessages) if (this.#clogged.get(key) === deliveries) this.#unclog(key);
     };
   }
 
   #unclog(key: string): void {
-    const held = this.#clogged.get(key) ?? [];
+    const bufferedMessages = this.#clogged.get(key) ?? [];
     this.#clogged.delete(key);
-    for (const delivery of held) this.deliver(delivery);
+    for (const delivery of bufferedMessages) this.deliver(delivery);
   }
 
   /** Restores `links`, and delivers their held-back messages. */

@@ -134,17 +134,19 @@ export class RandomFaults {
       timeline.recordActivity();
       return !signal.aborted && !this.#members.isClosed;
     };
-    for (let gap = MAX_FIRST_DELAY; await continuesAfter(this.#upTo(gap)); gap = MAX_GAP) {
+    for (let gap = MAX_FIRST_DELAY; await continuesAfter(this.#randomDelayMs(gap)); gap = MAX_GAP) {
       if ((await this.#injectFault()) && (await continuesAfter(this.#faultMs()))) await this.#undo();
     }
   }
 
-  #upTo(elections: number): number {
-    return Math.ceil(this.#random() * elections * this.#world.settings.electionTimeoutMs);
+  #randomDelayMs(maxElectionTimeouts: number): number {
+    return Math.ceil(this.#random() * maxElectionTimeouts * this.#world.settings.electionTimeoutMs);
   }
 
   #faultMs(): number {
-    return this.#longestMs === undefined ? this.#upTo(MAX_DURATION) : Math.ceil(this.#random() ** 3 * this.#longestMs);
+    return this.#longestMs === undefined
+      ? this.#randomDelayMs(MAX_DURATION)
+      : Math.ceil(this.#random() ** 3 * this.#longestMs);
   }
 
   /** Injects one fault. Returns `false` if the fault has already ended, and needs no undoing. */

@@ -117,15 +117,18 @@ function applyWeights(
   lastWeights: ReadonlyMap<string, SourceWeight>,
   skipped: unknown[] | undefined,
 ): Map<string, SourceWeight> {
-  const local = new Map<string, number>();
+  const userWeights = new Map<string, number>();
   for (const [node, { listed, applied }] of lastWeights) {
     const current = balancer.stateOf?.(node)?.weight;
-    if (weights.get(node) === listed && current !== undefined && current !== applied) local.set(node, current);
+    if (weights.get(node) === listed && current !== undefined && current !== applied) userWeights.set(node, current);
   }
-  replaceValidNodes(balancer, new Map([...weights, ...local]), skipped);
+  replaceValidNodes(balancer, new Map([...weights, ...userWeights]), skipped);
   const next = new Map<string, SourceWeight>();
   for (const [node, listed] of weights)
-    next.set(node, local.has(node) ? lastWeights.get(node)! : { listed, applied: balancer.stateOf?.(node)?.weight });
+    next.set(
+      node,
+      userWeights.has(node) ? lastWeights.get(node)! : { listed, applied: balancer.stateOf?.(node)?.weight },
+    );
   return next;
 }
 

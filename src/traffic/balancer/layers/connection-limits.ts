@@ -12,7 +12,7 @@ import type { WaitOptions } from '../../resilience/policy.js';
 import { observeLease, type Balancer, type Lease } from '../balancer.js';
 import { DOWN, EJECTED, FULL, type Reasons } from '../reasons.js';
 import { Layer, forbidInside, walkLayers } from './layer.js';
-import { queues, ServerQueue, waitsFor } from './server-queue.js';
+import { queues, ServerQueue, tagWithWaitKey } from './server-queue.js';
 
 /** Options of {@link ConnectionLimits}. */
 export interface ConnectionLimitsOptions {
@@ -87,7 +87,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     } catch (error) {
       if (!isQuorateError(error, 'no-node') || !this.#isAnyFull()) throw error;
       const overload = new OverloadedError('every server', this.#maxPerNode, { cause: error });
-      throw waitsFor(overload, { except: this.pickView?.excluded });
+      throw tagWithWaitKey(overload, { except: this.pickView?.excluded });
     }
   }
 

@@ -276,7 +276,7 @@ interface GroupServer {
    * The fraction of its full weight that the server has during slow start. Rounded up to a multiple of 1/128, so that
    * the group's running total has no floating-point error.
    */
-  part: number;
+  slowStartFraction: number;
   /** Whether the server has ever been down. In slow start, this tells a recovering server from a new server. */
   wasDown: boolean;
 }
@@ -291,10 +291,10 @@ export class Group<Key, Context> {
   available = 0;
   /** How many of the hosts are healthy and not full. */
   free = 0;
-  /** The sum of `part` over the healthy hosts. */
-  #parts = 0;
+  /** The sum of `slowStartFraction` over the healthy hosts. */
+  #slowStartFractionSum = 0;
   /** How many of the hosts are new servers in slow start. */
-  #joining = 0;
+  #newServerCount = 0;
   #panics = false;
   readonly #servers = new Map<string, GroupServer>();
 
@@ -310,8 +310,8 @@ export class Group<Key, Context> {
    * scaled as if new servers were not counted in `hosts`.
    */
   get ready(): number {
-    if (this.#joining === this.available) return this.#parts; // load moves gradually to a group of only new servers
-    return Math.min(this.available, this.#parts * (this.hosts / (this.hosts - this.#joining)));
+    if (this.#newServerCount === this.available) return this.#slowStartFractionSum; // load moves gradually to a group of only new servers
+    return Math.min(this.available, this.#slowStartFractionSum * (this.hosts / (this.hosts - this.#newServerCount)));
   }
 
   /** Whether the group is in panic mode, in which unhealthy servers may be picked too. */
@@ -411,13 +411,13 @@ export class Group<Key, Context> {
     return !isUp(changedReasons);
   }
 
-  #adjustCounts({ weight, reasons, wasDown, part: slowStartFraction }: GroupServer, delta: 1 | -1): void {
+  #adjustCounts({ weight, reasons, wasDown, slowStartFraction }: GroupServer, delta: 1 | -1): void {
     if (weight === 0 || (reasons & DRAINED) !== 0) return;
     this.hosts += delta;
     if (!isUp(reasons)) return;
     this.available += delta;
     if (reasons === 0) this.free += delta;
-    this.#parts += delta * slowStartFraction;
-    if (slowStartFraction < 1 && !wasDown) this.#joining += delta;
+    this.#slowStartFractionSum += delta * slowStartFraction;
+    if (slowStartFraction < 1 && !wasDown) this.#newServerCount += delta;
   }
 }

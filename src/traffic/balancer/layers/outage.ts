@@ -8,8 +8,8 @@ import { walkLayers } from './layer.js';
  * After failing to connect to this many servers, a request also takes into account which servers other requests could
  * not reach.
  */
-const OWN_CONNECTS = 10;
-/** How long failed connects are remembered, and how long a request keeps searching beyond `OWN_CONNECTS`. */
+const MAX_INDEPENDENT_CONNECTS = 10;
+/** How long failed connects are remembered, and how long a request keeps searching beyond `MAX_INDEPENDENT_CONNECTS`. */
 const WINDOW_MS = 10_000;
 
 /** The servers of each balancer that requests could not connect to in the current window. */
@@ -33,12 +33,13 @@ export function mayReachAnother(balancer: Balancer<never>, search: Search, now: 
   const layers: Partial<Balancer<never>>[] = [...walkLayers(balancer)];
   const outermost = layers.find((layer) => 'nodes' in layer); // `CookieSessions` has no `nodes`
   const nodes = outermost?.nodes ?? [];
-  if (unreachable.size < OWN_CONNECTS) return nodes.some((node) => !tried.has(node));
+  if (unreachable.size < MAX_INDEPENDENT_CONNECTS) return nodes.some((node) => !tried.has(node));
   let window = windows.get(balancer);
   if (window === undefined || now - window.since >= WINDOW_MS)
     windows.set(balancer, (window = { since: now, nodes: new Set() }));
-  const known = window.nodes;
-  for (const node of unreachable) known.add(node);
-  const isPromising = (node: string): boolean => !known.has(node) && !tried.has(node) && isUsable(outermost!, node);
-  return now - startedAt < WINDOW_MS && nodes.some(isPromising);
+  const knownUnreachable = window.nodes;
+  for (const node of unreachable) knownUnreachable.add(node);
+  const isWorthTrying = (node: string): boolean =>
+    !knownUnreachable.has(node) && !tried.has(node) && isUsable(outermost!, node);
+  return now - startedAt < WINDOW_MS && nodes.some(isWorthTrying);
 }

@@ -83,7 +83,9 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
     try {
       return super.pick(context);
     } catch (error) {
-      const lease = isRefusal(error) ? this.#pickEjected(context, this.pickView ?? { excluded: new Set() }) : undefined;
+      const lease = isNoServerError(error)
+        ? this.#pickEjected(context, this.pickView ?? { excluded: new Set() })
+        : undefined;
       if (lease === undefined) throw error;
       return lease;
     }
@@ -104,7 +106,7 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
       try {
         return withView(this, { ...view, lastResort: node }, () => super.pick(context));
       } catch (error) {
-        if (!isRefusal(error)) throw error;
+        if (!isNoServerError(error)) throw error;
       }
     }
     return undefined;
@@ -181,6 +183,6 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   }
 }
 
-function isRefusal(error: unknown): boolean {
+function isNoServerError(error: unknown): boolean {
   return isQuorateError(error, 'no-node') || isQuorateError(error, 'overloaded');
 }

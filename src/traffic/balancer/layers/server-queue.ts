@@ -43,7 +43,7 @@ const ANY_SERVER = '';
 const waitKeys = /* @__PURE__ */ sharedWeakMap<object, string>('waitKeys');
 
 /** Records which servers the request rejected by this `overloaded` error can use, and returns the error. */
-export function waitsFor(error: Error, servers: { only?: string; except?: Iterable<string> | undefined }): Error {
+export function tagWithWaitKey(error: Error, servers: { only?: string; except?: Iterable<string> | undefined }): Error {
   const { only, except = [] } = servers;
   waitKeys.set(error, only === undefined ? [...except].sort().join(' ') : `=${only}`);
   return error;

@@ -3,7 +3,7 @@ import { systemClock } from '../../../base/core/system.js';
 import { deferred, waitAtMost } from '../../../base/waiting/index.js';
 
 /** How long a closing member waits for its peers to confirm its changes. */
-const HAND_OVER_MS = 3000;
+const CONFIRM_TIMEOUT_MS = 3000;
 
 /** How often a waiting member asks its peers again. */
 const ASK_EVERY_MS = 250;
@@ -37,7 +37,7 @@ export class PeerWaits {
   }
 
   /** Like `until`, with a timeout. Returns `false` if it could not wait, because the clock is paused. */
-  async briefly(isDone: () => boolean, askPeers: () => void, timeoutMs = HAND_OVER_MS): Promise<boolean> {
+  async untilOrTimeout(isDone: () => boolean, askPeers: () => void, timeoutMs = CONFIRM_TIMEOUT_MS): Promise<boolean> {
     const clock = this.#clock;
     const deadline = clock.now() + timeoutMs;
     const done = this.until(() => isDone() || clock.now() >= deadline, askPeers).then(() => true);

@@ -259,7 +259,7 @@ export class FleetCache<Value> implements AsyncDisposable {
 
   async #awaitFirstList(): Promise<void> {
     const isKnown = (): boolean => this.#members.isKnown;
-    const hasWaited = await this.#waits.briefly(isKnown, () => {}, this.#ownerTimeoutMs);
+    const hasWaited = await this.#waits.untilOrTimeout(isKnown, () => {}, this.#ownerTimeoutMs);
     const problem = 'members has yielded no list yet, so deletes are delayed; check service discovery';
     if (hasWaited && !isKnown()) this.#onError(new QuorateError('unreachable', problem));
   }
@@ -285,7 +285,7 @@ export class FleetCache<Value> implements AsyncDisposable {
 
   async #close(): Promise<void> {
     const isConfirmed = (): boolean => this.#invalidations === 0 && this.#invalidator.isConfirmed;
-    const hasWaited = !isConfirmed() && (await this.#waits.briefly(isConfirmed, () => {}));
+    const hasWaited = !isConfirmed() && (await this.#waits.untilOrTimeout(isConfirmed, () => {}));
     const problem =
       'the cache closed with unconfirmed deletes, so members may serve old values; set ttlMs to limit that';
     if (hasWaited && !isConfirmed()) this.#report(new QuorateError('unreachable', problem));

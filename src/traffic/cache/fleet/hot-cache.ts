@@ -18,7 +18,7 @@ export interface OwnerResponse<Value> {
 interface CachedCopy<Value> extends OwnerResponse<Value> {
   readonly value: Value;
   /** The hard expiry time. After it, the copy is not served even during revalidation. */
-  until: number;
+  expiresAt: number;
 }
 
 /** The options that {@link HotCache} needs in addition to those of the member's main cache. */
@@ -64,7 +64,7 @@ export class HotCache<Value> {
       ttlMs: (copy, key) => {
         if (typeof ttlMs === 'number') return freshMs;
         const leftMs = copy.leftMs ?? checkNumber('ttlMs(value)', ttlMs(copy.value, key), TTL_RANGE) + graceMs;
-        copy.until = clock.now() + leftMs;
+        copy.expiresAt = clock.now() + leftMs;
         return Math.min(freshMs, leftMs);
       },
       notFoundTtlMs: freshMs,
@@ -74,14 +74,14 @@ export class HotCache<Value> {
       loadTimeoutMs: ownerTimeoutMs + 2 * loadTimeoutMs, // the owner's load may fail late, and then this member loads
       load: async (key, context) => {
         const { value, leftMs } = await fetchFromOwner(key, context);
-        return value === undefined ? undefined : { value, leftMs, until: Infinity };
+        return value === undefined ? undefined : { value, leftMs, expiresAt: Infinity };
       },
     });
   }
 
   async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {
     const entry = this.cache.entryOf(key);
-    const until = (entry?.value as CachedCopy<Value> | undefined)?.until ?? Infinity;
+    const until = (entry?.value as CachedCopy<Value> | undefined)?.expiresAt ?? Infinity;
     // Past its hard expiry, a copy must not be served. Mark it as expired instead of deleting it: `delete` would also
     // invalidate a running load, which this caller can join.
     if (until < Infinity && until <= this.#clock.now()) entry!.freshUntil = -Infinity;

@@ -90,7 +90,7 @@ export class HeartbeatMachine implements Machine<
       startedAt: this.#startedAt,
       tickAt: this.#tickAt,
       graceUntil: this.#monitor.graceUntil,
-      full: this.#monitor.full,
+      full: this.#monitor.hasReportedFull,
       ...this.#sender.state(),
       peers: this.#monitor.state(),
       counters: { ...this.#counters },

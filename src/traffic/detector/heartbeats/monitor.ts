@@ -64,7 +64,7 @@ export class Monitor {
    */
   graceUntil: number;
   /** Whether reaching `maxPeers` was already reported. */
-  full: boolean;
+  hasReportedFull: boolean;
   /**
    * How late this process's timer fired, if the delay was too short for a `paused` event. Peers whose heartbeat
    * interval is shorter than this delay still get their deadlines extended.
@@ -82,7 +82,7 @@ export class Monitor {
     this.#counters = state.counters;
     this.#emit = emit;
     this.graceUntil = state.graceUntil;
-    this.full = state.full ?? false;
+    this.hasReportedFull = state.full ?? false;
     this.#tickMs = Math.ceil(options.intervalMs / TICKS_PER_INTERVAL);
     this.#queue = new DeadlineQueue(this.#tickMs);
     this.#refineQueue(options.firstHeartbeatMs);
@@ -130,7 +130,7 @@ export class Monitor {
     this.#freeIndexes.push(peer.index);
     this.#peers.delete(id);
     this.#departedGuests.delete(id);
-    this.full = false;
+    this.hasReportedFull = false;
   }
 
   receive(from: NodeId, message: HeartbeatMessage, now: number): void {
@@ -234,7 +234,7 @@ export class Monitor {
     if (!this.#options.watchAll || message.type !== 'beat') this.#counters.unwatched++;
     else if (startTimeOf(message.run) === null) this.#counters.badRuns++;
     else if (this.#ensureCapacity()) return this.#add(id, true, now);
-    else if (this.full) this.#counters.refused++;
+    else if (this.hasReportedFull) this.#counters.refused++;
     else this.#refuse(id);
     return undefined;
   }
@@ -248,7 +248,7 @@ export class Monitor {
   }
 
   #refuse(id: NodeId): void {
-    this.full = true;
+    this.hasReportedFull = true;
     this.#counters.refused++;
     this.#emit({ type: 'refused', peer: id, limit: this.#options.maxPeers });
   }

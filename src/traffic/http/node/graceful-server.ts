@@ -89,7 +89,7 @@ export class GracefulServer implements AsyncDisposable {
   readonly #latestResponses = new Map<Socket, ServerResponse | null>();
   readonly #stopped = new AbortController();
   #state: GracefulServerStatus['state'] = 'open';
-  #accepted = 0;
+  #acceptedCount = 0;
   #closing: Promise<void> | undefined;
   #stopSweeping: Cancel | undefined;
 
@@ -156,7 +156,7 @@ export class GracefulServer implements AsyncDisposable {
     server.prependListener('request', add);
     server.on('secureConnection', (socket: Socket) => trackSocket(this.#secureSockets, socket));
     server.on('connection', (socket) => {
-      this.#accepted++;
+      this.#acceptedCount++;
       trackSocket(this.#sockets, socket);
       // If these events have a listener, Node.js emits them instead of `request`. Listen only if the application does
       // too, or it would never see those requests.
@@ -199,8 +199,8 @@ export class GracefulServer implements AsyncDisposable {
   async #drainBacklog(): Promise<void> {
     const nextTurn = (): Promise<void> => new Promise((resolve) => soon(this.#clock, resolve));
     await nextTurn(); // the current turn may already have polled for connections
-    for (let turn = 0, before = -1; turn < MAX_ACCEPT_TURNS && before < this.#accepted; turn++) {
-      before = this.#accepted;
+    for (let turn = 0, before = -1; turn < MAX_ACCEPT_TURNS && before < this.#acceptedCount; turn++) {
+      before = this.#acceptedCount;
       await nextTurn();
     }
   }

@@ -65,8 +65,8 @@ export class ProxyHost {
   isClosing = false;
   /** Client information, cached per connection. */
   readonly #clients = new WeakMap<Socket, ProxyClient>();
-  readonly #trusted: (address: string) => boolean;
-  readonly #page: NonNullable<ReverseProxyOptions['errorPage']>;
+  readonly #isTrustedProxy: (address: string) => boolean;
+  readonly #renderErrorPage: NonNullable<ReverseProxyOptions['errorPage']>;
   /**
    * Whether the user set `onError`. Routine errors, which any client can cause, are reported only then, so that they
    * cannot flood the log.
@@ -91,8 +91,8 @@ export class ProxyHost {
     this.forwarded = checkBoolean('forwarded', options.forwarded ?? false);
     this.requestHeaders = parseHeaderOption('requestHeaders', options.requestHeaders);
     this.responseHeaders = parseHeaderOption('responseHeaders', options.responseHeaders);
-    this.#trusted = trustedProxies(trusted);
-    this.#page = checkFunction('errorPage', page);
+    this.#isTrustedProxy = trustedProxies(trusted);
+    this.#renderErrorPage = checkFunction('errorPage', page);
     this.report = reporter(options, 'the reverse proxy could not answer a request');
     this.#hasOnError = Boolean(resolveOnError(options));
     this.pool = new ServerPool(poolOptions, {
@@ -170,7 +170,7 @@ export class ProxyHost {
       const remote = socket.remoteAddress ?? '';
       const address = canonicalIp(remote.split('%', 1)[0]!) ?? 'unknown'; // a UNIX socket has no remote address
       const proto = (socket as Partial<TLSSocket>).encrypted === true ? 'https' : 'http';
-      client = { address, proto, isTrusted: this.#trusted(address) };
+      client = { address, proto, isTrusted: this.#isTrustedProxy(address) };
       this.#clients.set(socket, client);
     }
     return client;
@@ -197,7 +197,7 @@ export class ProxyHost {
   /** Renders the page of the `errorPage` option. Returns `undefined` if it throws or is invalid. */
   #customPage(failure: ProxyFailure, request: IncomingMessage): ErrorPage | undefined {
     try {
-      return checkPage(this.#page(failure, request));
+      return checkPage(this.#renderErrorPage(failure, request));
     } catch (error) {
       this.report(error, request);
       return undefined;

@@ -104,19 +104,19 @@ export class Degradation implements Policy {
     const now = this.#clock.now();
     if (level >= this.#level) {
       this.#belowThresholdSince = null;
-      return this.#change(level);
+      return this.#changeLevel(level);
     }
     this.#belowThresholdSince ??= now;
     if (now - this.#belowThresholdSince < this.#calmMs) return;
     this.#belowThresholdSince = now;
-    this.#change(this.#level - 1);
+    this.#changeLevel(this.#level - 1);
   }
 
   /**
    * Holds the degradation level at a value, regardless of the load. Pass `null` to let the level follow the load again.
    */
   setLevel(level: number | null): void {
-    if (level !== null) this.#change(checkNumber('level', level, { min: 0, max: this.#levels.length }));
+    if (level !== null) this.#changeLevel(checkNumber('level', level, { min: 0, max: this.#levels.length }));
     this.#isFixed = level !== null;
     this.#belowThresholdSince = null;
   }
@@ -162,7 +162,7 @@ export class Degradation implements Policy {
     throw new InvalidOptionError('key', name, `one of: ${[...this.#features.keys()].join(', ')}`);
   }
 
-  #change(level: number): void {
+  #changeLevel(level: number): void {
     if (level === this.#level) return;
     this.#level = level;
     callListeners(() => this.#onLevelChange?.(level));

@@ -184,7 +184,7 @@ export class CircuitBreaker implements Policy {
   #probesStarted = 0;
   #probesEnded = 0;
   #probesFailed = 0;
-  #probesEndAt = 0;
+  #probeDeadline = 0;
   /**
    * Tracks probes that finish after their timeout, so that a slow but healthy service can still close the circuit. It
    * is set while probe timeouts are the only reason why the circuit is not closed. `firstPass` is the generation of the
@@ -214,7 +214,7 @@ export class CircuitBreaker implements Policy {
    */
   enter(now?: number): number {
     if (this.#state === 'closed') return this.#generation;
-    if (this.#mayProbe(now ?? this.#clock.now())) return this.#generation;
+    if (this.#tryStartProbe(now ?? this.#clock.now())) return this.#generation;
     this.#refused++;
     return 0;
   }
@@ -318,21 +318,21 @@ export class CircuitBreaker implements Policy {
   #msUntilProbe(now: number): number {
     if (this.#state === 'open') return Math.max(0, this.#openUntil - now);
     const isFull = this.#state === 'half-open' && this.#probesStarted >= this.#settings.probes;
-    return isFull ? Math.max(0, this.#probesEndAt - now) : 0;
+    return isFull ? Math.max(0, this.#probeDeadline - now) : 0;
   }
 
-  #mayProbe(now: number): boolean {
+  #tryStartProbe(now: number): boolean {
     const { probes, probeTimeoutMs } = this.#settings;
     if (this.#state === 'open') {
       if (now < this.#openUntil) return false;
       this.#enterState('half-open');
     }
     if (this.#probesStarted >= probes) {
-      if (now >= this.#probesEndAt) this.#timeOutProbes(now);
+      if (now >= this.#probeDeadline) this.#timeOutProbes(now);
       return false;
     }
     this.#probesStarted++;
-    this.#probesEndAt = now + probeTimeoutMs;
+    this.#probeDeadline = now + probeTimeoutMs;
     return true;
   }
 

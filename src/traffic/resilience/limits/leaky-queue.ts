@@ -151,14 +151,14 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     queue.set(waiter, waiter);
     if (!this.#queues.has(key)) this.#deadlines.add(key, this.#clock.now() + this.#msUntilNext(key));
     this.#queues.set(key, queue);
-    const stopWatching = mayLoseTimers() ? this.#watchPace(key, waitMs) : undefined;
+    const cancelBackupTimer = mayLoseTimers() ? this.#startBackupTimer(key, waitMs) : undefined;
     try {
       await waiter.promise;
     } finally {
       this.#queued--;
       queue.delete(waiter); // an aborted call frees its slot
       unwatch();
-      stopWatching?.();
+      cancelBackupTimer?.();
     }
   }
 
@@ -166,7 +166,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
    * Starts a backup timer that releases the key's due calls. On Cloudflare Workers, a timer is lost when the request
    * that created it ends, so each waiting caller needs its own.
    */
-  #watchPace(key: string, waitMs: number): Cancel {
+  #startBackupTimer(key: string, waitMs: number): Cancel {
     const check = (): void => {
       this.#releaseOverdue(key);
       cancel = onDeadline(this.#clock, Math.max(1, this.#msUntilNext(key)), check);

@@ -100,7 +100,7 @@ export class ClientStream {
       this.#cancel(new QuorateError('unreachable', `cannot open a stream to ${this.#request.attempt.to}`, { cause }));
       return undefined;
     }
-    const ended = (): void => this.#endedWithoutTrailers();
+    const ended = (): void => this.#onEndWithoutTrailers();
     const stream = this.#stream
       .on('response', (head, flags) => this.#onHeaders(head, (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0))
       .on('trailers', (trailers: IncomingHttpHeaders) => this.#onTrailers(trailers))
@@ -181,7 +181,7 @@ export class ClientStream {
    * Handles a stream that ended without trailers. A `grpc-status` in the response headers is accepted only if no data
    * followed it; otherwise the call fails.
    */
-  #endedWithoutTrailers(): void {
+  #onEndWithoutTrailers(): void {
     if (this.#isEnded) return;
     const [stream, head, { connection }] = [this.#stream!, this.#head, this.#request];
     const isEmpty = head !== undefined && stream.readableEnded && !stream.readableDidRead && !stream.rstCode;

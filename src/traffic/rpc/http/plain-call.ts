@@ -34,7 +34,7 @@ export class PlainCall extends FetchCall {
   readonly metadata: Metadata = Object.fromEntries(this.request.headers);
   protected allowed = ['POST', 'PUT'];
   #maxItemBytes = Infinity;
-  #isLabelled = false;
+  #isLabelledAsParsed = false;
   #stopKeepAlive: Cancel | undefined;
 
   /** Whether the caller is certainly a third-party client. `httpClient` always sends `Accept`, and never a wildcard. */
@@ -47,8 +47,9 @@ export class PlainCall extends FetchCall {
    * unary JSON call with no timeout header could come from either `httpClient` or a third-party client.
    */
   tryLabelAsParsed(): boolean {
-    this.#isLabelled = this.kind === 'none' && this.type === JSON_TYPE && !this.request.headers.has(TIMEOUT_HEADER);
-    return this.#isLabelled;
+    this.#isLabelledAsParsed =
+      this.kind === 'none' && this.type === JSON_TYPE && !this.request.headers.has(TIMEOUT_HEADER);
+    return this.#isLabelledAsParsed;
   }
 
   protected async read(): Promise<Uint8Array | null> {
@@ -136,7 +137,7 @@ export class PlainCall extends FetchCall {
   }
 
   protected succeed(output: Uint8Array | undefined): void {
-    if (output !== undefined) return this.respond(200, output, this.#isLabelled ? PARSED_JSON_TYPE : this.type);
+    if (output !== undefined) return this.respond(200, output, this.#isLabelledAsParsed ? PARSED_JSON_TYPE : this.type);
     if (this.output === undefined) this.respondStream(LINES_TYPE); // middleware responded instead of the handler
     this.finish(encodeLine({ end: this.sent }));
   }

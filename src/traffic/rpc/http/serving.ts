@@ -55,7 +55,7 @@ const WARN_AT_CALLS = 10_000;
 export class CallLimit {
   readonly #maxCalls: number;
   readonly #options: LogOptions;
-  #warns: boolean;
+  #shouldWarn: boolean;
   #open = 0;
 
   /** @throws InvalidOptionError */
@@ -63,14 +63,14 @@ export class CallLimit {
     const { maxCalls = Infinity } = options;
     this.#maxCalls = maxCalls === Infinity ? maxCalls : checkNumber('maxCalls', maxCalls, { min: 1 });
     this.#options = options;
-    this.#warns = options.maxCalls === undefined;
+    this.#shouldWarn = options.maxCalls === undefined;
   }
 
   /** Counts a call until the returned function is called. @throws RequestError with code `overloaded` */
   enter(): Cancel {
     if (this.#open >= this.#maxCalls) throw tooManyCallsError(this.#maxCalls);
-    if (this.#warns && this.#open >= WARN_AT_CALLS) {
-      this.#warns = false;
+    if (this.#shouldWarn && this.#open >= WARN_AT_CALLS) {
+      this.#shouldWarn = false;
       warn(this.#options, 'overloaded', `httpHandler has over ${WARN_AT_CALLS} open calls and no limit; set maxCalls`);
     }
     this.#open++;

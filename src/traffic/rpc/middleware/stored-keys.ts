@@ -116,7 +116,7 @@ export class StoredKeys {
   readonly #codec = messagePackCodec({ maxDepth: 256 });
   #isSweeping = false;
   /** When the store last failed or was slow. */
-  #troubleAt = -Infinity;
+  #lastStoreProblemAt = -Infinity;
 
   constructor(store: IdempotencyStore, clock: Clock, ttlMs: number) {
     this.#store = store;
@@ -129,7 +129,7 @@ export class StoredKeys {
     const { name, inputSum, context } = call;
     const [hash, claim] = [hashKey128(name), systemRandomId()];
     for (let polls = 1; ; polls++) {
-      const record = await this.#observe(this.#claim(hash, claim, call)).catch((cause: unknown) => {
+      const record = await this.#trackStoreHealth(this.#claim(hash, claim, call)).catch((cause: unknown) => {
         context.report(cause);
         throw new RequestError('unavailable', 'the store of idempotency keys has failed; retry with the same key', {
           cause,
@@ -142,7 +142,7 @@ export class StoredKeys {
         context.hasBegun = true;
         return replay(record.response, context.parseOutput);
       }
-      if (this.#hasStopped(record))
+      if (this.#isClaimantDead(record))
         throw resultNotKept(`by a call whose server stopped before it ended; ${CHECK_EFFECT_HINT}`);
       await sleep(this.#clock, backOffMs(BACK_OFF, polls), context.signal).catch(() => {
         throw isQuorateError(context.signal.reason) ? context.signal.reason : context.abandonedError();
@@ -151,15 +151,15 @@ export class StoredKeys {
   }
 
   /** Awaits requests to the store, and records whether they failed or were slow. */
-  async #observe<T>(requests: Promise<T>): Promise<T> {
+  async #trackStoreHealth<T>(requests: Promise<T>): Promise<T> {
     const start = this.#clock.now();
     try {
       return await requests;
     } catch (error) {
-      if (!isQuorateError(error, 'conflict')) this.#troubleAt = this.#clock.now();
+      if (!isQuorateError(error, 'conflict')) this.#lastStoreProblemAt = this.#clock.now();
       throw error;
     } finally {
-      if (this.#clock.now() - start > SUSPICION_MS / 2) this.#troubleAt = this.#clock.now();
+      if (this.#clock.now() - start > SUSPICION_MS / 2) this.#lastStoreProblemAt = this.#clock.now();
     }
   }
 
@@ -167,8 +167,8 @@ export class StoredKeys {
    * Whether the claiming server is considered dead. It gets much longer if the store has recently failed or been slow,
    * because that may have blocked its heartbeats.
    */
-  #hasStopped({ suspectedAt = Infinity }: KeyRecord): boolean {
-    const isStoreHealthy = this.#clock.now() - this.#troubleAt >= CLAIM_HEARTBEAT_TTL_MS;
+  #isClaimantDead({ suspectedAt = Infinity }: KeyRecord): boolean {
+    const isStoreHealthy = this.#clock.now() - this.#lastStoreProblemAt >= CLAIM_HEARTBEAT_TTL_MS;
     return this.#clock.wall() - suspectedAt >= (isStoreHealthy ? SUSPICION_MS : MAX_SAVE_MS);
   }
 
@@ -256,7 +256,7 @@ export class StoredKeys {
       if (ended.aborted) return;
       const now = this.#clock.wall();
       const bytes = this.#codec.encode({ ...record, aliveUntil: now + CLAIM_HEARTBEAT_TTL_MS });
-      const [{ status }] = await Promise.allSettled([this.#observe(this.#replace(hash, record.claim, bytes))]);
+      const [{ status }] = await Promise.allSettled([this.#trackStoreHealth(this.#replace(hash, record.claim, bytes))]);
       if (status === 'fulfilled') renewedAt = now; // otherwise the heartbeat is still due
     }
   }
@@ -266,7 +266,7 @@ export class StoredKeys {
     const deadline = this.#clock.now() + MAX_SAVE_MS;
     for (let failures = 1; ; failures++) {
       try {
-        return await this.#observe(write());
+        return await this.#trackStoreHealth(write());
       } catch (error) {
         if (isQuorateError(error, 'closed') || this.#clock.now() > deadline) return context.report(error);
         await sleepInBackground(this.#clock, backOffMs(BACK_OFF, failures));

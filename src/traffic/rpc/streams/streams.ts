@@ -27,21 +27,21 @@ const QUEUED_BYTES = 4 << 20;
  * Returns a function that decides whether a stream item may be queued for a peer, under the `QUEUED_BYTES` limit. Queue
  * sizes are only sampled, because `transport.status()` lists all peers and is too slow to call for each item.
  */
-function itemLimit(
+function createItemLimit(
   transport: Transport,
   clock: Clock,
   links: ReadonlyMap<number, StreamLink>,
 ): NonNullable<LinkOptions['admits']> {
-  let full: readonly PeerStatus[] = [];
-  let readAt = 0;
+  let fullPeers: readonly PeerStatus[] = [];
+  let sampledAt = 0;
   let addedBytes = 0;
-  const isFull = (peer: NodeId): boolean => full.some(({ id }) => id === peer);
+  const isFull = (peer: NodeId): boolean => fullPeers.some(({ id }) => id === peer);
   return (peer, bytes) => {
     if (links.size * (WINDOW + bytes) <= QUEUED_BYTES) return true; // with this few streams, flow control is enough
     // Sample again after a short delay if this peer was full, and otherwise after a quarter of the limit has been sent.
-    if (isFull(peer) ? clock.now() >= readAt + QUEUE_FULL_RETRY_MS : (addedBytes += bytes) > QUEUED_BYTES / 4) {
-      full = transport.status().peers.filter(({ queuedBytes }) => queuedBytes >= QUEUED_BYTES);
-      [readAt, addedBytes] = [clock.now(), 0];
+    if (isFull(peer) ? clock.now() >= sampledAt + QUEUE_FULL_RETRY_MS : (addedBytes += bytes) > QUEUED_BYTES / 4) {
+      fullPeers = transport.status().peers.filter(({ queuedBytes }) => queuedBytes >= QUEUED_BYTES);
+      [sampledAt, addedBytes] = [clock.now(), 0];
     }
     return !isFull(peer);
   };
@@ -63,7 +63,7 @@ export class Streams {
     if (!channel.supports.ordered) {
       throw new QuorateError('not-supported', 'streams need a transport that keeps the order of messages, such as TCP');
     }
-    this.#options = { channel, clock, codec: messagePack, admits: itemLimit(transport, clock, this.#links) };
+    this.#options = { channel, clock, codec: messagePack, admits: createItemLimit(transport, clock, this.#links) };
     this.stop = channel.listen({
       message: (from, message) => this.#receive(from, Object(message) as Record<string, unknown>),
     });

@@ -39,12 +39,12 @@ export class DefaultTcpBalancer extends WeightedLeastBusy {
   override pick(): Lease {
     const now = this.#clock.now();
     const active = this.active();
-    const holders = active.filter((member) => this.#holdsConnections(member, now));
+    const serversKeepingConnections = active.filter((member) => this.#holdsConnections(member, now));
     let lease = super.pick();
     // With equal weights, check only the picked server. With unequal weights, check all servers: redirecting only one
     // server's picks to round robin would distort the weighted shares.
     const suspects = hasEqualWeights(active) ? [this.memberOf(lease.node)!] : active;
-    if (suspects.some((member) => this.#onlyLooksIdle(member, holders, now))) {
+    if (suspects.some((member) => this.#onlyLooksIdle(member, serversKeepingConnections, now))) {
       lease.done();
       lease = this.pickNode(withView(this.#roundRobin, this.pickView, () => this.#roundRobin.pick()).node)!;
     }
@@ -61,10 +61,10 @@ export class DefaultTcpBalancer extends WeightedLeastBusy {
    * Whether a server seems to have few connections only because it hung up recently, while another server keeps its
    * connections open.
    */
-  #onlyLooksIdle(member: Member, holders: readonly Member[], now: number): boolean {
+  #onlyLooksIdle(member: Member, serversKeepingConnections: readonly Member[], now: number): boolean {
     const hangUp = this.#hangUps.get(member);
     if (hangUp === undefined || now - (hangUp.pickedAt ?? now) >= HANG_UP_MS) return false;
-    return holders.some((other) => other !== member);
+    return serversKeepingConnections.some((other) => other !== member);
   }
 
   #holdsConnections(member: Member, now: number): boolean {

@@ -1,16 +1,16 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { OverloadedError } from '../../../../src/base/core/errors.js';
 import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
-import { ServerQueue, waitsFor } from '../../../../src/traffic/balancer/layers/server-queue.js';
+import { ServerQueue, tagWithWaitKey } from '../../../../src/traffic/balancer/layers/server-queue.js';
 
 function setUp() {
   const clock = new VirtualClock();
   const queue = new ServerQueue(10, 5000, clock);
   /** Queues a request whose servers are full, and returns its pick. */
-  const enqueue = (servers?: Parameters<typeof waitsFor>[1], caller = new AbortController()) => {
+  const enqueue = (servers?: Parameters<typeof tagWithWaitKey>[1], caller = new AbortController()) => {
     const pick = vi.fn((): object => {
       const error = new OverloadedError('every server', 1);
-      throw servers ? waitsFor(error, servers) : error;
+      throw servers ? tagWithWaitKey(error, servers) : error;
     });
     queue.acquire(pick, { signal: caller.signal }).catch(() => {});
     onTestFinished(() => caller.abort());

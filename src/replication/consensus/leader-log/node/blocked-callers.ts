@@ -72,9 +72,9 @@ export class BlockedCallers {
   #release(): void {
     this.#cancelTimer = null;
     if (this.#options.isFull()) return;
-    let left = this.#batchSize;
+    let remaining = this.#batchSize;
     for (const call of this.#waiters) {
-      if (left-- === 0) return this.#scheduleRelease(2 * this.#batchSize);
+      if (remaining-- === 0) return this.#scheduleRelease(2 * this.#batchSize);
       this.#waiters.delete(call);
       call.resolve();
     }

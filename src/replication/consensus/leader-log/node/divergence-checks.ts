@@ -59,9 +59,9 @@ function findConflict(state: LeaderLogState, message: LeaderLogMessage): number 
   const { prevLogIndex, prevLogTerm, entries } = message;
   const conflict = prevLogIndex < state.log.lastIndex && entries.find((entry) => hasConflictingEntry(state.log, entry));
   if (conflict) return conflict.index;
-  const count = Math.min(entries.length, highestKnownCommit(state) - prevLogIndex);
-  if (count <= 0) return differsAt(state, prevLogIndex, prevLogTerm);
-  return differsAt(state, prevLogIndex + count, entries[count - 1]!.term);
+  const committedCount = Math.min(entries.length, highestKnownCommit(state) - prevLogIndex);
+  if (committedCount <= 0) return differsAt(state, prevLogIndex, prevLogTerm);
+  return differsAt(state, prevLogIndex + committedCount, entries[committedCount - 1]!.term);
 }
 
 /**

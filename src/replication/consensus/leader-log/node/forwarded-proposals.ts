@@ -49,7 +49,7 @@ export class ForwardedProposals<Result> {
     this.#forwarding = forwarding;
     this.#log = log;
     this.#waiting = new OpenCalls(options.clock, 'the proposal', options.callTimeoutMs);
-    log.onResults = (entries, results) => this.#applied(entries, results);
+    log.onResults = (entries, results) => this.#handleApplied(entries, results);
   }
 
   /** Forwards a command to the leader of `term`, and resolves with the result from the local state machine. */
@@ -96,7 +96,7 @@ export class ForwardedProposals<Result> {
     this.#waiting.add(index, proposal);
   }
 
-  #applied(entries: readonly Entry[], results: readonly Result[]): void {
+  #handleApplied(entries: readonly Entry[], results: readonly Result[]): void {
     if (this.#pendingCount === 0 && this.#waiting.size === 0) return;
     let next = 0;
     for (const { type, term, index, data } of entries) {

@@ -86,8 +86,8 @@ export class ReorderBuffer implements LogMachine {
     // If the buffer is too large, drop the messages with the highest positions. The byte limit is doubled because a
     // sender may exceed its flow-control window by one message.
     let total = 0;
-    const fitting = this.#early.findIndex((early) => (total += early.bytes) > 2 * MAX_INFLIGHT_BYTES);
-    this.#early.splice(fitting < 0 ? MAX_INFLIGHT_MESSAGES : fitting);
+    const firstOverLimit = this.#early.findIndex((early) => (total += early.bytes) > 2 * MAX_INFLIGHT_BYTES);
+    this.#early.splice(firstOverLimit < 0 ? MAX_INFLIGHT_MESSAGES : firstOverLimit);
   }
 
   #deliver(message: Replication, now: number): void {

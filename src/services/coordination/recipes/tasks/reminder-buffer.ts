@@ -71,9 +71,9 @@ export class ReminderBuffer {
    */
   async #list(limit: number, signal: AbortSignal): Promise<readonly Reminder[]> {
     const listed = await this.#table.reminders(limit, signal);
-    const last = listed[limit - 1]?.due ?? Infinity;
-    if (last > this.#table.now()) return listed;
-    const completeGroups = listed.filter(({ due }) => due < last);
+    const lastDue = listed[limit - 1]?.due ?? Infinity;
+    if (lastDue > this.#table.now()) return listed;
+    const completeGroups = listed.filter(({ due }) => due < lastDue);
     if (completeGroups.length > 0) return completeGroups;
     return limit > MAX_SORTED ? listed : this.#list(limit + TASKS_PER_MS, signal);
   }

@@ -287,25 +287,26 @@ export class TaskWorker {
   async #run(claimed: StoredTask, reminder: Reminder, identity: WorkerIdentity): Promise<void> {
     const { table, rules, stop, report } = this.#options;
     const { ended: workerEnded } = identity;
-    const postponed = table
+    const postponedReminder = table
       .postpone(reminder, rules.firstCheckAt(claimed), claimed, workerEnded)
       .catch((error: unknown) => reportUnlessOutage(report)(error) ?? reminder);
     const task = new RunningTask(table, rules, claimed, identity, stop);
-    let isHandled = false;
+    let handlerSucceeded = false;
     try {
       const result = (await this.#runHandler(task)) ?? null;
-      isHandled = true;
+      handlerSucceeded = true;
       toJson('the result', result, table.owner);
       const stored = await task.settled();
       if (task.parts !== null) await rules.split(stored, task.parts, workerEnded);
-      else await rules.finish(stored, await postponed, result, workerEnded);
+      else await rules.finish(stored, await postponedReminder, result, workerEnded);
     } catch (error) {
-      if (isHandled && (isTemporary(error) || task.signal.aborted)) reportUnlessOutage(report)(error);
+      if (handlerSucceeded && (isTemporary(error) || task.signal.aborted)) reportUnlessOutage(report)(error);
       else if (!stop.aborted && !isQuorateError(task.signal.reason, 'closed'))
         rules.reportFailure(claimed.record, error);
       // Record the failed attempt; this does nothing if the result was stored after all. It is retried until it
       // succeeds, because no other worker takes over a running task while this worker is alive.
-      const fail = async (): Promise<void> => this.#fail(await task.settled(), await postponed, error, workerEnded);
+      const fail = async (): Promise<void> =>
+        this.#fail(await task.settled(), await postponedReminder, error, workerEnded);
       const onFailure = (storeError: unknown): void => {
         report(storeError);
         // A stopping worker may give up: other workers take over the task once this worker's session has ended.
@@ -315,7 +316,7 @@ export class TaskWorker {
       await retryForever(backgroundRetryOptions(table.store, workerEnded), fail, onFailure).catch(() => {});
     } finally {
       task.end();
-      const { lateMark } = await postponed;
+      const { lateMark } = await postponedReminder;
       // Errors can be ignored, because `checkLateTasks` removes leftover marks.
       if (lateMark !== undefined) await table.unmarkLate(lateMark, workerEnded).catch(() => {});
       this.#releaseSlot();

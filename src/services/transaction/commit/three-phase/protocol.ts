@@ -54,7 +54,7 @@ const RECORDS: ParsersByType<ThreePhaseRecord> = {
  */
 export function threePhaseCommit(options: ThreePhaseOptions = {}): ThreePhaseCommit {
   checkOptionKeys('threePhaseCommit', options, `${OPTION_KEYS} quorums`);
-  return protocolOf(resolveThreePhaseOptions(options));
+  return createProtocol(resolveThreePhaseOptions(options));
 }
 
 /**
@@ -63,10 +63,10 @@ export function threePhaseCommit(options: ThreePhaseOptions = {}): ThreePhaseCom
  */
 export function threePhaseCommitThatMaySplit(options: Omit<ThreePhaseOptions, 'quorums'> = {}): ThreePhaseCommit {
   checkOptionKeys('threePhaseCommitThatMaySplit', options, OPTION_KEYS);
-  return protocolOf({ ...resolveRoundOptions(options), quorums: () => ({ commit: 1, abort: 1 }) });
+  return createProtocol({ ...resolveRoundOptions(options), quorums: () => ({ commit: 1, abort: 1 }) });
 }
 
-function protocolOf(options: ResolvedThreePhaseOptions): ThreePhaseCommit {
+function createProtocol(options: ResolvedThreePhaseOptions): ThreePhaseCommit {
   return {
     name: 'three-phase-commit',
     initialState: initialThreePhaseState,

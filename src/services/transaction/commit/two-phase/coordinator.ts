@@ -156,7 +156,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     const entry = this.#find({ transaction, attempt });
     if (entry?.phase === 'voting' || entry?.phase === 'recording') return;
     if (entry === undefined && this.options.decisions !== null) {
-      return this.#record({ transaction, attempt }, 'aborted', [from]);
+      return this.#recordInDecisionLog({ transaction, attempt }, 'aborted', [from]);
     }
     const isCommitted = entry !== undefined || committedAttempt(this.state, transaction) === attempt;
     if (!isCommitted && mayBeInLog(this.state, attempt)) {
@@ -212,7 +212,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     const { attempt, prepared } = entry;
     if (prepared.length > 0 && this.options.decisions !== null) {
       entry.phase = 'recording';
-      return this.#record({ transaction, attempt }, 'committed', prepared);
+      return this.#recordInDecisionLog({ transaction, attempt }, 'committed', prepared);
     }
     if (prepared.length === 0) {
       finishCommit(this.state, { transaction, attempt }); // all participants voted read-only
@@ -255,14 +255,14 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     const { attempt, prepared, waiting } = entry;
     if (this.options.decisions !== null) {
       entry.phase = 'recording'; // another coordinator may have committed the same transaction
-      return this.#record({ transaction, attempt }, 'aborted', [...prepared, ...waiting]);
+      return this.#recordInDecisionLog({ transaction, attempt }, 'aborted', [...prepared, ...waiting]);
     }
     this.#remove(transaction);
     for (const id of [...prepared, ...waiting]) this.#sendDecision(id, { transaction, attempt }, 'aborted');
     if (!entry.isInconclusive) this.#answerCaller(transaction, 'aborted');
   }
 
-  #record(attempt: Attempt, decision: CommitDecision, participants: readonly NodeId[]): void {
+  #recordInDecisionLog(attempt: Attempt, decision: CommitDecision, participants: readonly NodeId[]): void {
     // This node's own vote may not be durable yet, and the log must not commit without it.
     this.effects.output({ type: 'record', ...attempt, decision, participants });
   }

@@ -44,8 +44,8 @@ export function connectProcess(session: SharedSession, owner: SimulatedProcess, 
   // SQLite has no LISTEN, so `listen` is never called there. It is still passed, because the engines poll less often
   // when they have it.
   const listen = session.listenerOf(owner);
-  const engine = engineOn({ database, listen, schema: session.schema, log: settings.log }, settings);
-  if (dialect === 'sqlite') addWakes(engine, (table, wake) => session.subscribe(owner, table, wake));
+  const engine = createEngine({ database, listen, schema: session.schema, log: settings.log }, settings);
+  if (dialect === 'sqlite') wakeOnTableChanges(engine, (table, wake) => session.subscribe(owner, table, wake));
   return { pool, engine };
 }
 
@@ -53,10 +53,10 @@ export function connectProcess(session: SharedSession, owner: SimulatedProcess, 
  * Wakes workers and consumers on SQLite when their tables change. Polling often instead would dominate the test's
  * running time.
  */
-function addWakes(engine: AppEngine, subscribe: (table: string, wake: () => void) => Cancel): void {
+function wakeOnTableChanges(engine: AppEngine, subscribe: (table: string, wake: () => void) => Cancel): void {
   const [jobs, streams, tables] = [engine.jobs.engine, engine.streams.engine, tablesOf()];
   const [watchQueue, watchStream] = [jobs.watch.bind(jobs), streams.watch.bind(streams)];
-  const all =
+  const combineCancels =
     (...cancels: Cancel[]) =>
     (): void =>
       cancels.forEach((cancel) => cancel());
@@ -65,17 +65,17 @@ function addWakes(engine: AppEngine, subscribe: (table: string, wake: () => void
     // A wake-up on this topic makes the worker renew its leases. That writes to the jobs table, so subscribing to the
     // table would cause an endless loop.
     if (topic === 'cancelled') return stop;
-    return all(stop, subscribe(`${tables.jobs}_${topic === 'schedules' ? 'schedules' : 'jobs'}`, wake));
+    return combineCancels(stop, subscribe(`${tables.jobs}_${topic === 'schedules' ? 'schedules' : 'jobs'}`, wake));
   };
   streams.watch = (stream, wake) =>
-    all(
+    combineCancels(
       watchStream(stream, wake),
       subscribe(`${tables.streams}_records`, () => wake(null)),
     );
 }
 
 /** Creates the same parts as `openOnDatabase`, but synchronously, as `client()` requires. Their tables exist already. */
-function engineOn(connections: Connections, settings: AppOptions): AppEngine {
+function createEngine(connections: Connections, settings: AppOptions): AppEngine {
   const { database, listen, schema } = connections;
   const [tables, qualifier] = [tablesOf(), qualifierIn(database.dialect, schema)];
   const linkOptions = pickOptions(settings, LINK_KEYS);

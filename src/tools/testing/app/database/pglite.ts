@@ -68,7 +68,7 @@ export class PgliteBackend implements Backend {
     const relations = selectText(this, RELATIONS);
     const names = new Set(relations.map(([name]) => name));
     const inserts = relations.flatMap(([name, kind, mayHaveRows]) =>
-      kind === 'p' || mayHaveRows === 'false' ? [] : this.#save(name!, kind!),
+      kind === 'p' || mayHaveRows === 'false' ? [] : this.#dumpRelation(name!, kind!),
     );
     return () => {
       const current = selectText(this, RELATIONS);
@@ -98,7 +98,7 @@ export class PgliteBackend implements Backend {
   }
 
   /** Returns the statements that restore a sequence or refill a table. */
-  #save(name: string, kind: string): string[] {
+  #dumpRelation(name: string, kind: string): string[] {
     const literal = `'${name.replaceAll("'", "''")}'`;
     const columns = `SELECT string_agg(quote_ident(attname), ',') FROM pg_attribute
       WHERE attrelid = ${literal}::regclass AND attnum > 0 AND NOT attisdropped AND attgenerated = ''`;

@@ -46,7 +46,7 @@ export class TestConnection extends EventEmitter {
   readonly owner: SimulatedProcess;
   readonly #session: SharedSession;
   readonly #id: NodeId;
-  #previous: Promise<unknown> = Promise.resolve();
+  #lastQuery: Promise<unknown> = Promise.resolve();
   #hasUserStatements = false;
 
   constructor(session: SharedSession, owner: SimulatedProcess, id: NodeId) {
@@ -59,20 +59,20 @@ export class TestConnection extends EventEmitter {
   query(...args: QueryArguments): Promise<StatementResult> | undefined {
     return runQuery(args, (statement) => {
       const kind = classify(statement.text);
-      const result = this.#previous.then(() => this.#run(statement, kind));
-      if (kind.isUsers && kind.isWrite) this.owner.world.faultPoints.trackWrite(result);
-      this.#previous = result.catch(() => {}); // the caller gets the error
+      const result = this.#lastQuery.then(() => this.#run(statement, kind));
+      if (kind.touchesUserData && kind.isWrite) this.owner.world.faultPoints.trackWrite(result);
+      this.#lastQuery = result.catch(() => {}); // the caller gets the error
       return result;
     });
   }
 
-  readonly release = (): void => void this.#previous.then(() => this.#session.rollBack(this));
+  readonly release = (): void => void this.#lastQuery.then(() => this.#session.rollBack(this));
 
   async #run(statement: Statement, kind: StatementKind): Promise<StatementResult> {
     const { world } = this.owner;
     if (!world.test.isAlive && this.owner === world.test) throw new ClosedError('the test app');
-    this.#hasUserStatements ||= kind.isUsers;
-    if (kind.isUsers && kind.isWrite) world.timeline.recordWork();
+    this.#hasUserStatements ||= kind.touchesUserData;
+    if (kind.touchesUserData && kind.isWrite) world.timeline.recordWork();
     const release = world.holdQuietly();
     try {
       return await this.#withFaultPoints(kind, async () => {
@@ -93,7 +93,7 @@ export class TestConnection extends EventEmitter {
   async #withFaultPoints(kind: StatementKind, send: () => Promise<StatementResult>): Promise<StatementResult> {
     const { owner } = this;
     const { faultPoints } = owner.world;
-    const { name, control, isUsers, isWrite } = kind;
+    const { name, control, touchesUserData: isUsers, isWrite } = kind;
     const isInTransaction = this.#session.isHeldBy(this);
     if (faultPoints.isInWrite) return send();
     if (isWrite && !isUsers && !isInTransaction) return faultPoints.engineWrite(owner, name, send);

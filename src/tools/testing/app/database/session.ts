@@ -100,7 +100,7 @@ export class SharedSession {
     const holder = this.#holder;
     if (holder === undefined || (holder !== source && holder.owner !== source)) return;
     if (!this.#isHandleClosed() && this.backend.isInTransaction) this.backend.execute({ text: 'ROLLBACK' });
-    this.#free();
+    this.#releaseSession();
   }
 
   /** Passes the backend's notifications on a channel to a process. */
@@ -125,7 +125,7 @@ export class SharedSession {
   close(): void {
     this.#isClosed = true;
     if (this.backend.isInTransaction) this.backend.execute({ text: 'ROLLBACK' });
-    this.#free();
+    this.#releaseSession();
     for (const channel of this.#channels) this.backend.execute({ text: `UNLISTEN "${channel}"` });
   }
 
@@ -151,7 +151,7 @@ export class SharedSession {
       });
     } finally {
       if (this.backend.isInTransaction) this.#holder = borrower;
-      else this.#free();
+      else this.#releaseSession();
     }
   }
 
@@ -185,7 +185,7 @@ export class SharedSession {
     if (this.#waiters.push(waiter) === 1) this.#scheduleTurn(0, false);
   }
 
-  #free(): void {
+  #releaseSession(): void {
     if (!this.#isHandleClosed()) this.#settings.leave();
     this.#holder = undefined;
     this.#scheduleTurn(0, false);
@@ -195,10 +195,10 @@ export class SharedSession {
     const { timeline } = this.#world;
     this.#cancelTurn?.();
     timeline.isProtocolPaused = isPaused;
-    if (this.#waiters.length > 0) this.#cancelTurn = timeline.clock.after(ms, () => this.#takeTurn());
+    if (this.#waiters.length > 0) this.#cancelTurn = timeline.clock.after(ms, () => this.#runNextWaiter());
   }
 
-  #takeTurn(): void {
+  #runNextWaiter(): void {
     if (this.#holder !== undefined) return this.#waitFor(this.#holder.owner);
     const waiter = this.#waiters.shift()!;
     const { owner } = waiter.borrower;

@@ -1,6 +1,6 @@
 /** Gives each connection its own session settings of PostgreSQL, although all connections share one session. */
 import type { Backend, Statement } from './backend.js';
-import { codeOf } from './classify.js';
+import { stripCommentsAndStrings } from './classify.js';
 
 const SET = /(?:^|;)\s*SET\s+(?:SESSION\s+)?([\w.]+)/gi;
 /**
@@ -22,7 +22,7 @@ const KEYWORDS: Readonly<Record<string, readonly string[]>> = {
 };
 
 function namesSetBy({ text, values = [] }: Statement): string[] {
-  const words = [...codeOf(text).matchAll(SET)].map(([, word]) => word!.toLowerCase());
+  const words = [...stripCommentsAndStrings(text).matchAll(SET)].map(([, word]) => word!.toLowerCase());
   const names = [...text.matchAll(SET_CONFIG)].map(([, name, at]) => name ?? String(values[Number(at) - 1]));
   return [...words.flatMap((word) => KEYWORDS[word] ?? word), ...names.map((name) => name.toLowerCase())];
 }

@@ -90,7 +90,9 @@ export class SqliteBackend implements Backend {
 
   snapshot(): () => void {
     const schema = selectText(this, SCHEMA);
-    const inserts = selectText(this, TABLES).flatMap(([name, withoutRowId]) => this.#save(name!, withoutRowId === '0'));
+    const inserts = selectText(this, TABLES).flatMap(([name, withoutRowId]) =>
+      this.#dumpTable(name!, withoutRowId === '0'),
+    );
     const creates = (isTrigger: boolean): string[] =>
       schema.filter(([type]) => (type === 'trigger') === isTrigger).map(([, , text]) => text!);
     return () => {
@@ -156,7 +158,7 @@ export class SqliteBackend implements Backend {
   }
 
   /** Returns the statements that refill a table. */
-  #save(name: string, hasRowId: boolean): string[] {
+  #dumpTable(name: string, hasRowId: boolean): string[] {
     const declared = selectText(this, `SELECT name FROM pragma_table_info(${quoted(name, "'")})`).flat();
     const columns = [...(hasRowId ? ['rowid'] : []), ...declared.map((column) => quoted(column))];
     const table = quoted(name);

@@ -2,7 +2,7 @@
 import { isDate } from 'node:util/types';
 import type { StatementResult } from './backend.js';
 
-function integer(value: number, size: number): Buffer {
+function encodeUint(value: number, size: number): Buffer {
   const bytes = Buffer.allocUnsafe(size);
   bytes.writeUIntBE(value, 0, size);
   return bytes;
@@ -11,7 +11,7 @@ function integer(value: number, size: number): Buffer {
 /** Encodes a message: a type character, a 4-byte length that counts itself, and the body. */
 export function message(type: string, ...parts: readonly (string | Buffer)[]): Buffer {
   const body = Buffer.concat(parts.map((part) => (typeof part === 'string' ? Buffer.from(part) : part)));
-  return Buffer.concat([Buffer.from(type), integer(body.length + 4, 4), body]);
+  return Buffer.concat([Buffer.from(type), encodeUint(body.length + 4, 4), body]);
 }
 
 /** The messages that run a parsed statement: Bind, Describe, Execute and Sync. */
@@ -19,8 +19,8 @@ export function executeMessages(name: string, values: readonly unknown[]): Buffe
   // Each parameter is a length followed by its text. A length of -1 (all bits set) means NULL.
   const parameters = values
     .map(textOf)
-    .flatMap((text) => (text === null ? [integer(2 ** 32 - 1, 4)] : [integer(Buffer.byteLength(text), 4), text]));
-  const bind = message('B', `\0${name}\0\0\0`, integer(values.length, 2), ...parameters, '\0\0');
+    .flatMap((text) => (text === null ? [encodeUint(2 ** 32 - 1, 4)] : [encodeUint(Buffer.byteLength(text), 4), text]));
+  const bind = message('B', `\0${name}\0\0\0`, encodeUint(values.length, 2), ...parameters, '\0\0');
   return [bind, message('D', 'P\0'), message('E', '\0\0\0\0\0'), message('S')];
 }
 

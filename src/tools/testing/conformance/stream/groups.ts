@@ -46,9 +46,10 @@ class GroupMembers {
   /** Waits until exactly these members hold all partitions. */
   async until(...ids: string[]): Promise<void> {
     await this.fixture.until(`all partitions to be held by ${ids.join(' and ')}`, () => {
-      const held = [...this.assignments.values()].filter(({ releasing }) => !releasing.aborted);
+      const assignments = [...this.assignments.values()].filter(({ releasing }) => !releasing.aborted);
       return (
-        held.length === this.stream.partitions && [...new Set(held.map(({ id }) => id))].sort().join() === ids.join()
+        assignments.length === this.stream.partitions &&
+        [...new Set(assignments.map(({ id }) => id))].sort().join() === ids.join()
       );
     });
   }
@@ -89,10 +90,10 @@ export function groupCases(baseTest: StreamTest): ConformanceCase[] {
 function sharingCases(test: GroupTest): ConformanceCase[] {
   return [
     test('members share the partitions, and the next owner goes on at the last commit', async (members, offsets) => {
-      const { fixture, stream, assignments: held } = members;
+      const { fixture, stream, assignments } = members;
       await members.join('one', fixture.engine);
       await members.until('one');
-      const first = held.get(0)!;
+      const first = assignments.get(0)!;
       assertEqual('the offset of a new group', first.offset, null);
       await first.commit(offsets[1]!, true);
       await members.join('two', fixture.other);
@@ -101,7 +102,7 @@ function sharingCases(test: GroupTest): ConformanceCase[] {
       await members.until('two');
       assertEqual(
         'offset and isCopy for the next owner',
-        [held.get(0)!.offset, held.get(0)!.isCopy],
+        [assignments.get(0)!.offset, assignments.get(0)!.isCopy],
         [offsets[1], true],
       );
       assert(first.signal.aborted, 'the signal of the first owner to have aborted');
@@ -130,45 +131,49 @@ function sharingCases(test: GroupTest): ConformanceCase[] {
 function operatorCases(test: GroupTest): ConformanceCase[] {
   return [
     test('a paused group holds no partition, and goes on where a seek says', async (members, offsets) => {
-      const { fixture, stream, assignments: held } = members;
+      const { fixture, stream, assignments } = members;
       const { groups } = fixture.engine;
       await members.join('one', fixture.engine);
       await members.until('one');
-      await held.get(0)!.commit(offsets[2]!);
+      await assignments.get(0)!.commit(offsets[2]!);
       await groups.setPaused(stream, 'g', true);
-      await fixture.until('all partitions to be released', () => held.size === 0);
+      await fixture.until('all partitions to be released', () => assignments.size === 0);
       await groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
       const { isPaused, partitions } = await groups.get(stream, 'g');
-      assertEqual('the paused group', [isPaused, partitions[0]!.offset, held.size], [true, offsets[1], 0]);
+      assertEqual('the paused group', [isPaused, partitions[0]!.offset, assignments.size], [true, offsets[1], 0]);
       await groups.setPaused(stream, 'g', false);
       await members.until('one');
-      assertEqual('offset and seek', [held.get(0)!.offset, held.get(0)!.seek?.offset], [offsets[1], offsets[1]]);
+      assertEqual(
+        'offset and seek',
+        [assignments.get(0)!.offset, assignments.get(0)!.seek?.offset],
+        [offsets[1], offsets[1]],
+      );
     }),
     test('a pause and a canary that are undone leave the position as it was', async (members, offsets) => {
-      const { fixture, stream, assignments: held } = members;
+      const { fixture, stream, assignments } = members;
       await members.join('one', fixture.engine);
       await members.until('one');
-      await held.get(0)!.commit(offsets[1]!);
+      await assignments.get(0)!.commit(offsets[1]!);
       await fixture.engine.groups.setPaused(stream, 'g', true);
-      await fixture.until('all partitions to be released', () => held.size === 0);
+      await fixture.until('all partitions to be released', () => assignments.size === 0);
       await fixture.engine.groups.setPaused(stream, 'g', false);
       await members.until('one');
-      assertEqual('the offset after the pause', held.get(0)!.offset, offsets[1]);
+      assertEqual('the offset after the pause', assignments.get(0)!.offset, offsets[1]);
       await members.join('two', fixture.other);
       await members.until('one', 'two');
       await members.leave('two');
       await members.until('one');
-      assertEqual('the offset after the canary', held.get(0)!.offset, offsets[1]);
+      assertEqual('the offset after the canary', assignments.get(0)!.offset, offsets[1]);
     }),
     test('a seek begins a running partition again, and a late commit does not undo it', async (members, offsets) => {
-      const { fixture, stream, assignments: held } = members;
+      const { fixture, stream, assignments } = members;
       await members.join('one', fixture.engine);
       await members.until('one');
-      const before = held.get(0)!;
+      const before = assignments.get(0)!;
       await fixture.engine.groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
       await before.commit(offsets[2]!).catch(() => null); // the commit may be refused
-      await fixture.until('a new assignment', () => (held.get(0) ?? before) !== before);
-      assertEqual('the offset after the seek', held.get(0)!.offset, offsets[1]);
+      await fixture.until('a new assignment', () => (assignments.get(0) ?? before) !== before);
+      assertEqual('the offset after the seek', assignments.get(0)!.offset, offsets[1]);
       if (!fixture.engine.caps.administers) return;
       await rejects('the removal of a group with members', 'conflict', () => fixture.other.groups.remove(stream, 'g'));
       await members.leave('one');

@@ -84,7 +84,7 @@ interface StickySession {
    * Identifies the request that moved the session to its current server, so that the move can be undone if that request
    * fails. Cleared once another request uses the new server.
    */
-  mover: object | undefined;
+  moveToken: object | undefined;
   /** The number of open requests; counted only with `keepWhileOpen`. */
   open: number;
 }
@@ -247,7 +247,7 @@ export class SessionTable<Context> extends Layer<Context> {
     const { node } = session;
     const lease = super.pickNode(node);
     if (lease === undefined && this.#waitsWhenFull) throwIfFull(this, node, this.pickView);
-    if (lease !== undefined) session.mover = undefined;
+    if (lease !== undefined) session.moveToken = undefined;
     else if (this.#throwsIfUnavailable && this.has(node)) throw new SessionUnavailableError(node);
     return lease;
   };
@@ -264,7 +264,7 @@ export class SessionTable<Context> extends Layer<Context> {
     return observeLease(lease, (result) => {
       if (this.#find(session.key) !== session) return; // the session has ended
       if (defersMove && isSuccess(result) && session.node === previousNode) this.#move(session, lease.node);
-      if (session.mover === moveToken && !isSuccess(result) && this.has(previousNode))
+      if (session.moveToken === moveToken && !isSuccess(result) && this.has(previousNode))
         this.#move(session, previousNode);
     });
   }
@@ -274,7 +274,7 @@ export class SessionTable<Context> extends Layer<Context> {
       this.#delete(this.#sessions.first ?? this.#pinned.first!);
       this.#counters.evicted++;
     }
-    const session: StickySession = { key: copyString(key), node, usedAt: now, mover: undefined, open: 0 };
+    const session: StickySession = { key: copyString(key), node, usedAt: now, moveToken: undefined, open: 0 };
     this.#sessions.set(session.key, session);
     this.#adjustCount(node, 1);
     this.#counters.started++;
@@ -284,7 +284,7 @@ export class SessionTable<Context> extends Layer<Context> {
   #move(session: StickySession, node: string, moveToken?: object): void {
     this.#adjustCount(session.node, -1);
     session.node = node;
-    session.mover = moveToken;
+    session.moveToken = moveToken;
     this.#adjustCount(node, 1);
     this.#counters.moved++;
   }

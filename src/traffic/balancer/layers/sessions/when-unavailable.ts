@@ -2,7 +2,7 @@ import { InvalidOptionError, OverloadedError, QuorateError } from '../../../../b
 import type { PickView } from '../../pick-view.js';
 import { FULL } from '../../reasons.js';
 import { effectiveState } from '../effective-state.js';
-import { waitsFor } from '../server-queue.js';
+import { tagWithWaitKey } from '../server-queue.js';
 
 /** What happens to a session whose server is down or full. */
 export type WhenUnavailable = 'another' | 'refuse';
@@ -40,5 +40,7 @@ export function checkWhenUnavailable(value: WhenUnavailable): WhenUnavailable {
  */
 export function throwIfFull(balancer: object, node: string, view: PickView | undefined): void {
   if (effectiveState(balancer, node)?.reasons !== FULL || view?.excluded.has(node)) return;
-  throw waitsFor(new OverloadedError(`the server of this session, ${node},`, 'concurrent requests'), { only: node });
+  throw tagWithWaitKey(new OverloadedError(`the server of this session, ${node},`, 'concurrent requests'), {
+    only: node,
+  });
 }
