@@ -50,6 +50,8 @@ export interface MultiPaxosState extends LogMachineState {
   /**
    * This acceptor's progress in sending its votes to a candidate, page by page. Cleared when a leader appears or the
    * election timer fires.
+   *
+   * @internal
    */
   reporting?: {
     /** The first log index that the candidate asked for. */

@@ -44,8 +44,9 @@ export function handleAccept(context: Context, from: NodeId, proposal: Proposal)
     if (compareBallots(ballot, promisedFor(state, key)) < 0) return refuse(context, from, key, ballot);
     if (!hasCapacity(context, key) || sizeOf(value) > options.maxValueBytes || isDiskBehind(context)) return;
     const whole = fromPatch(proposal, getOwn(state.registers, key) ?? NOTHING_ACCEPTED);
-    // The proposal is a patch that does not apply to the value here. `patches: false` asks for the full value.
-    if (whole === undefined) return send(context, from, 'refused', { key, ballot, promised: ballot, patches: false });
+    // The proposal is a patch that does not apply to the value here. `acceptsPatches: false` asks for the full value.
+    if (whole === undefined)
+      return send(context, from, 'refused', { key, ballot, promised: ballot, acceptsPatches: false });
     write(context, { type: 'accepted', key, accepted: ballot, ...contentOf(whole), next });
     finishWatchingReads(context, whole);
   } else if (next !== null && compareBallots(next, promisedFor(state, key)) > 0) {

@@ -51,7 +51,7 @@ export interface OfRegister {
    * In an answer: `true` if the sender supports proposals with a `patch`, and `false` if it could not apply the patch
    * of this ballot and needs the full proposal.
    */
-  readonly patches?: boolean;
+  readonly acceptsPatches?: boolean;
 }
 
 /** Phase 2: asks an acceptor to accept this value. @group Machine */

@@ -93,7 +93,7 @@ function proposal(raw: unknown): RegisterItems['accept'] | undefined {
   return item && patch && { ...item, patch };
 }
 
-/** Adds the optional fields with which nodes avoid sending data that the receiver has: `known` and `patches`. */
+/** Adds the optional fields with which nodes avoid sending data that the receiver has: `known` and `acceptsPatches`. */
 function withHints<Item extends object>(item: Item | undefined, raw: unknown): Item | undefined {
   if (item === undefined) return undefined;
   const { known, acceptsPatches } = raw as Record<string, unknown>;

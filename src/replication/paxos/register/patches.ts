@@ -64,7 +64,7 @@ export function fromPatch(proposal: Proposal, base: Accepted): Proposal | undefi
  * A checksum of the table's key order. Slices refer to rows by position, so both nodes must have the same order, and a
  * codec that sorts keys can change it.
  */
-function keyOrderChecksum({ applied }: Content): number {
+function keysChecksumOf({ applied }: Content): number {
   return crc32(encoder.encode(Object.keys(applied).join('\n')));
 }
 

@@ -35,6 +35,8 @@ export interface Round {
   found: Accepted;
   /**
    * This node's own accepted value. The request names its ballot, so acceptors with the same value need not send it.
+   *
+   * @internal
    */
   known?: Accepted;
   /** The members that reported `found`. */
@@ -45,6 +47,8 @@ export interface Round {
    * Set if a quorum's reports were not enough to answer a batch of reads. The reads can then also be answered from the
    * proposals that this node accepts. `oldest` is the highest ballot in the reports; lower ballots are ignored.
    * `proposal` is the latest proposal that this node has accepted since.
+   *
+   * @internal
    */
   watch?: { readonly oldest: Ballot | null; proposal?: RegisterItems['accept'] };
   /** Whether an acceptor replied with `undecided`, so that the register must not be garbage-collected yet. */

@@ -46,7 +46,8 @@ export function receive(context: Context, from: NodeId, message: RegisterMessage
 function handle(context: Context, from: NodeId, type: ItemType, item: RegisterItems[ItemType]): void {
   if (item.ballot.proposer !== (isReply(type) ? context.options.id : from)) return;
   // The sender supports delta-encoded proposals, so renew the number of them that it may be sent. See `patches.ts`.
-  if (item.patches === true && from !== context.options.id) (context.state.patchCredit ??= {})[from] = PATCH_CREDIT;
+  if (item.acceptsPatches === true && from !== context.options.id)
+    (context.state.patchCredit ??= {})[from] = PATCH_CREDIT;
   const handler = HANDLERS[type] as (context: Context, from: NodeId, item: RegisterItems[ItemType]) => void;
   handler(context, from, item);
 }

@@ -82,7 +82,7 @@ export interface RegisterState {
   pending: number;
   /** The maximum bytes in one message, by receiving member, where the host has set a limit. */
   limits?: Record<NodeId, number>;
-  /** How many more delta-encoded proposals (patches) each member may be sent. The member's replies reset the count. */
+  /** @internal How many more proposals with a `patch` each member may be sent. The member's replies reset the count. */
   patchCredit?: Record<NodeId, number>;
   /**
    * @internal The deleted registers that are kept to detect retries: the ballot of each, and when it may be forgotten.

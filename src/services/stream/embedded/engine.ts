@@ -137,10 +137,10 @@ export class EmbeddedEngine implements Engine.StreamEngine {
     return bounds[partition]!.time ?? null; // release 0.2.0 does not send this field
   }
 
-  async idWindowMs({ name, id }: Engine.StreamInfo, options?: CallOptions): Promise<number> {
-    const request = { $stream: 'bounds', name, id, withIdWindow: true } as const;
-    const [first] = await this.#request<{ idWindowMs?: number }[]>(request, options);
-    return first!.idWindowMs ?? Engine.DEDUPE_WINDOW_MS; // release 0.4.0 does not send this field
+  async deduplicationWindowMs({ name, id }: Engine.StreamInfo, options?: CallOptions): Promise<number> {
+    const request = { $stream: 'bounds', name, id, withDeduplicationWindow: true } as const;
+    const [first] = await this.#request<{ deduplicationWindowMs?: number }[]>(request, options);
+    return first!.deduplicationWindowMs ?? Engine.DEDUPE_WINDOW_MS; // release 0.4.0 does not send this field
   }
 
   async readKey(

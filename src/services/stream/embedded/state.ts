@@ -128,7 +128,7 @@ export class StreamsState {
   }
 
   /** Returns how long user-supplied ids are currently remembered for deduplication, in milliseconds. */
-  idWindowMs(now: number): number {
+  deduplicationWindowMs(now: number): number {
     const recentMs = Math.min(Engine.DEDUPE_WINDOW_MS, givenIdWindowMs(this.#recentIds.evictedAt, now, 0));
     return givenIdWindowMs(this.#givenIds.evictedAt, now, recentMs);
   }

@@ -341,9 +341,9 @@ async function startsAtEnd(log: Log, info: StreamInfo, group: string, signal: Ab
 
 /**
  * Returns the rules for a replay that an operator requested. Each dead letter gets one attempt, so that the operator
- * sees the outcome without waiting for retries. If `only` selects one dead letter, the others are kept unhandled.
+ * sees the outcome without waiting for retries. If `onlyOffset` selects one dead letter, the others are kept unhandled.
  */
-function replayRulesOf({ only }: ReplayRequest): Pick<ConsumerSource, 'originalOf' | 'keptCauseOf'> {
+function replayRulesOf({ onlyOffset }: ReplayRequest): Pick<ConsumerSource, 'originalOf' | 'keptCauseOf'> {
   return {
     originalOf: (letter) => ({ ...decodeDeadLetter(letter), hasOneAttempt: true }),
     keptCauseOf: (letter) =>

@@ -46,7 +46,7 @@ export function checkWait(type: 'sleep' | 'event', name: string, ms: number): Wa
  *
  * @throws InvalidOptionError
  */
-export function checkSelect({ events, timeoutMs = Infinity, untilAgeMs = Infinity }: SelectOptions): Wait {
+export function checkSelect({ events, timeoutMs = Infinity, untilAgeMs = Infinity }: SagaSelectOptions): Wait {
   const names = [...new Set(Array.isArray(events) ? (events as string[]) : [])];
   if (names.length === 0 || names.length > MAX_SELECTED)
     throw new InvalidOptionError('events', events, `a list of 1 to ${MAX_SELECTED} event names`);
