@@ -25,7 +25,7 @@ local function parse(entry)
   return string.match(entry or '0  ', '^(%d+) (%S*) ')
 end
 
--- While a slot is moved, a cluster runs a script only where all its keys exist. No operation finds these members.
+-- During slot migration, a script runs only where all its keys exist. Operations never see these placeholders.
 local function keep_keys()
   redis.call('ZADD', SORTED, 0, '\\255')
   redis.call('HSET', ENTRIES, '', '')
@@ -38,7 +38,7 @@ local function next_revision(key)
   redis.call('SET', REVISION, revision)
   if not latest and string.find(REVISION, '{.+}') then keep_keys() end
   latest = revision
-  redis.pcall('PUBLISH', CHANNEL, revision .. ' ' .. key) -- without the right to, watches poll
+  redis.pcall('PUBLISH', CHANNEL, revision .. ' ' .. key) -- Without PUBLISH permission, watches poll.
   return revision
 end
 
@@ -78,7 +78,7 @@ function operations.open_session(id, ttl)
 end
 
 function operations.renew_session(id, ttl)
-  -- A server that is full lets a script write on once it has removed something.
+  -- Delete first: at maxmemory, Redis allows a script's writes after a deletion.
   if redis.call('ZREM', SESSIONS, id) == 0 then return { 'session-lost' } end
   return operations.open_session(id, ttl)
 end
@@ -97,7 +97,7 @@ function operations.list(prefix, limit)
   local keys = redis.call('ZRANGEBYLEX', SORTED, '[' .. prefix, '(' .. prefix .. '\\255', 'LIMIT', 0, limit)
   for _, key in ipairs(keys) do
     local entry = redis.call('HGET', ENTRIES, key)
-    if entry then -- a server that evicts keys may have left one without the other
+    if entry then -- Eviction may have removed ENTRIES but not SORTED.
       found[#found + 1] = key
       found[#found + 1] = entry
     end

@@ -12,12 +12,12 @@ local RECORDS, TEXTS, VALUES, STATES, TURNS = unpack(KEYS)
 local CHANNEL = RECORDS
 local call = redis.call
 
--- Of each hash the fields that were read or changed, and of each key the changes that wait. false is none.
+-- The read cache of each hash, and the pending writes of each key. false means absent.
 local known = { [RECORDS] = {}, [TEXTS] = {}, [VALUES] = {} }
 local changes = { [RECORDS] = {}, [TEXTS] = {}, [VALUES] = {}, [STATES] = {}, [TURNS] = {} }
 local is_writing = false
 
--- Redis undoes nothing, so a script must not be stopped after its first write.
+-- Redis has no rollback, so a script must not fail after its first write.
 local function begin_writing(needs_memory)
   for _, command in ipairs({
     { 'HSET', VALUES, '', '' }, { 'HDEL', VALUES, '' }, { 'HMGET', VALUES, '' }, { 'ZADD', STATES, '0', '' }, { 'ZREM', STATES, '' },
@@ -27,13 +27,13 @@ local function begin_writing(needs_memory)
       error(redis.error_reply('NORIGHT ' .. command[1] .. ' on ' .. command[2] .. ';'))
     end
   end
-  -- A full server refuses only the first write of a script, and never one that deletes.
+  -- At maxmemory, Redis rejects only a script's first write, and never a deletion.
   if needs_memory then call('HSET', VALUES, 'nothing', '') end
   call('HDEL', VALUES, 'nothing')
   is_writing = true
 end
 
-local MAX_ARGUMENTS = 2000 -- unpack takes no more than 8000
+local MAX_ARGUMENTS = 2000 -- The limit of unpack is 8000.
 
 local function write_all(command, key, arguments)
   for at = 1, #arguments, MAX_ARGUMENTS do
@@ -67,7 +67,7 @@ local function get(hash, field)
   return known[hash][field] or nil
 end
 
--- Up to MAX_ARGUMENTS fields.
+-- Prefetches up to MAX_ARGUMENTS fields.
 local function read_ahead(hash, fields)
   if #fields == 0 then return end
   local values = known[hash]
@@ -76,7 +76,7 @@ local function read_ahead(hash, fields)
   end
 end
 
--- nil deletes.
+-- A nil value deletes the field.
 local function set(hash, field, value)
   known[hash][field], changes[hash][field] = value or false, value or false
 end

@@ -13,10 +13,10 @@ export const FLOW = String.raw`
 local function next_order()
   local order = (get(VALUES, 'order') or 0) + 1
   set(VALUES, 'order', order)
-  return string.format('%08d%08d', order / 1e8, order % 1e8) -- equals digits(order), and is quicker
+  return string.format('%08d%08d', order / 1e8, order % 1e8) -- This is a faster digits(order).
 end
 
--- Jobs with a key share one counter, so the tokens of a key grow although nothing of the key is kept.
+-- Keyed jobs share one counter, so a key's tokens increase without any per-key state.
 local function next_token(job)
   if not job.key then return job.token + 1 end
   local token = math.max(job.token, tonumber(get(VALUES, 'token')) or 0) + 1
@@ -24,7 +24,7 @@ local function next_token(job)
   return token
 end
 
-local news = {} -- is published when the call ends
+local news = {} -- These notifications are published when the script ends.
 local function announce(topic, queue) news[topic .. ' ' .. queue] = true end
 
 -- Keys
@@ -49,7 +49,8 @@ local function release(job)
   job.hold, job.hold_level, job.free_since = nil, nil, job.free_since or now
 end
 
--- Releases the next job of a key, or holds it. Only claims know keyConcurrency: other calls take 1, and a claim releases what it allows.
+-- Releases or holds a key's next job. Only claims know keyConcurrency, so other calls assume 1,
+-- and a later claim applies the real limit.
 local function admit(job, key_concurrency)
   local started = started_of(job.queue, job.key)
   if started < key_concurrency then release(job) else job.hold, job.hold_level = 'crowded', started end
@@ -64,7 +65,7 @@ local function move_up(queue, key, key_concurrency)
   return job
 end
 
--- Entering and leaving
+-- Enqueuing and finishing
 
 local function enter(job)
   job.state, job.order, job.attempts = 'waiting', next_order(), 0
@@ -78,7 +79,7 @@ local function parent_of(job)
   return parent and parent.group == job.parent_group and parent
 end
 
--- Makes a parent wait for a retried child. One that holds a key does not, since the child may need that key.
+-- Makes a parent wait for a retried child, unless the parent holds a key, which the child may need.
 local function reopen_parent(job)
   local parent = parent_of(job)
   if not parent or parent.state == 'running' or parent.state == 'done' then return end
@@ -88,7 +89,7 @@ local function reopen_parent(job)
   save_job(parent)
 end
 
--- An ancestor that stayed ahead in the same key would wait for the job forever.
+-- An ancestor queued ahead of the job under the same key would deadlock with it.
 local function move_ancestors_behind(job)
   local above = parent_of(job)
   while above do
@@ -147,7 +148,7 @@ local function remove(job)
   return true
 end
 
--- Rates: GCRA. A bucket has the time until it is full, since a sum with the date would round small steps away.
+-- Rate limits (GCRA). debt is the time until a bucket is full; a timestamp would round off small steps.
 
 local NO_RATE = { window = 0, step = 0, slack = 1e15 }
 
@@ -156,7 +157,7 @@ local function rate_of(limit, window)
 end
 
 local function load_bucket(queue, owner, rate)
-  local name = digits(rate.window) .. owner -- a debt would mean something else in another window
+  local name = digits(rate.window) .. owner -- A debt is valid only for its own window.
   local bucket = { queue = queue, name = name, rate = rate, debt = 0 }
   local stored = rate ~= NO_RATE and get(VALUES, within(queue, 'bucket' .. name))
   if stored then
@@ -189,13 +190,13 @@ local function first_turn(queue, kind)
   return first and number_of_turn(first) or math.huge
 end
 
--- The rank and time of the first ready job at this rank or after it.
+-- Returns the rank and time of the first ready job at or after this rank.
 local function first_ready(queue, rank)
   local first = range(TURNS, within(queue, 'ready'), 1, string.format('%04d', rank))[1]
   if first then return tonumber(string.sub(first, 1, 4)), number_of_turn(string.sub(first, 5)) end
 end
 
--- Iterates over the priorities that have ready jobs: the rank, and the earliest time.
+-- Yields each rank that has ready jobs, with its earliest start time.
 local function ranks(queue)
   return function(_, rank) return first_ready(queue, rank + 1) end, nil, -1
 end
@@ -207,7 +208,7 @@ local function forget_full_buckets(queue)
   end
 end
 
--- The jobs that a longer window than that of the claim has throttled.
+-- Finds jobs throttled under a longer rate window than the claim's.
 local function over_throttled(claim, limit)
   return range(TURNS, within(claim.queue, 'throttled'), limit, digits(now + claim.key_rate.window + 1))
 end
@@ -236,7 +237,7 @@ local function count_lease(claim, key)
   if key and claim.leases then claim.leases[key] = (claim.leases[key] or 0) + 1 end
 end
 
--- Whether a lowered keyConcurrency leaves no slot for a started job. Leases are counted only once a key is over its limit.
+-- Checks if a lowered keyConcurrency leaves a started job no slot. Counts leases only if a key is over its limit.
 local function is_key_full(claim, key)
   if started_of(claim.queue, key) <= claim.key_concurrency then return false end
   if not claim.leases then
@@ -248,7 +249,7 @@ local function is_key_full(claim, key)
   return (claim.leases[key] or 0) >= claim.key_concurrency
 end
 
--- Starts a job, or holds it if its key has no room. Returns the job that has moved up behind it.
+-- Starts a job, or holds it if its key is at a limit. Returns the key's next job, if promoted.
 local function offer(claim, id)
   local job = load_job(claim.queue, id)
   local was_lost, leaves_line = job.state == 'running', job.key and not job.has_started
@@ -260,7 +261,7 @@ local function offer(claim, id)
   if leaves_line then admit(job, claim.key_concurrency) end
   if job.key and not job.hold then
     local bucket = load_bucket(job.queue, '+' .. job.key, claim.key_rate)
-    local level = math.min(full_at(bucket), now + bucket.rate.window) -- the clock may have gone back
+    local level = math.min(full_at(bucket), now + bucket.rate.window) -- The clock can move backwards.
     if wait_of(bucket) > 0 then job.hold, job.hold_level = 'throttled', level else take_from(bucket) end
   end
   if job.hold then return save_job(job) end
@@ -280,7 +281,7 @@ end
 
 local READ_AHEAD = 100
 
--- Enough to pass all 2,001 priorities and fill a batch. What is left waits for the next claim.
+-- This covers all 2,001 priorities and a full batch. Remaining jobs wait for the next claim.
 local steps_left = 4 * MAX_BATCH
 
 local function goes_on(claim)
@@ -288,7 +289,7 @@ local function goes_on(claim)
   return steps_left > 0 and #claim.rows < claim.max_jobs and not is_answer_full() and wait_of(claim.bucket) <= 0
 end
 
--- Offers some due jobs of a rank. Returns the rank to go on with: a job that moves up in its key may have a better one.
+-- Offers some due jobs of a rank. Returns the rank to scan next, since a promoted job may have a higher priority.
 local function offer_ready(claim, rank)
   local limit = math.min(READ_AHEAD, claim.room, claim.max_jobs - #claim.rows)
   for _, id in ipairs(ids_up_to(claim.queue, ready(rank), now, limit)) do

@@ -30,7 +30,7 @@ const FIELDS = [
  */
 export const LAYOUT = String.raw`
 local MAX_BATCH, MAX_ANSWER_BYTES = ${MAX_BATCH}, ${MAX_RESPONSE_BYTES}
-local END = '\255' -- in no UTF-8
+local END = '\255' -- UTF-8 never contains this byte.
 local time = call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 
@@ -56,21 +56,21 @@ local function without(prefix, members)
   return members
 end
 
--- The first members that begin with a prefix, without it.
+-- Returns the first members with a prefix, and strips the prefix.
 local function range(index, prefix, limit, from, before)
   local found = query('ZRANGEBYLEX', index, '[' .. prefix .. (from or ''), '(' .. prefix .. (before or END), 'LIMIT', 0, limit)
   return without(prefix, found)
 end
 
--- Like range, for the members that follow a cursor. nil is the start.
+-- Like range, but starts after the cursor, if given.
 local function range_after(index, prefix, limit, after) return range(index, prefix, limit, after and after .. '\0') end
 
--- Like range, from the last member backwards.
+-- Like range, but in reverse order.
 local function range_before(index, prefix, limit, before)
   return without(prefix, query('ZREVRANGEBYLEX', index, '(' .. prefix .. (before or END), '[' .. prefix, 'LIMIT', 0, limit))
 end
 
--- A member of STATES is a state, a group, an order and an id. The jobs of a key that have not started are a group: its line.
+-- A STATES member is a state, group, order and id. A key's unstarted jobs form one group.
 local function line_of(key) return sized('+' .. key) end
 
 local function standing_of(job)
@@ -86,13 +86,14 @@ local function id_after_state(rest)
   return id_after_group(string.sub(rest, at + size))
 end
 
--- A member of TURNS is a kind, a number, an order and an id. A job behind the next of its key, or with open children, has none.
---   ready, with a rank   the time from which it can start, so nothing moves when delays end
---   lease                the time at which it is lost
---   crowded              how many jobs of its key have started
---   throttled            the time at which the bucket of its key is full
---   bucket               the same time, for the bucket itself
---   due                  the time at which a schedule is due
+-- A TURNS member is a kind, number, order and id. Jobs behind their key's next job or with unfinished children
+-- have no member. The number depends on the kind:
+--   ready + rank  the earliest start time, so the end of a delay needs no write
+--   lease         the lease's expiry time
+--   crowded       the key's count of started jobs
+--   throttled     the time when the key's bucket is full
+--   bucket        the time when this bucket is full
+--   due           the schedule's due time
 local function rank_of(job) return 1000 - job.priority end
 local ready = cached(function(rank) return string.format('ready%04d', rank) end)
 
@@ -126,14 +127,14 @@ local function read_job(queue, id)
   return { queue = queue, id = id, field = field, ${FIELDS.map((name) => `${name} = ${name}`).join()} }
 end
 
--- Reads a job in order to change it. Save it before it is loaded again.
+-- Reads a job for update. Save the job before loading it again.
 local function load_job(queue, id)
   local job = read_job(queue, id)
   if job then job.in_states, job.in_turns = members_of(job) end
   return job
 end
 
--- Writes a job, and moves it to where its fields say that it belongs.
+-- Writes a job and updates both indexes.
 local function save_job(job)
   set(RECORDS, job.field, cmsgpack.pack(${FIELDS.map((name) => `job.${name}`).join()}))
   local in_states, in_turns = members_of(job)
@@ -142,13 +143,13 @@ local function save_job(job)
   job.in_states, job.in_turns = in_states, in_turns
 end
 
--- The name of a text is a word, or the index of a child.
+-- name is a payload name or a child's index.
 local function text_field(job, name) return job.queue .. '\0' .. job.id .. '\0' .. name end
 
 local MAX_SHORT_BYTES = 512
 local TEXT_NAMES = { 'input', 'meta', 'progress', 'checkpoint', 'outcome' }
 
--- The record is written at each step, so it has only short texts. For a long one it has true. nil leaves the text as it is.
+-- Every update rewrites the record, so a long payload goes to TEXTS and the record holds true. nil is ignored.
 local function set_text(job, name, text)
   if not text then return end
   local is_long = #text > MAX_SHORT_BYTES
@@ -174,7 +175,7 @@ local function delete_job(job)
   replace(TURNS, job.in_turns, nil)
 end
 
--- A cancelled job that still runs has a mark as its outcome. Version 0.2 would drop a new field when it renews the lease.
+-- A running job's cancellation is stored in outcome, since version 0.2 drops unknown fields on lease renewal.
 local CANCELLED = '${CANCELLED_OUTCOME}'
 local function mark_for(mode) return '{"cancelled":"' .. mode .. '",' .. string.sub(CANCELLED, 2) end
 local MODES = { [mark_for('dead')] = 'dead', [mark_for('removed')] = 'removed' }
@@ -188,7 +189,7 @@ local function answered(text)
   return text or false
 end
 
--- A job for the answer.
+-- Encodes a job for the reply.
 local function row_of(job, was_lost)
   return {
     job.id, job.key or false, job.priority, job.state, job.attempts, job.token, job.children,

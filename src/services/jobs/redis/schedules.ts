@@ -6,7 +6,7 @@
 export const SCHEDULES = String.raw`
 local function schedule_field(queue, name) return within(queue, 'schedule' .. name) end
 
--- nil takes the schedule out of the index of due times.
+-- A nil due_at removes the schedule from the due-time index.
 local function set_due(queue, name, due_at)
   local field = within(queue, 'due' .. name)
   local turn = due_at and within(queue, 'due' .. digits(math.max(0, due_at)) .. digits(0) .. name)
@@ -54,7 +54,7 @@ function operations.due_schedules()
       break
     end
     names[at] = id_of_turn(turn)
-    -- Version 0.2 deletes a schedule without its due time.
+    -- Version 0.2 leaves the due time behind when it deletes a schedule.
     if not get(VALUES, schedule_field(queue, names[at])) then set_due(queue, names[at], nil) end
   end
   return { now, schedules_named(queue, names), next_at }

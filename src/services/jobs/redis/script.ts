@@ -26,21 +26,21 @@ local function number()
   return tonumber(ARGV[taken])
 end
 
--- Calls a function until it has taken all arguments, and lists what it returns.
+-- Calls take until all arguments are consumed, and returns the results.
 local function each(take)
   local results = {}
   while taken < #ARGV do results[#results + 1] = take() or false end
   return results
 end
 
--- Reads ahead the jobs whose ids are the next arguments, a stride apart.
+-- Prefetches the jobs whose ids are the next arguments, stride positions apart.
 local function read_named_jobs(queue, size, stride)
   local ids = {}
   for at = 1, size do ids[at] = ARGV[taken + 1 + (at - 1) * stride] end
   read_jobs_ahead(queue, ids)
 end
 
--- Lists what a function returns for each job that the remaining arguments name; false for a missing job.
+-- Maps visit over the jobs named by the remaining arguments. A missing job yields false.
 local function each_job(queue, visit)
   read_named_jobs(queue, #ARGV - taken, 1)
   return each(function()
@@ -56,7 +56,7 @@ local function take_job()
   local job = {
     queue = queue, id = id, field = within(queue, id), key = text(), priority = number(), input = text(), meta = text(),
     run_at = math.max(now + number(), number()), max_jobs = number(), group = text(), children = number(),
-    -- Naming the remaining fields here spares the table from growing.
+    -- Declaring the remaining fields avoids a table resize.
     added_at = now, token = 0, state = nil, order = nil, attempts = nil, free_since = nil,
   }
   for at = 1, job.children do job[at] = take_job() end
@@ -117,7 +117,7 @@ function operations.add_moved()
   end)
 end
 
--- The id of the last unstarted job of a key, unless that job belongs to a tree, has ever run or has its own id.
+-- Returns the id of a key's last unstarted job, unless it is in a tree, has ever run or has a custom id.
 local function replaceable_of(queue, key)
   local last = range_before(STATES, line_prefix(queue, key), 1)[1]
   local job = last and read_job(queue, id_after_group(last))
@@ -134,7 +134,7 @@ local function overwrite(job, new, max_delay)
 end
 
 function operations.upsert()
-  local steps, standing, seen, sizes = {}, {}, {}, {} -- nothing is written until all jobs are known to have room
+  local steps, standing, seen, sizes = {}, {}, {}, {} -- Writes wait until all jobs pass the capacity check.
   local ids = each(function()
     local if_waiting = text()
     local max_delay = if_waiting == 'replace' and number() or math.huge
@@ -157,8 +157,8 @@ function operations.upsert()
   return ids
 end
 
--- The age and count of an explicit keep.done, then 'dead' if keep.dead is set, or else 'cancelled': the permission to
--- evict such jobs, which version 0.3 never gives. A queue stores nothing while it has no jobs to which that applies.
+-- Stores the age and count of an explicit keep.done, then 'dead' if keep.dead is set, or else 'cancelled', which
+-- allows evicting cancelled jobs (version 0.3 never writes it). A queue with no affected jobs stores nothing.
 local function store_retention(queue, given)
   local retention = given and string.find(given, 'dead') and given or (given or '0 0') .. ' cancelled'
   if count(STATES, within(queue, given and '' or 'dead')) == 0 then retention = nil end
@@ -171,7 +171,7 @@ local function take_claim(queue)
   local concurrency, rate = number(), rate_of(number(), number())
   claim.key_concurrency, claim.key_rate = number(), rate_of(number(), number())
   store_retention(queue, text())
-  -- Any claim may be a repeat: a first attempt that was given up can arrive after the second.
+  -- Any claim may be a duplicate: an abandoned attempt can arrive after its retry.
   for at, own in ipairs(range(STATES, within(queue, 'running' .. sized(claim.id)), MAX_BATCH)) do
     local job = load_job(queue, id_after_group(own))
     lease(job, claim.ttl)
@@ -197,7 +197,7 @@ local function take_settlement(queue)
   if not job or job.claim ~= claim then return false end
   if job.state ~= 'running' then return kind ~= 'renew' end
   local mode = cancel_mode_of(job)
-  if mode == 'dead' and kind == 'done' then job.outcome = nil end -- a success wins over this mark
+  if mode == 'dead' and kind == 'done' then job.outcome = nil end -- Success overrides this cancellation.
   local is_cancelled = cancel_mode_of(job)
   set_text(job, 'progress', progress)
   set_text(job, 'checkpoint', checkpoint)
@@ -222,7 +222,7 @@ local function take_settlement(queue)
 end
 
 function operations.exchange()
-  begin_writing() -- even if nothing changes: an idle worker must learn that its server has become a replica
+  begin_writing() -- Always write, so that an idle worker notices when its server becomes a replica.
   local queue, size, answers = text(), number(), {}
   read_named_jobs(queue, size, 8)
   for at = 1, size do answers[at] = take_settlement(queue) end
@@ -233,7 +233,7 @@ function operations.retry()
   return each_job(text(), function(job)
     if job.state ~= 'dead' then return false end
     job.finished_at, job.has_started, job.free_since, job.claim = nil, nil, nil, nil
-    -- A parent that still waits for children has no time.
+    -- A parent that still waits for children has no run_at.
     job.run_at = job.run_at and (job.attempts == 0 and math.max(job.run_at, now) or now)
     enter(job)
     reopen_parent(job)
@@ -270,7 +270,7 @@ end
 
 function operations.remove() return each_job(text(), remove) end
 
--- How many finished jobs of a state exceed an age or a count.
+-- Counts a state's finished jobs beyond max_age or max_count.
 local function count_outdated(prefix, max_age, max_count)
   local too_old = query('ZLEXCOUNT', STATES, '[' .. prefix, '(' .. prefix .. sized(digits(math.max(0, now - max_age))))
   return math.max(too_old, count(STATES, prefix) - max_count)
@@ -285,10 +285,10 @@ local function evictable(queue, member)
   return { queue = queue, order = number_of_turn(rest), id = id_after_group(rest) }
 end
 
--- Cancelled jobs have no index, so they are sought in samples of the oldest dead jobs.
+-- Cancelled jobs have no index, so they are found by sampling the oldest dead jobs.
 local SAMPLES, SAMPLE_SIZE, MAX_SAMPLED = 10, 20, 50000
 
--- Adds cancelled jobs among the first dead ones of a queue to a list, and returns an estimate of their number.
+-- Appends the sampled cancelled jobs to list and estimates their total. dead is the number of candidates.
 local function sample_cancelled(queue, dead, list)
   local prefix, span, before, read = within(queue, 'dead'), math.min(dead, MAX_SAMPLED), #list, 0
   local step = math.max(SAMPLE_SIZE, math.ceil((span - SAMPLE_SIZE) / (SAMPLES - 1)))
@@ -303,8 +303,8 @@ local function sample_cancelled(queue, dead, list)
   return dead * (#list - before) / math.max(read, 1)
 end
 
--- Evicts the oldest done jobs of all queues, or cancelled ones if there are three times as many, except those that an
--- explicit retention covers.
+-- Evicts the oldest done jobs of all queues, or cancelled jobs if there are over three times as many.
+-- Jobs covered by an explicit retention setting are kept.
 function operations.make_room()
   local limit, done, cancelled, surplus = number(), {}, {}, 0
   for _, queue in ipairs(operations.queues()) do
@@ -359,7 +359,7 @@ function operations.states()
   return each_job(text(), function(job) return job.state end)
 end
 
--- The rows of a page, and the next cursor. Takes the cursor and the limit from the arguments.
+-- Consumes the cursor and limit arguments. Returns a page of rows and the next cursor.
 local function take_page(queue, prefix, read, id_of)
   local after, limit, rows = text(), number(), {}
   for at, member in ipairs(read(STATES, prefix, limit + 1, after)) do
@@ -375,7 +375,7 @@ function operations.list()
   return { take_page(queue, within(queue, state), read, id_after_state) }
 end
 
--- The cursor is a job's rank, in four digits, and its turn.
+-- The cursor is a TURNS member, from its four-digit rank onwards.
 function operations.list_delayed()
   local queue = text()
   local function read(_, prefix, limit, after)
@@ -417,7 +417,7 @@ function operations.counts()
     delayed = delayed + query('ZLEXCOUNT', TURNS, '[' .. prefix .. digits(now + 1), '(' .. prefix .. END)
     oldest = math.min(oldest, since)
   end
-  -- Only a claim releases the crowded jobs whose key has a free slot. One batch of them is counted.
+  -- Crowded jobs stay held until a claim, even if their key has a free slot. Check one batch for delays.
   for _, id in ipairs(ids_of(queue, range(TURNS, within(queue, 'crowded'), MAX_BATCH, nil, digits(key_concurrency)))) do
     if (read_job(queue, id).run_at or 0) > now then delayed = delayed + 1 end
   end
@@ -428,7 +428,7 @@ end
 function operations.stalls()
   local queue, is_limited, blocked = text(), false, false
   for _, turn in ipairs(range(TURNS, within(queue, 'bucket'), MAX_BATCH, digits(now + 1))) do
-    is_limited = is_limited or not string.find(turn, '+', 1, true) -- the bucket of a key has this sign
+    is_limited = is_limited or not string.find(turn, '+', 1, true) -- A '+' marks a per-key bucket.
   end
   for _, id in ipairs(ids_of(queue, range(TURNS, within(queue, 'crowded'), MAX_BATCH))) do
     local job = read_job(queue, id)
@@ -464,7 +464,7 @@ if keys_there > 0 and get(VALUES, 'format') ~= FORMAT then return redis.error_re
 local answer = operations[ARGV[1]]()
 for _, key in ipairs(KEYS) do flush(key) end
 if is_writing and keys_there == 0 then
-  -- No key is ever empty: so a lost one is noticed, and a cluster finds all of them while it moves their slot.
+  -- Placeholders keep all keys present, so a lost key is detectable and slot migration finds every key.
   for _, hash in ipairs({ RECORDS, TEXTS, VALUES }) do call('HSET', hash, 'format', FORMAT) end
   for _, index in ipairs({ STATES, TURNS }) do call('ZADD', index, '0', '') end
 end

@@ -18,7 +18,7 @@ export function givenField(stream: StreamInfo, record: NewRecord): string | unde
 export const GIVEN_IDS = String.raw`
 local GIVEN_MS, MIN_GIVEN, MAX_GIVEN, BYTES_PER_GIVEN = ${GIVEN_ID_WINDOW_MS}, 2 ^ 14, 2 ^ 18, 200
 
--- The batches are numbered from first to before next. evicted is the time of the last batch that was removed.
+-- Batch numbers run from first to next - 1. evicted is the timestamp of the last evicted batch.
 local function load_given()
   local first, next, size, evicted = string.match(call('HGET', META, 'given') or '0 0 0 0', '(%d+) (%d+) (%d+) (%d+)')
   return { first = tonumber(first), next = tonumber(next), size = tonumber(size), evicted = tonumber(evicted) }
@@ -27,7 +27,7 @@ end
 local function given_text(g) return string.format('%d %d %d %d', g.first, g.next, g.size, g.evicted) end
 local function batch_field(number) return 'given ' .. digits(number) end
 
--- Removes some expired or surplus ids. A full server keeps only the minimum, since no trim would free this memory.
+-- Evicts some expired or excess ids. At maxmemory the limit is MIN_GIVEN, since trimming frees no ids.
 local function evict_given(stream, is_full)
   local budget = is_full and 0 or tonumber(stream.row[5]) or math.huge
   local limit, given, fields = math.max(MIN_GIVEN, math.min(MAX_GIVEN, budget / BYTES_PER_GIVEN)), load_given(), {}

@@ -43,7 +43,7 @@ local now = clock[1] * 1000 + math.floor(clock[2] / 1000)
 
 local function refuse(words) error(redis.error_reply(words .. ';')) end
 
--- Lua itself would keep only 14 digits.
+-- Lua's default format keeps only 14 digits.
 local function digits(number) return string.format('%d', number) end
 
 local taken = 0
@@ -55,7 +55,7 @@ end
 
 local function number() return tonumber((text())) end
 
--- Redis undoes nothing, so a script must not be stopped after its first write.
+-- Redis has no rollback, so a script must not fail after its first write.
 local function require_rights()
   for _, command in ipairs({
     { 'HSET', META, '', '' }, { 'HDEL', META, '' }, { 'UNLINK', META }, { 'XADD', META, '*', '', '' }, { 'XDEL', META, '' },
@@ -66,7 +66,8 @@ local function require_rights()
   end
 end
 
--- A full server refuses only the first write of a script, and never one that deletes. These two come before all other writes.
+-- At maxmemory, Redis rejects only a script's first write, and never a deletion.
+-- Call begin_adding or begin_removing before other writes.
 local function begin_adding()
   require_rights()
   local answer = redis.pcall('HSET', META, 'format', FORMAT)
@@ -79,7 +80,7 @@ local function begin_removing()
   call('HDEL', META, '')
 end
 
--- The values are in the order of the engine's InfoRow, and '' is no limit.
+-- The field order matches InfoRow. '' means no limit.
 local function read_info()
   local row = call('HMGET', META, 'id', 'partitions', 'hash', 'versioned', 'maxBytes', 'maxAgeMs', 'format')
   if not row[7] then return end
@@ -92,7 +93,7 @@ local function trimmed_field(partition) return partition.name .. ' trimmed' end
 local function key_field(partition, key) return partition.name .. ' key ' .. key end
 local function version_field(partition, version, key) return partition.name .. ' ' .. digits(version) .. ' ' .. key end
 
--- The partition that is this one among those of the call. first is the offset of its oldest entry, next its end, and time that of its newest.
+-- Loads the call's nth partition. first is its oldest offset, next its end, and time its newest timestamp.
 local function load(at)
   local key = KEYS[FIRST_PARTITION + at - 1]
   local name = string.match(key, '%d+$')
@@ -114,7 +115,7 @@ end
 local function offset_of(entry) return tonumber(string.match(entry[1], '^%d+')) end
 local function bytes_of(entry) return tonumber(entry[2][4]) end
 
--- The first record from an offset on, with the bytes of the partition before and after it; or the end of the partition.
+-- Returns the position of the first record at or after an offset, or of the partition's end.
 local function place_at(partition, from)
   local entry = range(partition, from, 1)[1]
   if not entry then return { offset = partition.next, time = math.huge, before = partition.total, after = partition.total } end
@@ -127,7 +128,7 @@ local function start_at(partition, place)
   partition.bytes = math.min(partition.bytes, partition.total - place.before)
 end
 
--- Notices what XTRIM, DEL or eviction took. Appends need not: they leave the trace of that as it is.
+-- Detects entries lost to XTRIM, DEL or eviction. Appends skip this, as they leave the gap detectable.
 local function load_checked(at)
   local partition = load(at)
   partition.head = place_at(partition, partition.first)
@@ -135,13 +136,13 @@ local function load_checked(at)
   return partition
 end
 
--- The same without its head, which may be large. Nothing was taken if all entries are there.
+-- Like load_checked, but avoids reading the possibly large first entry if no entry is missing.
 local function load_bounds(at)
   local partition = load(at)
   return call('XLEN', partition.key) == partition.next - partition.first and partition or load_checked(at)
 end
 
--- The first place that passes, or the one at the offset high. After one that passes, all do.
+-- Binary search: returns the first position that passes, or the position at high. passes must be monotonic.
 local function search(partition, high, passes)
   if passes(partition.head) then return partition.head end
   local low = partition.first
@@ -153,7 +154,7 @@ local function search(partition, high, passes)
   return place_at(partition, low)
 end
 
--- Ids are in one hash for the current period and one for the last. The empty field of each says its period.
+-- Two hashes hold the ids of the current and previous periods. The field '' stores the period.
 local period = math.floor(now / KNOWN_MS)
 
 local function is_stale(ids) return math.abs((call('HGET', ids, '') or period) - period) > 1 end
@@ -162,7 +163,7 @@ local function forget_old_ids()
   for at = 0, 1 do
     if is_stale(IDS[at]) then
       call('UNLINK', IDS[at])
-      call('EXISTS', IDS[at]) -- while the slot moves this fails, as each later use would: better now than between two writes
+      call('EXISTS', IDS[at]) -- During slot migration, fail here instead of between two later writes.
     end
   end
 end

@@ -10,9 +10,9 @@ import { LAYOUT } from './layout.js';
 /** Lua: the limits of one call. `KNOWN_MS` is how long record ids are remembered for deduplication. */
 const LIMITS = `
 local KNOWN_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS = ${DEDUPE_WINDOW_MS}, ${MAX_PAGE_BYTES}, ${MAX_RECORDS}, ${MAX_STREAMS}
--- What one step removes from a partition.
+-- One step removes at most this much from a partition.
 local STEP_RECORDS, STEP_BYTES = 10000, 16 * 2 ^ 20
--- How many entries are fetched at once at most: they may be larger than the average.
+-- Entries per fetch are capped, since they may be larger than average.
 local CHUNK = 25
 local operations = {}
 `;
@@ -28,7 +28,7 @@ function operations.info()
   return stream and stream.row or false
 end
 
--- A stream without its hash is new only if it has no records.
+-- A stream without metadata is new only if it has no records.
 local function require_new()
   for at = FIRST_PARTITION, #KEYS do
     if call('EXISTS', KEYS[at]) == 1 then refuse('KEYSLOST ' .. META) end
@@ -69,7 +69,7 @@ function operations.open()
   local row = stream.row
   max_bytes, max_age = max_bytes or row[5], not stream.versioned and max_age or row[6]
   if is_listed and max_bytes == row[5] and max_age == row[6] then return row end
-  begin_removing() -- a lower limit is a way out for a full server
+  begin_removing() -- Lowering a limit must work at maxmemory, to free space.
   call('HSET', META, 'maxBytes', max_bytes, 'maxAgeMs', max_age)
   call('ZADD', NAMES, 0, name)
   return operations.info()
@@ -80,11 +80,11 @@ function operations.delete()
   if stream and stream.id ~= id then return end
   require_rights()
   call('ZREM', NAMES, name)
-  call('UNLINK', unpack(KEYS, 2)) -- another thread frees the memory
+  call('UNLINK', unpack(KEYS, 2)) -- A background thread frees the memory.
   call('PUBLISH', NAMES, id)
 end
 
--- The stream that the next argument names.
+-- Returns the stream whose id is the next argument.
 local function require_stream()
   local id, stream = text(), read_info()
   if not stream or stream.id ~= id then refuse('DELETED stream') end
@@ -107,7 +107,7 @@ local function push(list, name, value)
   list[size + 1], list[size + 2] = name, value
 end
 
--- The appends of the call, and by partition and id the version of each of their records that is known.
+-- Returns the call's appends, and the versions of already stored records by partition and id.
 local function take_appends(partitions)
   local appends, fields, known = cjson.decode(text()), {}, {}
   for _, append in ipairs(appends) do
@@ -131,7 +131,7 @@ local function version_of(partition, key)
   return versions[key]
 end
 
--- Sets original to the version of the earlier record with the same given id, key and data, unless that was erased.
+-- Sets record.original to the version of an earlier, unerased record with the same user-supplied id, key and data.
 local function mark_repeats(stream, appends)
   local fields, records, partitions = {}, {}, {}
   for _, append in ipairs(appends) do
@@ -193,7 +193,7 @@ function operations.append()
   local stream, partitions, answers, news = require_stream(), {}, {}, {}
   for at = 1, #KEYS - FIRST_PARTITION + 1 do
     local partition = load(at)
-    partition.time = math.max(partition.time, now) -- so that a time can be searched for, also after the clock was set back
+    partition.time = math.max(partition.time, now) -- Times stay sorted for search, even if the clock moves back.
     partition.stamp, partition.entries, partition.versions, partition.index = digits(partition.time), {}, {}, {}
     partition.ids, partition.given, partitions[at] = { '', period }, {}, partition
   end
@@ -205,7 +205,7 @@ function operations.append()
   for at, append in ipairs(appends) do answers[at] = decide(stream, append, known, has_room) end
   for _, partition in ipairs(partitions) do
     if #partition.entries > 0 then
-      -- If another program has written to the key, the first XADD fails. The partitions before it are complete then.
+      -- If another program wrote to the key, the first XADD fails. Earlier partitions are already complete.
       for _, entry in ipairs(partition.entries) do call('XADD', partition.key, unpack(entry)) end
       save(partition)
       set_all(META, partition.index)
@@ -229,7 +229,7 @@ local function show(entry)
   page[#page + 1], page_bytes = entry, page_bytes + entry[2][4]
 end
 
--- One text costs both sides less than its parts. A plain XRANGE is slower, since the client then parses each field.
+-- One JSON string is cheaper for server and client than an XRANGE reply, which is parsed field by field.
 local function shown() return #page > 0 and cjson.encode(page) or '[]' end
 
 local function refuse_trimmed(partition, from)
