@@ -99,7 +99,7 @@ describe('a failing record', () => {
     expect(writes.map((text) => Buffer.byteLength(text) < 1200)).toEqual([true, true, true]);
   });
 
-  it('is not shown after an older consumer has carried its note past it, or past a seek', () => {
+  it('is no longer shown as stuck once an older consumer has moved past the record or applied a seek', () => {
     const read = (at: number, seek?: string) =>
       stuckRecordsOf({
         partitions: [{ offset: at, owner: null }],
@@ -185,7 +185,7 @@ describe('repairing a group', () => {
     expect(await stuck()).toBeUndefined();
   });
 
-  it('tries a letter once for each replay request, even after a restart', async () => {
+  it('tries a dead letter once per replay request, and not again after a restart', async () => {
     const { world, start, skip, replay, bad, letters } = await setUp();
     const consumer = await start();
     await skip(1);
@@ -240,7 +240,7 @@ describe('a group whose consumers crash', () => {
     expect([await all.stuck(), await all.offset()]).toEqual([undefined, 4]);
   });
 
-  it('finishes the replay of one letter on other consumers, and keeps each other letter once', async () => {
+  it('finishes replaying a dead letter on other consumers, and leaves the other dead letters unchanged', async () => {
     const all = await setUp({ failing: [0, 1, 2], keys: 3 });
     await all.world.end((await all.start({ maxAttempts: 1 }, 2000)).close());
     const before = await all.letters();
@@ -253,7 +253,7 @@ describe('a group whose consumers crash', () => {
   });
 });
 
-it.each([2, undefined])('a replay of letter %s beside that of another succeeds only if it was tried', async (other) => {
+it.each([2, undefined])('when dead letters 1 and %s are replayed concurrently, each call succeeds only if its record was handled', async (other) => {
   const { world, stream, start, letters, bad, seen, wait } = await setUp({ failing: [0, 1, 2] });
   await start({ maxAttempts: 1 }, 2000);
   const before = await letters();

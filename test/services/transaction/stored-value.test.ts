@@ -15,7 +15,7 @@ it.each<[string, unknown]>([
   expect(valueOf(JSON.parse(JSON.stringify(storedValue(value, true))) as object)).toEqual(value);
 });
 
-it('the stored form lists only the paths that it needs, and those of dates only on request', () => {
+it('the stored JSON omits empty path lists, and by default lists the paths of bigints but not of dates', () => {
   expect(stringifyValue([1])).toBe('{"value":[1]}');
   expect(storedValue([1], true)).toStrictEqual({ value: [1] });
   expect(stringifyValue([date, 1n])).toBe(`{"value":["${date.toISOString()}","1"],"bigints":[["1"]]}`);
@@ -27,7 +27,7 @@ it('restoring a value does not change its stored form', () => {
   expect(stored.value).toEqual({ total: '1' });
 });
 
-it('a path that leads to no own string is ignored', () => {
+it('a stored bigint path is ignored unless it points to an own property that holds a string', () => {
   const value = { order: { undefined: '1' }, note: null };
   const bigints = [['missing'], ['order'], ['note', 'id'], ['constructor', 'name']];
   expect(valueOf({ value, bigints })).toEqual(value);

@@ -77,7 +77,7 @@ describe.each(budget([2], [2, 4, 10]))('shards on %i processes', (size) => {
   });
 
   it.each([{ id: 'd', address: 'd:1' }, { id: 'd' }, { address: 'd:1' }, { joinDelayMs: 3000 }])(
-    'stay with the healthy processes during a crash loop with %j, and are even afterwards',
+    'stay with the healthy processes during a crash loop with %j, and are balanced afterwards',
     async (options) => {
       const fleet = new Fleet(size);
       await fleet.start(size - 1);
@@ -93,7 +93,7 @@ describe.each(budget([2], [2, 4, 10]))('shards on %i processes', (size) => {
     },
   );
 
-  it('are even one TTL after a crash loop without id or address', async () => {
+  it('are balanced one TTL after the crash loop of a process without an id or address', async () => {
     const fleet = new Fleet(size);
     await fleet.start(size);
     for (let starts = 0; starts < 10; starts++) {
@@ -104,7 +104,7 @@ describe.each(budget([2], [2, 4, 10]))('shards on %i processes', (size) => {
     expect(fleet.counts).toEqual(even);
   });
 
-  it('move only one share when a live process has the id of a joining process', async () => {
+  it('move only as needed for balance when a joining process has the same id as a live process', async () => {
     const fleet = new Fleet(size);
     let starts = 0;
     const options = { id: 'twin', run: () => starts++ };
@@ -117,7 +117,7 @@ describe.each(budget([2], [2, 4, 10]))('shards on %i processes', (size) => {
   it.each([
     { joinDelayMs: 600_000, sessionGraceMs: 0 },
     { joinDelayMs: 0, sessionGraceMs: 30_000 },
-  ])('are even 8 s after a store outage with %j', async ({ joinDelayMs, sessionGraceMs }) => {
+  ])('are balanced 8 s after a store outage with %j', async ({ joinDelayMs, sessionGraceMs }) => {
     const fleet = new Fleet(size);
     fleet.sessionGraceMs = sessionGraceMs;
     await fleet.start(size, { joinDelayMs });
@@ -132,7 +132,7 @@ describe.each(budget([2], [2, 4, 10]))('shards on %i processes', (size) => {
     [100, 8000],
     [1000, 30_000],
     [10_000, budget(100_000, 600_000)],
-  ])('stay even after every run has failed within %i ms for %i ms', async (runMs, faultMs) => {
+  ])('stay balanced after every run has failed within %i ms for %i ms', async (runMs, faultMs) => {
     const fleet = new Fleet(size);
     const run = async (): Promise<void> => {
       await fleet.delay(runMs * (0.5 + fleet.random() / 2));

@@ -114,7 +114,7 @@ describe.each([100, 1000, 60_000, 3_600_000])('a default monitor of a sender wit
     expect(pair.monitor.peer('worker')).toMatchObject({ lost: 0 });
   });
 
-  it('trusts it when `watch` is called between two heartbeats', async () => {
+  it('trusts the sender when `watch` is called between two heartbeats', async () => {
     const pair = new Pair(ms, { watchAll: false });
     pair.start();
     await pair.run(0.5);
@@ -134,7 +134,7 @@ describe.each([100, 1000, 60_000, 3_600_000])('a default monitor of a sender wit
     [5.2, 'blocked'],
     [8, 'blocked'],
     [700, 'suspended'],
-  ] as const)('does not blame it for %d intervals in which the monitor was %s', async (intervals, kind) => {
+  ] as const)('does not suspect the sender after %d intervals in which the monitor itself was %s', async (intervals, kind) => {
     const pair = new Pair(ms);
     pair.start();
     await pair.run(1);

@@ -39,7 +39,7 @@ const cutsOfFive = range(budget(20, 200))
   .map(() => directionsOf(5).filter(() => random() < 0.4))
   .filter((cut) => leavesMajority(5, cut));
 
-describe.each(PROTOCOLS)('%s commits commands during a lasting cut that leaves a majority', (protocol) => {
+describe.each(PROTOCOLS)('%s commits commands during a lasting network partition that leaves a majority', (protocol) => {
   it.each(cutsOfThree.map(titled))('of three members: %s', async (_, cut) => {
     expect(await errorsUnder(protocol, 'abc', cut)).toEqual([]);
   });

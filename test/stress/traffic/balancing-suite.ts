@@ -46,7 +46,7 @@ export function clientsSuite(scales: readonly Scale[], overloadFactors: readonly
         await expectToSurvive(fleet, create(fleet), fault);
       });
 
-      it.each(hasLimits ? overloadFactors : [])('uses its capacity at %i times that load', async (factor) => {
+      it.each(hasLimits ? overloadFactors : [])('sheds excess load and maintains throughput at %i times its capacity', async (factor) => {
         const fleet = new Fleet(scale);
         await expectToShedLoad(fleet, create(fleet).call, factor);
       });

@@ -9,7 +9,7 @@ describe.each(CALL_DURATIONS)('with calls of %i ms', (latencyMs) => {
   const rates = latencyMs > 1000 ? [0.05, 0.3] : [0.3, budget(3, 20)];
 
   describe.each(Object.entries(POLICIES))('%s', (name, create) => {
-    it('refuses next to nothing with ten calls in flight', async () => {
+    it('completes more than 97 % of calls with ten calls in flight', async () => {
       const scenario = new Scenario(create, { latencyMs });
       expect(await scenario.usefulShare(10_000 / latencyMs, budget(20, 500) * latencyMs)).toBeGreaterThan(0.97);
     });
@@ -24,7 +24,7 @@ describe.each(CALL_DURATIONS)('with calls of %i ms', (latencyMs) => {
   });
 
   describe.each(Object.entries(LIMITS))('%s', (_, create) => {
-    it.each([2, 10])('keeps a server useful at %i times its capacity', async (factor) => {
+    it.each([2, 10])('keeps goodput above 70 % when the load is %i times the server\'s capacity', async (factor) => {
       expect(await overload(create, latencyMs, factor, factor * budget(200, 4000))).toBeGreaterThan(0.7);
     });
   });

@@ -16,7 +16,7 @@ function setUp() {
   return { clock, network, optionsOf, listsEvery };
 }
 
-it('a fleet cache without a list deletes its own value at once', async () => {
+it('a fleet cache deletes its local value immediately, even before the first member list arrives', async () => {
   const { clock, optionsOf, listsEvery } = setUp();
   let version = 0;
   const cache = new FleetCache({ ...optionsOf('a'), members: listsEvery(1000, ['a']), load: () => ++version });

@@ -35,14 +35,14 @@ function setUp() {
   return { clock, network, errors, optionsOf, listAfter, settle, join };
 }
 
-it.each(['a', ''])('a replica is ready after its first list "%s", with the values of those members', async (ids) => {
+it.each(['a', ''])('a replica becomes ready after its first member list ("%s"), with the data of the listed members', async (ids) => {
   const { optionsOf, listAfter, settle, errors } = setUp();
   (await openMergeReplica({ ...optionsOf('a'), shape, members: {} })).data.tags.add('x');
   const b = await openMergeReplica({ ...optionsOf('b'), shape, members: listAfter(1000, ids) });
   expect([await settle(b.ready().then(() => b.data.tags.has('x'))), errors]).toEqual([ids === 'a', []]);
 });
 
-it.each([500, 2500, 60_000])('a job whose list takes %i ms delivers its changes, or reports the loss', async (ms) => {
+it.each([500, 2500, 60_000])('a short-lived process whose member list takes %i ms to arrive delivers its changes or reports their loss', async (ms) => {
   const { optionsOf, listAfter, settle, errors, join } = setUp();
   const [a, b, listener] = [optionsOf('a'), optionsOf('b'), join('x', 'xy')];
   const cache = new FleetCache({ ...a, members: ['a'], load: () => 1 });
@@ -66,7 +66,7 @@ it('a broadcast holds at most `maxKept` values for its first list', () => {
   expect(() => a.send(0)).toThrow(expect.objectContaining({ code: 'overloaded' }));
 });
 
-it('a broadcast delivers the question of a member that it does not list yet before the reply', async () => {
+it('a broadcast keeps causal order for a message from a sender that is not yet in the member list', async () => {
   const { clock, join } = setUp();
   const [a, b] = [join('a', 'abc'), join('b', 'ab')];
   a.on('value', () => a.send('reply'));
@@ -76,7 +76,7 @@ it('a broadcast delivers the question of a member that it does not list yet befo
   expect(b.got).toEqual(['question', 'reply']);
 });
 
-it("a broadcast relays a draining member's question before the reply, and drops the member once it is idle", async () => {
+it("a broadcast relays a draining member's message in causal order, and drops the member once it is idle", async () => {
   const { clock, network, join } = setUp();
   const [a, b, c] = [join('a', 'abc'), join('b', 'abc'), join('c', 'abc')];
   a.on('value', () => a.send('reply'));
@@ -109,7 +109,7 @@ it('a replica does not get ready from an empty peer that started alone, while an
   expect(await settle(c.ready().then(() => c.data.tags.has('x')))).toBe(true);
 });
 
-it('a new broadcast member waits for a cause that an unlisted member sent to it before its first contact', async () => {
+it('a new broadcast member keeps causal order for a message that an unlisted member sent before first contact', async () => {
   const { clock, join } = setUp();
   const [a, b, c] = [join('a', 'ac'), join('b', 'ab'), join('c', 'abc')];
   c.send('question');

@@ -124,7 +124,7 @@ describe.each([true, false])('a custom strategy (with `stateOf`: %s)', (hasState
     expect([pickExcept(balancer, ['a', 'b']).node, balancer.pick().node]).toEqual(['c', 'b']);
   });
 
-  it('gets a last resort for one pick', () => {
+  it('uses an ejected server as the last resort for a single pick only', () => {
     const balancer = new OutlierEjection(firstAvailable(hasStateOf), { consecutiveFailures: 1 });
     replaceNodes(balancer, [...'ab']);
     balancer.pick().done({ failed: true });

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { DOWN, EJECTED, FULL, pendingReasons, setReasons } from '../../../src/traffic/balancer/reasons.js';
 import { RoundRobin } from '../../../src/traffic/balancer/round-robin.js';
 
-it('reasons apply to one server, outlast a nested call, and end when setAvailable throws', () => {
+it('`setReasons` affects only the given server, survives a nested call, and is reset when `setAvailable` throws', () => {
   const balancer = new RoundRobin();
   const seen: number[] = [];
   vi.spyOn(balancer, 'setAvailable').mockImplementation(() => {

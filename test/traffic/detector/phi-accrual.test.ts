@@ -20,7 +20,7 @@ describe('a phi accrual detector', () => {
     expect(detector.deadline()).toBe(Infinity);
   });
 
-  it('learns a longer interval from the fourth in a row', () => {
+  it('adapts to a longer heartbeat interval after four consecutive long intervals', () => {
     const detector = new LogisticPhi();
     const suspects = [0, 8000, 16_000, 24_000, 32_000].map((at) => {
       detector.heartbeat(at);

@@ -391,7 +391,7 @@ describe('a deadline between two polls', () => {
 describe('`settleMs`', () => {
   const options = { settleMs: 20_000, healthyDeadlineMs: 3000, pollMs: 1000 };
 
-  it('may exceed `healthyDeadlineMs`, even with a late relapse', async () => {
+  it('may exceed `healthyDeadlineMs`, even if the server briefly becomes unhealthy again late in the period', async () => {
     const fleet = new Fleet();
     fleet.clock.after(9500, () => fleet.well.delete('a'));
     fleet.clock.after(10_500, () => fleet.well.add('a'));

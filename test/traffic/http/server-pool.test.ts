@@ -241,7 +241,7 @@ it.each([
   { callMs: 10, silentMs: 1001, picks: 0 },
   { callMs: 10, silentMs: 1000, picks: 15 },
   { callMs: 30_000, silentMs: 60_000, picks: 15 },
-])('a heavy server with calls of $callMs ms gets $picks of 20 after $silentMs ms without a response', (row) => {
+])('a server of weight 3 with $callMs ms calls gets $picks of 20 requests after $silentMs ms without a response', (row) => {
   const clock = new VirtualClock();
   const servers = [{ url: 'heavy.test', weight: 3 }, 'light.test'];
   const pool = new ServerPool({ servers, clock }, { name: 'the pool', checks: undefined, stickyKey: undefined });

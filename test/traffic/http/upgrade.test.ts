@@ -53,7 +53,7 @@ describe.each(['h2c', 'websocket'])('an offer of %s that is not tunnelled', (pro
     expect((await answerTo(request)).body.length).toBe(LARGE.length);
   });
 
-  it("does not take a POST past the application's request listener", async () => {
+  it("does not let a POST bypass the application's request listener", async () => {
     const bench = await ProxyFixture.inFrontOf(echo);
     bench.server.removeAllListeners('request').on('request', (_, response) => response.writeHead(401).end());
     expect((await bench.ask({ method: 'POST', headers }, 'body')).status).toBe(401);
@@ -69,30 +69,30 @@ describe.each(['h2c', 'websocket'])('an offer of %s that is not tunnelled', (pro
 it.each([
   ['GET', 200],
   ['POST', 400],
-])('a %s with an offer that is pipelined behind an open request gets %i', async (method, status) => {
+])('a %s with an Upgrade header that is pipelined behind an open request gets %i', async (method, status) => {
   const bench = await ProxyFixture.inFrontOf(({ url }, response) => void (url === '/open' || response.end()));
   const answer = await bench.raw(`GET /open HTTP/1.1\r\nHost: a\r\n\r\n${upgrade.replace('GET', method)}`);
   expect(answer).toContain(`HTTP/1.1 ${status}`);
 });
 
-it('a POST with an offer is forwarded if its body arrives together with its headers', async () => {
+it('a POST with an Upgrade header is forwarded if its body arrives together with its headers', async () => {
   const bench = await ProxyFixture.inFrontOf(echo);
   const head = upgrade.replace('GET', 'POST').replace('Host: a', 'Host: a\r\nContent-Length: 5');
   expect(await bench.raw(`${head}hello`)).toContain('hello');
 });
 
-it('a GET with an offer keeps its chunked body', async () => {
+it('a GET with an Upgrade header keeps its chunked body', async () => {
   const bench = await ProxyFixture.inFrontOf(echo);
   const head = upgrade.replace('Host: a', 'Host: a\r\nTransfer-Encoding: chunked');
   expect(await bench.raw(`${head}5\r\nhello\r\n0\r\n\r\n`)).toContain('hello');
 });
 
-it('a POST with an offer keeps the non-ASCII bytes of its headers', async () => {
+it('a POST with an Upgrade header keeps the non-ASCII bytes of its headers', async () => {
   const bench = await ProxyFixture.inFrontOf(({ headers }, response) => void response.end(headers.from, 'latin1'));
   expect(await bench.raw(upgrade.replace('GET', 'POST').replace('Host: a', 'Host: a\r\nFrom: Zoë'))).toContain('Zoë');
 });
 
-it('a POST with an offer is forwarded by an HTTPS server', async () => {
+it('a POST with an Upgrade header is forwarded by an HTTPS server', async () => {
   const { proxy } = await ProxyFixture.inFrontOf(echo);
   const { cert, key } = await (await Authority.create('shop')).identity('shop');
   const server = createServer({ cert, key }, proxy).on('upgrade', proxy.upgrade);
@@ -132,7 +132,7 @@ describe('a tunnel', () => {
   });
 });
 
-it('an HTTP/1.0 client with an offer gets a reset if the response is cut off', async () => {
+it('an HTTP/1.0 client that sent an Upgrade header gets a reset if the response is truncated', async () => {
   const upstream = deferred<ServerResponse>();
   const bench = await ProxyFixture.inFrontOf(
     (_, response) => void response.write('a', () => upstream.resolve(response)),

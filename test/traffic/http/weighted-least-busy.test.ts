@@ -18,7 +18,7 @@ describe('WeightedLeastBusy', () => {
     expect(picksOfA(new WeightedLeastBusy({ a: 5, b: 95 }), false)).toBe(5);
   });
 
-  it.each([2, 3])('gives the turns of a hung server of weight %i to a server of weight 2', (b) => {
+  it.each([2, 3])('shifts requests from a hung server of weight %i to a server of weight 2', (b) => {
     expect(picksOfA(new WeightedLeastBusy({ a: 2, b }), false)).toBeGreaterThan(90);
   });
 
@@ -30,7 +30,7 @@ describe('WeightedLeastBusy', () => {
     expect(Math.abs(picksOfA(new WeightedLeastBusy(weights), true) - weights['a']!)).toBeLessThanOrEqual(1);
   });
 
-  it('lets a failing server take over turns again after a success', () => {
+  it('lets a previously failing server exceed its weighted share again after a success', () => {
     const balancer = new WeightedLeastBusy({ a: 1, b: 1 });
     picksOfA(balancer, true);
     expect(picksOfA(balancer, false)).toBeGreaterThan(95);
@@ -46,7 +46,7 @@ describe('WeightedLeastBusy', () => {
 it.each([
   [10, 'b'],
   [11, 'a'],
-])('the turn of a server with %i requests goes to %s, beside a slightly lighter one with 1', (inFlight, node) => {
+])('with %i requests in flight on server b (weight 3) and one on server a (weight 2), picks %s', (inFlight, node) => {
   const balancer = new WeightedLeastBusy({ a: 2, b: 3 });
   for (const busy of `a${'b'.repeat(inFlight)}`) balancer.pickNode(busy);
   expect(balancer.pick().node).toBe(node);
@@ -64,7 +64,7 @@ it.each<[string, (balancer: WeightedLeastBusy) => unknown]>([
     (balancer) => [balancer.pick(), balancer.pick()].forEach(({ done }) => done({ aborted: true })),
   ],
   ['a change of the server list', (balancer) => balancer.add('c')],
-])('a failing server still gets only its own turns after %s', (_, act) => {
+])('a failing server still gets only its weighted share of requests after %s', (_, act) => {
   const balancer = new WeightedLeastBusy({ a: 1, b: 1 });
   picksOfA(balancer, true);
   act(balancer);

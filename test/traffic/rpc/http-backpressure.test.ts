@@ -119,7 +119,7 @@ describe.each([
     expect(await Promise.all([first!, second!].map(read))).toEqual(times(2, () => `"${text(LARGE)}"`));
   });
 
-  it('starts no handler of a method while a whole budget of its responses waits for memory', async () => {
+  it('delays new calls to a method while its responses that wait for memory add up to the whole budget', async () => {
     const { one, send, pass } = setUp(Call);
     const unread = await Promise.all(times(16, () => send('one', LARGE)));
     const delayed = times(4, () => send('one', LARGE));
@@ -140,7 +140,7 @@ describe.each([
     expect(await read(send('one', 3))).toBe('"x"');
   });
 
-  it('drops no unread response while none waits, or until others have waited for 15 seconds', async () => {
+  it('drops an unread response only after another response has waited 15 seconds for memory', async () => {
     const { report, send, pass } = setUp(Call);
     await Promise.all(times(16, () => send('one', LARGE)));
     await pass(30_000);

@@ -82,7 +82,7 @@ describe.each(['TCP', 'fetch', 'gRPC'])("`parseOutput: 'server'` over %s", (way)
       await expect(call()).rejects.toMatchObject({ code: 'internal', outcome: 'unknown' });
   });
 
-  it.each([true, false])('gives a client that parses the right value or an error (exact: %s)', async (exact) => {
+  it.each([true, false])('a client that also parses outputs gets either the correct value or `invalid-output` (exact: %s)', async (exact) => {
     const client = await connect(way, serve(PARSED), { exact });
     expect(await client.date()).toEqual(new Date(5));
     await expect(client.card()).rejects.toMatchObject({ code: 'invalid-output', outcome: 'unknown' });
@@ -212,7 +212,7 @@ it('a Protobuf client does not transform the default of a field that the server 
   await expect(httpClient({ fetch, codecs }).service(service).get()).rejects.toMatchObject({ code: 'invalid-output' });
 });
 
-it('a client that parses gets a date as a string if its schema passes it through', async () => {
+it('a client that also parses outputs gets a date as a string if the schema does not convert the value', async () => {
   const client = await connect('fetch', serve(PARSED), {});
   expect(await client.value(2)).toBe(new Date(1).toJSON());
 });

@@ -4,7 +4,7 @@ import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import type { Attempt } from '../../../src/traffic/rpc/attempts.js';
 import { QueueRetries } from '../../../src/traffic/rpc/queue-retries.js';
 
-it('refused calls retry one at a time, and keep their refusal if their turn does not come', async () => {
+it('calls refused as `overloaded` retry one at a time, and reject with that error if they time out while waiting', async () => {
   const [clock, refusal] = [new VirtualClock(), new QuorateError('overloaded', 'full')];
   const send = vi.fn(() => Promise.reject(refusal));
   const retries = new QueueRetries(clock, send);

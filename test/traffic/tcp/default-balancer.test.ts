@@ -22,7 +22,7 @@ describe('the default TCP balancer', () => {
   it.each([
     [999, 2],
     [1000, 6],
-  ])('gives an idle server that closed a connection after %i ms %i of 6 connections', (ms, share) => {
+  ])('after an idle server closes a connection at %i ms, gives that server %i of the next 6 connections', (ms, share) => {
     expect(afterConnection(ms).shareOfA()).toBe(share);
   });
 

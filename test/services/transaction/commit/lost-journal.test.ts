@@ -55,7 +55,7 @@ describe('a two-phase commit coordinator', () => {
     expect(machine.take().messages[0]!.after).toBe(isStored ? 0 : 1);
   });
 
-  it.each([0, 2 ** 21 - 2, 2 ** 21 - 1, 2 ** 32 - 1])('keeps the identity %i through a checkpoint', (identity) => {
+  it.each([0, 2 ** 21 - 2, 2 ** 21 - 1, 2 ** 32 - 1])('keeps the journal id %i across a checkpoint', (identity) => {
     const [before, after] = [protocol.initialState('c'), protocol.initialState('c')];
     const first = protocol.create('c', before, identity);
     for (const record of protocol.recordsOf(before)) protocol.replay(after, protocol.parseRecord(record)!);

@@ -94,7 +94,7 @@ it('a retry on a coordinator of 0.4.0, which ignores the outcome in a vote, lear
   expect(await cluster.within(100, old.commit('t', participants))).toBe('committed');
 });
 
-it('a no from a former read-only voter aborts without waiting for a slow participant', async () => {
+it('a no vote aborts without waiting for a slow participant, even if the voter was read-only in an earlier transaction', async () => {
   const { cluster, c } = await afterCommit(twoPhaseCommit());
   cluster.ledgers.a!.vote = 'read-only';
   await cluster.within(5000, c.commit('u', participants));

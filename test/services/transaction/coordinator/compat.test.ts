@@ -26,13 +26,13 @@ it('starting a saga that is not listed changes no definition', () => {
   expect(registration.definition).toBe(definition);
 });
 
-it('startup lasts five minutes, and only for a listed saga', () => {
+it('the startup period lasts five minutes, and applies only to sagas in the `transactions` option', () => {
   const listed = { definition, listedAt: 1000 };
   expect([300_999, 301_000].map((now) => startupEndFor(listed, 0, now))).toEqual([301_000, undefined]);
   expect(startupEndFor({ definition }, 0, 0)).toBeUndefined();
 });
 
-it('startup applies only to transactions from more than 5 ms before the first start of the saga', () => {
+it('the startup period applies only to transactions created more than 5 ms before the saga\'s `startedAt`', () => {
   const started = { definition, listedAt: 1000, startedAt: 2000 };
   expect([505, 506].map((ageMs) => startupEndFor(started, ageMs, 2500))).toEqual([undefined, 301_000]);
 });
@@ -48,6 +48,6 @@ it.each<[Error, boolean, boolean]>([
   [new Error('wrapped', { cause: new TypeError('Cannot read properties of null') }), true, false],
   [new TypeError('the field is not nullable'), false, false],
   [new Error('the account is undefined'), false, false],
-])('"%s" suggests an uninitialized variable: %s, and in an unrepeatable step: %s', (error, ...expected) => {
+])('for the error "%s", `isUninitialized` returns %s, or %s if the step cannot be repeated', (error, ...expected) => {
   expect([isUninitialized(error), isUninitialized(error, false)]).toEqual(expected);
 });

@@ -21,7 +21,7 @@ it.each([
   [true, false, [[9000, 1000]]],
   [false, true, [[9000, 1000]]],
   [false, false, []],
-])('deleting needs the `transactions` option (%s) or a worker (%s)', async (hasTransactionsOption, isWorker, calls) => {
+])('old transactions are deleted only with the `transactions` option (%s) or a worker (%s)', async (hasTransactionsOption, isWorker, calls) => {
   const { store, poll } = setup({ hasTransactionsOption, isWorker });
   await poll(0);
   expect(store.clean.mock.calls).toEqual(calls);

@@ -376,13 +376,13 @@ it('an event id that an earlier run has read can be used for an event of another
   expect((await advance(HOUR)).state).toBe('committed');
 });
 
-it('a second event without an id is refused while the first is unread by the only wait', async () => {
+it('a second event without an id is refused if the saga waits only once and has not read the first event', async () => {
   await (await start((step) => step.event('paid'))).close();
   const sender = scene.open([], SLOW);
   expect([await sender.send('t', 'paid', 1), await sender.send('t', 'paid', 2)]).toEqual([true, false]);
 });
 
-it('a second event without an id is refused if only a replaced wait has no outcome', async () => {
+it('a second event without an id is refused if the only unresolved wait was superseded by a later wait', async () => {
   const coordinator = await start(async (step) => {
     await Promise.race([step.event('paid'), step.sleep('patience', 0)]);
     await step.event('paid');

@@ -62,7 +62,7 @@ describe('the timeout of an open saga', () => {
     [10, 2, 3],
     [10, 1, 3],
     [3, 1, 10],
-  ])('is the longer of %d minutes and, in version %i, %i', async (first, version, second) => {
+  ])('is the longer value when a timeout of %d minutes is redeployed in version %i as %i minutes', async (first, version, second) => {
     await deploy(release(1, first), 1);
     expect(await deploy(release(version, second), 7)).toBe('committed');
   });
@@ -92,7 +92,7 @@ describe('an operator and a continueAsNew loop', () => {
     expect(await operator.get('t')).toMatchObject({ state: 'open', problem: null, input: '{"value":2}' });
   });
 
-  it('aborts the next run with orNextRun after the pivot of this one', async () => {
+  it('`abort` with `orNextRun` aborts the next run if the current run has passed its pivot', async () => {
     const loop = saga('s', async (step) => {
       await step('charge', scene.logAction('charge'), { pivot: true });
       await step.sleep('month', 2 * MINUTE);

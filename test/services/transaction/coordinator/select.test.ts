@@ -199,7 +199,7 @@ describe('send', () => {
     expect(get.mock.calls.length).toBeLessThan(20);
   });
 
-  it('counts an event without id and value again only after an event of another name', async () => {
+  it('deduplicates consecutive events of the same name that have no id or value', async () => {
     const web = await started(
       saga('s', async (step) => {
         for (;;) await step('note', scene.logAction((await step.select({ events: ['pause', 'resume'] })).name));
@@ -270,7 +270,7 @@ describe('the inbox', () => {
     expect([await web.send('t', 'a', 1), await web.send('t', 'a', 2)]).toEqual([true, true]);
   });
 
-  it('leaves an event sent after a timeout to a poll in the same millisecond', async () => {
+  it('delivers an event that missed a `select` timeout to the next `select`, even with `timeoutMs: 0`', async () => {
     const definition = saga('s', async (step) => [
       await step.select({ events: ['a'], timeoutMs: 5000 }),
       await step.select({ events: ['a'], timeoutMs: 0 }),

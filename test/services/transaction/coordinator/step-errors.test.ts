@@ -232,7 +232,7 @@ it('a saga that reuses the options of another saga keeps the keys of its error c
   expect(codecFor({ declined: Masked }).restore(stored) instanceof Masked).toBe(true);
 });
 
-it('an error stored before its class was listed is restored by the key of that name', () => {
+it('an error stored before its class was listed is restored as the class whose `errors` key matches its name', () => {
   const stored = codecFor([]).store(new (errorClassNamed('SoldOut'))());
   const SoldOut = errorClassNamed('a');
   expect(codecFor({ SoldOut }).restore(stored)).toBeInstanceOf(SoldOut);

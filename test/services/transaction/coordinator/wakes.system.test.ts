@@ -22,7 +22,7 @@ describe.runIf(isInstalled('postgres'))('on PostgreSQL', () => {
     expect(await store.endedAmong(['first', 'open', 'unknown'])).toEqual(['first']);
   });
 
-  it('the tables of a pool listen on one connection, and get only their own wakes from the CLI', async () => {
+  it('tables that share a pool listen on one connection, and a CLI command wakes only the table that it changes', async () => {
     const server = await startPostgres();
     const url = postgresUrl(server.port);
     const pool = new pg.Pool({ connectionString: url }).on('error', () => {});

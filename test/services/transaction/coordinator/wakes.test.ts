@@ -59,7 +59,7 @@ it('a result arrives at once if the saga ends while `result` reads it', async ()
   expect(onResult.mock.calls).toEqual([[7]]);
 });
 
-it('a stream of wakes causes about one poll in 10 ms', async () => {
+it('continuous wake-up notifications cause only about one poll per 10 ms', async () => {
   const { clock, store, open } = setup();
   const [web, claim] = [open(), vi.spyOn(store, 'claim')];
   open().work([approval]);

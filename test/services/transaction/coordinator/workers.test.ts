@@ -109,7 +109,7 @@ describe('a saga listed in the `transactions` option', () => {
   it.each([
     [{ timeoutMs: 60_000 }, 2],
     [{ attentionAfter: 3 }, 20],
-  ])('outlasts its startup with %j and a step of %i attempts', async (options, maxAttempts) => {
+  ])('completes despite a slow startup, with the options %j and `maxAttempts: %i`', async (options, maxAttempts) => {
     expect(await resume((step, bank) => step('pay', () => bank.pay(), { maxAttempts }), 400_000, options)).toBe('paid');
   });
 

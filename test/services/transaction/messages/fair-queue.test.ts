@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { FairQueue } from '../../../../src/services/transaction/messages/fair-queue.js';
 
-it('a lane gets further turns while new lanes keep arriving', () => {
+it('FairQueue does not starve an existing lane while new lanes keep arriving', () => {
   const queue = new FairQueue<{ lane: string }>();
   for (const lane of ['old', 'old', 'old', 'other']) queue.push({ lane });
   for (let index = 0; index < 20; index++) {

@@ -29,7 +29,7 @@ it.each([
   [11, 1001, 3],
   [2, 1001, 1],
   [12, 1000, 12],
-])('of %i slots, one of two busy receivers whose last call took %i ms gets %i', (concurrency, tookMs, share) => {
+])('with %i slots and two busy receivers, a receiver whose last call took %i ms gets %i slots', (concurrency, tookMs, share) => {
   const tracker = new ReceiverTracker(concurrency, 5000);
   for (const receiver of ['shop', 'bank']) tracker.begin(receiver);
   for (const receiver of ['bank', 'idle']) call(tracker, receiver, false);

@@ -76,7 +76,7 @@ onDatabases(['mariadb', 'mysql'], 'a single write to a table of transactions', (
 });
 
 onDatabases(['postgres'], 'a renewal of several leases', (here) => {
-  it('extends a row that was locked during its first statement', async () => {
+  it('renews the lease of a locked row that the first renewal statement skipped', async () => {
     const [store, ids] = [new TransactionTable(here.database), newIds(3)];
     await store.createTables();
     for (const id of ids) await store.create({ id, name: 'locked', input: '', owner: 'a', dueInMs: 0 });

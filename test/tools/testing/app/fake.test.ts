@@ -204,7 +204,7 @@ it('a fake recognizes a handle that is passed back to it', () => {
   expect(pool.owns(pool.take())).toBe(true);
 });
 
-it('by default, repeated calls of a fake take no runs from the later visits of other points', async () => {
+it('the default `maxRuns` covers repeated calls of a fake as well as repeated visits to other fault points', async () => {
   const send = fake('send', async () => {});
   const scenario = vi.fn(async () => {});
   scenario.mockImplementationOnce(async () => {

@@ -26,7 +26,7 @@ it.each([
   ['uuid/rng.js', 256, true],
   ['nanoid/index.js', 127, false],
   ['uuid-tools/index.js', 256, false],
-])('whether a buffer of %s with %i random bytes is emptied after a run is %s', (file, size, isPool) => {
+])('a buffer that %s fills with %i random bytes is emptied after a run only if it is a pool (pool: %s)', (file, size, isPool) => {
   const [run, view] = [startRun(), new Uint8Array(size)];
   expect(fillIn(file, view)).toBe(isPool);
   run.undo();

@@ -2,7 +2,7 @@ import { exploreFaults, openTestApp } from 'quorate/app/testing';
 import { Mutex } from 'quorate/coordination';
 import { expect, it } from 'vitest';
 
-it('each write of a handler is a fault point once, and reads are none', async () => {
+it('each write in a handler creates exactly one fault point, and reads create no fault points', async () => {
   async function scenario() {
     await using world = await openTestApp({ members: 1 }, (app) =>
       app.jobs.queue('q').work(async (job) => {

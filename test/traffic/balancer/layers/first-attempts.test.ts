@@ -3,7 +3,7 @@ import { EarliestDeadlineFirst, RoundRobin } from 'quorate/balancer';
 import { ConnectionLimits, OutlierEjection, pickExcept, TwoLevels } from 'quorate/balancer/layers';
 
 describe('a first attempt', () => {
-  it('follows the schedule and its random start if pickExcept excludes nothing', () => {
+  it('picks the same servers with `pickExcept` as with `pick` when no server is excluded', () => {
     const make = (): EarliestDeadlineFirst => new EarliestDeadlineFirst({ a: 5, b: 1, c: 1 }, { random: () => 0.3 });
     const [balancer, twin] = [make(), make()];
     for (let i = 0; i < 7; i++) expect(pickExcept(balancer, []).node).toBe(twin.pick().node);

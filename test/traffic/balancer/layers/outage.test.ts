@@ -35,7 +35,7 @@ it('in an outage, one request in 10 s tries every server, and the others try ten
   expect(await countConnects()).toBe(40);
 });
 
-it('requests share their failed connects in an outage that begins after a long uptime', async () => {
+it('a second request tries fewer servers than the first in an outage that begins after a long uptime', async () => {
   const { clock, countConnects } = setUp();
   clock.advance(60_000);
   expect([await countConnects(), await countConnects()]).toEqual([40, 10]);

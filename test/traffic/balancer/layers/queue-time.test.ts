@@ -23,7 +23,7 @@ it.each([
   expect(done).toHaveBeenCalledWith(expect.objectContaining({ failed }));
 });
 
-it('QueueTime compares the sum of all waits with the time since the last one', async () => {
+it('`exceedsServerTime` is true while the total queue time exceeds the time since the last wait ended', async () => {
   const clock = new VirtualClock();
   const time = new QueueTime(clock);
   expect(time.exceedsServerTime).toBe(false);

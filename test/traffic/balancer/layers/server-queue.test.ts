@@ -110,7 +110,7 @@ it('a queued retry does not keep new requests from the server that it avoids', a
   expect(await Promise.all([retry, ...later])).toEqual([...'baa']);
 });
 
-it('of the queued retries that avoid the same server, only one picks in each poll', async () => {
+it('each poll calls `pick` only once for all queued retries that exclude the same server', async () => {
   const { clock, limits, caller, send, options } = oneDeadOneFull();
   const retries = Promise.allSettled([1, 2, 3].map(() => retrying(limits, send, options)));
   await clock.run(1);

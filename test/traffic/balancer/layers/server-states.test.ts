@@ -75,7 +75,7 @@ describe.each<[string, () => Balancer]>([
   it.each([
     ['inside', () => ejecting(limited(inner()))],
     ['outside', () => limited(ejecting(inner()))],
-  ])('ConnectionLimits %s OutlierEjection limits each last resort', (_, create) => {
+  ])('ConnectionLimits %s OutlierEjection also limits ejected servers that are used as a last resort', (_, create) => {
     const balancer = filled<Balancer>(create(), 'abc');
     for (const node of 'ab') fail(balancer, node);
     balancer.add('c', 0);
@@ -140,7 +140,7 @@ describe('a last resort', () => {
     expect(balancer.pickNode('a')).toBeUndefined();
   });
 
-  it('does not end a later ejection with its successes', () => {
+  it('stays ejected when requests sent during an earlier ejection succeed', () => {
     const balancer = filled(ejecting(make()), 'ab');
     fail(balancer, 'a');
     const leases = Array.from({ length: 5 }, () => pickExcept(balancer, ['b']));

@@ -41,7 +41,7 @@ describe('ServerQueue', () => {
     expect(picks.map(({ mock }) => mock.calls.length)).toEqual([1, 0, 1]);
   });
 
-  it('does not pick for requests behind one that would take any server', () => {
+  it('skips the rest of the queue when no server is free for a request that accepts any server', () => {
     const { queue, enqueue } = setUp();
     enqueue({});
     const later = enqueue({});

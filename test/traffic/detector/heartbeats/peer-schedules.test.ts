@@ -82,7 +82,7 @@ describe('a monitor that is paused for less than its own interval', () => {
   });
 });
 
-it('a monitor counts only one interval of a fast peer against it for a second long pause', () => {
+it('a monitor does not suspect a peer with a short heartbeat interval after two long local pauses', () => {
   const run = trusting(100);
   for (let i = 0; i < 2; i++) {
     run.freeze(3000);

@@ -63,7 +63,7 @@ describe('a peer that sends data but no more heartbeats', () => {
     expect(condition()).toBe('trusted');
   });
 
-  it('does not teach its detector the delay of the next heartbeat', async () => {
+  it('does not have its next, delayed heartbeat recorded by the failure detector', async () => {
     const detector = new FixedTimeout({ timeoutMs: 5000 });
     const heartbeat = vi.spyOn(detector, 'heartbeat');
     const { send, sendData, run } = await start({ detector: () => detector });
@@ -155,7 +155,7 @@ describe('a monitor', () => {
     expect([condition(), heartbeats.status().malformed]).toEqual(['trusted', 0]);
   });
 
-  it('accepts a `late-beat` that repeats the last number', async () => {
+  it('accepts a `late-beat` message that repeats the last sequence number', async () => {
     const { heartbeats, send, run } = await start();
     send(BEAT);
     send({ ...BEAT, type: 'late-beat', sentAt: 40_000, offsetMs: 40_000 });
@@ -189,7 +189,7 @@ describe('a sender', () => {
     expect(await run()).toEqual([]);
   });
 
-  it('hides a heartbeat that is far from its schedule from monitors of 0.4.0', async () => {
+  it('sends a heartbeat that is far off schedule as `late-beat`, which monitors of version 0.4.0 ignore', async () => {
     const { heartbeats, run } = await start({ intervalMs: 3_600_000 });
     await run(40_000);
     heartbeats.beatTo('b');

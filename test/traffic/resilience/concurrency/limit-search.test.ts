@@ -20,7 +20,7 @@ describe('LimitSearch', () => {
     expect(startSearch().next(limit, rttMs, isFull)).toBe(next);
   });
 
-  it('grows by 2 % after drops, and doubles that up to 50 %', () => {
+  it('raises the limit by 2 % after drops, and doubles the growth rate each round up to 50 %', () => {
     const search = startSearch();
     search.slowDown();
     const limits = Array.from({ length: 7 }, () => Math.round(search.next(100, 10, true)));
@@ -49,7 +49,7 @@ describe('LimitSearch', () => {
     [150, 21, 225],
     [150, 23, 150],
     [140, 20, 140],
-  ])('forgets an old minimum latency only if growth added none: %d at %d ms becomes %d', (limit, rttMs, next) => {
+  ])('resets the minimum latency only if a higher limit added no latency: a limit of %d at %d ms becomes %d', (limit, rttMs, next) => {
     const search = new LimitSearch();
     search.next(100, 10, false);
     search.next(100, 20, true);

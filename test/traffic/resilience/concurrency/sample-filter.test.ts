@@ -14,7 +14,7 @@ describe('SampleFilter', () => {
     [10, 10, true],
     [1000, 30, false],
     [1000, 31, true],
-  ])('compares drops with the recent calls: %d calls with %d drops give %s', (calls, drops, isDropping) => {
+  ])('compares drops with recent calls: after %d calls with %d drops, `isDropping` is %s', (calls, drops, isDropping) => {
     expect(add(warmFilter(), calls, { drops }).isDropping).toBe(isDropping);
   });
 
@@ -51,7 +51,7 @@ describe('SampleFilter', () => {
     expect(add(filter, 15, { rttMs: 80 }).recentRttMs).toBe(50);
   });
 
-  it.each([true, false])('takes a window without counts at face value (dropped: %s)', (dropped) => {
+  it.each([true, false])('uses a window\'s latency and drop flag unfiltered if the window has no call counts (dropped: %s)', (dropped) => {
     const filter = warmFilter();
     filter.add({ rttMs: 7, inFlight: 1, dropped });
     expect(filter).toMatchObject({ isDropping: dropped, recentRttMs: 7, roundRttMs: dropped ? undefined : 7 });

@@ -41,13 +41,13 @@ describe('the Redis store of an unnamed limiter', () => {
   it.each([
     ['logins:50/60000/2.5:ann', false],
     ['user:logins:5/60/5:ann', true],
-  ])('whether it mirrors %s to a legacy key is %s', async (key, isMirrored) => {
+  ])('decides for each key whether to mirror it to a legacy key (key: %s, mirrored: %s)', async (key, isMirrored) => {
     const { scripts, charge } = open();
     await charge(key);
     expect(scripts[0]!.keys.includes(SHORT + key)).toBe(isMirrored);
   });
 
-  it('charges the legacy key once, as the count, if the ACL forbids the main key', async () => {
+  it('uses the legacy key as the counter, and charges it once, if the ACL forbids the main key', async () => {
     const { scripts, charge } = open({ batchSize: 1 }, (key) => key.startsWith(LONG));
     await charge('a');
     expect(scripts.map((script) => script.arguments.slice(-2).join())).toEqual(['0,2', '9,1']);

@@ -31,7 +31,7 @@ it.each([
   ["SET app.tenant = 'Asia/Tokyo'", [], 'app.tenant'],
   ["SET TIME ZONE 'Asia/Tokyo'", [], 'timezone'],
   ["SELECT set_config($1, 'Asia/Tokyo', false)", ['app.zone'], 'app.zone'],
-])('keeps a session setting to its connection: %s', async (text, values, name) => {
+])('applies a session setting only to the connection that set it: %s', async (text, values, name) => {
   await using world = await openTestApp({ database, members: 1 });
   const { pool } = world.client();
   const client = await pool.connect();
@@ -73,7 +73,7 @@ it('a pool passes text that is not ASCII', async () => {
   expect(await select('SELECT $1::text', ['thé'])).toEqual(['thé']);
 });
 
-it("a pool leaves the handle's own setting in place", async () => {
+it("a SET through the pool does not overwrite a setting made directly on the PGlite instance", async () => {
   await database.exec("SET app.region = 'eu'");
   await select("SET app.region = 'us'");
   expect(await select('SHOW app.region')).toEqual(['eu']);
