@@ -9,7 +9,7 @@ const defineClass = (name: string) =>
     readonly name = name;
   };
 
-it('`shared` returns the first value of each name', () => {
+it('`shared` returns the first value that was registered under a name', () => {
   expect([shared('test.a', 1), shared('test.a', 2), shared('test.b', 3)]).toEqual([1, 1, 3]);
 });
 

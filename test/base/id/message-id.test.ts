@@ -98,7 +98,7 @@ function badCounters(): string[] {
   );
 }
 
-it('generators share no counter if only the pid or the start time is that of this process', () => {
+it('generators share no counter if their gpid differs from the local gpid in pid or start time', () => {
   const own = localGpid({ port: 3 });
   const others = [
     { ...own, pid: own.pid + 1 },

@@ -539,7 +539,7 @@ it('`stopRest` aborts the body of a rejected response, but not of an accepted on
   expect(signals.map(({ aborted }) => aborted)).toEqual([true, false, false]);
 });
 
-it('`gather` rejects an empty majority even beside an empty `and`', async () => {
+it('`gather` rejects for a majority of zero members, even when combined with an empty `and`', async () => {
   await expect(
     gather(async () => 1, and(and(), majority([])), { timeoutMs: 100, clock: new VirtualClock() }),
   ).rejects.toBeInstanceOf(QuorumNotReachedError);

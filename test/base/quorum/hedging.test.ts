@@ -3,7 +3,7 @@ import { majority, or, readRepair, readWriteCounts, sloppyQuorum } from '../../.
 import { script, ScriptedMembers, watch } from './scripted.js';
 
 describe('sloppyQuorum', () => {
-  it('keeps the answer of a home when its fallback answers later', async () => {
+  it("keeps a home node's response when its fallback responds later", async () => {
     const { clock, request } = new ScriptedMembers(script('a:y110 b:- c:- x:y50'));
     const call = sloppyQuorum(request, majority([...'abc']), { fallbacks: ['x'], hedgeAfterMs: 100, clock });
     const outcome = watch(call, clock);
@@ -11,7 +11,7 @@ describe('sloppyQuorum', () => {
     expect(Object.fromEntries(outcome.value!.yes)).toMatchObject({ a: { by: 'a' }, b: { by: 'x' } });
   });
 
-  it('asks no second fallback when a home fails while the first is pending', async () => {
+  it('contacts no second fallback when a home node fails while its first fallback is pending', async () => {
     const { clock, request, asked } = new ScriptedMembers(script('a:f110 x:y50 y:y1'));
     watch(sloppyQuorum(request, or('a'), { fallbacks: [...'xy'], hedgeAfterMs: 100, clock }), clock);
     await clock.run(5001);

@@ -34,7 +34,7 @@ describe('sloppyQuorum', () => {
   it.each([
     ['are silent', {}],
     ['have failed meanwhile', { b: -110, c: -110 }],
-  ])('reuses the fallback of a slow home if the other homes %s', async (_, others) => {
+  ])('reuses a fallback once its slow home node responds, if the other home nodes %s', async (_, others) => {
     const { clock, request, finish, hints, open } = members({ a: 120, x: 5, ...others });
     const { yes } = await finish(
       sloppyQuorum(request, homes, { fallbacks: ['x'], hedgeAfterMs: 100, stopRest: true, clock }),
@@ -50,7 +50,7 @@ describe('sloppyQuorum', () => {
     });
   });
 
-  it('aborts a late answer that the caller does not get', async () => {
+  it('aborts the request to a slow home node whose response is not part of the result', async () => {
     const { clock, request, finish, open } = members({ a: 1, b: 1, c: 200, x: 5 });
     await finish(sloppyQuorum(request, homes, { fallbacks: ['x'], hedgeAfterMs: 100, clock }));
     expect(open()).toEqual([...'abx']);
@@ -68,7 +68,7 @@ describe('readRepair', () => {
   }
 
   it.each([{}, { first: [...'abc'] }])(
-    'succeeds beside two silent members, and keeps one read open (%j)',
+    'succeeds despite two unresponsive members, and aborts every read except the returned read (%j)',
     async (options) => {
       const { result, open } = read({ c: 1, d: 2, e: 3, f: 9, g: 9 }, options);
       expect([(await result).value.member, open()]).toEqual(['d', ['d']]);
@@ -88,8 +88,11 @@ describe('readRepair', () => {
   });
 });
 
-it.each([true, false])('gather leaves any accepted object open (`stopRest`: %s)', async (stopRest) => {
-  const { clock, request, finish, open } = members({ a: 1, b: 1 });
-  await finish(gather(request, homes, { stopRest, clock }));
-  expect(open()).toEqual([...'ab']);
-});
+it.each([true, false])(
+  '`gather` does not abort a request whose accepted response is an object (`stopRest`: %s)',
+  async (stopRest) => {
+    const { clock, request, finish, open } = members({ a: 1, b: 1 });
+    await finish(gather(request, homes, { stopRest, clock }));
+    expect(open()).toEqual([...'ab']);
+  },
+);

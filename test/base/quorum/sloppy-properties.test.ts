@@ -68,7 +68,7 @@ function* scenarios(seed: number, hasPromptFallbacks = false): Generator<Scenari
 }
 
 describe('sloppyQuorum with random members', () => {
-  it('gives each home a distinct holder, and leaves no timer, pending request or surplus answer', async () => {
+  it('uses a distinct node for each home node, aborts unused responses, and leaves no timer or request', async () => {
     for (const scenario of scenarios(1)) {
       const { value, error, clock, accepted } = await run(scenario);
       const { yes } = await (value ?? (error as NonNullable<typeof value>)).settled;
@@ -96,7 +96,7 @@ describe('sloppyQuorum with random members', () => {
   it.each([
     ['`hedgeAfterMs` is set', [...scenarios(3)].filter(({ options }) => options?.hedgeAfterMs !== undefined)],
     ['fallbacks respond promptly', [...scenarios(4, true)]],
-  ])('succeeds whenever asking each fallback once would, if %s', async (_, list) => {
+  ])('succeeds whenever a model that contacts each fallback once succeeds, if %s', async (_, list) => {
     for (const scenario of list)
       if (await modelSucceeds(scenario)) expect((await run(scenario)).value, JSON.stringify(scenario)).toBeDefined();
   });

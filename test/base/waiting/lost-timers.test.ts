@@ -50,7 +50,7 @@ describe('Deadlines under fake timers', () => {
     expect(expired).toEqual([0]);
   });
 
-  it('stops all timers on close, also of a call that was added twice', () => {
+  it('stops all timers on close, even if a call was added twice', () => {
     const { deadlines, add } = setUp();
     for (const call of [1, 2, 1]) add(call, 100);
     deadlines.close();
@@ -124,7 +124,7 @@ it('systemClock works with numeric timers and without setImmediate, as in a brow
   expect(callback).toHaveBeenCalledOnce();
 });
 
-it('real timers are trusted, and systemClock.soon uses setImmediate with them', () => {
+it('with real timers, `mayLoseTimers` returns false and `systemClock.soon` uses `setImmediate`', () => {
   const setImmediate = vi.fn();
   vi.useRealTimers();
   vi.stubGlobal('setTimeout', () => 1).stubGlobal('setImmediate', setImmediate);

@@ -155,7 +155,7 @@ it('`locate` keeps using a table that the search path inherits from another sche
   });
 });
 
-it('a MySQL table follows the session only if the session has left the configured database', async () => {
+it('`locate` sets `followsSession` on MySQL only if the connection uses a database other than the configured one', async () => {
   catchWarnings();
   const pool = {
     getConnection: () => expect.unreachable(),

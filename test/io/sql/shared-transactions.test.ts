@@ -53,7 +53,7 @@ it.each([1, 10])('transactions that hold a whole pool of %i can await engine cal
   expect([await outcomeAfter(6000, times(20, order)), server.held]).toEqual(['done', 0]);
 });
 
-it('handlers that wait for a lock hold four fifths of the pool, and are not cut short', async () => {
+it('handlers that wait for a lock use at most four fifths of the pool, and keep their connections', async () => {
   const { database, server, outcomeAfter } = setUp(10);
   const handlers = times(12, () => handlerTransaction(database, (query) => query('UPDATE')));
   expect([await outcomeAfter(100_500, handlers), server.held, server.closed]).toEqual(['waiting', 8, 0]);
@@ -147,7 +147,7 @@ it("an inbox's rollback on SQLite does not undo the writes of code that was alre
   expect(handle.prepare('SELECT * FROM sent').all()).toHaveLength(100);
 });
 
-it('a statement in transit is awaited while its session exists, by a handler for a minute', async () => {
+it('an unanswered statement on a live session fails after a minute in a handler, but keeps waiting elsewhere', async () => {
   const { database, server, outcomeAfter } = setUp(4);
   [server.isRunning, server.isConnected] = [false, true];
   const own = database.transaction((query) => query('UPDATE'));

@@ -93,7 +93,7 @@ it.each([
   expect(await outcomeAfter(12_000, call)).toBe(outcome);
 });
 
-it('a missed statement does not count against the next one', async () => {
+it('the checks for a lost statement start over with each statement of a transaction', async () => {
   const { database, answer, outcomeAfter } = setUp('UPDATE');
   const call = database.transaction((query) => update(query).then(() => update(query)));
   await outcomeAfter(9000, call);

@@ -8,7 +8,7 @@ import { pretendPlatform } from '../../support/platforms.js';
 import { systemError } from './faulty-layer.js';
 import { openForTest, temporaryDirectory } from './temporary-journal.js';
 
-it('locks a directory with a long path on macOS, also against an opener that reaches it another way', async () => {
+it('a directory with a long path that is locked on macOS rejects a second open, from macOS or the host platform', async () => {
   const directory = join(await temporaryDirectory(), 'x'.repeat(150));
   const openOnMac = async () => {
     using _ = pretendPlatform('darwin');

@@ -41,7 +41,7 @@ it.each(['the address is removed', 'the node closes'])('the long dial ends when 
   expect(openDials()).toHaveLength(0);
 });
 
-it('the long dial closes when it connects, and later dials wait four times as long as it took', async () => {
+it('a long-running probe dial closes once connected, and sets the dial timeout to four times its duration', async () => {
   const { openDials } = await partitioned();
   const long = openDials()[0]!;
   long.ends[0].listener!.connected(); // after about 350 ms

@@ -30,7 +30,7 @@ it('DuplicateFilter accepts an id once from each run of each sender', () => {
   expect([accepts(1, 2), accepts(1, 2), accepts(1, 2, 9), accepts(1, 2, 1, 'c')]).toEqual([true, false, true, true]);
 });
 
-it('DuplicateFilter refuses only the terms before the first that it led', () => {
+it('`DuplicateFilter` refuses proposals from terms before this node first became leader', () => {
   const accepts = newFilter();
   expect([accepts(1, 1), accepts(2, 2), accepts(3, 3), accepts(4)]).toEqual([false, true, true, true]);
 });

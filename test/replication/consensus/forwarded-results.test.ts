@@ -70,7 +70,7 @@ it('a forwarded proposal is replaced if its index holds an entry of another term
   expect(outcomes).toEqual(['replaced', 'x']);
 });
 
-it('a snapshot loses only the forwarded proposals that it covers', async () => {
+it('an installed snapshot rejects only the forwarded proposals that it covers with `proposal-lost`', async () => {
   const { proposals, reply, outcomes } = follower(1, 2);
   await Promise.all([reply(0, 1), reply(1, 2)]);
   proposals.overtaken(1);

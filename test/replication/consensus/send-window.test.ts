@@ -32,7 +32,7 @@ function setUp(options: Partial<typeof OPTIONS> = {}) {
 const times = <Value>(length: number, action: () => Value): Value[] => Array.from({ length }, action);
 
 describe('a send window', () => {
-  it('takes a message for lost only once a later heartbeat is answered', () => {
+  it('considers a message lost only once a later heartbeat is answered', () => {
     const { window, send } = setUp();
     send();
     expect([3, 4].map((round) => window.detectLoss(1e6, round))).toEqual([false, true]);
@@ -88,7 +88,7 @@ describe('a send window', () => {
     expect(lose()).toBe(205);
   });
 
-  it('has no room from a repeat until that repeat is acknowledged', () => {
+  it('has no capacity after a retransmission until the retransmission is acknowledged', () => {
     const { window } = setUp();
     for (const end of [1, 2]) window.sent(0, end, 10, 0);
     expect([1, 2].map((position) => (window.acknowledge(position, 1), window.hasRoom))).toEqual([false, true]);
@@ -102,14 +102,14 @@ describe('a send window', () => {
     expect(times(count, () => (send(bytes), window.hasRoom)).indexOf(false)).toBe(count - 1);
   });
 
-  it('repeats seven of eight losses at once on a link that never delays a message', () => {
+  it('retransmits immediately after seven of eight losses if the link never delays a message', () => {
     const { send, lose, trip, acknowledgeAfter } = setUp();
     trip(0, 100);
     const waits = times(9, () => [send(), lose(), acknowledgeAfter(100)][1] as number);
     expect(waits.map(Math.sign).join('')).toBe('100000001');
   });
 
-  it('waits at every loss once a gap has closed by itself', () => {
+  it('delays every retransmission once a message that seemed lost has arrived late', () => {
     const { window, send, lose, acknowledgeAfter } = setUp();
     send();
     window.detectLossAtGap(1000);
@@ -214,7 +214,7 @@ it('a send window accepts a late acknowledgement when nothing is in flight', () 
   expect([window.timeoutMs, window.hasBulkRoom]).toEqual([5, true]);
 });
 
-it('a send window measures a member that turns out to be far behind its first message', () => {
+it('a send window still measures the round trip after rewinding to an earlier position for a lagging member', () => {
   const { window } = setUp();
   window.sent(60, 61, 0, 0);
   window.sent(0, 1, 0, 0);

@@ -46,7 +46,7 @@ describe('a leader with send windows', () => {
     expect(indexes(server.accept('b', matchIndex))).toEqual(repeated);
   });
 
-  it('does not take an early commit notice for a dropped entry', () => {
+  it('does not resend entries when a follower rejects a commit notice that overtook them', () => {
     const server = leader().lead();
     server.propose(2);
     server.stored();
@@ -83,7 +83,7 @@ describe('a leader with send windows', () => {
     expect(indexes(leader().lead().propose(2, 3, 4, 5, 6, 7, 8, 9))).toHaveLength(8);
   });
 
-  it('sends a follower that lost its log four appends at first, and more while they do not queue', () => {
+  it('sends four appends at first to a follower that lost its log, and grows the window on prompt replies', () => {
     const server = leader({ log: Array<number>(60).fill(1), committed: 60 }, true).lead();
     let sent = indexes(reject(server, 61, 1, 1));
     const flights = [1, 2, 3].map(() => (sent = indexes(server.accept('b', sent.at(-1)))).length);

@@ -21,15 +21,18 @@ it('a counter keeps one entry for each replica through restarts on journals', as
   expect(group.counts('b').get('n').value).toBe(12);
 });
 
-it.each([{ c: 'c' }, {}])('shares stay separate while a writer is cut off, with further members %j', async (more) => {
-  const group = new RestartingGroup('abc');
-  await deploy(group);
-  group.isolated.add('c');
-  await group.restart('a');
-  group.replicas.get('a')!.setMembers({ a: 'a', b: 'b', ...more });
-  group.counts('a').get('n').add(1);
-  expect(await deploy(group, [])).toBe(4);
-});
+it.each([{ c: 'c' }, {}])(
+  "a counter's entries are not merged while a writer is partitioned (additional members: %j)",
+  async (more) => {
+    const group = new RestartingGroup('abc');
+    await deploy(group);
+    group.isolated.add('c');
+    await group.restart('a');
+    group.replicas.get('a')!.setMembers({ a: 'a', b: 'b', ...more });
+    group.counts('a').get('n').add(1);
+    expect(await deploy(group, [])).toBe(4);
+  },
+);
 
 it('a deleted counter leaves no entries after its shares were taken over', async () => {
   const group = new RestartingGroup('abc');
@@ -46,7 +49,7 @@ it('a counter is exact through restarts, crashes, restores, deletions and partit
   await expect(checkHistory(1)).resolves.toBeUndefined();
 });
 
-it('a replica that is listed again deletes the shares that it saw, and later shares are taken over', async () => {
+it('a re-added replica that deletes a counter removes only the increments that it has seen', async () => {
   const group = new RestartingGroup('abc');
   await group.restartAll();
   await deploy(group, ['a']);
@@ -60,7 +63,7 @@ it('a replica that is listed again deletes the shares that it saw, and later sha
   expect(group.counts('a').get('n').value).toBe(3);
 });
 
-it('shares are taken over once a partial list is complete', async () => {
+it("a counter's entries from earlier runs are merged only once the member list is complete", async () => {
   const group = new RestartingGroup('abc');
   await deploy(group);
   group.ids = ['a', 'b'];

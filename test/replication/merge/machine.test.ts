@@ -64,7 +64,7 @@ it('a transfer that depends on missing events is not merged, and does not count 
   expect(store.context).toEqual(emptyContext());
 });
 
-it('a comparison is answered with another only on request, and the answer requests none', () => {
+it('a `compare` message gets a `compare` reply only if it sets `wantsReply`, which the reply never sets', () => {
   const replies = (message: MergeMessage) =>
     setUp()
       .receive(message)
@@ -81,7 +81,7 @@ it('an unlisted replica gets an answer only to a comparison, and only while it s
   expect(messages.map((message) => setUp().receive(message, 'x').sent.length)).toEqual([1, 0, 0]);
 });
 
-it('a replica stays fresh until a listed peer that is not fresh contacts it', () => {
+it('`isFresh` stays true until a member sends a message without `isFresh`', () => {
   const { receive, state } = setUp();
   receive({ ...compare, isFresh: true });
   receive(compare, 'x');
@@ -91,7 +91,7 @@ it('a replica stays fresh until a listed peer that is not fresh contacts it', ()
   expect(state.isFresh).toBe(false);
 });
 
-it('the questions of peers are forgotten only if the member list really changes', () => {
+it('the question numbers received from peers are cleared only if the member list changes', () => {
   const { receive, send, state } = setUp();
   receive({ ...compare, question: 7 });
   send({ type: 'peers', peers: ['b'] });
@@ -100,7 +100,7 @@ it('the questions of peers are forgotten only if the member list really changes'
   expect(state.questions).toEqual({});
 });
 
-it('only a record with a whole change says whether its replica was fresh', () => {
+it('`isFreshRecord` returns undefined for the records of a multi-part change, and a boolean otherwise', () => {
   const records = [recordsOf([delta], true), recordsOf([delta]), recordsOf([delta, delta, delta], true)].flat();
   expect(records.map(isFreshRecord)).toEqual([true, false, undefined, undefined, undefined]);
 });

@@ -62,14 +62,17 @@ it('a restored replica is ready after 5 silent seconds, even if a second caller 
 it.each([
   ['a', 4000],
   ['b', 5000],
-])('a replica with the values of the starting peer a, after a message from %s, waits %i ms more', async (peer, ms) => {
-  const { tracker, ready } = setUp();
-  const isReadyAfter = ready();
-  tracker.onCompared('a', 'starting', events(), true);
-  await isReadyAfter(1000);
-  tracker.onMessage(peer, 'starting');
-  expect([await isReadyAfter(ms - 1), await isReadyAfter(1)]).toEqual([false, true]);
-});
+])(
+  'a replica that has synced with starting peer `a` and then hears from %s becomes ready %i ms later',
+  async (peer, ms) => {
+    const { tracker, ready } = setUp();
+    const isReadyAfter = ready();
+    tracker.onCompared('a', 'starting', events(), true);
+    await isReadyAfter(1000);
+    tracker.onMessage(peer, 'starting');
+    expect([await isReadyAfter(ms - 1), await isReadyAfter(1)]).toEqual([false, true]);
+  },
+);
 
 it('an aborted wait for readiness rejects, and stops asking', async () => {
   const { tracker, clock, ask } = setUp();

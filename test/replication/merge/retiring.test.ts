@@ -94,7 +94,7 @@ describe('a missing write that a session waits for', () => {
     expect(runs.isLost(filled, 1)).toBe(true);
   });
 
-  it('needs a new report only if it was the oldest of more than 1000', () => {
+  it('is no longer tracked if it is the oldest of more than 1000 awaited writes', () => {
     const runs = awaited(['b']);
     for (let count = 2; count <= 1001; count++) runs.isLost(filled, count);
     runs.recordReport('b', 1001, ['b']);

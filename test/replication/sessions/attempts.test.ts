@@ -6,7 +6,7 @@ import { openSession } from '../../../src/replication/sessions/session.js';
 const never = (): Promise<never> => new Promise(() => {});
 const lateRequest = (answer: Promise<unknown>) => ({ to: 'a', answer, cancel: vi.fn(), release: vi.fn() });
 
-it('a late answer settles the call, and releases its other attempts', async () => {
+it('a late response to an earlier attempt settles the call, and releases the other attempts', async () => {
   const lost = lateRequest(never());
   const answer = await withAttempts((attempts) => {
     attempts.keep(lost);

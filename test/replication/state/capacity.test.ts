@@ -18,7 +18,7 @@ function setUp(...usages: Partial<Usage>[]) {
   return { clock, monitor, warningsAfter };
 }
 
-it('a resource is nearly full from 80 % of its limit, unless its gauge decides', () => {
+it('a resource is nearly full at 80 % of its limit, unless its gauge sets `isNearlyFull`', () => {
   const { monitor } = setUp({ used: 159 }, {}, { isNearlyFull: false }, { used: 1, isNearlyFull: true });
   expect(monitor.read().map(({ isNearlyFull }) => isNearlyFull)).toEqual([false, true, false, true]);
 });
@@ -40,14 +40,17 @@ it('a monitor warns of each nearly full resource once an hour', () => {
 it.each([
   ['grown', { appliedIndex: 10, lastIndex: 15 }],
   ['been truncated', { appliedIndex: 7, lastIndex: 7 }],
-])('a monitor warns only of the heap until the replay ends, if the log has %s meanwhile', (_, later) => {
-  const { monitor, warningsAfter } = setUp({}, { resource: 'sagas' }, { resource: 'heap' });
-  let status = { appliedIndex: 5, lastIndex: 10 };
-  monitor.skipReplay({ status: () => status });
-  expect(warningsAfter(0)).toBe(1);
-  status = later;
-  expect(warningsAfter(0)).toBe(2);
-});
+])(
+  'a monitor delays all warnings except the heap warning until replay ends, if the log has %s meanwhile',
+  (_, later) => {
+    const { monitor, warningsAfter } = setUp({}, { resource: 'sagas' }, { resource: 'heap' });
+    let status = { appliedIndex: 5, lastIndex: 10 };
+    monitor.skipReplay({ status: () => status });
+    expect(warningsAfter(0)).toBe(1);
+    status = later;
+    expect(warningsAfter(0)).toBe(2);
+  },
+);
 
 it('`checkSoon` measures after the current write, at most once in 100 ms', async () => {
   const { clock, monitor } = setUp();

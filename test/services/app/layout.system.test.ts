@@ -62,7 +62,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
   const GRANT = 'GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO web';
   const schema = (name: string): string => `CREATE SCHEMA "${name}" AUTHORIZATION shop;`;
 
-  it('answers a call from a transaction that holds the whole pool of the package postgres', async () => {
+  it('completes a store call made inside a transaction that holds the only connection of a `postgres` pool', async () => {
     const sql = postgres(urlFor('shop'), { max: 1, onnotice() {} });
     onTestFinished(() => sql.end());
     await using app = await openApp(postgresDatabase(sql));

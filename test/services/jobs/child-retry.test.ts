@@ -59,7 +59,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     expect(await outcomes()).toEqual(['good', 'fixed']);
   });
 
-  it('keeps the parent first in its key if the child has another key', async () => {
+  it('runs the parent before later jobs with the same key if the child has a different key', async () => {
     await addFamily('k', 'other');
     await fixture.add({ id: 'later', key: 'k' });
     await retryChild();

@@ -126,10 +126,13 @@ it.each([
   ['keep failing after the last success', 2, 200_000, 1000, true],
   ['wait behind a backlog after one failure', 1, 2000, 1000, true],
   ['fail while another has just succeeded', 2, 200_000, 99_000, false],
-])('judges twenty old jobs that %s', (_, attempts, runAt, succeededAt, isFailing) => {
-  const failed = Array.from({ length: 20 }, (_, id) => failedJob(`${id}`, attempts, runAt));
-  expect(judgeFailures(failed, succeededAt, 100_000) !== undefined).toBe(isFailing);
-});
+])(
+  '`judgeFailures` decides whether a queue is failing from twenty old jobs that %s',
+  (_, attempts, runAt, succeededAt, isFailing) => {
+    const failed = Array.from({ length: 20 }, (_, id) => failedJob(`${id}`, attempts, runAt));
+    expect(judgeFailures(failed, succeededAt, 100_000) !== undefined).toBe(isFailing);
+  },
+);
 
 it('names the job that has failed most', () => {
   expect(judgeFailures([failedJob('a', 1), failedJob('b', 10)], 0, 0)).toMatchObject({ id: 'b' });

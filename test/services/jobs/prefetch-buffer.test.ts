@@ -19,7 +19,7 @@ async function setup() {
   return { clock, buffer, runs, log, respond };
 }
 
-it('a job gets a freed slot within 200 ms of its claim, and is dismissed after that', async () => {
+it('a prefetched job starts if a slot frees up within 200 ms of its claim, and is released otherwise', async () => {
   const { clock, buffer, runs, log } = await setup();
   await clock.run(198);
   buffer.leave(runs[0]!);

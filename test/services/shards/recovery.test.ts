@@ -20,7 +20,7 @@ it('a process takes no shards if its session opens while its store is closing', 
   expect(run).not.toHaveBeenCalled();
 });
 
-it('shards leave a process that fails at once, although runs elsewhere fail every two minutes', async () => {
+it('shards move off a process where `run` fails immediately, even if it fails every two minutes elsewhere', async () => {
   const world = new World();
   const run = ({ releasing }: OwnedShard) => sleep(world.clock, 120_000, releasing).then(fail);
   const healthy = await world.join('a', { run, ttlMs: 60_000 });
@@ -74,7 +74,7 @@ it.each([
 it.each([
   [4, true],
   [1, false],
-])('a member on which %i of 4 shards fail once publishes isFailing: %s, and false later', async (count, isFailing) => {
+])('a member on which %i of 4 shards fail once publishes `isFailing: %s`, then `isFailing: false` after recovering', async (count, isFailing) => {
   const world = new World();
   const published = async () => (await world.open().list('shards/rooms/members/')).entries[0]!.text;
   await world.join('a', { run: ({ shard }) => shard < count && world.clock.now() < 500 && fail() });

@@ -62,7 +62,7 @@ describe.each(['in memory', 'in the log of a member', 'in the snapshot of a memb
     expect(await append(sale('a'))).toMatchObject({ added: 1 });
   });
 
-  it('remembers a record for the window in the status', async () => {
+  it('deduplicates a record for the `idWindowMs` that `status()` reports', async () => {
     const { world, stream, append, wait } = await setUp();
     await append(sale('a'));
     await wait(WEEK - HOUR);
@@ -85,7 +85,7 @@ describe('given ids of trimmed records on SQL', () => {
     return { clock, stream, trimAfter, run };
   }
 
-  it('remembers a record for the window in the status, and again after its next append', async () => {
+  it('deduplicates a trimmed record for `idWindowMs`, and again after the record is appended anew', async () => {
     const { clock, stream, trimAfter } = setUp({ partitions: 3 });
     for (let round = 0; round < 2; round++) {
       expect(await stream.append(sale('a'))).toMatchObject({ added: 1 });
@@ -108,7 +108,7 @@ describe('given ids of trimmed records on SQL', () => {
     expect(await stream.append(sale('a'))).toMatchObject({ added: 1 });
   });
 
-  it("keeps a partition's share of the ids that `maxBytes` allows, over several trims", async () => {
+  it("evicts a partition's oldest ids when several trims exceed its share of the limit derived from `maxBytes`", async () => {
     const { stream, trimAfter, run } = setUp({ partitions: 2, maxBytes: 2 * 20_000 * 400 });
     const sales = (batch: string) => Array.from({ length: 150 }, (_, index) => sale(`${batch}${index}`));
     const appendAndTrim = (batch: string) => stream.append(sales(batch)).then(() => trimAfter(HOUR));
@@ -120,7 +120,7 @@ describe('given ids of trimmed records on SQL', () => {
     expect(await stream.append(sales('a'))).toMatchObject({ added: 150 });
   });
 
-  it('ends the window at the last record that an older release trimmed', async () => {
+  it('limits `idWindowMs` to the age of the last record that an older release trimmed', async () => {
     const { stream, trimAfter, run } = setUp();
     await stream.append(sale('a'));
     await trimAfter(HOUR);

@@ -253,19 +253,22 @@ describe('a group whose consumers crash', () => {
   });
 });
 
-it.each([2, undefined])('when dead letters 1 and %s are replayed concurrently, each call succeeds only if its record was handled', async (other) => {
-  const { world, stream, start, letters, bad, seen, wait } = await setUp({ failing: [0, 1, 2] });
-  await start({ maxAttempts: 1 }, 2000);
-  const before = await letters();
-  bad.clear();
-  const replays = [1, other].map((n) =>
-    replayDeadLetters(stream, 'g', { id: before.find(({ data }) => data === n)?.id }),
-  );
-  const results = await world.end(Promise.allSettled(replays));
-  await wait();
-  expect(results.map(({ status }) => status === 'fulfilled')).toEqual([seen.includes(1), seen.includes(2)]);
-  expect([...seen, ...(await letters()).map(({ data }) => data)].sort((a, b) => a - b)).toEqual([0, 1, 2, 3]);
-});
+it.each([2, undefined])(
+  'when dead letters 1 and %s are replayed concurrently, each call succeeds only if its record was handled',
+  async (other) => {
+    const { world, stream, start, letters, bad, seen, wait } = await setUp({ failing: [0, 1, 2] });
+    await start({ maxAttempts: 1 }, 2000);
+    const before = await letters();
+    bad.clear();
+    const replays = [1, other].map((n) =>
+      replayDeadLetters(stream, 'g', { id: before.find(({ data }) => data === n)?.id }),
+    );
+    const results = await world.end(Promise.allSettled(replays));
+    await wait();
+    expect(results.map(({ status }) => status === 'fulfilled')).toEqual([seen.includes(1), seen.includes(2)]);
+    expect([...seen, ...(await letters()).map(({ data }) => data)].sort((a, b) => a - b)).toEqual([0, 1, 2, 3]);
+  },
+);
 
 it('a requested replay that a paused seek has prevented runs when the group resumes', async () => {
   const { world, group, start, replay, wait, bad, letters, seen } = await setUp({ hasDatabase: true });

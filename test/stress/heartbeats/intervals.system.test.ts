@@ -134,15 +134,18 @@ describe.each([100, 1000, 60_000, 3_600_000])('a default monitor of a sender wit
     [5.2, 'blocked'],
     [8, 'blocked'],
     [700, 'suspended'],
-  ] as const)('does not suspect the sender after %d intervals in which the monitor itself was %s', async (intervals, kind) => {
-    const pair = new Pair(ms);
-    pair.start();
-    await pair.run(1);
-    pair.isReading = false;
-    await pair.monitorClock.pause(intervals * ms, kind);
-    pair.isReading = true;
-    expect(await pair.run(ms > 60_000 ? 1 : 6)).toEqual([]); // the monitor wakes every second, so hours are costly
-  });
+  ] as const)(
+    'does not suspect the sender after %d intervals in which the monitor itself was %s',
+    async (intervals, kind) => {
+      const pair = new Pair(ms);
+      pair.start();
+      await pair.run(1);
+      pair.isReading = false;
+      await pair.monitorClock.pause(intervals * ms, kind);
+      pair.isReading = true;
+      expect(await pair.run(ms > 60_000 ? 1 : 6)).toEqual([]); // the monitor wakes every second, so hours are costly
+    },
+  );
 });
 
 describe.each<[string, Options]>([

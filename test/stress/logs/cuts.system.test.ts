@@ -39,12 +39,15 @@ const cutsOfFive = range(budget(20, 200))
   .map(() => directionsOf(5).filter(() => random() < 0.4))
   .filter((cut) => leavesMajority(5, cut));
 
-describe.each(PROTOCOLS)('%s commits commands during a lasting network partition that leaves a majority', (protocol) => {
-  it.each(cutsOfThree.map(titled))('of three members: %s', async (_, cut) => {
-    expect(await errorsUnder(protocol, 'abc', cut)).toEqual([]);
-  });
+describe.each(PROTOCOLS)(
+  '%s commits commands during a lasting network partition that leaves a majority',
+  (protocol) => {
+    it.each(cutsOfThree.map(titled))('of three members: %s', async (_, cut) => {
+      expect(await errorsUnder(protocol, 'abc', cut)).toEqual([]);
+    });
 
-  it.each(cutsOfFive.map(titled))('of five members: %s', async (_, cut) => {
-    expect(await errorsUnder(protocol, 'abcde', cut)).toEqual([]);
-  });
-});
+    it.each(cutsOfFive.map(titled))('of five members: %s', async (_, cut) => {
+      expect(await errorsUnder(protocol, 'abcde', cut)).toEqual([]);
+    });
+  },
+);

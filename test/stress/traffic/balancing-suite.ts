@@ -46,10 +46,13 @@ export function clientsSuite(scales: readonly Scale[], overloadFactors: readonly
         await expectToSurvive(fleet, create(fleet), fault);
       });
 
-      it.each(hasLimits ? overloadFactors : [])('sheds excess load and maintains throughput at %i times its capacity', async (factor) => {
-        const fleet = new Fleet(scale);
-        await expectToShedLoad(fleet, create(fleet).call, factor);
-      });
+      it.each(hasLimits ? overloadFactors : [])(
+        'sheds excess load and maintains throughput at %i times its capacity',
+        async (factor) => {
+          const fleet = new Fleet(scale);
+          await expectToShedLoad(fleet, create(fleet).call, factor);
+        },
+      );
 
       it('bounds its connects while all servers refuse them, and works as soon as they are back', async () => {
         const fleet = new Fleet(scale);

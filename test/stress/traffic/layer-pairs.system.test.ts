@@ -27,10 +27,17 @@ for (const [i, layers] of pairs.entries()) {
         },
       );
 
-      it.each(isLarge ? [2] : sampleOf([2, 10], i >> 2))('maintains throughput when the load is %i times its capacity', async (factor) => {
-        const fleet = new Fleet(scale);
-        await expectToShedLoad(fleet, stackClient(fleet, { layers: limited[(i + j) % limited.length]! }).call, factor);
-      });
+      it.each(isLarge ? [2] : sampleOf([2, 10], i >> 2))(
+        'maintains throughput when the load is %i times its capacity',
+        async (factor) => {
+          const fleet = new Fleet(scale);
+          await expectToShedLoad(
+            fleet,
+            stackClient(fleet, { layers: limited[(i + j) % limited.length]! }).call,
+            factor,
+          );
+        },
+      );
     });
   }
 }

@@ -24,7 +24,7 @@ describe.each(CALL_DURATIONS)('with calls of %i ms', (latencyMs) => {
   });
 
   describe.each(Object.entries(LIMITS))('%s', (_, create) => {
-    it.each([2, 10])('keeps goodput above 70 % when the load is %i times the server\'s capacity', async (factor) => {
+    it.each([2, 10])("keeps goodput above 70 % when the load is %i times the server's capacity", async (factor) => {
       expect(await overload(create, latencyMs, factor, factor * budget(200, 4000))).toBeGreaterThan(0.7);
     });
   });

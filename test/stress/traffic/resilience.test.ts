@@ -9,15 +9,21 @@ it.each(Object.entries(POLICIES))('%s passes calls of 30 s before and after an o
   expect(after).toBeGreaterThan(0.95);
 });
 
-it.each(Object.entries(LIMITS))('%s keeps goodput above 70 % when the load is twice the server\'s capacity', async (_, create) => {
-  expect(await overload(create, 100, 2, 600)).toBeGreaterThan(0.7);
-});
+it.each(Object.entries(LIMITS))(
+  "%s keeps goodput above 70 % when the load is twice the server's capacity",
+  async (_, create) => {
+    expect(await overload(create, 100, 2, 600)).toBeGreaterThan(0.7);
+  },
+);
 
-it.each(CALL_DURATIONS)('Failover switches away from a dead target and fails back, with infrequent calls of %i ms', async (latencyMs) => {
-  const { during, activeAfter } = await regionOutage(latencyMs, 0.5, 'refuses');
-  expect(during).toBeGreaterThan(0.8);
-  expect(activeAfter).toEqual(['eu']);
-});
+it.each(CALL_DURATIONS)(
+  'Failover switches away from a dead target and fails back, with infrequent calls of %i ms',
+  async (latencyMs) => {
+    const { during, activeAfter } = await regionOutage(latencyMs, 0.5, 'refuses');
+    expect(during).toBeGreaterThan(0.8);
+    expect(activeAfter).toEqual(['eu']);
+  },
+);
 
 it('AdaptiveThrottle passes all calls 130 s after a long outage', async () => {
   const scenario = new Scenario(({ clock }) => new AdaptiveThrottle({ clock }), { latencyMs: 100 });

@@ -82,7 +82,7 @@ it('a child job stays on the engine of its parent', async () => {
   expect(await from.queue('mail').counts()).toMatchObject({ waiting: 1 });
 });
 
-it('a retried move removes an expired job from the source if only the job\'s own copy holds the key on the target', async () => {
+it("a retried move removes an expired job from the source if only the job's own copy holds the key on the target", async () => {
   const { clock, from, move } = await open();
   await clock.run(100);
   vi.spyOn(from.engine, 'remove').mockRejectedValueOnce(new Error('broken'));

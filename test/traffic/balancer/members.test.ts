@@ -35,29 +35,35 @@ function setUp() {
   return { clock, network, errors, optionsOf, listAfter, settle, join };
 }
 
-it.each(['a', ''])('a replica becomes ready after its first member list ("%s"), with the data of the listed members', async (ids) => {
-  const { optionsOf, listAfter, settle, errors } = setUp();
-  (await openMergeReplica({ ...optionsOf('a'), shape, members: {} })).data.tags.add('x');
-  const b = await openMergeReplica({ ...optionsOf('b'), shape, members: listAfter(1000, ids) });
-  expect([await settle(b.ready().then(() => b.data.tags.has('x'))), errors]).toEqual([ids === 'a', []]);
-});
+it.each(['a', ''])(
+  'a replica becomes ready after its first member list ("%s"), with the data of the listed members',
+  async (ids) => {
+    const { optionsOf, listAfter, settle, errors } = setUp();
+    (await openMergeReplica({ ...optionsOf('a'), shape, members: {} })).data.tags.add('x');
+    const b = await openMergeReplica({ ...optionsOf('b'), shape, members: listAfter(1000, ids) });
+    expect([await settle(b.ready().then(() => b.data.tags.has('x'))), errors]).toEqual([ids === 'a', []]);
+  },
+);
 
-it.each([500, 2500, 60_000])('a short-lived process whose member list takes %i ms to arrive delivers its changes or reports their loss', async (ms) => {
-  const { optionsOf, listAfter, settle, errors, join } = setUp();
-  const [a, b, listener] = [optionsOf('a'), optionsOf('b'), join('x', 'xy')];
-  const cache = new FleetCache({ ...a, members: ['a'], load: () => 1 });
-  const replica = await openMergeReplica({ ...a, shape, members: { b: null } });
-  await cache.fetch('key');
-  const deleter = new FleetCache({ ...b, members: listAfter(ms, 'a'), load: () => 1 });
-  const writer = await openMergeReplica({ ...b, shape, members: listAfter(ms, 'a') });
-  const sender = join('y', listAfter(ms, 'xy'));
-  writer.data.tags.add('x');
-  sender.send('x');
-  await settle(Promise.all([deleter.delete('key'), deleter.close(), writer.close(), sender.close()]));
-  const arrived = [cache.status().own.entries === 0, replica.data.tags.has('x'), listener.got.includes('x')];
-  expect(arrived).toEqual(Array(3).fill(ms < 3000));
-  expect(errors).toMatchObject(Array(ms < 3000 ? 0 : 3).fill({ code: 'unreachable' }));
-});
+it.each([500, 2500, 60_000])(
+  'a short-lived process whose member list takes %i ms to arrive delivers its changes or reports their loss',
+  async (ms) => {
+    const { optionsOf, listAfter, settle, errors, join } = setUp();
+    const [a, b, listener] = [optionsOf('a'), optionsOf('b'), join('x', 'xy')];
+    const cache = new FleetCache({ ...a, members: ['a'], load: () => 1 });
+    const replica = await openMergeReplica({ ...a, shape, members: { b: null } });
+    await cache.fetch('key');
+    const deleter = new FleetCache({ ...b, members: listAfter(ms, 'a'), load: () => 1 });
+    const writer = await openMergeReplica({ ...b, shape, members: listAfter(ms, 'a') });
+    const sender = join('y', listAfter(ms, 'xy'));
+    writer.data.tags.add('x');
+    sender.send('x');
+    await settle(Promise.all([deleter.delete('key'), deleter.close(), writer.close(), sender.close()]));
+    const arrived = [cache.status().own.entries === 0, replica.data.tags.has('x'), listener.got.includes('x')];
+    expect(arrived).toEqual(Array(3).fill(ms < 3000));
+    expect(errors).toMatchObject(Array(ms < 3000 ? 0 : 3).fill({ code: 'unreachable' }));
+  },
+);
 
 it('a broadcast holds at most `maxKept` values for its first list', () => {
   const { listAfter, join } = setUp();

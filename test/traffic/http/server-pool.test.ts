@@ -241,22 +241,25 @@ it.each([
   { callMs: 10, silentMs: 1001, picks: 0 },
   { callMs: 10, silentMs: 1000, picks: 15 },
   { callMs: 30_000, silentMs: 60_000, picks: 15 },
-])('a server of weight 3 with $callMs ms calls gets $picks of 20 requests after $silentMs ms without a response', (row) => {
-  const clock = new VirtualClock();
-  const servers = [{ url: 'heavy.test', weight: 3 }, 'light.test'];
-  const pool = new ServerPool({ servers, clock }, { name: 'the pool', checks: undefined, stickyKey: undefined });
-  const sendToHeavy = () =>
-    Array.from({ length: 20 }).flatMap(() => {
-      const lease = pool.pick(GET);
-      if (lease.server.host === 'heavy.test') return [lease];
-      lease.done();
-      return [];
-    });
-  const answered = sendToHeavy();
-  clock.advance(row.callMs);
-  for (const lease of answered) lease.done();
-  clock.advance(600_000);
-  expect(sendToHeavy()).toHaveLength(15);
-  clock.advance(row.silentMs);
-  expect(sendToHeavy()).toHaveLength(row.picks);
-});
+])(
+  'a server of weight 3 with $callMs ms calls gets $picks of 20 requests after $silentMs ms without a response',
+  (row) => {
+    const clock = new VirtualClock();
+    const servers = [{ url: 'heavy.test', weight: 3 }, 'light.test'];
+    const pool = new ServerPool({ servers, clock }, { name: 'the pool', checks: undefined, stickyKey: undefined });
+    const sendToHeavy = () =>
+      Array.from({ length: 20 }).flatMap(() => {
+        const lease = pool.pick(GET);
+        if (lease.server.host === 'heavy.test') return [lease];
+        lease.done();
+        return [];
+      });
+    const answered = sendToHeavy();
+    clock.advance(row.callMs);
+    for (const lease of answered) lease.done();
+    clock.advance(600_000);
+    expect(sendToHeavy()).toHaveLength(15);
+    clock.advance(row.silentMs);
+    expect(sendToHeavy()).toHaveLength(row.picks);
+  },
+);

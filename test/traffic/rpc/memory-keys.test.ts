@@ -28,7 +28,7 @@ describe('in-memory idempotency keys', () => {
     expect(retry.hasBegun).toBe(true);
   });
 
-  it("set `hasBegun` on a retried call when they replay a stored output", async () => {
+  it('set `hasBegun` on a retried call when they replay a stored output', async () => {
     const [{ call }, retry] = [open(), { hasBegun: false }];
     await call('k');
     await call('k', undefined, retry);

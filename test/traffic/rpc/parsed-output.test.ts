@@ -82,12 +82,15 @@ describe.each(['TCP', 'fetch', 'gRPC'])("`parseOutput: 'server'` over %s", (way)
       await expect(call()).rejects.toMatchObject({ code: 'internal', outcome: 'unknown' });
   });
 
-  it.each([true, false])('a client that also parses outputs gets either the correct value or `invalid-output` (exact: %s)', async (exact) => {
-    const client = await connect(way, serve(PARSED), { exact });
-    expect(await client.date()).toEqual(new Date(5));
-    await expect(client.card()).rejects.toMatchObject({ code: 'invalid-output', outcome: 'unknown' });
-    await expect(client.cards().next()).rejects.toMatchObject({ code: 'invalid-output' });
-  });
+  it.each([true, false])(
+    'a client that also parses outputs gets either the correct value or `invalid-output` (exact: %s)',
+    async (exact) => {
+      const client = await connect(way, serve(PARSED), { exact });
+      expect(await client.date()).toEqual(new Date(5));
+      await expect(client.card()).rejects.toMatchObject({ code: 'invalid-output', outcome: 'unknown' });
+      await expect(client.cards().next()).rejects.toMatchObject({ code: 'invalid-output' });
+    },
+  );
 });
 
 it('a plain HTTP request gets the parsed output alone', async () => {

@@ -22,9 +22,12 @@ describe('the default TCP balancer', () => {
   it.each([
     [999, 2],
     [1000, 6],
-  ])('after an idle server closes a connection at %i ms, gives that server %i of the next 6 connections', (ms, share) => {
-    expect(afterConnection(ms).shareOfA()).toBe(share);
-  });
+  ])(
+    'after an idle server closes a connection at %i ms, gives that server %i of the next 6 connections',
+    (ms, share) => {
+      expect(afterConnection(ms).shareOfA()).toBe(share);
+    },
+  );
 
   it('does not limit a server whose client closed the connection', () => {
     expect(afterConnection(0, { failed: false, aborted: false }).shareOfA()).toBe(6);

@@ -219,8 +219,8 @@ export async function appendPending(
         appends.flatMap((append) => pathsOf(stream, append)),
         'as-set',
       )
-    // Records move from `pending` to `records`, so reading in this order misses none.
-    : await findStoredIds(session, info, ['pending', 'records'], appends);
+    : // Records move from `pending` to `records`, so reading in this order misses none.
+      await findStoredIds(session, info, ['pending', 'records'], appends);
   const bytes = new Map<string, number>();
   if (stream.versioned && stream.maxBytes !== null) {
     const parts = [...new Set(appends.map(({ partition }) => partOf(stream, partition)))];

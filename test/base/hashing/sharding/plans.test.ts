@@ -74,7 +74,7 @@ describe('a plan', () => {
     fc.assert(property, runs);
   });
 
-  it('has each move counted as waiting at first, and as finished or abandoned at the end', () => {
+  it('has every move counted in `Rebalancer.status()`, both before and after it runs', () => {
     const property = fc.property(scenarios, ({ start, plan, reports }) => {
       const rebalancer = new Rebalancer(start, plan, { maxAttempts: 1 });
       expect(rebalancer.status().waiting + rebalancer.status().finished).toBe(plan.length);
@@ -85,7 +85,7 @@ describe('a plan', () => {
     fc.assert(property, runs);
   });
 
-  it('with `matchOrder` gives its target when `ShardMap.move` applies the moves in any order', () => {
+  it('made with `matchOrder` produces the target map, in whatever order its moves are applied', () => {
     const property = fc.property(maps, maps, fc.gen(), (start, target, generate) => {
       const plan = planMoves(start, target, { matchOrder: true });
       const shuffled = generate(() => fc.shuffledSubarray(plan, { minLength: plan.length }));
@@ -156,12 +156,12 @@ describe('the order of nodes', () => {
     expect(ordersBetween('ab', 'cd', false).slice(0, 3)).toEqual(['ab', 'acb', 'acbd']);
   });
 
-  it('stays with `balancePrimaries` if the primaries are even already', () => {
+  it('is unchanged by `balancePrimaries` if the primaries are already balanced', () => {
     const map = onNodes(['ab', 'ba', 'ab', 'ba'].map((nodes) => nodes.split('')));
     expect(rebalance(map, ['a', 'b'], { balancePrimaries: true })).toEqual([]);
   });
 
-  it('changes for the fewest shards with `balancePrimaries`, also if the shares are fractions', () => {
+  it('changes for as few shards as possible with `balancePrimaries`, even if the shards do not divide evenly', () => {
     const map = ShardMap.byHash(8).assignEach(() => ['a', 'b', 'c']);
     const plan = rebalance(map, ['a', 'b', 'c'], { balancePrimaries: true });
     expect(map.move(plan).shards.filter(({ nodes }) => nodes[0] === 'a')).toHaveLength(3);

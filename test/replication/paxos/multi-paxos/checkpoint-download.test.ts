@@ -57,7 +57,7 @@ it.each([1, 3])('a download continues, and leaves no request open, if chunks cha
   expect([bytes, signals.every(({ aborted }) => aborted)]).toEqual([BYTES, true]);
 });
 
-it('a download fails at an error that a repeat cannot cure', async () => {
+it('a download fails immediately on a non-retryable error', async () => {
   expect(await download(() => ({ code: 'internal' }))).toMatchObject({ code: 'internal', endedAt: 10 });
 });
 

@@ -46,7 +46,7 @@ it('a voter stops answering a candidate that is far behind, and campaigns at onc
   expect(member.at(1000).state.role).toBe('candidate');
 });
 
-it('a voter whose own campaign failed lets a candidate lack up to `maxOpenBytes`, in any ballot', () => {
+it('a voter whose own campaign failed answers a candidate that is at most `maxOpenBytes` behind, in any ballot', () => {
   const member = acceptor(5, 600_000, 5);
   pagesOf(member);
   expect(pagesOf(member.campaign(), 7)).toEqual([1, 2, 3, 4]);

@@ -44,7 +44,7 @@ it('a leader sends undecided entries at once, up to `maxInflightBytes`', () => {
   ]);
 });
 
-it('a leader sends a lagging member four messages at first, and more while they do not queue', () => {
+it('a leader sends four messages at first to a lagging member, and grows the window on prompt replies', () => {
   const { accept, propose } = leader();
   propose(60);
   accept(60, 'c');

@@ -271,7 +271,7 @@ describe('the retry of a recovering node', () => {
   it.each([
     ['a small page', 2, 'l'],
     ['the last page of a member', 1_000_000, null],
-  ])('keeps its time after %s', (_, bytes, next) => {
+  ])('is not rescheduled after %s', (_, bytes, next) => {
     const node = blankNode();
     const { recover } = node.machine.state().timers;
     reply(node, 'b', recoverRequest(node, 'b'), page(bytes, next));

@@ -92,7 +92,7 @@ describe('a node that has not learned the chosen value', () => {
   });
 });
 
-it('a node with a new journal returns only the first `inquiry` of a peer that has not confirmed it', () => {
+it("a node with a new journal sends one `inquiry` back to a peer that has not confirmed the journal's identity", () => {
   const node = new ScriptedNode({ records: [NEW_IDENTITY] });
   node.receive('c', { type: 'inquiryReply', identity: 'new', known: 'new' });
   for (const from of ['b', 'b', 'c']) node.receive(from, { type: 'inquiry', identity: from });

@@ -184,7 +184,7 @@ describe('the rate limit quota', () => {
     expect(usedKeys()).toBe(live);
   });
 
-  it('keeps the debt of a recharged bucket after its first expiry time', () => {
+  it("remembers the consumed tokens past a bucket's original expiry if the bucket was charged again", () => {
     const { clock, charge } = openLimits(32);
     charge('a', { count: 2 });
     charge('a');

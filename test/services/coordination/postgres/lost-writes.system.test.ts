@@ -85,7 +85,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
     expect(errors).toEqual([]);
   });
 
-  it('stores no further row for each process that starts', async () => {
+  it('does not add a row to the sessions table each time a process starts', async () => {
     const { schema, open } = setUp();
     for (let i = 0; i < 3; i++) await (await open()).put('key', '');
     expect(await administer(server.port, `SELECT FROM ${schema}.sessions`)).toHaveLength(1);

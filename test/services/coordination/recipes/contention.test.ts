@@ -21,7 +21,7 @@ describe.each<[string, Take]>([
   ['a semaphore', (store, options, owner) => new Semaphore(store, 'job', 1, owner).acquire(options)],
   ['`lockAll`', async (store, options, owner) => (await lockAll([new Mutex(store, 'job', owner)], options)).grants[0]!],
 ])('%s', (_, take) => {
-  it('refuses a burst of calls that do not wait with two reads and no write', async () => {
+  it('needs only two reads and no write to refuse a burst of calls with `timeoutMs: 0`', async () => {
     const owners = new Owners();
     await take(owners.open());
     const engine = owners.client();
@@ -42,7 +42,7 @@ describe.each<[string, Take]>([
     expect(results.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'fulfilled']);
   });
 
-  it('gives the error of a shared read to each call that does not wait', async () => {
+  it('rejects every concurrent call with `timeoutMs: 0` when their shared read fails', async () => {
     const cause = unavailableError('memory', 'it is down');
     const store = new Owners().open({ list: () => Promise.reject(cause) });
     const results = await Promise.allSettled([1, 2, 3].map(() => take(store, { timeoutMs: 0 })));
@@ -52,18 +52,21 @@ describe.each<[string, Take]>([
   it.each([
     ['a', true],
     ['b', false],
-  ])('passes a timed-out ticket of owner a to owner %s: %s', async (owner, isPassed) => {
-    const owners = new Owners();
-    const store = owners.open();
-    const held = await take(owners.open());
-    take(store, { timeoutMs: 20 }, { owner: 'a' }).catch(() => {});
-    const next = take(store, { timeoutMs: 500 }, { owner });
-    await owners.run(10);
-    const keys = (await store.list('')).entries.filter(({ text }) => text === 'a').map(({ key }) => key);
-    await owners.run(30);
-    await held.release();
-    expect(keys.includes((await owners.settled(next)).key)).toBe(isPassed);
-  });
+  ])(
+    'after a call by owner a times out, a waiting call by owner %s reuses its queue entry: %s',
+    async (owner, isPassed) => {
+      const owners = new Owners();
+      const store = owners.open();
+      const held = await take(owners.open());
+      take(store, { timeoutMs: 20 }, { owner: 'a' }).catch(() => {});
+      const next = take(store, { timeoutMs: 500 }, { owner });
+      await owners.run(10);
+      const keys = (await store.list('')).entries.filter(({ text }) => text === 'a').map(({ key }) => key);
+      await owners.run(30);
+      await held.release();
+      expect(keys.includes((await owners.settled(next)).key)).toBe(isPassed);
+    },
+  );
 
   it('reports the loss of an inherited ticket to its holder', async () => {
     const owners = new Owners();
@@ -84,7 +87,7 @@ it('a read lock admits all concurrent calls of `tryLock`', async () => {
   expect(await Promise.all([1, 2, 3, 4].map(() => read.tryLock()))).not.toContain(null);
 });
 
-it('a semaphore refuses the surplus when processes see the same free permits', async () => {
+it('a semaphore grants no more than its limit when processes call `tryAcquire` concurrently', async () => {
   const owners = new Owners();
   const permits = await Promise.all([1, 2, 3].map(() => new Semaphore(owners.open(), 'job', 2).tryAcquire()));
   expect(permits.filter((permit) => permit !== null)).toHaveLength(2);
@@ -128,7 +131,7 @@ it.each<[string, Step, Step, Step]>([
     (store, options) => lockAll([new Mutex(store, 'a'), new Mutex(store, 'b')], options),
     (store) => new Mutex(store, 'a').lock(),
   ],
-])('calls of %s that keep timing out do not starve a waiter that only they block', async (_, hold, attempt, wait) => {
+])('repeated %s calls that time out do not starve a waiter queued behind them', async (_, hold, attempt, wait) => {
   const owners = new Owners();
   const [store, onGrant] = [owners.open(), vi.fn()];
   await hold(owners.open());
@@ -154,7 +157,7 @@ it('a writer without a timeout stays ahead of later readers after many calls hav
   expect(order).toEqual(['write', 'read']);
 });
 
-it('a reader that times out does not pass its place over a waiting writer', async () => {
+it('a later reader does not overtake a waiting writer when an earlier reader times out', async () => {
   const owners = new Owners();
   const { read, write } = new ReadWriteLock(owners.open(), 'job');
   const held = await write.lock();

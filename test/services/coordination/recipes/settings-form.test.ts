@@ -30,17 +30,20 @@ it.each<[string, z.ZodType, unknown]>([
   ['a date that cannot be read from JSON', z.date().default(new Date(0)), undefined],
   ['a converted number', seconds, 5],
   ['a list of converted items', z.array(z.object({ salt, seconds })), [{ seconds: 1 }, { salt: 0, seconds: 2 }]],
-])('readers get the default that `check` generated in `set`, beside %s', async (_, other, value) => {
-  const { written, read } = await setAndRead(z.object({ salt, other }), { other: value });
-  expect(read).toEqual(written);
-});
+])(
+  'readers get the default that `check` generated during `set`, when the settings also contain %s',
+  async (_, other, value) => {
+    const { written, read } = await setAndRead(z.object({ salt, other }), { other: value });
+    expect(read).toEqual(written);
+  },
+);
 
 it('settings with a date are stored without the fields that `check` removed', async () => {
   const { stored } = await setAndRead(z.object({ since: z.coerce.date() }), { since: 0, password: 'x' });
   expect(stored).toEqual({ since: new Date(0).toJSON() });
 });
 
-it('a default date is stored beside a converted number, although two checks give the same time', async () => {
+it('a default date is stored even if it is constant and `check` converts another field', async () => {
   const since = z.coerce.date().default(() => new Date(0));
   const { stored } = await setAndRead(z.object({ since, seconds, limit: z.number().default(3) }), { seconds: 5 });
   expect(stored).toEqual({ since: new Date(0).toJSON(), seconds: 5 });

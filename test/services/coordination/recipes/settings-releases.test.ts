@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { memoryStore, Settings } from '../../../../src/entries/coordination.js';
 
-it('settings that a newer release stores are reported once, and the last valid or cached ones stay in use', async () => {
+it('invalid settings from a newer release are reported once, and the last valid or cached value stays in use', async () => {
   const [store, onError] = [memoryStore(), vi.fn()];
   let saved: string | null = null;
   const cache = { load: () => saved, save: (text: string) => (saved = text) };

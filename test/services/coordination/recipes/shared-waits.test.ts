@@ -7,7 +7,7 @@ type Take = (store: CoordinationStore) => Promise<{ release(): Promise<void> }>;
 it.each<[string, Take]>([
   ['a permit', (store) => new Semaphore(store, 'b', 1).acquire()],
   ['`lockAll`', (store) => lockAll([new Mutex(store, 'b')], { timeoutMs: 5000 })],
-])('while a store closes, a holder gets %s behind a call that is refused', async (_, take) => {
+])('while a store closes, a lock holder still acquires %s although an earlier waiter is rejected', async (_, take) => {
   const owners = new Owners();
   const store = owners.open();
   const held = await take(owners.open());
@@ -33,7 +33,7 @@ it('while a store closes, `lockAll` refuses a call that does not wait', async ()
   expect(await results).toMatchObject([{ reason: { code: 'closed' } }]);
 });
 
-it('a released permit wakes few of the processes that asked at the same moment', async () => {
+it('releasing a permit wakes only two of the processes that called `acquire` concurrently', async () => {
   const owners = new Owners();
   const stores = Array.from({ length: 20 }, () => owners.open());
   const held = await Promise.race(stores.map((store) => new Semaphore(store, 'a', 1).acquire()));

@@ -17,7 +17,7 @@ async function setUp(count: number) {
   return { world, jobs };
 }
 
-it('other queues still get their reserve beside a failing backlog, and no more', async () => {
+it('other queues can use the reserved space, but no more, while failing jobs fill the quota', async () => {
   const { jobs } = await setUp(200);
   await expect(jobs.queue('imports').add(1)).rejects.toMatchObject(FULL);
   const add = (name: number) => jobs.queue(`q${name}`).add('x'.repeat(4700));
@@ -25,7 +25,7 @@ it('other queues still get their reserve beside a failing backlog, and no more',
   await expect(add(8).then(() => add(9))).rejects.toMatchObject(FULL);
 });
 
-it('another queue keeps its results beside a failing backlog', async () => {
+it("a queue keeps its results while another queue's failing jobs fill the quota", async () => {
   const { world, jobs } = await setUp(700);
   const reports = jobs.queue('reports');
   reports.work(() => 'x'.repeat(2000));
@@ -64,11 +64,14 @@ function open(field: 'outcome' | 'checkpoint') {
 it.each([
   ['large checkpoints', 'checkpoint', range(100).map(() => 8000)],
   ['large errors after many small ones', 'outcome', range(600).map((index) => (index < 300 ? 1 : 2000))],
-] as const)('another queue gets its reserve beside a backlog with %s', async (_, field, lengths) => {
-  const { jobs, fail } = open(field);
-  await fail('imports', lengths);
-  expect(await jobs.queue('mails').add(1)).toMatchObject({ isNew: true });
-});
+] as const)(
+  'a queue can use the reserved space while another queue has a backlog with %s',
+  async (_, field, lengths) => {
+    const { jobs, fail } = open(field);
+    await fail('imports', lengths);
+    expect(await jobs.queue('mails').add(1)).toMatchObject({ isNew: true });
+  },
+);
 
 it('the checkpoints of small queues count against the reserve', async () => {
   const { jobs, fail } = open('checkpoint');

@@ -25,7 +25,7 @@ function setup(first: ScheduleRecord) {
   return { contest, step };
 }
 
-it('a process writes its own stored definition only to clear a challenge', () => {
+it('a process rewrites its own stored schedule definition only to clear `contestedAt`', () => {
   const { step } = setup(original);
   expect([step(original), step({ ...original, contestedAt: START })]).toEqual([undefined, original]);
 });
@@ -37,7 +37,7 @@ it('a different definition is challenged, and replaced after two minutes without
   expect(step(challenged, 1)?.definition).toEqual(own);
 });
 
-it('a contest is open only until the definition is defended', () => {
+it('`isOpen` becomes false once another process clears `contestedAt` on the stored definition', () => {
   const { contest, step } = setup(foreign);
   step(challenged);
   expect(contest.isOpen).toBe(true);

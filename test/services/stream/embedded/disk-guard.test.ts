@@ -50,7 +50,7 @@ it('an append reserves space only until it succeeds or fails', async () => {
   expect(await Promise.all([append(), append()])).toEqual(['stored', 'stream-full']);
 });
 
-it('an append that finishes during a measurement still counts against it', async () => {
+it('an append that finishes while free disk space is being measured is subtracted from the result', async () => {
   const { spare, append, clock, ask } = setup();
   spare.b = 2 * APPEND_BYTES;
   await append();

@@ -6,7 +6,7 @@ import { append, readAll, record } from './world.js';
 
 const given = (id: string) => ({ ...record(id), [USER_ID_MARKER]: id });
 
-it('a leader drops a late repeat whose original it has not applied yet, and keeps the order of appends', async () => {
+it('a leader drops a late duplicate of a record that it has not applied yet, and keeps appends in order', async () => {
   const { engine, info, node, apply, stamp, clock } = await bareMember();
   const committed = deferred<void>();
   node.propose.mockImplementation((command) => committed.promise.then(async () => (await apply(command))[0]));
@@ -20,13 +20,13 @@ it('a leader drops a late repeat whose original it has not applied yet, and keep
   expect((await readAll(engine, info)).map(({ id }) => id)).toEqual(['a', 'b', 'c']);
 });
 
-it('generated ids take no space in the table of given ids', async () => {
+it('generated ids are not stored in the deduplication table for caller-supplied ids', async () => {
   const { engine, info, machine } = await bareMember();
   await append(engine, info, [record('a'), given('b'), record('c')]);
   expect(machine.state.save().tables.map(({ byteLength }) => byteLength)).toEqual([3 * 16, 16]);
 });
 
-it('a leader drops a repeat that arrives just over two minutes after its unapplied original', async () => {
+it('a leader drops a duplicate that arrives just over two minutes after the still unapplied original', async () => {
   const { engine, info, node, apply, stamp, clock } = await bareMember();
   const committed = deferred<void>();
   node.propose.mockImplementation((command) => committed.promise.then(async () => (await apply(command))[0]));

@@ -313,7 +313,7 @@ describe('a projection with several stopped versions', () => {
     expect(await isReady(2)).toBe(true);
   });
 
-  it('marks a restarted version as not ready if only one of two others has passed it', async () => {
+  it('marks a restarted version as not ready if at least one other version is ahead of it', async () => {
     const { run, isReady } = await stoppedAt([1], [5], [3]);
     await run(3);
     expect(await isReady(3)).toBe(false);

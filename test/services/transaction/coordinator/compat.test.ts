@@ -32,7 +32,7 @@ it('the startup period lasts five minutes, and applies only to sagas in the `tra
   expect(startupEndFor({ definition }, 0, 0)).toBeUndefined();
 });
 
-it('the startup period applies only to transactions created more than 5 ms before the saga\'s `startedAt`', () => {
+it("the startup period applies only to transactions created more than 5 ms before the saga's `startedAt`", () => {
   const started = { definition, listedAt: 1000, startedAt: 2000 };
   expect([505, 506].map((ageMs) => startupEndFor(started, ageMs, 2500))).toEqual([undefined, 301_000]);
 });

@@ -21,11 +21,14 @@ it.each([
   [true, false, [[9000, 1000]]],
   [false, true, [[9000, 1000]]],
   [false, false, []],
-])('old transactions are deleted only with the `transactions` option (%s) or a worker (%s)', async (hasTransactionsOption, isWorker, calls) => {
-  const { store, poll } = setup({ hasTransactionsOption, isWorker });
-  await poll(0);
-  expect(store.clean.mock.calls).toEqual(calls);
-});
+])(
+  'old transactions are deleted only with the `transactions` option (%s) or a worker (%s)',
+  async (hasTransactionsOption, isWorker, calls) => {
+    const { store, poll } = setup({ hasTransactionsOption, isWorker });
+    await poll(0);
+    expect(store.clean.mock.calls).toEqual(calls);
+  },
+);
 
 it('old transactions are deleted at each poll while batches are full, and then once a minute', async () => {
   const { store, poll } = setup();

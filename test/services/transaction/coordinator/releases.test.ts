@@ -62,10 +62,13 @@ describe('the timeout of an open saga', () => {
     [10, 2, 3],
     [10, 1, 3],
     [3, 1, 10],
-  ])('is the longer value when a timeout of %d minutes is redeployed in version %i as %i minutes', async (first, version, second) => {
-    await deploy(release(1, first), 1);
-    expect(await deploy(release(version, second), 7)).toBe('committed');
-  });
+  ])(
+    'is the longer value when a timeout of %d minutes is redeployed in version %i as %i minutes',
+    async (first, version, second) => {
+      await deploy(release(1, first), 1);
+      expect(await deploy(release(version, second), 7)).toBe('committed');
+    },
+  );
 
   it('is not raised by a new version', async () => {
     await deploy(release(1, 1.5), 1);

@@ -29,15 +29,18 @@ it.each([
   [11, 1001, 3],
   [2, 1001, 1],
   [12, 1000, 12],
-])('with %i slots and two busy receivers, a receiver whose last call took %i ms gets %i slots', (concurrency, tookMs, share) => {
-  const tracker = new ReceiverTracker(concurrency, 5000);
-  for (const receiver of ['shop', 'bank']) tracker.begin(receiver);
-  for (const receiver of ['bank', 'idle']) call(tracker, receiver, false);
-  tracker.end('shop', { tookMs, hasTimedOut: false });
-  let calls = 0;
-  for (; calls < concurrency && tracker.delayMs('shop', () => false) === 0; calls++) tracker.begin('shop');
-  expect(calls).toBe(share);
-});
+])(
+  'with %i slots and two busy receivers, a receiver whose last call took %i ms gets %i slots',
+  (concurrency, tookMs, share) => {
+    const tracker = new ReceiverTracker(concurrency, 5000);
+    for (const receiver of ['shop', 'bank']) tracker.begin(receiver);
+    for (const receiver of ['bank', 'idle']) call(tracker, receiver, false);
+    tracker.end('shop', { tookMs, hasTimedOut: false });
+    let calls = 0;
+    for (; calls < concurrency && tracker.delayMs('shop', () => false) === 0; calls++) tracker.begin('shop');
+    expect(calls).toBe(share);
+  },
+);
 
 it('messages for a slow receiver are staggered at its rate, over at most one timeout', () => {
   const tracker = new ReceiverTracker(6, 2000);

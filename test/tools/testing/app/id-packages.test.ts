@@ -26,12 +26,15 @@ it.each([
   ['uuid/rng.js', 256, true],
   ['nanoid/index.js', 127, false],
   ['uuid-tools/index.js', 256, false],
-])('a buffer that %s fills with %i random bytes is emptied after a run only if it is a pool (pool: %s)', (file, size, isPool) => {
-  const [run, view] = [startRun(), new Uint8Array(size)];
-  expect(fillIn(file, view)).toBe(isPool);
-  run.undo();
-  expect(view.length).toBe(isPool ? 0 : size);
-});
+])(
+  'a buffer that %s fills with %i random bytes is emptied after a run only if it is a pool (pool: %s)',
+  (file, size, isPool) => {
+    const [run, view] = [startRun(), new Uint8Array(size)];
+    expect(fillIn(file, view)).toBe(isPool);
+    run.undo();
+    expect(view.length).toBe(isPool ? 0 : size);
+  },
+);
 
 it('a pool of random bytes is empty from the start of a run until it is refilled', () => {
   const pool = new Uint8Array(128);

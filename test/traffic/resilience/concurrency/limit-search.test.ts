@@ -49,10 +49,13 @@ describe('LimitSearch', () => {
     [150, 21, 225],
     [150, 23, 150],
     [140, 20, 140],
-  ])('resets the minimum latency only if a higher limit added no latency: a limit of %d at %d ms becomes %d', (limit, rttMs, next) => {
-    const search = new LimitSearch();
-    search.next(100, 10, false);
-    search.next(100, 20, true);
-    expect(search.next(limit, rttMs, true)).toBe(next);
-  });
+  ])(
+    'resets the minimum latency only if a higher limit added no latency: a limit of %d at %d ms becomes %d',
+    (limit, rttMs, next) => {
+      const search = new LimitSearch();
+      search.next(100, 10, false);
+      search.next(100, 20, true);
+      expect(search.next(limit, rttMs, true)).toBe(next);
+    },
+  );
 });

@@ -14,9 +14,12 @@ describe('SampleFilter', () => {
     [10, 10, true],
     [1000, 30, false],
     [1000, 31, true],
-  ])('compares drops with recent calls: after %d calls with %d drops, `isDropping` is %s', (calls, drops, isDropping) => {
-    expect(add(warmFilter(), calls, { drops }).isDropping).toBe(isDropping);
-  });
+  ])(
+    'compares drops with recent calls: after %d calls with %d drops, `isDropping` is %s',
+    (calls, drops, isDropping) => {
+      expect(add(warmFilter(), calls, { drops }).isDropping).toBe(isDropping);
+    },
+  );
 
   it('reports drops in the first window, and forgets them after many successes', () => {
     const filter = new SampleFilter();
@@ -51,9 +54,12 @@ describe('SampleFilter', () => {
     expect(add(filter, 15, { rttMs: 80 }).recentRttMs).toBe(50);
   });
 
-  it.each([true, false])('uses a window\'s latency and drop flag unfiltered if the window has no call counts (dropped: %s)', (dropped) => {
-    const filter = warmFilter();
-    filter.add({ rttMs: 7, inFlight: 1, dropped });
-    expect(filter).toMatchObject({ isDropping: dropped, recentRttMs: 7, roundRttMs: dropped ? undefined : 7 });
-  });
+  it.each([true, false])(
+    "uses a window's latency and drop flag unfiltered if the window has no call counts (dropped: %s)",
+    (dropped) => {
+      const filter = warmFilter();
+      filter.add({ rttMs: 7, inFlight: 1, dropped });
+      expect(filter).toMatchObject({ isDropping: dropped, recentRttMs: 7, roundRttMs: dropped ? undefined : 7 });
+    },
+  );
 });

@@ -73,7 +73,7 @@ it('a pool passes text that is not ASCII', async () => {
   expect(await select('SELECT $1::text', ['thé'])).toEqual(['thé']);
 });
 
-it("a SET through the pool does not overwrite a setting made directly on the PGlite instance", async () => {
+it('a SET through the pool does not overwrite a setting made directly on the PGlite instance', async () => {
   await database.exec("SET app.region = 'eu'");
   await select("SET app.region = 'us'");
   expect(await select('SHOW app.region')).toEqual(['eu']);
