@@ -417,8 +417,7 @@ export class Membership extends Emitter<MembershipEvents> {
         return callListeners(() => this.emit('answered', output));
       case 'forgotten':
         return this.#updateAddress(output.member);
-      // Notify an older process, at its own address, that a newer process has taken its name.
-      case 'namesake':
+      case 'namesake': // notify an older process that a newer process has taken its name
         return sendAt(this.#transport, this.#channel, output.name, output.address, packMessage(output.message));
       case 'conflict':
         return this.#onConflict(output.member);

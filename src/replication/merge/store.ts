@@ -77,10 +77,7 @@ export interface DeltaChunk {
  * whose paths start with a string.
  */
 export const ENDED_RUNS: Path = [0, 'ended'];
-/**
- * The path of the entries in which a run announces that it will take over the counter subtotals of ended runs. See
- * `replica/counter-takeover.ts`.
- */
+/** Where a run announces that it takes over the counter subtotals of ended runs: see `counter-takeover.ts`. */
 export const CLAIMS: Path = [0, 'claims'];
 
 const NO_ENTRIES: readonly Entry[] = [];
@@ -191,8 +188,7 @@ export class MergeStore {
   write(actor: NodeId, path: Path, value: Uint8Array, replaced: readonly Entry[]): number {
     const count = newestCount(this.#context, actor) + 1;
     const isFirst = isEmpty(this.#pending.context);
-    // Record the event first, so that the removals below do not call `written` before the write is complete.
-    addDots(this.#pending.context, actor, count);
+    addDots(this.#pending.context, actor, count); // first, so that the removals below do not call `written` early
     for (const entry of replaced.slice()) this.#remove(entry);
     addDots(this.#context, actor, count);
     this.#pending.entries.add(this.#add(path, { actor, count, value }));

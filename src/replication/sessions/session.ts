@@ -481,8 +481,7 @@ class ClientSession<Result> implements Session<Result> {
     this.#idleSince = clock.now();
     this.#armKeepAlive();
     const session = this.number;
-    // Omit the offset until the first command has ended. The log takes a `lowest` above 1 to mean that the session has
-    // run commands, and reopening it would then fail with `session-in-use`.
+    // No offset before the first command: a `lowest` above 1 would make reopening fail with `session-in-use`.
     const lowest = this.#lowest === 1 ? 1 : this.#offset + this.#lowest;
     const command = { type: 'keepAlive', stampMs: stampMs(clock), session, lowest } as const;
     const answer = await proposeOnce(this.#proposer, command).catch((error: unknown) => {

@@ -150,10 +150,7 @@ export interface Claimed {
   readonly nextInMs: number | null;
 }
 
-/**
- * A worker's report on a job. If `progress`, `checkpoint` or `outcome` is omitted, its stored value is kept. With
- * `keepsRunAt`, the job should keep its position in the queue.
- */
+/** A worker's report on a job. Omitted fields keep their values. `keepsRunAt` keeps the job's queue position. */
 export type Settlement = {
   readonly id: string;
   /** The id of the claim that gave it the job. */

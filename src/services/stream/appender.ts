@@ -159,7 +159,7 @@ export class Appender {
     const unanswered = new Set(calls);
     const start = link.clock.now();
     // The timeout runs from the newest call, so that batches queued during an outage do not each wait a full timeout.
-    const remainingMs = Math.max(1, link.timeoutMs - (start - Math.max(...calls.map(({ queuedAt: since }) => since))));
+    const remainingMs = Math.max(1, link.timeoutMs - (start - Math.max(...calls.map(({ queuedAt }) => queuedAt))));
     const attempt = async (signal: AbortSignal): Promise<void> => {
       // Opening a missing stream would create it without versions, and calls with `expected` would then be refused.
       // Refuse them first, so that they do not create the stream.

@@ -205,7 +205,7 @@ export class AgentWeights {
 function withEffectiveWeight(server: Omit<ServerWithAgent, 'appliedWeight'>): ServerWithAgent {
   const {
     weight,
-    weightFactor: weightFactor = 1,
+    weightFactor = 1,
     absoluteWeight = weight * Math.min(weightFactor, MAX_WEIGHT_FACTOR),
     admitted,
     keepsSessions,

@@ -74,15 +74,18 @@ it.each([
 it.each([
   [4, true],
   [1, false],
-])('a member on which %i of 4 shards fail once publishes `isFailing: %s`, then `isFailing: false` after recovering', async (count, isFailing) => {
-  const world = new World();
-  const published = async () => (await world.open().list('shards/rooms/members/')).entries[0]!.text;
-  await world.join('a', { run: ({ shard }) => shard < count && world.clock.now() < 500 && fail() });
-  await world.clock.run(2000);
-  expect(await published()).toContain(`"isFailing":${isFailing}`);
-  await world.clock.run(4000);
-  expect(await published()).toContain('"isFailing":false');
-});
+])(
+  'a member on which %i of 4 shards fail once publishes `isFailing: %s`, then `isFailing: false` after recovering',
+  async (count, isFailing) => {
+    const world = new World();
+    const published = async () => (await world.open().list('shards/rooms/members/')).entries[0]!.text;
+    await world.join('a', { run: ({ shard }) => shard < count && world.clock.now() < 500 && fail() });
+    await world.clock.run(2000);
+    expect(await published()).toContain(`"isFailing":${isFailing}`);
+    await world.clock.run(4000);
+    expect(await published()).toContain('"isFailing":false');
+  },
+);
 
 it('a process that frees the shards of its lost session leaves those that another process has just taken', async () => {
   const world = new World();

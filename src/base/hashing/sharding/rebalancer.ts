@@ -173,9 +173,7 @@ export class Rebalancer {
 
   /** The waiting, running, finished and abandoned moves. */
   status(): RebalancerStatus {
-    const deferredCount = sum(
-      Array.from(this.#incomplete.values(), ({ deferredRemovals: heldRemovals }) => heldRemovals.length),
-    );
+    const deferredCount = sum(Array.from(this.#incomplete.values(), ({ deferredRemovals }) => deferredRemovals.length));
     return {
       waiting: this.#waiting.length + deferredCount,
       running: Array.from(this.#running.values(), ({ step }) => step),

@@ -26,7 +26,7 @@ export class IntervalTree<Item> {
 
   /** Adds a range, and returns a handle for {@link delete}. */
   add(from: StateKey, to: StateKey, item: Item): Span<Item> {
-    const span = { from, to, item, number: ++this.#count, reach: to, left: null, right: null };
+    const span = { from, to, item, number: ++this.#count, maxEnd: to, left: null, right: null };
     const [lower, higher] = split(this.#root, span);
     this.#root = join(join(lower, span), higher);
     return span;

@@ -300,7 +300,7 @@ class Subscription {
         await inbox.run({ consumer, id: message.id, traceparent }, async (query) => {
           hasReachedHandler = true;
           await this.#runner.run(runOptions, () => handler({ ...message, attempt }, { query, signal }));
-          signal.throwIfAborted(); // An aborted handler may have returned without finishing its work, so do not commit.
+          signal.throwIfAborted(); // the handler may have returned early
         });
         return this.#settle(() => this.#session.channel.ack(delivery));
       } catch (error) {

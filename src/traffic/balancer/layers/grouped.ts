@@ -379,7 +379,7 @@ export class Group<Key, Context> {
     const before = this.#servers.get(node);
     if (before !== undefined) this.#adjustCounts(before, -1);
     const wasDown = before?.wasDown ?? !isUp(reasons);
-    const state = { weight, available, reasons, wasDown, part: Math.ceil(128 * slowStartFraction) / 128 };
+    const state = { weight, available, reasons, wasDown, slowStartFraction: Math.ceil(128 * slowStartFraction) / 128 };
     this.#servers.set(node, state);
     this.#adjustCounts(state, 1);
     setReasons(this.balancer, node, this.#innerReasons(reasons));

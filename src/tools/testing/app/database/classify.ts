@@ -44,6 +44,6 @@ export function classify(text: string): StatementKind {
   const write = isData ? WRITE.exec(code) : null;
   const name = write ? `${write[1]!.toUpperCase()} ${write[2]}` : `${first} ${FROM_TABLE.exec(code)?.[1] ?? ''}`.trim();
   const isWrite = write !== null;
-  const isUsers = isData && !/\bquorate_/.test(code) && (isWrite || !HOUSEKEEPING.test(code));
-  return { name, control, isWrite, touchesUserData: isUsers };
+  const touchesUserData = isData && !/\bquorate_/.test(code) && (isWrite || !HOUSEKEEPING.test(code));
+  return { name, control, isWrite, touchesUserData };
 }

@@ -93,12 +93,12 @@ export class TestConnection extends EventEmitter {
   async #withFaultPoints(kind: StatementKind, send: () => Promise<StatementResult>): Promise<StatementResult> {
     const { owner } = this;
     const { faultPoints } = owner.world;
-    const { name, control, touchesUserData: isUsers, isWrite } = kind;
+    const { name, control, touchesUserData, isWrite } = kind;
     const isInTransaction = this.#session.isHeldBy(this);
     if (faultPoints.isInWrite) return send();
-    if (isWrite && !isUsers && !isInTransaction) return faultPoints.engineWrite(owner, name, send);
+    if (isWrite && !touchesUserData && !isInTransaction) return faultPoints.engineWrite(owner, name, send);
     const isBoundary = control === 'begin' || control === 'commit';
-    if (!(isBoundary ? this.#hasUserStatements || faultPoints.isInActivity(owner) : isUsers)) return send();
+    if (!(isBoundary ? this.#hasUserStatements || faultPoints.isInActivity(owner) : touchesUserData)) return send();
     const [before, after] = faultPoints.pointsOfCall(owner, name);
     const crashOnly: FaultPoint = { ...before, faults: () => ['crash'] };
     if (isWrite || isBoundary) await faultPoints.reach(isInTransaction ? crashOnly : before);
