@@ -20,7 +20,7 @@ export function shared<Value>(name: string, value: Value): Value {
   return (systemGlobals as Record<symbol, Value>)[key] ?? value;
 }
 
-/** A `WeakMap` for keys that a user can pass from one copy to another. */
+/** Returns a `WeakMap` shared by all loaded copies of this package, so that they recognize each other's objects. */
 export function sharedWeakMap<Key extends object, Value>(name: string): WeakMap<Key, Value> {
   return shared(name, new WeakMap<Key, Value>());
 }

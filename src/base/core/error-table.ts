@@ -263,7 +263,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'stale-token': OUTDATED, // The fencing token is stale: a later lock holder has written. Acquire the lock again.
   'store-full': { ...BROKEN, grpc: 8 }, // The store reached its size limit. Delete keys.
   'task-failed': REFUSED, // The task failed permanently. The message includes its last error.
-  'went-back': BROKEN, // The store has lost writes, as after a restore. Fencing tokens and ids may repeat.
+  'went-back': BROKEN, // The store has lost writes, as after a restore. Fencing tokens and ids may repeat. For `IdBlocks`, pass a higher `first`.
   'wrong-server': BROKEN, // A different kind of server answers at this address. Check the address and the port.
 
   // ## Transactions

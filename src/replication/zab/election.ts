@@ -29,8 +29,8 @@ export function lookForLeader(zab: Zab, round = Math.min(zab.state.election.roun
   const hasFailedWinner = state.election.passedOver !== null || state.election.hasFailedWinner;
   const hasFailedTwice = passedOver !== null && hasFailedWinner;
   state.election = { ...newElection(round), passedOver, ...(hasFailedWinner && { hasFailedWinner }) };
-  // A winner has failed to lead twice, so this server tries to lead itself. It hears from a majority, and may be the
-  // only server that does.
+  // Two rounds of this election had a winner that failed to lead, so this server tries to lead itself. It may be the
+  // only server that reaches a majority.
   if (hasFailedTwice) return claimVictory(zab);
   state.role = 'looking';
   state.leader = null;

@@ -167,9 +167,9 @@ export class RenewingSession implements Session {
   }
 
   /**
-   * Sends a renewal and schedules the next. The TTL restarts from the send time, unless the engine's `countedAt` gives
-   * the last renewal that certainly took effect. Repeating is safe: the engine counts from the last renewal that it
-   * received.
+   * Sends a renewal and schedules the next. The session expires one TTL after the last confirmed renewal: the engine's
+   * `countedAt()` if available, otherwise this request's send time. Retries are safe, because each renewal only resets
+   * the TTL.
    */
   async #renew(): Promise<void> {
     const clock = this.#clock;

@@ -150,7 +150,7 @@ export interface Claimed {
   readonly nextInMs: number | null;
 }
 
-/** A worker's report on a job. Omitted fields keep their values. `keepsRunAt` keeps the job's queue position. */
+/** A worker's report on a job. Omitted strings keep their values. `keepsRunAt` asks to keep its queue position. */
 export type Settlement = {
   readonly id: string;
   /** The id of the claim that gave it the job. */

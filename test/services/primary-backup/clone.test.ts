@@ -63,7 +63,7 @@ it.each(['members', 'a redirect'])(
   },
 );
 
-it('a relocated cluster claims its epoch record after a delay, and later fails over without delay', async () => {
+it('a cluster at new addresses waits for the clone check before its first election, but not before failovers', async () => {
   const { scene, cluster, errors, startCopies, stop } = await startOriginal();
   const copies = await startCopies();
   await stop();

@@ -62,7 +62,7 @@ describe.each(['in memory', 'in the log of a member', 'in the snapshot of a memb
     expect(await append(sale('a'))).toMatchObject({ added: 1 });
   });
 
-  it('deduplicates a record for the `idWindowMs` that `status()` reports', async () => {
+  it('deduplicates a record for the `deduplicationWindowMs` that `status()` reports', async () => {
     const { world, stream, append, wait } = await setUp();
     await append(sale('a'));
     await wait(WEEK - HOUR);
@@ -85,7 +85,7 @@ describe('given ids of trimmed records on SQL', () => {
     return { clock, stream, trimAfter, run };
   }
 
-  it('deduplicates a trimmed record for `idWindowMs`, and again after the record is appended anew', async () => {
+  it('deduplicates a trimmed record for `deduplicationWindowMs`, and again after the record is appended anew', async () => {
     const { clock, stream, trimAfter } = setUp({ partitions: 3 });
     for (let round = 0; round < 2; round++) {
       expect(await stream.append(sale('a'))).toMatchObject({ added: 1 });
@@ -120,7 +120,7 @@ describe('given ids of trimmed records on SQL', () => {
     expect(await stream.append(sales('a'))).toMatchObject({ added: 150 });
   });
 
-  it('limits `idWindowMs` to the age of the last record that an older release trimmed', async () => {
+  it('limits `deduplicationWindowMs` to the age of the last record that an older release trimmed', async () => {
     const { stream, trimAfter, run } = setUp();
     await stream.append(sale('a'));
     await trimAfter(HOUR);

@@ -108,7 +108,7 @@ it('an overdrawn budget evicts only as many calls as needed, and none that hold 
   expect(calls.map(({ stalled }) => stalled.mock.calls.length)).toEqual([0, 1, 0, 0]);
 });
 
-it('a call avoids eviction only if its progress adds up to 16 KiB in time', async () => {
+it('a call loses its memory reservation unless it transfers 16 KiB within each stall timeout', async () => {
   const { clock, budget, holding } = setUp();
   const [steady, trickling] = [holding(200), holding(200)];
   budget.recordProgress(trickling, 16 << 10);

@@ -253,7 +253,7 @@ export class Seeds {
       return found;
     });
     void Promise.allSettled(answers).then(() => other.resolve(undefined));
-    // If no other process answers, fall back to the result for the first address, which may be this process itself.
+    // Compatibility: if no other process answers, use the result for the first address, which may be this process.
     // Silence at the other addresses is not an error: a host's own name can resolve to addresses where nothing listens.
     return (await other.promise) ?? (hasJoined ? undefined : answers[0]);
   }

@@ -328,8 +328,8 @@ function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions
 }
 
 /**
- * Returns the default `onWarning` handler, which enables the development checks unless `NODE_ENV` is `production`. This
- * dependence on `NODE_ENV` is kept for compatibility. Do not make any other behaviour depend on it.
+ * Compatibility: the default `onWarning` handler enables the development checks unless `NODE_ENV` is `production`. Do
+ * not make any other behaviour depend on `NODE_ENV`.
  */
 function defaultWarningHandler(options: LogOptions): MemberOptions['onWarning'] {
   if (process.env['NODE_ENV'] === 'production') return undefined;

@@ -154,9 +154,8 @@ const candidates: Drivers = {
 };
 
 /**
- * Returns the SQLite drivers in order of preference, starting with those that the program has already loaded. Each
- * driver has its own copy of SQLite. Two copies in one process do not see each other's locks, and lose writes if they
- * share a file. Existing programs rely on this order.
+ * Compatibility: prefers the drivers that the program has already loaded. Each driver has its own copy of SQLite. Two
+ * copies in one process do not see each other's locks, and lose writes if they share a file.
  */
 export function sqliteDrivers(): Drivers {
   const files = Object.keys(nodeModule.createRequire(process.execPath).cache);

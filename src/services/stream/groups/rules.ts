@@ -165,10 +165,7 @@ const MAX_CRASHES = 5;
 export interface ConsumerRules extends BackOff, Required<Omit<ConsumeOptions, 'onError' | 'log'>> {
   /** Replaces `maxAttempts` for a record that crashes its process. */
   readonly maxCrashes: number;
-  /**
-   * Whether a `RetryLaterError` counts as a failed attempt. For backward compatibility, it does if the user set
-   * `maxAttempts`.
-   */
+  /** Compatibility: a `RetryLaterError` counts as a failed attempt if the user set `maxAttempts`. */
   readonly countsDelays: boolean;
   /** `undefined` without `database`. */
   readonly table: PositionTable | undefined;

@@ -16,7 +16,7 @@ export class RowLockedError extends QuorateError {
     super('unavailable', 'an open transaction has appended to the key; try again when it has ended', {
       outcome: 'failed',
     });
-    this.name = 'Held'; // Callers can see this name, so it is kept for compatibility.
+    this.name = 'Held'; // Compatibility: callers can see this name.
   }
 }
 

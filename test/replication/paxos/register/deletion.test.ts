@@ -69,7 +69,7 @@ describe('a deleted register', () => {
     expect(node.items('collect')).toEqual([]);
   });
 
-  it('is garbage-collected if only a reply to an earlier ballot had the `undecided` flag', () => {
+  it('is garbage-collected despite a late `undecided` reply to an earlier ballot', () => {
     const node = new ScriptedNode();
     node.change('k', 'add', 1);
     const { ballot: changed } = node.completePrepare();

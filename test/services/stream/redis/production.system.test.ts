@@ -173,7 +173,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     await expect(stream.append(sale('c'))).rejects.toMatchObject({ code: 'erased' });
   });
 
-  it('evicts caller-supplied ids at the count limit and at maxmemory, and reports the shorter `idWindowMs`', async () => {
+  it('evicts caller-supplied ids at the count limit and at maxmemory, and reports the shorter `deduplicationWindowMs`', async () => {
     const { server, stream } = await start({ maxBytes: 4_000_000 });
     const thousands = async () => Math.floor(Number(await server.call('HLEN', META)) / 1000);
     const add = (batch: number) => stream.append(drafts(1000).map(({ data }) => ({ id: `${batch} ${data}`, data })));
