@@ -193,7 +193,7 @@ export class BranchFence {
   /**
    * Inserts the operation's fence row, and returns the verdict on whether to do its work.
    *
-   * @param result - the initial value of the row's `result` column
+   * @param result - the initial value of the row's `result` column, if there is work to do
    */
   async #enter(
     query: DriverQuery,
@@ -205,7 +205,8 @@ export class BranchFence {
     const { undoes } = operation;
     const hasNothingToUndo =
       undoes !== undefined && !(await this.#wasDone(query, { ...operation, operation: undoes }, rowKey[2]));
-    if (await this.#insertRow(query, rowKey, rowKey[2], insert, result)) return hasNothingToUndo ? 'empty' : 'first';
+    const isNew = await this.#insertRow(query, rowKey, rowKey[2], insert, hasNothingToUndo ? null : result);
+    if (isNew) return hasNothingToUndo ? 'empty' : 'first';
     return (await this.#insertedBy(query, rowKey)) === rowKey[2] ? 'repeated' : 'late';
   }
 

@@ -69,6 +69,13 @@ export function fenceCases(fixture: DatabaseFixture): void {
     expect([await count('empty'), await count('late')]).toEqual([0, 0]);
   });
 
+  it("does not give a repeated empty cancel another transaction's result", async () => {
+    await fence.run(newTry(), () => 'receipt');
+    const cancel = cancelOf(newTry());
+    await fence.run(cancel, () => 'refund');
+    expect(await fence.run(cancel, () => 'refund')).toEqual({ verdict: 'repeated', result: undefined });
+  });
+
   it('two cancels that arrive before their try are harmless no-ops (dtm: TccBarrierDisorder)', async () => {
     const operation = newTry();
     const cancel = () => fence.run(cancelOf(operation), write('disorder'));
