@@ -26,7 +26,9 @@ export function slidingCounter(rule: RateRule): LimitAlgorithm {
   };
   const remaining = (state: Float64Array, offset: number, now: number): number => {
     const elapsed = advance(state, offset, now) / windowMs;
-    return limit - state[offset + CURRENT]! - state[offset + PREVIOUS]! * (1 - elapsed);
+    const calls = limit - state[offset + CURRENT]! - state[offset + PREVIOUS]! * (1 - elapsed);
+    // Without this, a floating-point error could turn one remaining call into 0.999…, which rounds down to none.
+    return Math.abs(calls - Math.round(calls)) <= 1e-9 * limit ? Math.round(calls) : calls;
   };
   return {
     width: 3,

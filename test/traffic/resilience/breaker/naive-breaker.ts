@@ -26,6 +26,8 @@ export class NaiveBreaker {
   #openings = 0;
   #opensUntil = 0;
   #calls: Call[] = [];
+  /** The calls that have ended, in that order. */
+  #ended: Call[] = [];
 
   constructor(settings: NaiveSettings) {
     this.#settings = settings;
@@ -54,11 +56,10 @@ export class NaiveBreaker {
   leave(call: Call, result: 'succeeded' | 'failed' | 'ignored', now: number): void {
     call.result = result;
     call.endedAt = now;
+    this.#ended.push(call);
     if (call.epoch !== this.#epoch || result === 'ignored') return;
     const { windowCalls, windowMs, failureRate, minCalls, probes } = this.#settings;
-    let counted = this.#calls
-      .filter(({ epoch, result: one }) => epoch === this.#epoch && one !== undefined && one !== 'ignored')
-      .sort((a, b) => a.endedAt! - b.endedAt!);
+    let counted = this.#ended.filter(({ epoch, result: one }) => epoch === this.#epoch && one !== 'ignored');
     if (this.state === 'half-open') {
       const failed = counted.filter((one) => one.result === 'failed').length;
       if (failed >= failureRate * probes) this.#open(now);

@@ -68,6 +68,16 @@ describe('RateLimiter', () => {
     );
   });
 
+  it('counts a call as remaining at the exact time at which a sliding counter allows it', () => {
+    const limiter = make({ algorithm: slidingCounter, limit: 7 });
+    limiter.allow('', 7, 0);
+    for (let call = 0, now = 0; call < 20; call++) {
+      now += limiter.look('', now).retryAfterMs;
+      expect(limiter.look('', now), `call ${call}`).toMatchObject({ retryAfterMs: 0, remaining: 1 });
+      limiter.allow('', 1, now);
+    }
+  });
+
   it('paces by GCRA: 10 a second, burst 3', () => {
     const limiter = make({ burst: 3 });
     const answers = [0, 0, 0, 0, 50, 100, 100, 200].map((now) =>
