@@ -1,5 +1,4 @@
-import { createServer } from 'node:net';
-import type { HostPort } from '../../base/core/address.js';
+import { createServer, type AddressInfo } from 'node:net';
 import { isQuorateError } from '../../base/core/errors.js';
 import { checkGossipOptions, type GossipTransportOptions } from './gossip/options.js';
 import { GossipNode, type GossipTransport } from './gossip/transport.js';
@@ -28,7 +27,9 @@ export async function openGossipTransport(options: GossipTransportOptions): Prom
   for (let tries = 1; ; tries++) {
     const server = createServer({ allowHalfOpen: true });
     await listen(server, { host, port });
-    const sharedAddress: HostPort = { host, port: (server.address() as { readonly port: number }).port };
+    // Use the resolved address. During a second DNS lookup, the server would accept connections that nothing reads.
+    const bound = server.address() as AddressInfo;
+    const sharedAddress = { host: bound.address, port: bound.port };
     try {
       return new GossipNode(checked, await bindSocket({ ...checked, listen: sharedAddress }), server);
     } catch (error) {

@@ -60,8 +60,8 @@ export interface MemoryTransportOptions {
 
 /**
  * A network inside one process. Its transports reach each other by id; addresses are accepted but ignored. Messages
- * between two nodes arrive in order and exactly once, never during `send`. It loses no messages by itself; for that,
- * use the network of a `Simulation`.
+ * between two nodes arrive in order and exactly once, never during `send`. Messages in flight are lost only if a
+ * node closes or is disconnected. For random loss, use the network of a `Simulation`.
  *
  * Without latency, messages are delivered in microtasks, so two nodes that answer each other forever keep timers from
  * running.

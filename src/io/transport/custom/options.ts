@@ -49,7 +49,8 @@ export interface CustomTransportOptions extends ReportOptions {
   readonly address?: string;
   /**
    * The addresses of other nodes. A cluster node that uses this transport adds its members' addresses itself. If an
-   * address from its log is outdated, the transport falls back to this option, or else to the member's own `address`.
+   * address from its log is outdated, the transport falls back to this option, or else to the member's own `address`,
+   * once a packet from that member has arrived.
    *
    * @defaultValue none
    */

@@ -27,7 +27,7 @@ export interface GossipTransportOptions extends Omit<UdpTransportOptions, 'secre
    */
   readonly secret?: Secret | readonly Secret[];
   /**
-   * The largest encoded message, in bytes. The same amount may be queued for each peer.
+   * The largest encoded message, in bytes. Twice this amount may be queued for each peer.
    *
    * @defaultValue 8 MiB: enough for the state of a group with tens of thousands of members
    */

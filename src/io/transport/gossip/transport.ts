@@ -12,6 +12,7 @@ import { checkOptionKeys } from '../../../base/core/options.js';
 import type { Channel, ChannelOptions, DropReason, Transport } from '../../../base/core/transport.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import { CodecPort } from '../codec-port.js';
+import { MAX_CHANNEL_NAME_LENGTH } from '../port.js';
 import { DatagramNode } from '../udp/datagram-node.js';
 import type { UdpPeer } from '../udp/peers.js';
 import type { BoundSocket } from '../udp/socket.js';
@@ -65,7 +66,8 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
     this.#options = options;
     this.#envelope = new Envelope(keyring);
     this.#bound = bound;
-    const maxFrameBytes = maxMessageBytes + largestOverhead(options.cluster, id, 'x'.repeat(64), true);
+    const longestChannel = 'x'.repeat(MAX_CHANNEL_NAME_LENGTH);
+    const maxFrameBytes = maxMessageBytes + largestOverhead(options.cluster, id, longestChannel, true);
     this.#connections = new GossipConnections(server, { ...options, maxFrameBytes }, this.refused, this);
     server.on('error', options.report);
     this.#probes = new IdentityProbes(id, (to, body) => this.#sendDatagram(to, this.#encode('question', '', '', body)));
