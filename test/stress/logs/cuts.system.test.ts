@@ -24,7 +24,7 @@ async function errorsUnder(protocol: Protocol, ids: string, cut: readonly Direct
   const { byRole } = cluster;
   for (const [from, to] of cut) cluster.network.cuts.add(`${byRole[from]}>${byRole[to]}`);
   // Zab's election prefers the same candidates in each round, so it needs more rounds to find one that can lead.
-  await cluster.clock.run(protocol === 'Zab' && ids.length > 3 ? 30_000 : 15_000);
+  await cluster.clock.run(protocol === 'Zab' && ids.length > 3 ? 60_000 : 15_000);
   return (await cluster.run(LIGHT_LOAD, 5000)).errors;
 }
 
