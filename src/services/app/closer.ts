@@ -4,7 +4,7 @@ import type { AppEngine } from './app.js';
  * Creates an engine's `close` function. It closes jobs and streams, then the store, whose locks their handlers may
  * hold, and finally calls `closeShared` to release shared resources such as a pool.
  */
-export function closerOf(
+export function createEngineCloser(
   { jobs, streams, store }: Pick<AppEngine, 'jobs' | 'streams' | 'store'>,
   closeShared?: () => Promise<void>,
 ): () => Promise<void> {

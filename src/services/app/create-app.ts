@@ -59,7 +59,7 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
     get sagas() {
       return (parts.coordinator ??= startSagas());
     },
-    rateLimiter: (name, rule) => limiterOf(parts, settings, name, rule),
+    rateLimiter: (name, rule) => getOrCreateLimiter(parts, settings, name, rule),
     ready: (options) => engine.member?.ready(options) ?? waitForEngine(engine, settings, options),
     close: () => {
       // If `close` is called from code that holds a lock, do not wait for that code: it may be awaiting `close`.
@@ -79,7 +79,7 @@ export function sagasUnsupportedError(): QuorateError {
   return new QuorateError('not-supported', `Redis cannot keep sagas; ${remedy}`);
 }
 
-function limiterOf(
+function getOrCreateLimiter(
   { engine, limiters }: AppParts,
   settings: AppSettings,
   name: string,

@@ -13,7 +13,7 @@ import { memoryJobs } from '../jobs/embedded/memory.js';
 import { memoryStreams } from '../stream/memory.js';
 import { MemoryTransactionStore } from '../transaction/store/memory.js';
 import { COMMON_KEYS, type AppEngine } from './app.js';
-import { closerOf } from './closer.js';
+import { createEngineCloser } from './closer.js';
 
 /** Creates the engine for `memory:` when the app has no `state` option, and so needs no Raft log. */
 export function memoryEngine(options: LinkOptions): AppEngine {
@@ -26,7 +26,7 @@ export function memoryEngine(options: LinkOptions): AppEngine {
     ...parts,
     transactions: new MemoryTransactionStore(pickOptions(options, 'clock')),
     rateLimiter: (name, rule) => new MemoryRateLimiter({ ...rule, name }),
-    close: closerOf(parts),
+    close: createEngineCloser(parts),
   };
 }
 

@@ -38,7 +38,7 @@ const settingsByStore = /* @__PURE__ */ sharedWeakMap<CoordinationStore, Backgro
 export function setStoreOptions(store: CoordinationStore, { onError, log, random }: StoreOptions): void {
   if (random !== undefined) checkFunction('random', random);
   settingsByStore.set(store, { onError, log, random, reporters: new Map() });
-  reporterOf(store, {}, SESSION_FAILED); // creating a reporter validates the onError and log options
+  createStoreReporter(store, {}, SESSION_FAILED); // creating a reporter validates the onError and log options
 }
 
 /** The log message for a session that cannot renew or is lost. */
@@ -84,7 +84,7 @@ export function routeSignalOf(store: CoordinationStore): (() => AbortSignal) | u
  *
  * @throws InvalidOptionError
  */
-export function reporterOf<Details extends readonly unknown[] = []>(
+export function createStoreReporter<Details extends readonly unknown[] = []>(
   store: CoordinationStore,
   { onError, log }: ReportOptions,
   event: string,

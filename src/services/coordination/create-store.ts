@@ -10,7 +10,7 @@ import {
   setStoreOptions,
   logOptionsOf,
   randomOf,
-  reporterOf,
+  createStoreReporter,
   SESSION_FAILED,
   WATCH_FAILED,
   type StoreOptions,
@@ -127,7 +127,7 @@ class EngineStore implements CoordinationStore {
       checkOptionKeys('openSession', options, 'ttlMs signal onError log', logOptionsOf(this)),
     );
     const ttlMs = checkTtl(options, minTtlMs);
-    const report = reporterOf(this, options, SESSION_FAILED);
+    const report = createStoreReporter(this, options, SESSION_FAILED);
     const requestedAt = clock.now();
     const opened = await this.#engine.openSession(ttlMs, signal);
     // The TTL counts from the request. If opening has used up much of it, renew the session before returning it.
@@ -225,7 +225,7 @@ class EngineStore implements CoordinationStore {
   watch(prefix: string, options: WatchOptions = {}): AsyncIterable<WatchEvent> {
     checkPrefix(this, prefix);
     const signal = this.#checkCall(checkOptionKeys('watch', options, 'signal onError log', logOptionsOf(this)));
-    return this.#watchUntil(prefix, signal, reporterOf(this, options, WATCH_FAILED));
+    return this.#watchUntil(prefix, signal, createStoreReporter(this, options, WATCH_FAILED));
   }
 
   async *#watchUntil(
@@ -268,7 +268,7 @@ class EngineStore implements CoordinationStore {
     const engine = this.#engine;
     const callerSignal = this.#checkCall(checkOptionKeys('untilGone', options, 'signal', logOptionsOf(this)));
     if (engine.untilGone !== undefined) {
-      const report = reporterOf(this, {}, WATCH_FAILED);
+      const report = createStoreReporter(this, {}, WATCH_FAILED);
       return withAnySignal([callerSignal, this.#shutdown.signal], (signal) =>
         retryWatch(this, signal, report, () => engine.untilGone!(key, signal)),
       ).finally(this.#holdProcess());

@@ -32,7 +32,7 @@ export class RollbackDetector {
       // The second condition skips a rollback that another response has already reported.
       const rolledBack = revision < highestAtSend && highestAtSend <= this.#highestRevision;
       if (rolledBack) {
-        const lost = `${this.#server} went back from revision ${highestAtSend} to ${revision}`;
+        const lost = `${this.#server} was rolled back from revision ${highestAtSend} to ${revision}`;
         this.#report(new QuorateError('went-back', `${lost}, so ${this.#consequences}`));
       }
       if (rolledBack || revision > this.#highestRevision) this.#highestRevision = revision;

@@ -135,8 +135,8 @@ export class RenewingSession implements Session {
     this.#clock = clock;
     this.#extend(openedAt);
     // If opening used up much of the TTL, as it can during an election, renew immediately.
-    const dueIn = openedAt + session.ttlMs / RENEWALS_PER_TTL - clock.now();
-    this.#cancelRenewal = clock.after(Math.max(dueIn, 0), () => void outsideTrace(() => this.#renew()));
+    const dueInMs = openedAt + session.ttlMs / RENEWALS_PER_TTL - clock.now();
+    this.#cancelRenewal = clock.after(Math.max(dueInMs, 0), () => void outsideTrace(() => this.#renew()));
   }
 
   get validUntil(): number {

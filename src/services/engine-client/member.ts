@@ -7,7 +7,7 @@ type OperatorView = ClusterCalls & Pick<Replica, 'node' | 'transport' | 'journal
  * Returns only the administrative methods of an embedded engine's replica, so that callers can neither access its state
  * nor close it.
  */
-export function operatorViewOf(replica: OperatorView): OperatorView {
+export function createOperatorView(replica: OperatorView): OperatorView {
   const { node, transport, journal } = replica;
   return {
     ...clusterCallsOf(replica),

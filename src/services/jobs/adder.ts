@@ -29,19 +29,19 @@ function inputLengthOf(jobs: readonly NewJob[]): number {
 export class Adder {
   readonly #link: JobsLink;
   readonly #buffer = new SendBuffer('jobs', MAX_BUFFERED_MIB);
-  readonly #fast: Batch<AddRequest>;
-  readonly #slow: Batch<AddRequest>;
+  readonly #fastLane: Batch<AddRequest>;
+  readonly #slowLane: Batch<AddRequest>;
   /** For each job key, the most recent request with that key that is queued in the slow lane. */
   readonly #slowKeys = new Map<string, AddRequest>();
-  #lastFast: Promise<void> = Promise.resolve();
-  #lastSlow: Promise<void> = Promise.resolve();
+  #lastFastAdd: Promise<void> = Promise.resolve();
+  #lastSlowAdd: Promise<void> = Promise.resolve();
 
   constructor(link: JobsLink) {
     this.#link = link;
     const maxBatch = maxBatchOf(link.engine);
     const batchOptions = { clock: link.clock, weightOf: ({ weight }: AddRequest) => weight };
-    this.#fast = new Batch(maxBatch, (requests) => this.#sendFast(requests), batchOptions);
-    this.#slow = new Batch(maxBatch, (requests) => this.#sendSlow(requests), batchOptions);
+    this.#fastLane = new Batch(maxBatch, (requests) => this.#sendFast(requests), batchOptions);
+    this.#slowLane = new Batch(maxBatch, (requests) => this.#sendSlow(requests), batchOptions);
   }
 
   /** Throws if the send buffer is full. Call it before `add`. @throws OverloadedError */
@@ -77,7 +77,7 @@ export class Adder {
     request.result.promise.catch(() => {}); // the caller may abort before it awaits the result
     validation.then(() => request.ready.resolve(), request.result.reject);
     checkSignal(signal);
-    this.#lastFast = this.#enqueue(this.#fast, request);
+    this.#lastFastAdd = this.#enqueue(this.#fastLane, request);
     try {
       // Wait slightly longer than the batch's own timeout, whose error is more useful: it names the last failure.
       const added = await waitAtMost({ clock, signal, timeoutMs: timeoutMs * 1.1 }, request.result.promise);
@@ -92,7 +92,7 @@ export class Adder {
 
   /** Resolves when every earlier `add` has settled. */
   flushed(): Promise<void> {
-    return this.#lastFast.then(() => this.#lastSlow);
+    return this.#lastFastAdd.then(() => this.#lastSlowAdd);
   }
 
   #enqueue(lane: Batch<AddRequest>, request: AddRequest): Promise<void> {
@@ -106,7 +106,7 @@ export class Adder {
     for (const request of await deliver(this.#link, fast, true)) slow.add(request);
     for (const request of requests.filter((request) => slow.has(request))) {
       for (const key of keysOf(request)) this.#slowKeys.set(key, request);
-      this.#lastSlow = this.#enqueue(this.#slow, request);
+      this.#lastSlowAdd = this.#enqueue(this.#slowLane, request);
     }
   }
 

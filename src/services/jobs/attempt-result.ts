@@ -1,12 +1,12 @@
 import { CANCELLED_OUTCOME, MAX_TEXT_BYTES } from './engine.js';
-import type { Ending } from './run.js';
+import type { NextState } from './run.js';
 import { encode } from '../engine-client/strings.js';
-import { failureOf } from './values.js';
+import { serializeFailure } from './values.js';
 
 /** The result of an attempt. The error is wrapped because a handler may throw `undefined`. */
 export interface AttemptResult {
   /** The job's next state. If its `isUncounted` is set, the attempt does not count towards `maxAttempts`. */
-  readonly nextState: Ending;
+  readonly nextState: NextState;
   readonly error?: { readonly thrown: unknown };
 }
 
@@ -29,6 +29,6 @@ export function succeeded(result: unknown): AttemptResult {
     const outcome = result === undefined ? '{}' : encode('the result', { result }, MAX_TEXT_BYTES);
     return { nextState: { type: 'done', outcome } };
   } catch (thrown) {
-    return { nextState: { type: 'done', outcome: failureOf(thrown) }, error: { thrown } };
+    return { nextState: { type: 'done', outcome: serializeFailure(thrown) }, error: { thrown } };
   }
 }

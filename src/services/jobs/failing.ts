@@ -30,7 +30,7 @@ const MAX_ERROR_LENGTH = 300;
  * Counts the failed attempts of an unfinished job. Returns 0 while its handler has postponed it (`putOffUntil`), or if
  * it has only crashed fewer than `MIN_CRASHES` times.
  */
-export function failuresOf(job: StoredJob): number {
+export function countFailures(job: StoredJob): number {
   const { error, putOffUntil } = outcomeOf(job);
   const failures = putOffUntil === undefined ? job.attempts - Number(job.state === 'running') : 0;
   return error !== undefined || failures >= MIN_CRASHES ? failures : 0;
@@ -48,9 +48,9 @@ export function judgeFailures(failed: readonly StoredJob[], succeededAt: number,
   const isInOutage = ({ addedAt, attempts, runAt }: StoredJob): boolean =>
     now - Math.max(addedAt, succeededAt) >= OUTAGE_MS && (addedAt > succeededAt || attempts > 1 || runAt! <= now);
   const minFailures = succeededAt === -Infinity ? MIN_FAILURES_WITHOUT_DONE_JOB : 1;
-  const inOutage = failed.filter((job) => isInOutage(job) && failuresOf(job) >= minFailures).map(failuresOf);
-  const worst = failed.reduce((a, b) => (failuresOf(b) > failuresOf(a) ? b : a));
-  const attempts = failuresOf(worst);
+  const inOutage = failed.filter((job) => isInOutage(job) && countFailures(job) >= minFailures).map(countFailures);
+  const worst = failed.reduce((a, b) => (countFailures(b) > countFailures(a) ? b : a));
+  const attempts = countFailures(worst);
   const isFailing =
     attempts >= MAX_JOB_FAILURES ||
     Math.max(...inOutage) >= MAX_JOB_FAILURES_IN_OUTAGE ||

@@ -16,9 +16,9 @@ const OVERLAP_MS = 5000;
 export class FailureCounter {
   readonly #engine: JobEngine;
   readonly #queue: string;
-  readonly #failed = new Set<string>();
+  readonly #failedIds = new Set<string>();
   /** The unread ranges of the list, newest last. Each runs from the cursor `after` back to the time `since`. */
-  readonly #unread: { readonly after: string; readonly since: number }[] = [];
+  readonly #unreadRanges: { readonly after: string; readonly since: number }[] = [];
   #newestFinishedAt = -Infinity;
   #hasCancelled = false;
 
@@ -32,12 +32,13 @@ export class FailureCounter {
    * is nothing to exclude from the dead count.
    */
   async count(signal: AbortSignal): Promise<number | undefined> {
-    const failed = this.#failed;
+    const failed = this.#failedIds;
     const ids = [...failed].slice(0, MAX_BATCH);
     const states = ids.length === 0 ? [] : await this.#engine.states(this.#queue, ids, { signal });
     for (const [index, id] of ids.entries()) if (states[index] !== 'dead') failed.delete(id);
     for (let page = 0; page < MAX_PAGES && failed.size < MAX_BATCH; page++) {
-      const range = page === 0 ? { after: null, since: this.#newestFinishedAt - OVERLAP_MS } : this.#unread.at(-1);
+      const range =
+        page === 0 ? { after: null, since: this.#newestFinishedAt - OVERLAP_MS } : this.#unreadRanges.at(-1);
       if (range === undefined) break;
       await this.#read(range.after, range.since, signal);
     }
@@ -51,11 +52,11 @@ export class FailureCounter {
     for (const { id, outcome, finishedAt } of jobs) {
       this.#newestFinishedAt = Math.max(this.#newestFinishedAt, finishedAt!);
       this.#hasCancelled ||= outcome === CANCELLED_OUTCOME;
-      if (outcome === CANCELLED_OUTCOME) this.#failed.delete(id);
-      else this.#failed.add(id);
+      if (outcome === CANCELLED_OUTCOME) this.#failedIds.delete(id);
+      else this.#failedIds.add(id);
     }
-    if (after !== null) this.#unread.pop();
+    if (after !== null) this.#unreadRanges.pop();
     else if (this.#newestFinishedAt === previousNewest) return;
-    if (next !== null && (jobs.at(-1)?.finishedAt ?? since) >= since) this.#unread.push({ after: next, since });
+    if (next !== null && (jobs.at(-1)?.finishedAt ?? since) >= since) this.#unreadRanges.push({ after: next, since });
   }
 }

@@ -2,7 +2,7 @@ import { isQuorateError } from '../../base/core/errors.js';
 import { countInBatches } from '../engine-client/operate.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type NewJob, type StoredJob } from './engine.js';
 import type { InternalEngine } from './engine-parts.js';
-import { failuresOf, judgeFailures } from './failing.js';
+import { countFailures, judgeFailures } from './failing.js';
 import type { JobsLink } from './link.js';
 import type { QueueRules } from './rules.js';
 import { decode, outcomeOf, type JobInfo, type Meta } from './values.js';
@@ -57,7 +57,7 @@ export async function ifSupported<Answer>(answer: Promise<Answer> | undefined): 
 }
 
 /** Implements `Queue.health`, without retries. */
-export async function healthOf(
+export async function readQueueHealth(
   engine: JobEngine,
   queue: string,
   counts: JobCounts,
@@ -110,7 +110,7 @@ async function findFailing(
     const sample = await (state === 'delayed'
       ? ifSupported(engine.browse?.(queue, { ...page, state }, { signal }))
       : engine.list(queue, { ...page, state }, { signal }));
-    for (const job of sample?.jobs ?? []) if (failuresOf(job) > 0) failed.set(job.id, job);
+    for (const job of sample?.jobs ?? []) if (countFailures(job) > 0) failed.set(job.id, job);
   }
   if (failed.size === 0) return undefined;
   const [newest] = (await engine.list(queue, { state: 'done', after: null, limit: 1 }, { signal })).jobs;
@@ -160,7 +160,7 @@ async function mostStarved(
 }
 
 /** Implements `Queue.whyWaiting`, without retries. */
-export async function waitReasonsOf(
+export async function readWaitReasons(
   { engine, clock }: JobsLink,
   { name, limits: { keyConcurrency = 1 } }: QueueRules,
   jobs: readonly JobInfo[],

@@ -32,13 +32,11 @@ interface Settings {
 
 const RECLAIMED_REASON = 'the job was started again, or removed';
 
-/**
- * A queued update of a job attempt (a run). After the engine responds, `holds` says whether the attempt still held the
- * job's lease.
- */
+/** A queued update of a job attempt (a run). */
 interface PendingWrite {
   readonly run: JobRun;
-  holds: boolean;
+  /** Whether the attempt still held the job's lease. Set when the engine responds. */
+  heldLease: boolean;
 }
 
 /** A claim that waits to be sent with the next writes. */
@@ -99,10 +97,10 @@ export class Leases {
 
   /** Sends a run's progress or result. Resolves with whether the run still owned its job. Never rejects. */
   async write(run: JobRun): Promise<boolean> {
-    const write = { run, holds: false };
+    const write = { run, heldLease: false };
     this.#hasPendingResult ||= run.nextState !== undefined;
     await this.#batch.add(write);
-    return write.holds;
+    return write.heldLease;
   }
 
   /** Whether a claim can share a request with pending results. */
@@ -206,7 +204,7 @@ export class Leases {
       else run.isStored = true;
       if (this.#isTracked(run) && (run.isStored || answer === false)) this.#runs.delete(run.stored.id);
     }
-    for (const write of sent) write.holds = write.run.isStored || this.#isTracked(write.run);
+    for (const write of sent) write.heldLease = write.run.isStored || this.#isTracked(write.run);
     this.#lastError = undefined;
     pendingClaim?.resolve(claimed);
   }

@@ -10,12 +10,12 @@ interface Listing {
   readonly signal: AbortSignal | undefined;
 }
 
-/** The prefix of a {@link pageOfKey} cursor that continues in the key index. */
+/** The prefix of a {@link readKeyPage} cursor that continues in the key index. */
 const BY_INDEX = 'i';
-/** The prefix of a {@link pageOfKey} cursor that continues a scan of all jobs. */
+/** The prefix of a {@link readKeyPage} cursor that continues a scan of all jobs. */
 const BY_SCAN = 's';
 
-export function pageOf(listing: Listing, after: string | null, limit: number): Promise<JobPage<StoredJob>> {
+export function readPage(listing: Listing, after: string | null, limit: number): Promise<JobPage<StoredJob>> {
   const { link, queue, state } = listing;
   return link.call(listing.signal, (signal) => link.engine.list(queue, { state, after, limit }, { signal }));
 }
@@ -33,7 +33,7 @@ export async function mapById<Value>(
   const values = new Map<string, Value>();
   let after: string | null = null;
   do {
-    const page = await pageOf(listing, after, MAX_BATCH);
+    const page = await readPage(listing, after, MAX_BATCH);
     for (const job of page.jobs) values.set(job.id, valueOf(job));
     after = page.next;
   } while (after !== null);
@@ -41,7 +41,7 @@ export async function mapById<Value>(
 }
 
 /** A page of one key's jobs. Engines index only the unstarted jobs by key, so any others need a scan. */
-export async function pageOfKey(
+export async function readKeyPage(
   listing: Listing,
   key: string,
   cursor: string | null,
@@ -76,7 +76,7 @@ async function scan(listing: Listing, key: string, after: string | null, limit: 
   let next = after;
   let size = MAX_BATCH;
   for (;;) {
-    const page = await pageOf(listing, next, size);
+    const page = await readPage(listing, next, size);
     const found = page.jobs.filter((job) => job.key === key);
     const surplus = found[limit - jobs.length];
     if (surplus !== undefined) {

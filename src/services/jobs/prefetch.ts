@@ -57,7 +57,7 @@ export class PrefetchBuffer {
   readonly #keyOrder: KeyOrder | undefined;
   readonly #waiting = new Map<JobRun, Waiter>();
   /** The waiters that need a new deadline. */
-  readonly #arrivals: Waiter[] = [];
+  readonly #newWaiters: Waiter[] = [];
   /** The start time of each run that has a slot. */
   readonly #running = new Map<JobRun, number>();
   #averageMs: number | undefined;
@@ -98,7 +98,7 @@ export class PrefetchBuffer {
       if (run.reason !== undefined) return resolve(false);
       const waiter = { resolve, deadline: Infinity };
       this.#waiting.set(run, waiter);
-      this.#arrivals.push(waiter);
+      this.#newWaiters.push(waiter);
       run.onAbort = () => this.#resolve(run, false);
       if (!this.#isSending) this.#fillSlots();
     });
@@ -124,7 +124,7 @@ export class PrefetchBuffer {
    */
   onClaimed({ jobs, nextInMs }: Claimed, elapsedMs = 0): void {
     this.#claimMs = elapsedMs;
-    if (this.#needsClaim) this.#arrivals.push(...this.#waiting.values());
+    if (this.#needsClaim) this.#newWaiters.push(...this.#waiting.values());
     this.#needsClaim = false;
     // No jobs and no next due time means that the queue is paused: otherwise `nextInMs` would be the lease expiry of
     // the prefetched jobs.
@@ -148,7 +148,7 @@ export class PrefetchBuffer {
 
   #fillSlots(): void {
     const now = this.#clock.now();
-    for (const waiter of this.#arrivals.splice(0)) waiter.deadline = now + MAX_PREFETCH_MS;
+    for (const waiter of this.#newWaiters.splice(0)) waiter.deadline = now + MAX_PREFETCH_MS;
     for (const [run, { deadline }] of this.#waiting) {
       if (now >= deadline) return this.#timeOut();
       if (this.#running.size >= this.#slots) return this.#checkAfter(deadline - now);

@@ -1,7 +1,7 @@
 /** Diagnoses stalled queues, and describes each problem with its remedy. */
 import { countInBatches } from '../engine-client/operate.js';
 import type { JobCounts, JobEngine } from './engine.js';
-import { healthOf, ifSupported, type QueueHealth } from './health.js';
+import { readQueueHealth, ifSupported, type QueueHealth } from './health.js';
 import { scheduleInfoOf, type ScheduleInfo } from './schedules/record.js';
 import { readPage } from './schedules/stored.js';
 
@@ -46,7 +46,7 @@ export interface QueueProblem {
 export async function examineQueues(engine: JobEngine, signal: AbortSignal): Promise<QueueReport[]> {
   return countInBatches(await engine.queues({ signal }), signal, async (name) => {
     const counts = await engine.counts(name, { signal });
-    const health = await healthOf(engine, name, counts, signal, 1); // one page, since this is polled
+    const health = await readQueueHealth(engine, name, counts, signal, 1); // one page, since this is polled
     return { name, ...counts, ...health, overdueSchedule: mostOverdue(await scanSchedules(engine, name, signal)) };
   });
 }

@@ -19,12 +19,12 @@ import {
   type WithIsoTime,
 } from './draft.js';
 import { MAX_BATCH, type JobCounts, type JobEngine, type JobPage, type JobState, type NewJob } from './engine.js';
-import { asDebounce, healthOf, waitReasonsOf, type QueueHealth, type WaitReason } from './health.js';
+import { asDebounce, readQueueHealth, readWaitReasons, type QueueHealth, type WaitReason } from './health.js';
 import type { JobsLink } from './link.js';
-import { pageOf, pageOfKey } from './listing.js';
+import { readPage, readKeyPage } from './listing.js';
 import { OptionConflicts } from './option-conflicts.js';
 import { removeJobs, retryJobs } from './removal.js';
-import { resultPollerOf } from './results.js';
+import { getResultPoller } from './results.js';
 import { checkDuration, type QueueRules } from './rules.js';
 import type { Job, WorkerJob } from './run.js';
 import type { ScheduleDefinition } from './schedules/definition.js';
@@ -217,7 +217,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
       max: Infinity,
       integer: false,
     });
-    const results = resultPollerOf(this.#link, this.name);
+    const results = getResultPoller(this.#link, this.name);
     return (await results.waitForResult(checkLabel('id', id), timeoutMs, checkSignal(options.signal))) as Result;
   }
 
@@ -240,8 +240,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
       throw new InvalidOptionError('after', after, 'the value of `next` from the previous page');
     checkNumber('limit', limit, { min: 1, max: MAX_BATCH });
     const { jobs, next } = await (key === undefined
-      ? pageOf(listing, after, limit)
-      : pageOfKey(listing, checkLabel('key', key), after, limit));
+      ? readPage(listing, after, limit)
+      : readKeyPage(listing, checkLabel('key', key), after, limit));
     return { jobs: jobs.map(infoOf<Input, Result>), next };
   }
 
@@ -257,7 +257,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    */
   health(options?: CallOptions): Promise<QueueHealth> {
     return this.#call('health', options, async (engine, signal) =>
-      healthOf(engine, this.name, await engine.counts(this.name, { signal }), signal),
+      readQueueHealth(engine, this.name, await engine.counts(this.name, { signal }), signal),
     );
   }
 
@@ -268,7 +268,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   async whyWaiting(jobs: Iterable<JobInfo>, options?: CallOptions): Promise<(WaitReason | null)[]> {
     const list = checkList('jobs', jobs, 'jobs from get or list');
     for (const job of list) checkState(checkOptions('a job', job, 'a job from get or list').state);
-    return this.#call('whyWaiting', options, (_, signal) => waitReasonsOf(this.#link, this.#rules, list, signal));
+    return this.#call('whyWaiting', options, (_, signal) => readWaitReasons(this.#link, this.#rules, list, signal));
   }
 
   /**

@@ -9,7 +9,7 @@ import { GRACE_MS } from '../../base/waiting/runner.js';
 import type { StoredJob } from './engine.js';
 import { ifSupported } from './health.js';
 import type { JobsLink } from './link.js';
-import { resultPollerOf } from './results.js';
+import { getResultPoller } from './results.js';
 
 /** How long `remove` or `retry` waits for a handler to stop: as long as the default lease. */
 const STOP_TIMEOUT_MS = 15_000;
@@ -68,7 +68,7 @@ export async function retryJobs(
   const { engine } = link;
   const waitUntilDead = async (id: string): Promise<void> => {
     if ((await link.call(callerSignal, (signal) => engine.get(queue, id, { signal })))?.cancelled !== 'dead') return;
-    await resultPollerOf(link, queue)
+    await getResultPoller(link, queue)
       .waitForEnd(id, STOP_TIMEOUT_MS, callerSignal)
       .catch((error: unknown) => {
         if (!isQuorateError(error, 'timeout')) throw error;
@@ -98,7 +98,7 @@ async function awaitRemoval(
   // A handler that removes its own job cannot stop while it awaits this call, so wait only briefly in that case.
   const isRemovingItself = callingJob?.queue === queue && callingJob.id === id && callingJob.addedAt === marked.addedAt;
   try {
-    await resultPollerOf(link, queue).waitForEnd(id, isRemovingItself ? GRACE_MS : STOP_TIMEOUT_MS, callerSignal);
+    await getResultPoller(link, queue).waitForEnd(id, isRemovingItself ? GRACE_MS : STOP_TIMEOUT_MS, callerSignal);
   } catch (error) {
     if (!isQuorateError(error, 'timeout')) throw error;
   }

@@ -42,7 +42,7 @@ interface Waiter {
 const activePollers = /* @__PURE__ */ new WeakMap<JobsLink, Map<string, ResultPoller>>();
 
 /** The poller that all `Queue` objects with this name share. */
-export function resultPollerOf(link: JobsLink, queue: string): ResultPoller {
+export function getResultPoller(link: JobsLink, queue: string): ResultPoller {
   return activePollers.get(link)?.get(queue) ?? new ResultPoller(link, queue);
 }
 

@@ -110,11 +110,11 @@ export function resolveQueueRules(name: string, options: QueueOptions, defaultAt
     maxBackoffMs: checkDuration('maxBackoffMs', options.maxBackoffMs ?? Math.max(600_000, backoffMs), 0),
     timeoutMs: checkDuration('timeoutMs', timeoutMs, 1),
     maxStuckMs: checkMaxStuck(options.maxStuckMs, timeoutMs),
-    limits: limitsOf(options.limits ?? {}),
+    limits: resolveLimits(options.limits ?? {}),
     maxJobs: checkCount('maxJobs', maxJobs, 1),
     keep: {
-      done: retentionOf('keep.done', keep.done, DAY_MS, 10_000),
-      dead: retentionOf('keep.dead', keep.dead, 30 * DAY_MS, Infinity),
+      done: resolveRetention('keep.done', keep.done, DAY_MS, 10_000),
+      dead: resolveRetention('keep.dead', keep.dead, 30 * DAY_MS, Infinity),
     },
     keepsDone: (keep.done?.maxAgeMs ?? keep.done?.maxCount) !== undefined,
     keepsDead: (keep.dead?.maxAgeMs ?? keep.dead?.maxCount) !== undefined,
@@ -130,7 +130,7 @@ export function checkDuration(name: string, value: number, min: number): number 
   return Math.min(Math.ceil(checkNumber(name, value, { min, max: Infinity, integer: false })), MAX_MS);
 }
 
-function retentionOf(
+function resolveRetention(
   name: string,
   options: Retention = {},
   defaultAgeMs: number,
@@ -144,18 +144,18 @@ function retentionOf(
   };
 }
 
-function limitsOf(options: JobLimits): JobLimits {
+function resolveLimits(options: JobLimits): JobLimits {
   checkOptionKeys('limits', checkOptions('limits', options), 'concurrency rate keyConcurrency keyRate');
   const { concurrency, rate, keyConcurrency, keyRate } = options;
   return {
     ...(concurrency !== undefined && { concurrency: checkCount('limits.concurrency', concurrency, 1) }),
-    ...(rate !== undefined && { rate: rateOf('limits.rate', rate) }),
+    ...(rate !== undefined && { rate: resolveRate('limits.rate', rate) }),
     ...(keyConcurrency !== undefined && { keyConcurrency: checkCount('limits.keyConcurrency', keyConcurrency, 1) }),
-    ...(keyRate !== undefined && { keyRate: rateOf('limits.keyRate', keyRate) }),
+    ...(keyRate !== undefined && { keyRate: resolveRate('limits.keyRate', keyRate) }),
   };
 }
 
-function rateOf(name: string, options: JobRate): JobRate {
+function resolveRate(name: string, options: JobRate): JobRate {
   checkOptionKeys(name, checkOptions(name, options, 'an object with limit and windowMs'), 'limit windowMs');
   const limit = checkNumber(`${name}.limit`, options.limit, { min: 1, max: 1_000_000 });
   return { limit, windowMs: checkNumber(`${name}.windowMs`, options.windowMs, { min: 1, max: 366 * DAY_MS }) };

@@ -69,7 +69,7 @@ export interface Job<Input = unknown> {
  * The state that a job moves to when an attempt ends. With `isUncounted`, the attempt does not count towards
  * `maxAttempts`.
  */
-export type Ending = { readonly outcome?: string; readonly isUncounted?: boolean } & (
+export type NextState = { readonly outcome?: string; readonly isUncounted?: boolean } & (
   | { readonly type: 'retry'; readonly delayMs: number; readonly keepsRunAt?: boolean }
   | { readonly type: 'done' | 'dead' }
 );
@@ -93,13 +93,13 @@ export class JobRun extends Attempt {
   isOverdue = false;
   /** The cancellation mode, once the engine has reported that the job was cancelled. */
   cancelled: CancelMode | undefined;
-  nextState: Ending | undefined;
+  nextState: NextState | undefined;
   /** Whether the engine has accepted this run's result. */
   isStored = false;
   /** Whether the request that carried this attempt's last update also claimed new jobs, and got a response. */
   wasExchanged = false;
   readonly #claim: string;
-  #unsent: { progress?: string; checkpoint?: string; outcome?: string } = {};
+  #unsentUpdates: { progress?: string; checkpoint?: string; outcome?: string } = {};
 
   constructor(stored: StoredJob, claim: string, validUntil: number) {
     super();
@@ -115,7 +115,11 @@ export class JobRun extends Attempt {
 
   /** How much of a batch's capacity this run's next update uses. */
   get weight(): number {
-    return weightOf(this.#unsent.checkpoint, this.#unsent.progress, this.nextState?.outcome ?? this.#unsent.outcome);
+    return weightOf(
+      this.#unsentUpdates.checkpoint,
+      this.#unsentUpdates.progress,
+      this.nextState?.outcome ?? this.#unsentUpdates.outcome,
+    );
   }
 
   /** Aborts the handler of a cancelled job. The run keeps its lease and its key until the handler stops. */
@@ -131,7 +135,7 @@ export class JobRun extends Attempt {
 
   /** Buffers a value for the job's `outcome` field, to be sent with the next write. It does not end the attempt. */
   queueOutcome(outcome: Outcome): void {
-    this.#unsent.outcome = JSON.stringify(outcome);
+    this.#unsentUpdates.outcome = JSON.stringify(outcome);
   }
 
   /**
@@ -139,8 +143,8 @@ export class JobRun extends Attempt {
    * progress. Clears the unsent values.
    */
   takeSettlement(ttlMs: number): Settlement {
-    const unsent = this.#unsent;
-    this.#unsent = {};
+    const unsent = this.#unsentUpdates;
+    this.#unsentUpdates = {};
     return { id: this.stored.id, claim: this.#claim, ...unsent, ...(this.nextState ?? { type: 'renew', ttlMs }) };
   }
 
@@ -158,8 +162,8 @@ export class JobRun extends Attempt {
       slot: (decode(meta) as Meta | undefined)?.slot,
       lastCheckpoint: decode(checkpoint),
       progress: (value: unknown) => {
-        const needsWrite = this.#unsent.progress === undefined;
-        this.#unsent.progress = encode('the progress', value, MAX_PROGRESS_BYTES);
+        const needsWrite = this.#unsentUpdates.progress === undefined;
+        this.#unsentUpdates.progress = encode('the progress', value, MAX_PROGRESS_BYTES);
         if (needsWrite) void write(this);
       },
       checkpoint: async (value: unknown) => {
@@ -167,7 +171,7 @@ export class JobRun extends Attempt {
         // Report the write to any observer here, in the handler's async context. The actual request is sent later by
         // the worker's loop, where it could not be attributed to the handler.
         const wasStored = await writeObserved(link.clock, 'job.checkpoint', () => {
-          this.#unsent.checkpoint = text;
+          this.#unsentUpdates.checkpoint = text;
           return write(this);
         });
         if (!wasStored) throw this.signal.reason ?? leaseLost(id, 'this attempt has ended');

@@ -100,7 +100,7 @@ export function maxBatchOf(engine: object): number {
 }
 
 /** Serializes a thrown value as an attempt's outcome. Never throws. */
-export function failureOf(thrown: unknown): string {
+export function serializeFailure(thrown: unknown): string {
   const truncate = (value: unknown): string | undefined =>
     typeof value === 'string' ? value.slice(0, MAX_ERROR_LENGTH) : undefined;
   try {
@@ -114,7 +114,7 @@ export function failureOf(thrown: unknown): string {
     };
     return JSON.stringify({ error });
   } catch {
-    return failureOf('the error cannot be read');
+    return serializeFailure('the error cannot be read');
   }
 }
 

@@ -21,11 +21,11 @@ import type { JobsLink } from './link.js';
 import { PrefetchBuffer, effectivePrefetch } from './prefetch.js';
 import { runInJobContext } from './removal.js';
 import type { QueueRules } from './rules.js';
-import { leaseLost, JobRun, type Ending, type Job } from './run.js';
+import { leaseLost, JobRun, type NextState, type Job } from './run.js';
 import { ScheduleDispatcher } from './schedules/dispatcher.js';
 import { Sweeper } from './sweeper.js';
 import { traceAttempt } from './traced.js';
-import { decode, failureOf, outcomeOf, parseInput } from './values.js';
+import { decode, serializeFailure, outcomeOf, parseInput } from './values.js';
 import { CANCELLED, CANCELLED_UNSTARTED, REQUEUED, RETURNED, succeeded, type AttemptResult } from './attempt-result.js';
 import type { FailedJob, WorkerDurations, WorkerOptions, WorkerStatus } from './worker-options.js';
 
@@ -39,7 +39,7 @@ export class Worker implements AsyncDisposable {
   readonly #concurrency: number;
   /** `concurrency` plus `prefetch`. */
   readonly #capacity: number;
-  readonly #prefetched: PrefetchBuffer | undefined;
+  readonly #prefetchBuffer: PrefetchBuffer | undefined;
   readonly #ttlMs: number;
   readonly #drainMs: number;
   readonly #reportEngine: Report;
@@ -48,11 +48,11 @@ export class Worker implements AsyncDisposable {
   readonly #runner: Runner;
   #pause: WakeablePause;
   /** The runs whose handlers ignore an abort. They no longer count toward `concurrency`. */
-  readonly #stuck = new Set<JobRun>();
+  readonly #stuckRuns = new Set<JobRun>();
   /** The runs that have been stuck for a whole lease. They no longer count toward `limits.concurrency`. */
-  readonly #exempt = new WeakSet<JobRun>();
+  readonly #exemptRuns = new WeakSet<JobRun>();
   /** The newest run of each key. */
-  readonly #lastOfKey = new Map<string | null, JobRun>();
+  readonly #lastRunByKey = new Map<string | null, JobRun>();
   /** The active runs (attempts at jobs), each until its result is stored. */
   readonly #runs = new Map<JobRun, Promise<void>>();
   readonly #counts = { running: 0, done: 0, retried: 0, dead: 0, lost: 0 };
@@ -66,7 +66,7 @@ export class Worker implements AsyncDisposable {
   #sweeper!: Sweeper;
   #draining!: AbortController;
   #ended!: AbortController;
-  #working!: Promise<void>;
+  #workLoop!: Promise<void>;
   #isClosed = false;
 
   /** @internal */
@@ -84,7 +84,7 @@ export class Worker implements AsyncDisposable {
     this.#concurrency = checkNumber('concurrency', concurrency, { min: 1, max: 10_000 });
     this.#capacity = concurrency + effectivePrefetch(rules.limits, prefetch);
     const keyOrder = (rules.limits.keyConcurrency ?? 1) > 1 ? { requestClaim: () => this.#pause.wake() } : undefined;
-    if (this.#capacity > concurrency) this.#prefetched = new PrefetchBuffer(clock, concurrency, keyOrder);
+    if (this.#capacity > concurrency) this.#prefetchBuffer = new PrefetchBuffer(clock, concurrency, keyOrder);
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 100, max: 86_400_000 });
     this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
     this.#reportEngine = link.reporter(reporting, `a worker of the queue ${queue} has trouble with ${engine.name}`);
@@ -101,7 +101,7 @@ export class Worker implements AsyncDisposable {
     this.#pause = new WakeablePause(clock);
     this.#release = [
       link.adopt(this),
-      link.addWorker({ queue, runs: this.#runs, prefetched: this.#prefetched }),
+      link.addWorker({ queue, runs: this.#runs, prefetched: this.#prefetchBuffer }),
       addWork({
         kind: 'handlers',
         owner: engine,
@@ -120,7 +120,7 @@ export class Worker implements AsyncDisposable {
   status(): WorkerStatus {
     const hasClosed = this.#isClosed && this.#ended.signal.aborted;
     const state = hasClosed ? 'closed' : this.#draining.signal.aborted ? 'draining' : 'working';
-    return { state, ...this.#counts, running: this.#counts.running - (this.#prefetched?.size ?? 0) };
+    return { state, ...this.#counts, running: this.#counts.running - (this.#prefetchBuffer?.size ?? 0) };
   }
 
   /** Returns histograms of waiting and running times, for `workerMetrics` from `quorate/metrics`. */
@@ -157,14 +157,14 @@ export class Worker implements AsyncDisposable {
       releases.push(link.engine.watchControl(queue, 'cancelled', () => this.#leases.renewAll()));
     this.#sweeper = new Sweeper(link, rules, this.#reporting, signal);
     new ScheduleDispatcher(link, rules, this.#reporting, signal).start();
-    this.#working = this.#work(signal).then(() => releases.forEach((release) => release()));
+    this.#workLoop = this.#work(signal).then(() => releases.forEach((release) => release()));
   }
 
   /** Takes no more jobs until the next `#start`, and drains those that run. */
   #suspend(): Promise<void> {
     this.#draining.abort(new ClosedError('the worker', { outcome: 'unknown' }));
-    this.#prefetched?.dismiss();
-    return this.#working;
+    this.#prefetchBuffer?.dismiss();
+    return this.#workLoop;
   }
 
   /** Runs jobs until the signal aborts, and then drains them. */
@@ -192,7 +192,7 @@ export class Worker implements AsyncDisposable {
       // with results (an exchange) already waits for that.
       if (!this.#leases.canExchange) await new Promise<void>((resolve) => soon(clock, resolve));
       if (signal.aborted) return;
-      const waitMs = this.#freeSlots() > 0 || this.#prefetched?.needsClaim ? await this.#claim() : Infinity;
+      const waitMs = this.#freeSlots() > 0 || this.#prefetchBuffer?.needsClaim ? await this.#claim() : Infinity;
       if (waitMs > 0) await this.#pause.wait(expectWork(clock, waitMs, pollMs), signal);
     }
   }
@@ -202,11 +202,11 @@ export class Worker implements AsyncDisposable {
    * `#capacity` of them.
    */
   #freeSlots(): number {
-    const capacity = Math.min(this.#capacity, this.#concurrency + (this.#prefetched?.limit ?? 0));
+    const capacity = Math.min(this.#capacity, this.#concurrency + (this.#prefetchBuffer?.limit ?? 0));
     const free = Math.min(capacity - this.#counts.running, 2 * this.#capacity - this.#runs.size);
     // With prefetch, claim about half the capacity at a time, so that fetching one batch overlaps with running the
     // other.
-    return Math.min(free + this.#stuck.size, Math.max(this.#concurrency, Math.ceil(capacity / 2)), MAX_BATCH);
+    return Math.min(free + this.#stuckRuns.size, Math.max(this.#concurrency, Math.ceil(capacity / 2)), MAX_BATCH);
   }
 
   /**
@@ -216,7 +216,7 @@ export class Worker implements AsyncDisposable {
   #limits(): JobLimits {
     const { limits } = this.#rules;
     if (limits.concurrency === undefined) return limits;
-    const exempt = [...this.#stuck].filter((run) => this.#exempt.has(run) && !run.released.aborted);
+    const exempt = [...this.#stuckRuns].filter((run) => this.#exemptRuns.has(run) && !run.released.aborted);
     return { ...limits, concurrency: limits.concurrency + exempt.length };
   }
 
@@ -224,12 +224,12 @@ export class Worker implements AsyncDisposable {
    * Lets other keys use the slot of a stuck run: in this worker at once, and under the queue's limit after one lease.
    */
   async #markStuck(run: JobRun): Promise<void> {
-    this.#stuck.add(run);
-    this.#prefetched?.leave(run);
+    this.#stuckRuns.add(run);
+    this.#prefetchBuffer?.leave(run);
     this.#pause.wake();
     if (run.stored.key === null) return; // a run without a key is abandoned after one lease anyway
     await sleepInBackground(this.#link.clock, this.#ttlMs, this.#draining.signal);
-    this.#exempt.add(run);
+    this.#exemptRuns.add(run);
     this.#pause.wake();
   }
 
@@ -248,7 +248,7 @@ export class Worker implements AsyncDisposable {
       isRepeat = sentAt !== undefined;
       sentAt = clock.now();
       if (!isRepeat) {
-        maxJobs = Math.max(this.#prefetched?.needsClaim ? 0 : 1, this.#freeSlots());
+        maxJobs = Math.max(this.#prefetchBuffer?.needsClaim ? 0 : 1, this.#freeSlots());
         this.#pause = new WakeablePause(clock); // this claim covers all earlier wake-ups
       }
       return { id, isRepeat, maxJobs, ttlMs, limits: this.#limits(), ...retention };
@@ -260,7 +260,7 @@ export class Worker implements AsyncDisposable {
     const retryOptions = { ...BACK_OFF, clock, random, signal: this.#draining.signal };
     const exchanged = this.#leases.canExchange ? await this.#leases.exchange(createClaim) : null;
     const { jobs, nextInMs } = exchanged ?? (await retryForever(retryOptions, sendClaim, this.#reportEngine));
-    this.#prefetched?.onClaimed({ jobs, nextInMs }, clock.now() - sentAt!);
+    this.#prefetchBuffer?.onClaimed({ jobs, nextInMs }, clock.now() - sentAt!);
     for (const job of jobs) {
       const run = new JobRun(job, id, sentAt! + ttlMs);
       // The response to a retried claim does not say whether the previous attempt lost its lease.
@@ -272,19 +272,19 @@ export class Worker implements AsyncDisposable {
 
   async #run(run: JobRun, wasLost: boolean): Promise<void> {
     const { key } = run.stored;
-    const previous = this.#lastOfKey.get(key);
-    if (key !== null) this.#lastOfKey.set(key, run);
+    const previous = this.#lastRunByKey.get(key);
+    if (key !== null) this.#lastRunByKey.set(key, run);
     this.#leases.hold(run);
     this.#counts.running++;
     // If the previous run of this key was aborted and lost its lease, its handler may still be cleaning up. Wait for
     // it, so that the two do not overlap.
     if (previous?.reason !== undefined && previous.released.aborted) await this.#runs.get(previous);
     const result = await this.#attempt(run, wasLost);
-    run.nextState = this.#endingOf(run, result.nextState);
+    run.nextState = this.#resolveNextState(run, result.nextState);
     this.#counts.running--;
-    this.#stuck.delete(run);
-    this.#prefetched?.leave(run);
-    if (this.#lastOfKey.get(key) === run) this.#lastOfKey.delete(key);
+    this.#stuckRuns.delete(run);
+    this.#prefetchBuffer?.leave(run);
+    if (this.#lastRunByKey.get(key) === run) this.#lastRunByKey.delete(key);
     if (this.#hasMore || this.#link.engine.exchange !== undefined) this.#pause.wake();
     await this.#leases.write(run);
     this.#record(run, result);
@@ -297,24 +297,25 @@ export class Worker implements AsyncDisposable {
    * Delays the retry of a keyed job by at least one lease if its abandoned handler may still be running. The key then
    * stays blocked as long as it would after a process crash.
    */
-  #endingOf(run: JobRun, ending: Ending): Ending {
-    if (!run.isAbandoned || !run.released.aborted || run.stored.key === null || ending.type !== 'retry') return ending;
-    return { ...ending, delayMs: Math.max(ending.delayMs, this.#ttlMs) };
+  #resolveNextState(run: JobRun, nextState: NextState): NextState {
+    if (!run.isAbandoned || !run.released.aborted || run.stored.key === null || nextState.type !== 'retry')
+      return nextState;
+    return { ...nextState, delayMs: Math.max(nextState.delayMs, this.#ttlMs) };
   }
 
   /** Counts and reports how a run has ended. */
-  #record(run: JobRun, { nextState: ending, error }: AttemptResult): void {
+  #record(run: JobRun, { nextState, error }: AttemptResult): void {
     const { queue, id, attempts } = run.stored;
     // A prefetched job that was removed or taken over has not failed.
-    if (ending === RETURNED.nextState && run.cancelled !== 'dead') return;
+    if (nextState === RETURNED.nextState && run.cancelled !== 'dead') return;
     const isOwner = run.isStored && run.cancelled !== 'removed';
-    const type = run.cancelled === 'dead' && ending.type === 'retry' ? 'dead' : ending.type;
+    const type = run.cancelled === 'dead' && nextState.type === 'retry' ? 'dead' : nextState.type;
     if (!isOwner) this.#counts.lost++;
     else if (type !== 'retry') this.#counts[type]++;
-    else if (ending.isUncounted !== true) this.#counts.retried++;
+    else if (nextState.isUncounted !== true) this.#counts.retried++;
     if (isOwner && error === undefined) return;
     const isDead = isOwner && type === 'dead';
-    const attempt = attempts - Number(isDead && ending.isUncounted === true);
+    const attempt = attempts - Number(isDead && nextState.isUncounted === true);
     this.#reportJob(error === undefined ? run.reason : error.thrown, { queue, id, attempt, isDead });
   }
 
@@ -328,7 +329,7 @@ export class Worker implements AsyncDisposable {
     if (wasLost) {
       const thrown = leaseLost(id, 'its worker died, froze or could not reach the engine');
       if (attempts > maxAttempts || crashes >= maxCrashes)
-        return { nextState: { type: 'dead', outcome: failureOf(thrown), isUncounted: true }, error: { thrown } };
+        return { nextState: { type: 'dead', outcome: serializeFailure(thrown), isUncounted: true }, error: { thrown } };
       this.#reportJob(thrown, { queue, id, attempt: attempts - 1, isDead: false });
     }
     const countsCrash = wasLost && maxCrashes < Infinity;
@@ -356,7 +357,7 @@ export class Worker implements AsyncDisposable {
   async #tryIsolated(run: JobRun, crashes?: number): Promise<AttemptResult> {
     const link = this.#link;
     if (link.runsSuspect) {
-      const outcome = failureOf(
+      const outcome = serializeFailure(
         leaseLost(run.stored.id, 'its last attempt is postponed, so that a crash of another job cannot end it'),
       );
       run.queueOutcome({ ...outcomeOf({ outcome }), crashes });
@@ -371,8 +372,8 @@ export class Worker implements AsyncDisposable {
   }
 
   #tryInSlot(run: JobRun): Promise<AttemptResult> {
-    if (this.#prefetched === undefined || this.#draining.signal.aborted) return this.#runHandler(run);
-    return this.#prefetched.enter(run).then((hasSlot) => {
+    if (this.#prefetchBuffer === undefined || this.#draining.signal.aborted) return this.#runHandler(run);
+    return this.#prefetchBuffer.enter(run).then((hasSlot) => {
       if (hasSlot) return this.#runner.schedule(() => this.#runHandler(run));
       return run.cancelled === 'dead' ? CANCELLED_UNSTARTED : RETURNED;
     });
@@ -427,7 +428,7 @@ export class Worker implements AsyncDisposable {
       const outcome = JSON.stringify({ error, putOffUntil });
       return { nextState: { type: 'retry', delayMs: postponeMs, outcome, isUncounted: true } };
     }
-    const outcome = failureOf(thrown);
+    const outcome = serializeFailure(thrown);
     return {
       nextState: isDead ? { type: 'dead', outcome } : { type: 'retry', outcome, delayMs: backoffMs },
       error: { thrown },

@@ -28,7 +28,7 @@ export class Cluster {
    * The problem that was last reported for each server that still has one; `undefined` until started. `disputed` means
    * that the server accepts writes, but no primary could be determined.
    */
-  #reported: Map<string, ServerProblem['kind'] | 'disputed'> | undefined;
+  #reportedProblems: Map<string, ServerProblem['kind'] | 'disputed'> | undefined;
   readonly #closing = new AbortController();
 
   constructor(settings: RouterSettings, { onError, log }: ReportOptions) {
@@ -72,7 +72,7 @@ export class Cluster {
       if (problem?.isMisconfigured === true || isQuorateError(server.failure, 'wrong-server')) throw problem!.error;
     }
     if (this.topology.primary === undefined) throw this.routing.noPrimaryError();
-    this.#reported = new Map();
+    this.#reportedProblems = new Map();
     this.#onTopologyChange();
   }
 
@@ -112,7 +112,7 @@ export class Cluster {
 
   close(): void {
     this.#closing.abort();
-    this.#reported = undefined;
+    this.#reportedProblems = undefined;
     this.waiting.check();
   }
 
@@ -139,7 +139,7 @@ export class Cluster {
 
   #onTopologyChange(): void {
     this.waiting.check();
-    const reported = this.#reported;
+    const reported = this.#reportedProblems;
     if (reported === undefined) return;
     for (const server of this.topology.servers.values()) {
       const isDisputed = this.topology.primary === undefined && server.sample?.isWritable === true;

@@ -71,7 +71,7 @@ export function areForeign(primary: Observation, marks: readonly LogMark[]): boo
 }
 
 /** The log positions of `server` whose changes originated at `writer`. */
-export function marksBy(writer: string, server: Observation): LogMark[] {
+export function marksWrittenBy(writer: string, server: Observation): LogMark[] {
   return server.position.filter((mark) => mark.writer === writer);
 }
 

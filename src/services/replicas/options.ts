@@ -139,12 +139,12 @@ export const checkMs = (name: string, value: number): number =>
   checkNumber(name, value, { min: 0, max: Infinity, integer: false });
 
 /** Validates the router's options and applies the defaults. @throws InvalidOptionError */
-export function settingsOf(options: ReplicaRouterOptions): RouterSettings {
+export function resolveRouterSettings(options: ReplicaRouterOptions): RouterSettings {
   checkOptionKeys('openReplicaRouter', checkOptions('options', options), KEYS);
   const { prefix = 'db', pollMs = 100, pollTimeoutMs = 2000, maxLagMs = 5000, waitMs = 20 } = options;
   const { maxFallbacks = 5, maxWaiting = 1000, timeoutMs = 5000, random = systemRandom } = options;
-  const servers = databasesOf('servers', options.servers);
-  const monitors = databasesOf('monitors', options.monitors ?? {});
+  const servers = checkDatabases('servers', options.servers);
+  const monitors = checkDatabases('monitors', options.monitors ?? {});
   if (servers.size === 0 || servers.size > MAX_SERVERS)
     throw new InvalidOptionError('the number of servers', servers.size, `from 1 to ${MAX_SERVERS}`);
   const dialects = new Set([...servers.values(), ...monitors.values()].map(({ dialect }) => dialect));
@@ -173,7 +173,7 @@ export function settingsOf(options: ReplicaRouterOptions): RouterSettings {
   };
 }
 
-function databasesOf(option: string, byName: Readonly<Record<string, Database | undefined>>): Map<string, Database> {
+function checkDatabases(option: string, byName: Readonly<Record<string, Database | undefined>>): Map<string, Database> {
   const databases = new Map<string, Database>();
   for (const [name, database] of checkRecord(option, byName, 'an object with a Database for each name')) {
     if (!NAME_PATTERN.test(name))

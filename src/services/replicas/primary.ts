@@ -1,7 +1,7 @@
 /** Determines which database server is the primary, from the latest poll of each server. */
 import { isQuorateError } from '../../base/core/errors.js';
 import { fullReasonOf } from '../../io/sql/errors.js';
-import { includes, marksBy, type Sample } from './observation.js';
+import { includes, marksWrittenBy, type Sample } from './observation.js';
 
 /** The polled state of one server. */
 export interface Server {
@@ -56,5 +56,5 @@ export function findPrimary(servers: readonly KnownServer[]): KnownServer | stri
 /** Whether a server became writable after `earlier`, and has writes that `earlier` lacks. */
 function hasTakenOver({ sample, writableSince }: KnownServer, earlier: KnownServer): boolean {
   if (writableSince <= earlier.writableSince) return false;
-  return marksBy(sample.writer, sample).some((logPosition) => !includes(earlier.sample, logPosition));
+  return marksWrittenBy(sample.writer, sample).some((logPosition) => !includes(earlier.sample, logPosition));
 }

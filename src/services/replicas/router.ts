@@ -7,8 +7,8 @@ import { statementsOf, type Statements } from '../../io/sql/statements.js';
 import type { Session } from '../../replication/session-token/token.js';
 import { Cluster } from './cluster.js';
 import { FallbackContext } from './nesting.js';
-import { marksBy } from './observation.js';
-import { checkMs, settingsOf } from './options.js';
+import { marksWrittenBy } from './observation.js';
+import { checkMs, resolveRouterSettings } from './options.js';
 import type { ReadRouteOptions, ReplicaRouterOptions, RouteOptions, RouterSettings } from './options.js';
 import type { Route } from './routing.js';
 import { EMPTY_HISTORY, SessionEntries, sessionOf, type SessionHistory } from './session-entries.js';
@@ -89,7 +89,7 @@ export interface ReplicaRouter<Name extends string = string> extends AsyncDispos
 export async function openReplicaRouter<Name extends string>(
   options: ReplicaRouterOptions<Name>,
 ): Promise<ReplicaRouter<Name>> {
-  const settings = settingsOf(options);
+  const settings = resolveRouterSettings(options);
   const cluster = new Cluster(settings, options);
   try {
     await cluster.start();
@@ -272,7 +272,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     const { topology } = this.#cluster;
     const timeMs = topology.primaryTimeAt(this.#settings.clock.now());
     this.#entries.addRead(session, { by: node, timeMs }, covered, kind === 'replica');
-    this.#entries.addMarks(session, marksBy(topology.latest!.writer, sample), topology.latest!);
+    this.#entries.addMarks(session, marksWrittenBy(topology.latest!.writer, sample), topology.latest!);
   }
 
   /**
@@ -284,7 +284,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     const timeMs = topology.primaryTimeAt(this.#settings.clock.now());
     const before = session.seen;
     const sample = server === undefined ? undefined : await this.#cluster.sample(server);
-    const logPositions = sample?.writer === writer && sample.isWritable ? marksBy(writer, sample) : undefined;
+    const logPositions = sample?.writer === writer && sample.isWritable ? marksWrittenBy(writer, sample) : undefined;
     if (logPositions === undefined) this.#entries.addWrite(session, { by: writer, timeMs });
     else if (logPositions.length > 0) {
       this.#entries.addMarks(session, logPositions, topology.latest!);

@@ -146,7 +146,7 @@ export class Routing {
     for (const name of this.#topology.servers.keys()) balancer.setAvailable(name, find(name) !== undefined);
     try {
       const { node, done } = balancer.pick();
-      return { node, kind: 'replica', sample: find(node)!.reached, done };
+      return { node, kind: 'replica', sample: find(node)!.reachedSample, done };
     } catch (error) {
       if (isQuorateError(error, 'no-node')) return undefined; // all eligible replicas have weight 0
       throw error;
@@ -154,22 +154,23 @@ export class Routing {
   }
 
   /**
-   * Whether a replica is fresh enough for a read. `reached` is the newest poll of the primary that it has caught up
-   * with, and `by` is the server of an earlier read.
+   * Whether a replica is fresh enough for a read. `reachedSample` is the newest poll of the primary that it has caught
+   * up with, and `by` is the server of an earlier read.
    */
-  #canServe({ server, reached, lagMs }: Follower, { seen, startedAt }: RouteRequest, maxAgeMs: number): boolean {
-    if (maxAgeMs === Infinity ? lagMs > this.#options.maxLagMs : reached.sentAt < startedAt - maxAgeMs) return false;
+  #canServe({ server, reachedSample, lagMs }: Follower, { seen, startedAt }: RouteRequest, maxAgeMs: number): boolean {
+    if (maxAgeMs === Infinity ? lagMs > this.#options.maxLagMs : reachedSample.sentAt < startedAt - maxAgeMs)
+      return false;
     if (!hasReached(server.sample, seen.marks)) return false;
     // The replica has caught up with a poll of the primary made after this call began, so the session's timestamps need
     // no check.
-    if (reached.sentAt > startedAt) return true;
+    if (reachedSample.sentAt > startedAt) return true;
     // The replica must have caught up with the time of each earlier read and write. A read on this same replica is
     // exempt, since its data only moves forward, unless the replica has failed since and may have restarted.
     const steadyMs = this.#topology.primaryTimeAt(server.steadySince);
     return (
       seen.reads.every(
-        ({ by, timeMs }) => timeMs <= reached.serverTimeMs || (by === server.name && timeMs >= steadyMs),
-      ) && seen.writes.every(({ timeMs }) => timeMs <= reached.serverTimeMs)
+        ({ by, timeMs }) => timeMs <= reachedSample.serverTimeMs || (by === server.name && timeMs >= steadyMs),
+      ) && seen.writes.every(({ timeMs }) => timeMs <= reachedSample.serverTimeMs)
     );
   }
 
@@ -191,10 +192,10 @@ export class Routing {
     const down = [...this.#topology.servers.values()].filter(({ failure }) => failure !== undefined);
     // A GTID names the server that wrote it. If that server was last seen as a replica and is now unreachable, it may
     // have been promoted, so the session's write is not necessarily lost.
-    const author = down.find((each) => each.sample?.isWritable === false && each.sample.writer === mark.writer);
-    if (author !== undefined && sample.timeline === undefined)
+    const originServer = down.find((each) => each.sample?.isWritable === false && each.sample.writer === mark.writer);
+    if (originServer !== undefined && sample.timeline === undefined)
       return this.noPrimaryError(
-        `${seenText}, so ${author.name} may have taken over from ${name}; make ${author.name} reachable`,
+        `${seenText}, so ${originServer.name} may have taken over from ${name}; make ${originServer.name} reachable`,
       );
     if (areForeign(sample, seen.marks)) {
       const remedy = 'begin a new session, and give each cluster its own prefix';

@@ -19,8 +19,8 @@ export const MAX_SAMPLES = 256;
 export interface Follower {
   readonly server: KnownServer;
   /** The newest sample of the primary that this replica has caught up with. */
-  readonly reached: Sample;
-  /** How much older `reached` is than the primary's latest sample, in milliseconds. */
+  readonly reachedSample: Sample;
+  /** How much older `reachedSample` is than the primary's latest sample, in milliseconds. */
   readonly lagMs: number;
 }
 
@@ -48,11 +48,13 @@ export class Topology {
   /** Samples of the last primary, the oldest first. */
   #samples: Sample[] = [];
   /** For each replica that seems ahead of the primary: its oldest sample that the primary has not confirmed. */
-  readonly #unconfirmed = new Map<Server, Sample>();
+  readonly #unconfirmedSamples = new Map<Server, Sample>();
 
   constructor(names: readonly string[], replicaOnly: readonly string[] = []) {
-    const blank = { sample: undefined, failure: undefined, steadySince: 0, writableSince: 0 };
-    this.servers = new Map(names.map((name) => [name, { name, isReplicaOnly: replicaOnly.includes(name), ...blank }]));
+    const initialState = { sample: undefined, failure: undefined, steadySince: 0, writableSince: 0 };
+    this.servers = new Map(
+      names.map((name) => [name, { name, isReplicaOnly: replicaOnly.includes(name), ...initialState }]),
+    );
   }
 
   /** The newest sample of the current or most recent primary. */
@@ -141,8 +143,8 @@ export class Topology {
     const { latest } = this;
     const isConfirmed = (sample: Sample | undefined): boolean =>
       latest === undefined || sample === undefined || sample.position.every((mark) => includes(latest, mark));
-    if (isConfirmed(server.sample)) this.#unconfirmed.delete(server);
-    else if (isConfirmed(this.#unconfirmed.get(server))) this.#unconfirmed.set(server, server.sample);
+    if (isConfirmed(server.sample)) this.#unconfirmedSamples.delete(server);
+    else if (isConfirmed(this.#unconfirmedSamples.get(server))) this.#unconfirmedSamples.set(server, server.sample);
   }
 
   /**
@@ -150,7 +152,7 @@ export class Topology {
    * does not count.
    */
   #findDivergence(server: Server, latest: Sample): LogMark | undefined {
-    const unconfirmedSample = this.#unconfirmed.get(server);
+    const unconfirmedSample = this.#unconfirmedSamples.get(server);
     if (unconfirmedSample !== undefined && unconfirmedSample.answeredAt < latest.sentAt)
       return unconfirmedSample.position.find((mark) => !includes(latest, mark));
     return server.sample?.position.find((mark) => !mayInclude(latest, mark));
@@ -172,7 +174,7 @@ export class Topology {
     const { sample, failure } = server;
     if (latest === undefined || failure !== undefined || sample.isWritable || this.#isForeign(sample)) return undefined;
     if (this.#findDivergence(server, latest) !== undefined) return undefined;
-    const reached = this.#samples.findLast(({ position }) => hasReached(sample, position));
-    return reached && { server, reached, lagMs: latest.sentAt - reached.sentAt };
+    const reachedSample = this.#samples.findLast(({ position }) => hasReached(sample, position));
+    return reachedSample && { server, reachedSample, lagMs: latest.sentAt - reachedSample.sentAt };
   }
 }

@@ -52,7 +52,7 @@ export class ShardOwnership {
   /** Resolves when the shard may go to the next owner. */
   readonly ended: Promise<void>;
   readonly #releasing = new AbortController();
-  readonly #lost = new AbortController();
+  readonly #lossController = new AbortController();
   /** Keeps a `run` that always fails from spinning. */
   readonly #backoff: WakeablePause;
   /** Resolves when the shard is being released, and no work is left. */
@@ -60,7 +60,7 @@ export class ShardOwnership {
   #activeWork = 0;
 
   constructor(guard: Guard & { readonly shard: number }, session: Session, options: OwnershipOptions) {
-    const { signal } = this.#lost;
+    const { signal } = this.#lossController;
     const requireValid = (): void => {
       signal.throwIfAborted();
       session.requireValid();
@@ -103,7 +103,7 @@ export class ShardOwnership {
   /** Aborts all work immediately, because another process may already own the shard. */
   lose(reason: unknown): void {
     this.#releasing.abort(reason);
-    this.#lost.abort(reason);
+    this.#lossController.abort(reason);
     this.#backoff.wake();
   }
 
@@ -140,7 +140,7 @@ export class ShardOwnership {
     await released.promise;
     const isDrained = await waitAtMost({ clock, timeoutMs: drainMs, letsProcessExit: true }, this.#drained.promise);
     if (isDrained === undefined) report(new TimeoutError(`the request to stop the work on shard ${shard}`, drainMs));
-    this.#lost.abort(releasing.reason);
+    this.#lossController.abort(releasing.reason);
     await this.#backoff.wait(FAILURE_BACKOFF_MS); // waits only if the ownership ended because `run` failed
   }
 

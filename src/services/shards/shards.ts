@@ -16,7 +16,7 @@ import {
 import { addWork } from '../../base/waiting/work.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { RequestError } from '../../io/requests/request.js';
-import { logOptionsOf, randomOf, reporterOf } from '../coordination/background.js';
+import { logOptionsOf, randomOf, createStoreReporter } from '../coordination/background.js';
 import { checkName, requireFencing } from '../coordination/checks.js';
 import { checkTtl } from '../coordination/session.js';
 import type { CoordinationStore } from '../coordination/store.js';
@@ -141,7 +141,7 @@ export async function joinShards(store: CoordinationStore, options: ShardsOption
     count: checkNumber('count', options.count, { min: 1, max: MAX_SHARDS }),
     run: checkHandler('run', run),
     drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
-    report: reporterOf(store, options, `the shards ${name} have a problem`),
+    report: createStoreReporter(store, options, `the shards ${name} have a problem`),
     logging: logOptionsOf(store, options),
   };
   const member = { id: checkLabel('id', id), address: address === undefined ? null : checkLabel('address', address) };

@@ -214,7 +214,7 @@ export class MemberTerm {
   }
 
   /** Whether this member has failures, and each of its shards is failing here or declined by some member. */
-  #failsEntirely(assigned: readonly number[]): boolean {
+  #isFailingAllShards(assigned: readonly number[]): boolean {
     const failing = this.#failures.failing();
     if (assigned.length === 0 || (failing.size === 0 && this.#failures.leftMs === Infinity)) return false;
     const declines = Array.from(this.#settings.view.members.values(), ({ prefers }) => prefers?.declines ?? {});
@@ -239,7 +239,7 @@ export class MemberTerm {
     const key = `members/${this.record.term}`;
     const stored = view.members.get(this.record.term);
     if (this.#isLeaving) return stored === undefined ? [] : [this.#delete(key)];
-    const isFailing = this.#failsEntirely(assigned);
+    const isFailing = this.#isFailingAllShards(assigned);
     const prefers = {
       declines: this.#failures.declined(),
       waits: this.#joinDelayLeftMs() > 0,

@@ -27,9 +27,9 @@ export class AppendQueue<Call extends QueuedAppend> {
   readonly #send: (calls: readonly Call[]) => Promise<void>;
   readonly #partitionOf: (record: NewRecord) => number;
   #waiting: Call[] = [];
-  readonly #parked = new Set<Call>();
+  readonly #parkedCalls = new Set<Call>();
   /** The partitions that are blocked by parked calls. */
-  readonly #blocked = new Set<number>();
+  readonly #blockedPartitions = new Set<number>();
   #isAllBlocked = false;
   #isRunning = false;
 
@@ -51,14 +51,14 @@ export class AppendQueue<Call extends QueuedAppend> {
 
   setState(call: Call, state: QueuedAppend['state']): void {
     call.state = state;
-    if (this.#parked.has(call)) this.requeue();
+    if (this.#parkedCalls.has(call)) this.requeue();
   }
 
   /** Moves `calls` and the parked calls to the front of the queue, so that the next request reconsiders them. */
   requeue(calls: readonly Call[] = []): void {
-    this.#waiting = [...calls, ...this.#parked, ...this.#waiting];
-    this.#parked.clear();
-    this.#blocked.clear();
+    this.#waiting = [...calls, ...this.#parkedCalls, ...this.#waiting];
+    this.#parkedCalls.clear();
+    this.#blockedPartitions.clear();
     this.#isAllBlocked = false;
     if (!this.#isRunning) void this.#run();
   }
@@ -96,14 +96,14 @@ export class AppendQueue<Call extends QueuedAppend> {
 
   #parkIfBlocked(call: Call): boolean {
     const { state, records } = call;
-    const blocked = this.#blocked;
+    const blocked = this.#blockedPartitions;
     if (state === 'ready' && blocked.size === 0) return false;
     const partitions = state === 'held' ? [] : records.map(this.#partitionOf);
     const isBlocked = this.#isAllBlocked || partitions.some((partition) => blocked.has(partition));
     if (state === 'ready' && !isBlocked) return false;
     for (const partition of partitions) blocked.add(partition);
     this.#isAllBlocked ||= state !== 'held' && call.mayBePassed !== true;
-    this.#parked.add(call);
+    this.#parkedCalls.add(call);
     return true;
   }
 }

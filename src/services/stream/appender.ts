@@ -53,7 +53,7 @@ interface PendingAppend extends AppendRequest, QueuedAppend {
   readonly queuedAt: number;
   readonly result: Deferred<AppendResult>;
   /** The promise that the caller awaits: `result`, raced against the caller's signal. */
-  readonly awaited: Promise<AppendResult>;
+  readonly callerPromise: Promise<AppendResult>;
   /** Whether the call was sent before, in which case some of its records may already be written. */
   wasSent: boolean;
   /** When the call first found its key locked by a transaction. */
@@ -86,7 +86,7 @@ const CALL_BYTES = 1024;
 export class Appender {
   readonly log: Log;
   readonly #queue: AppendQueue<PendingAppend>;
-  readonly #unsent: Set<Promise<unknown>>;
+  readonly #pendingAppends: Set<Promise<unknown>>;
   readonly #buffer = new SendBuffer('records', MAX_WAITING_MIB);
   /** The size limit of one request: at most half of `roomBytes`, the largest message payload of an embedded engine. */
   readonly #requestBytes: number;
@@ -96,7 +96,7 @@ export class Appender {
   /** @param unsent - tracks each append until it settles, so that `close` can wait for it */
   constructor(log: Log, unsent: Set<Promise<unknown>>) {
     this.log = log;
-    this.#unsent = unsent;
+    this.#pendingAppends = unsent;
     this.#requestBytes = Math.min(MAX_CALL_BYTES, ((log.link.engine as WithPayloadLimit).roomBytes ?? Infinity) / 2);
     const partitionOf = (record: NewRecord): number => (this.#info ? this.#partitionOf(this.#info, record) : 0);
     this.#queue = new AppendQueue(log.link.clock, (calls) => this.#send(calls), partitionOf);
@@ -114,8 +114,8 @@ export class Appender {
     this.#buffer.checkCapacity();
     const result = deferred<AppendResult>();
     checked?.catch(result.reject);
-    const awaited = unlessAborted(result.promise, signal);
-    this.#unsent.add(result.promise);
+    const callerPromise = unlessAborted(result.promise, signal);
+    this.#pendingAppends.add(result.promise);
     this.#buffer.count(records.length, bytes + CALL_BYTES);
     this.#queue.add({
       records,
@@ -125,14 +125,14 @@ export class Appender {
       signal,
       bytes,
       result,
-      awaited,
+      callerPromise,
       queuedAt: this.log.link.clock.now(),
       weight: Math.max(records.length, (bytes * MAX_RECORDS) / this.#requestBytes),
       state: 'ready',
       wasSent: false,
       lockedSince: undefined,
     });
-    return awaited;
+    return callerPromise;
   }
 
   /** Appends inside the user's transaction, without queueing or retries. */
@@ -178,7 +178,7 @@ export class Appender {
       if (calls.some(({ signal }) => signal === undefined)) await request();
       else
         await shareRequest(
-          calls.map(({ awaited }) => awaited),
+          calls.map(({ callerPromise }) => callerPromise),
           request,
         );
     } catch (error) {
@@ -267,7 +267,7 @@ export class Appender {
   }
 
   #finish(call: PendingAppend): void {
-    this.#unsent.delete(call.result.promise);
+    this.#pendingAppends.delete(call.result.promise);
     this.#buffer.count(-call.records.length, -call.bytes - CALL_BYTES);
     this.#queue.setState(call, 'done');
   }

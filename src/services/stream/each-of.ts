@@ -1,5 +1,5 @@
 /** Flattens an iterator of batches. A generator would take several turns of the microtask queue for each item. */
-export function eachOf<Item>(batches: AsyncIterableIterator<readonly Item[]>): AsyncIterableIterator<Item> {
+export function flattenBatches<Item>(batches: AsyncIterableIterator<readonly Item[]>): AsyncIterableIterator<Item> {
   let batch: readonly Item[] = [];
   let index = 0;
   let isDone = false;

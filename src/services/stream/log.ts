@@ -176,7 +176,12 @@ export class Log {
    * is a position
    * @throws QuorateError with code `foreign-position`; InvalidOptionError
    */
-  async offsetsOf(info: StreamInfo, from: From, signal: AbortSignal, partitions?: readonly number[]): Promise<Offsets> {
+  async resolveOffsets(
+    info: StreamInfo,
+    from: From,
+    signal: AbortSignal,
+    partitions?: readonly number[],
+  ): Promise<Offsets> {
     const { engine } = this.link;
     const all = partitions ?? Array.from({ length: info.partitions }, (_, partition) => partition);
     if (typeof from !== 'string') {
@@ -204,9 +209,14 @@ export class Log {
     );
   }
 
-  /** Like `offsetsOf`, for a reader. Reports an error if `from` is a time, and records since then were trimmed. */
-  async startsOf(info: StreamInfo, from: From, signal: AbortSignal, partitions?: readonly number[]): Promise<Offsets> {
-    const offsets = await this.offsetsOf(info, from, signal, partitions);
+  /** Like `resolveOffsets`, for a reader. Reports an error if `from` is a time, and records since then were trimmed. */
+  async resolveStartOffsets(
+    info: StreamInfo,
+    from: From,
+    signal: AbortSignal,
+    partitions?: readonly number[],
+  ): Promise<Offsets> {
+    const offsets = await this.resolveOffsets(info, from, signal, partitions);
     if (typeof from === 'string') return offsets;
     const bounds = await this.bounds(info, signal, partitions);
     for (const [partition, offset] of offsets) {

@@ -110,7 +110,7 @@ export async function scanDeadLetters(
   visit: (letter: StoredRecord) => boolean,
 ): Promise<number | null> {
   if (!/^\d{1,16}$/.test(after)) throw new InvalidOptionError('after', after, 'the cursor of an earlier page');
-  const { log } = stream.parts.deadOf(checkGroupName(group));
+  const { log } = stream.parts.deadLetterAppender(checkGroupName(group));
   const range = await findDeadRange(log, group, callerSignal);
   if (range === undefined) return null;
   let from = Math.max(Number(after), range.from);

@@ -60,7 +60,7 @@ export async function* readBatches(
         partition === undefined
           ? Array.from({ length: info.partitions }, (_, index) => index)
           : [checkNumber('partition', partition, { min: 0, max: info.partitions - 1 })];
-      return [opened, await log.startsOf(info, from, signal, partitions)];
+      return [opened, await log.resolveStartOffsets(info, from, signal, partitions)];
     });
   const [opened, first] = await log.link.call(signal, begin);
   const offsets = new Map(first);
@@ -118,7 +118,7 @@ async function* readToEnd(
     return { partition, records, next: Math.min(page.next, end), end };
   };
   try {
-    yield* pagesOf(nextPage, true, signal);
+    yield* iteratePages(nextPage, true, signal);
   } finally {
     pages.close();
   }
@@ -128,7 +128,7 @@ async function* readToEnd(
  * Yields pages until none is left. With `fetchesAhead`, fetches the next page while the caller processes the current
  * page.
  */
-async function* pagesOf<Page>(
+async function* iteratePages<Page>(
   nextPage: () => Promise<Page | undefined>,
   fetchesAhead: boolean,
   signal?: AbortSignal,
@@ -175,7 +175,7 @@ export async function* readKey(
     return page;
   };
   // No prefetching in a transaction: the request could outlive it.
-  for await (const { records, partition, head: prefix } of pagesOf(nextPage, query === undefined, callerSignal))
+  for await (const { records, partition, head: prefix } of iteratePages(nextPage, query === undefined, callerSignal))
     yield* decodeBatch(log, records, partition, prefix, decoding);
 }
 

@@ -54,7 +54,7 @@ export async function replayDeadLetters(
   const { members, dead } = await stream.group(group).status({ signal });
   if (dead === 0 && id !== undefined) throw noSuchLetterError(stream, group, id);
   if (dead === 0) return { replayed: 0, dead, isDone: true };
-  const [{ log }, subject] = [stream.parts.deadOf(group), subjectOf(stream, group)];
+  const [{ log }, subject] = [stream.parts.deadLetterAppender(group), subjectOf(stream, group)];
   if (members.length === 0)
     throw new QuorateError('conflict', `${subject} has no consumer to handle its dead letters; start one first`);
   const isIdle = async (): Promise<boolean> =>

@@ -7,7 +7,7 @@ import { unlessAborted } from '../../base/waiting/index.js';
 type Request<Answer> = (signal: AbortSignal, partitions: readonly number[]) => Promise<Answer>;
 
 /** One request and its waiting callers. */
-interface Flight {
+interface SharedRequest {
   readonly answer: Promise<unknown>;
   readonly abandoned: AbortController;
   readonly partitions: Set<number>;
@@ -21,7 +21,7 @@ interface Flight {
  */
 export class SharedRequests {
   /** The newest request for each key. */
-  readonly #flights = new Map<string, Flight>();
+  readonly #requests = new Map<string, SharedRequest>();
 
   /**
    * Runs `request`, or joins an unsent request with the same key.
@@ -35,23 +35,23 @@ export class SharedRequests {
     partitions: Iterable<number> = [],
   ): Promise<Answer> {
     signal.throwIfAborted();
-    const newest = this.#flights.get(key);
+    const newest = this.#requests.get(key);
     const flight = newest?.isSent === false ? newest : queueFlight(newest, request);
-    this.#flights.set(key, flight);
+    this.#requests.set(key, flight);
     flight.callers++;
     for (const partition of partitions) flight.partitions.add(partition);
     try {
       return (await unlessAborted(flight.answer, signal)) as Answer;
     } finally {
       if (--flight.callers === 0) {
-        if (this.#flights.get(key) === flight) this.#flights.delete(key);
+        if (this.#requests.get(key) === flight) this.#requests.delete(key);
         if (signal.aborted) flight.abandoned.abort(signal.reason);
       }
     }
   }
 }
 
-function queueFlight(previous: Flight | undefined, request: Request<unknown>): Flight {
+function queueFlight(previous: SharedRequest | undefined, request: Request<unknown>): SharedRequest {
   const abandoned = new AbortController();
   const send = (): Promise<unknown> => {
     flight.isSent = true;
@@ -59,6 +59,6 @@ function queueFlight(previous: Flight | undefined, request: Request<unknown>): F
     return unlessAborted(request(abandoned.signal, [...flight.partitions]), abandoned.signal);
   };
   const answer = Promise.resolve(previous?.answer).then(send, send);
-  const flight: Flight = { answer, abandoned, partitions: new Set(), callers: 0, isSent: false };
+  const flight: SharedRequest = { answer, abandoned, partitions: new Set(), callers: 0, isSent: false };
   return flight;
 }

@@ -9,7 +9,7 @@ import type { DriverQuery } from '../../io/sql/query.js';
 import { stoppable } from '../coordination/recipes/stoppable.js';
 import { signalOf } from '../coordination/waits.js';
 import type { Appender, AppendResult } from './appender.js';
-import { eachOf } from './each-of.js';
+import { flattenBatches } from './each-of.js';
 import { DEDUPE_WINDOW_MS, type Bounds, type StreamInfo } from './engine.js';
 import { Consumer } from './groups/consumer.js';
 import { checkGroupName, Group } from './groups/group.js';
@@ -72,7 +72,7 @@ export interface StreamParts {
   /** @internal */
   readonly format: Format;
   /** Returns the appender of a group's dead-letter stream. */
-  readonly deadOf: (group: string) => Appender;
+  readonly deadLetterAppender: (group: string) => Appender;
 }
 
 /**
@@ -173,7 +173,7 @@ export class Stream<Input = unknown, Data = Input> {
    */
   read(options: ReadOptions = {}): AsyncIterableIterator<StreamRecord<Data>> {
     checkReadOptions('read', options, this.#log.link.reporting);
-    return eachOf(stoppable(options.signal, (signal) => this.#batches(options, signal)));
+    return flattenBatches(stoppable(options.signal, (signal) => this.#batches(options, signal)));
   }
 
   /** Reads like {@link Stream.read}, but yields batches of up to 1,000 records from one partition. This is faster. */
@@ -200,7 +200,7 @@ export class Stream<Input = unknown, Data = Input> {
       afterVersion: checkNumber('afterVersion', afterVersion, { min: 0 }),
     };
     const batches = stoppable(options.signal, (signal) => readKey(this.#log, this.#parts, keyQuery, signal, query));
-    return eachOf(batches) as AsyncIterableIterator<StreamRecord<Data>>;
+    return flattenBatches(batches) as AsyncIterableIterator<StreamRecord<Data>>;
   }
 
   /**
@@ -274,7 +274,7 @@ export class Stream<Input = unknown, Data = Input> {
     const signal = signalOf('trim', options, this.#log.link.reporting);
     if (await log.isMissing(signal)) return;
     const offsets = await log.call(signal, (info, signal) => {
-      if (!info.versioned) return log.offsetsOf(info, before, signal);
+      if (!info.versioned) return log.resolveOffsets(info, before, signal);
       throw new QuorateError(
         'not-supported',
         `the stream ${info.name} is versioned, so it cannot be trimmed; use erase to remove a key`,

@@ -72,7 +72,7 @@ export class Streams implements AsyncDisposable {
   readonly #link: StreamLink;
   /** The appenders by name and settings, so that two handles of a stream share one append order. */
   readonly #appenders = new Map<string, Appender>();
-  readonly #unsent = new Set<Promise<unknown>>();
+  readonly #pendingAppends = new Set<Promise<unknown>>();
 
   /** @throws InvalidOptionError */
   constructor(engine: StreamEngine, options: StreamsOptions = {}) {
@@ -107,14 +107,14 @@ export class Streams implements AsyncDisposable {
       'partitions versioned maxBytes maxAgeMs schema format',
       this.#link.reporting,
     );
-    const appender = this.#appenderOf(checkStreamName(this.engine, name), checkSettings(this.engine, options));
+    const appender = this.#getAppender(checkStreamName(this.engine, name), checkSettings(this.engine, options));
     const schema = options.schema === undefined ? undefined : checkSchema('schema', options.schema);
-    const format = formatOf(this.engine, options.format);
+    const format = resolveFormat(this.engine, options.format);
     return new Stream({
       appender,
       schema,
       format,
-      deadOf: (group) => this.#appenderOf(deadLetterStreamName(name, group), {}),
+      deadLetterAppender: (group) => this.#getAppender(deadLetterStreamName(name, group), {}),
     });
   }
 
@@ -134,7 +134,7 @@ export class Streams implements AsyncDisposable {
    * Drains consumers, sends pending appends, ends readers, and closes the engine. Closing twice is harmless.
    */
   close(): Promise<void> {
-    return this.#link.close(async () => void (await Promise.allSettled(this.#unsent)));
+    return this.#link.close(async () => void (await Promise.allSettled(this.#pendingAppends)));
   }
 
   /** The same as {@link Streams.close}. */
@@ -142,9 +142,10 @@ export class Streams implements AsyncDisposable {
     return this.close();
   }
 
-  #appenderOf(name: string, settings: RequestedSettings): Appender {
+  #getAppender(name: string, settings: RequestedSettings): Appender {
     const key = `${name} ${JSON.stringify(settings)}`;
-    const appender = this.#appenders.get(key) ?? new Appender(new Log(this.#link, name, settings), this.#unsent);
+    const appender =
+      this.#appenders.get(key) ?? new Appender(new Log(this.#link, name, settings), this.#pendingAppends);
     this.#appenders.set(key, appender);
     evictOldest(this.#appenders, 2 * MAX_STREAMS);
     return appender;
@@ -159,7 +160,7 @@ function checkStreamName({ maxNameLength }: StreamEngine, name: string): string 
   return isDeadLetterName ? name : checkName('name', name, maxNameLength);
 }
 
-function formatOf({ name, caps }: StreamEngine, format: unknown = 'json'): Format {
+function resolveFormat({ name, caps }: StreamEngine, format: unknown = 'json'): Format {
   if (format === 'json') return JSON_FORMAT;
   if (format !== 'bytes') throw new InvalidOptionError('format', format, "'json' or 'bytes'");
   if (caps.bytes === true) return BYTES_FORMAT;

@@ -21,7 +21,7 @@ export type Decision = 'commit' | 'abort' | 'open';
  * Reads the decision for a branch. It is the transaction's decision, unless the branch's step failed and the saga
  * continued without it.
  */
-export async function decisionOf(store: DecisionStore, transaction: string, branch: string): Promise<Decision> {
+export async function readDecision(store: DecisionStore, transaction: string, branch: string): Promise<Decision> {
   const found = await store.get(transaction);
   if (found === null) return 'abort';
   if (found.state === 'open') return 'open';

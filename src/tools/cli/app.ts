@@ -5,10 +5,15 @@ import type { AppEngine } from '../../services/app/app.js';
 import { sagasUnsupportedError } from '../../services/app/create-app.js';
 import { GROUP } from '../../services/app/embedded/state.js';
 import { openPool } from '../../services/app/node/databases.js';
-import { findSchema, namingOf } from '../../services/app/node/layout.js';
+import { findSchema, parseTableNaming } from '../../services/app/node/layout.js';
 import { connectAppMembers } from '../../services/app/node/member.js';
 import { openEngine } from '../../services/app/node/open.js';
-import { readAppUrl, tablesOf, type ClusterLocation, type ServerLocation } from '../../services/app/node/location.js';
+import {
+  readAppUrl,
+  appTableNames,
+  type ClusterLocation,
+  type ServerLocation,
+} from '../../services/app/node/location.js';
 import type { ConnectStoreOptions } from '../../services/coordination/node/member.js';
 import { usageError } from './shell.js';
 import type { AppUrl, StoreChoice } from './store/choice.js';
@@ -63,8 +68,8 @@ async function requireApp(location: ServerLocation, { name }: AppUrl): Promise<v
   });
   const remedy = `check ${name} and its prefix, or run your app once to create the tables`;
   const findQualifier = async (query: Query): Promise<string> =>
-    qualifierIn(database.dialect, await findSchema(database, query, namingOf(location)));
-  await requireTable(database, `${tablesOf(prefix).jobs}_jobs`, remedy, findQualifier).finally(close);
+    qualifierIn(database.dialect, await findSchema(database, query, parseTableNaming(location)));
+  await requireTable(database, `${appTableNames(prefix).jobs}_jobs`, remedy, findQualifier).finally(close);
 }
 
 /**

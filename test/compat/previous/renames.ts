@@ -17,6 +17,13 @@ export interface Rename {
  * { file: 'io/sql/poller.ts', movedTo: 'io/sql/revision-poller.ts', exports: { Poller: 'RevisionPoller' } }
  */
 export const RENAMES: readonly Rename[] = [
+  { file: 'services/app/embedded/state.ts', exports: { sharesOf: 'splitMaxBytes' } },
+  { file: 'services/coordination/nats/login.ts', exports: { loginOf: 'createLogin' } },
+  { file: 'services/coordination/postgres/user-pool.ts', exports: { queryOf: 'createLazyQuery' } },
+  { file: 'services/coordination/recipes/registry-endpoints.ts', exports: { endpointsOf: 'createEndpointFeed' } },
+  { file: 'services/stream/each-of.ts', exports: { eachOf: 'flattenBatches' } },
+  { file: 'services/transaction/at/changes.ts', exports: { repairsOf: 'planRepairs' } },
+  { file: 'services/transaction/decision.ts', exports: { decisionOf: 'readDecision' } },
   { file: 'tools/inspect/version.ts', movedTo: 'base/core/version.ts' },
   { file: 'traffic/rpc/exact-output.ts', movedTo: 'traffic/rpc/compat-exact.ts' },
   {

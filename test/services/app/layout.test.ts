@@ -1,6 +1,11 @@
 import { expect, it, vi } from 'vitest';
 import { Database } from '../../../src/io/sql/database.js';
-import { findSchema, namingOf, prepareLayout, type TableNaming } from '../../../src/services/app/node/layout.js';
+import {
+  findSchema,
+  parseTableNaming,
+  prepareLayout,
+  type TableNaming,
+} from '../../../src/services/app/node/layout.js';
 
 /** Schemas in the order of the search path. Each has a list of app parts, and of the flags that `setUp` reads. */
 type Catalog = Record<string, string>;
@@ -139,5 +144,5 @@ it.each([
   ['postgres://db/shop?schema=a', 'a'],
   ['mysql://db/shop?schema=a', undefined],
 ])('the URL %s names the schema %s', (url, schema) => {
-  expect(namingOf({ url, prefix: 'p' } as never)).toEqual({ schema, prefix: 'p', isUrl: true });
+  expect(parseTableNaming({ url, prefix: 'p' } as never)).toEqual({ schema, prefix: 'p', isUrl: true });
 });

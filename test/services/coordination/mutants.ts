@@ -311,8 +311,8 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'an instance update made during a write is marked as written',
     suite: 'test/services/coordination/recipes/registry.test.ts',
     file: 'services/coordination/recipes/registration.ts',
-    find: 'this.#written = instance;',
-    replace: 'this.#written = this.#instance;',
+    find: 'this.#writtenInstance = instance;',
+    replace: 'this.#writtenInstance = this.#instance;',
   },
   {
     name: 'ending a watch stops events for another watch with the same prefix length',

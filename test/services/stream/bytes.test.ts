@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { toStream } from '../../../src/entries/stream.js';
 import { BYTES_FORMAT } from '../../../src/services/stream/bytes-format.js';
-import { eachOf } from '../../../src/services/stream/each-of.js';
+import { flattenBatches } from '../../../src/services/stream/each-of.js';
 import { murmur2 } from '../../../src/services/stream/kafka/record.js';
 import { plainDraft, plainRecord } from '../../../src/services/stream/nats/format.js';
 import { toMap } from '../../../src/services/stream/nats/server.js';
@@ -217,21 +217,21 @@ describe('binary records on NATS', () => {
   });
 });
 
-describe('eachOf', () => {
+describe('flattenBatches', () => {
   async function* batches(): AsyncGenerator<number[]> {
     yield* [[1, 2], [3], [4, 5]];
     fail();
   }
 
   it("serves concurrent `next` calls in order, and throws the source's error once", async () => {
-    const items = eachOf(batches());
+    const items = flattenBatches(batches());
     const calls = Array.from({ length: 7 }, () => items.next().then(({ value }) => value as unknown, String));
     expect(await Promise.all(calls)).toEqual([1, 2, 3, 4, 5, 'Error: no', undefined]);
   });
 
   it('closes its source when `return` is called in the middle of a batch', async () => {
     const source = batches();
-    const items = eachOf(source);
+    const items = flattenBatches(source);
     await items.next();
     await items.return!();
     expect([await items.next(), await source.next()]).toMatchObject([{ done: true }, { done: true }]);

@@ -12,8 +12,8 @@ import { toStoreClient, type StoreClient } from '../../coordination/embedded/cli
 import { storeState } from '../../coordination/embedded/state.js';
 import type { ClientJobs } from '../../jobs/embedded/replica.js';
 import { createClientStreams, type ClientStreams } from '../../stream/embedded/replica.js';
-import { closerOf } from '../closer.js';
-import { partsOfState, type EmbeddedParts, type AppOptionsOf } from './parts.js';
+import { createEngineCloser } from '../closer.js';
+import { createEmbeddedParts, type EmbeddedParts, type AppOptionsOf } from './parts.js';
 import { appState, GROUP, STORE_GROUP, STREAMS_GROUP } from './state.js';
 
 /** An app that connects to an embedded cluster as a client, without being a member. */
@@ -44,12 +44,12 @@ export function openAppClient<State extends AnyState, ExtraCalls extends object 
   });
   try {
     const admin = clusterCallsOf(cluster);
-    const stateParts = partsOfState<State>(cluster, options);
+    const stateParts = createEmbeddedParts<State>(cluster, options);
     const jobs = Object.assign(stateParts.jobs, { cluster: admin });
-    const clientOf = (group: string): StateClient<typeof storeState> =>
+    const openGroupClient = (group: string): StateClient<typeof storeState> =>
       openClientWith({ ...clientOptions, group, state: storeState }, () => ({}), route);
-    const store = Object.assign(toStoreClient(clientOf(STORE_GROUP), options), admin);
-    const streams = createClientStreams(clientOf(STREAMS_GROUP), admin, options);
+    const store = Object.assign(toStoreClient(openGroupClient(STORE_GROUP), options), admin);
+    const streams = createClientStreams(openGroupClient(STREAMS_GROUP), admin, options);
     return {
       ...stateParts,
       store,
@@ -57,7 +57,7 @@ export function openAppClient<State extends AnyState, ExtraCalls extends object 
       streams,
       cluster,
       connectionProblems: () => route.problems,
-      close: closerOf({ jobs, streams, store }, () => cluster.close()),
+      close: createEngineCloser({ jobs, streams, store }, () => cluster.close()),
     };
   } catch (error) {
     void cluster.close();

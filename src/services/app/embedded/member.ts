@@ -20,7 +20,7 @@ import {
   type StoreSettings,
 } from '../../coordination/embedded/replica.js';
 import type { CoordinationStore } from '../../coordination/store.js';
-import { operatorViewOf } from '../../engine-client/member.js';
+import { createOperatorView } from '../../engine-client/member.js';
 import type { MemberJobs } from '../../jobs/embedded/replica.js';
 import {
   StreamsHost,
@@ -28,9 +28,9 @@ import {
   type StreamsPlatform,
   type StreamsLimits,
 } from '../../stream/embedded/replica.js';
-import { closerOf } from '../closer.js';
-import { partsOfState, type AppLimits, type EmbeddedParts, type AppOptionsOf } from './parts.js';
-import { appState, GROUP, sharesOf, STORE_GROUP, STREAMS_GROUP } from './state.js';
+import { createEngineCloser } from '../closer.js';
+import { createEmbeddedParts, type AppLimits, type EmbeddedParts, type AppOptionsOf } from './parts.js';
+import { appState, GROUP, splitMaxBytes, STORE_GROUP, STREAMS_GROUP } from './state.js';
 
 /** The options of a member beyond those of a replica. */
 export type MemberSettings = AppLimits & StreamsLimits & Pick<ReplicaOptions, 'onWarning' | 'revertTo'>;
@@ -130,7 +130,7 @@ class Replicas<State extends AnyState> {
    * innermost.
    */
   #openNode(parts: NodeParts): Promise<Node> {
-    const shares = sharesOf(this.#options);
+    const shares = splitMaxBytes(this.#options);
     const stateMachine = new SharedMachine(parts.stateMachine);
     const shared = { snapshotEveryBytes: SNAPSHOT_EVERY_BYTES, ...logLimits(this.#options), ...parts, stateMachine };
     return this.#openGuest(STORE_GROUP, shares.store, shared, () =>
@@ -169,8 +169,8 @@ class Replicas<State extends AnyState> {
   }
 
   #createParts(host: Replica<State>): AppMember<State> {
-    const member = operatorViewOf(host);
-    const parts = partsOfState<State>(host, this.#options);
+    const member = createOperatorView(host);
+    const parts = createEmbeddedParts<State>(host, this.#options);
     const jobs = Object.assign(parts.jobs, { member });
     const storeGuest = this.#guests.get(STORE_GROUP)!;
     const store = Object.assign(this.#createStore(storeGuest), member, {
@@ -185,7 +185,9 @@ class Replicas<State extends AnyState> {
       this.#streamsHost.createStreams(streamsGuest.replica, groups, () => groups.close()),
       { member },
     );
-    const close = closerOf({ jobs, streams, store }, () => this.#stop().finally(() => this.#streamsHost.close()));
+    const close = createEngineCloser({ jobs, streams, store }, () =>
+      this.#stop().finally(() => this.#streamsHost.close()),
+    );
     return { ...parts, store, jobs, streams, member: host, close };
   }
 

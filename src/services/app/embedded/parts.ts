@@ -55,7 +55,7 @@ export interface EmbeddedParts<State extends AnyState = AnyState> {
  *
  * @throws InvalidOptionError
  */
-export function partsOfState<State extends AnyState>(
+export function createEmbeddedParts<State extends AnyState>(
   host: { readonly state: Calls<State> },
   options: LinkOptions,
 ): Pick<EmbeddedParts<State>, 'state' | 'jobs' | 'transactions' | 'rateLimiter'> {

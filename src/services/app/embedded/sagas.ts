@@ -159,8 +159,9 @@ function ensureCapacity(state: Sagas, { name, input }: NewTransaction, maxBytes:
   const bytesOfName = state.bytesByName.get(parseStoredName(name).name) ?? 0;
   // Saga names that use little space ("small tenants") may use a reserve above the quota. A large tenant can exceed the
   // quota too, because steps are never refused. Cap the usage, so that this excess does not consume the reserve.
-  const smallBytes = sum([...state.bytesByName.values()].filter((size) => isSmallTenant(maxBytes, size)));
-  if (fitsReserve(maxBytes, Math.min(usedBytes(state), maxBytes + smallBytes) + bytes, bytesOfName + bytes)) return;
+  const smallTenantBytes = sum([...state.bytesByName.values()].filter((size) => isSmallTenant(maxBytes, size)));
+  if (fitsReserve(maxBytes, Math.min(usedBytes(state), maxBytes + smallTenantBytes) + bytes, bytesOfName + bytes))
+    return;
   throw new QuorateError('store-full', `open and finished sagas fill their ${maxBytes} bytes; ${REMEDY}`);
 }
 

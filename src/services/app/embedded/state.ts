@@ -21,7 +21,7 @@ export const STREAMS_GROUP = `${GROUP}/streams`;
 const MIN_GROUPS_BYTES = 1024 ** 2;
 
 /** Divides `maxBytes` into fixed shares, so that no part can use another part's capacity. @throws InvalidOptionError */
-export function sharesOf(limits: AppLimits): Record<'jobs' | 'sagas' | 'store' | 'groups' | 'limits', number> {
+export function splitMaxBytes(limits: AppLimits): Record<'jobs' | 'sagas' | 'store' | 'groups' | 'limits', number> {
   const sixteenth = Math.ceil(checkMaxBytes(limits) / 16);
   return {
     jobs: 6 * sixteenth,
@@ -43,7 +43,7 @@ export function appState<State extends AnyState>(
   msSinceLeaderChange = (): number => Infinity,
 ): State {
   const { state } = options;
-  const shares = sharesOf(options);
+  const shares = splitMaxBytes(options);
   const jobs = jobsState({ maxBytes: shares.jobs, ledForMs: msSinceLeaderChange });
   const settings = checkClientSettings({ ...options, state: state ?? jobs });
   if (state !== undefined && !new Store(state, null).canRedo)

@@ -21,7 +21,7 @@ export function openClusterEngine(location: ClusterLocation, appOptions: AppOpti
     statefulSet,
     secret = location.secret,
     cluster = location.cluster,
-    tls = tlsOf(location),
+    tls = resolveClusterTls(location),
     ...others
   } = appOptions;
   const options = {
@@ -56,7 +56,7 @@ export function openMemoryMember(options: AppOptions): Promise<AppEngine> {
 }
 
 /** The TLS options that a cluster URL specifies. @throws QuorateError with code `invalid-option` if it names no CA */
-export function tlsOf({ tls, tlsFiles }: ClusterLocation): AppOptions['tls'] {
+export function resolveClusterTls({ tls, tlsFiles }: ClusterLocation): AppOptions['tls'] {
   if (tls === undefined) return undefined;
   if (tls.ca !== undefined) return fromFiles({ ...tls, ca: tls.ca }, tlsFiles);
   throw new QuorateError(

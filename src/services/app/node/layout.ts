@@ -12,7 +12,7 @@ import type { Query, Row } from '../../../io/sql/query.js';
 import { textOrNull } from '../../../io/sql/template.js';
 import { createSchemaSql } from '../../coordination/postgres/schema.js';
 import { storeSchemaOf } from '../../coordination/sql/tables.js';
-import { tablesOf, type ServerLocation } from './location.js';
+import { appTableNames, type ServerLocation } from './location.js';
 
 /** The schema and table prefix that the user configured. */
 export interface TableNaming {
@@ -22,11 +22,11 @@ export interface TableNaming {
   readonly isUrl: boolean;
 }
 
-export function namingOf({ url, prefix }: ServerLocation): TableNaming {
+export function parseTableNaming({ url, prefix }: ServerLocation): TableNaming {
   return { schema: url.startsWith('postgres') ? readPostgresUrl(url).schema : undefined, prefix, isUrl: true };
 }
 
-export type AppPartName = keyof ReturnType<typeof tablesOf>;
+export type AppPartName = keyof ReturnType<typeof appTableNames>;
 
 export interface Layout {
   /** The schema that has the tables of a part, or will get them. SQLite has none. */
@@ -165,19 +165,19 @@ async function scanSchemas(
   query: Query,
   { schema, prefix = 'quorate' }: TableNaming,
 ): Promise<SchemaScan> {
-  const names = tablesOf(prefix);
+  const names = appTableNames(prefix);
   const tables = {
     ...names,
     store: `${names.store}_head`,
     jobs: `${names.jobs}_jobs`,
     streams: `${names.streams}_records`,
   };
-  const located: Row =
+  const jobsTableLocation: Row =
     schema === undefined ? await findInPostgres(query, tables.jobs, setsUpConnections(database)) : { schema };
   const all = (await query(LIST_SCHEMAS_SQL, [JSON.stringify(tables)])) as unknown as readonly Schema[];
   const schemaNamed = (name: unknown): Schema | undefined => all.find((each) => each.name === name);
   const onPath = all.filter(({ position }) => position !== null);
-  const first = 'schema' in located ? schemaNamed(located['schema']) : onPath[0];
+  const first = 'schema' in jobsTableLocation ? schemaNamed(jobsTableLocation['schema']) : onPath[0];
   if (first === undefined) throw missingSchemaError(schema);
   const path = schema === undefined ? onPath : [first, ...all.filter(({ name }) => name === 'public')];
   const storeSchema = schemaNamed(prefix)?.store === true ? schemaNamed(prefix) : undefined;
@@ -185,7 +185,7 @@ async function scanSchemas(
   const isStoreFirst = schema === undefined && first === storeSchema;
   const shadowed = isStoreFirst
     ? path.find((each) => each !== first && hasApp(each))
-    : schemaNamed(located['inherited']);
+    : schemaNamed(jobsTableLocation['inherited']);
   const mainSchema = isStoreFirst && !hasPart(first, 'jobs') ? (shadowed ?? first) : first;
   // Look past the main schema for a part's tables only if this role cannot create tables in the main schema.
   const searched = mainSchema.writable ? path.slice(0, path.indexOf(mainSchema) + 1) : path;
@@ -220,7 +220,7 @@ async function createStore(
       `this role may not create the app's tables in the schema ${mainSchema.name}; ${remedy}`,
     );
   }
-  await query(storeSchemaOf('postgres', qualifierIn('postgres', mainSchema.name) + tablesOf(prefix).store)[0]!);
+  await query(storeSchemaOf('postgres', qualifierIn('postgres', mainSchema.name) + appTableNames(prefix).store)[0]!);
 }
 
 function layoutWarningOf({ mainSchema, store, others, shadowed }: SchemaScan, naming: TableNaming): string | undefined {

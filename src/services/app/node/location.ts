@@ -68,7 +68,7 @@ export async function readAppUrl(input: unknown, source = URL_ARGUMENT): Promise
 }
 
 /** The location of an app in the user's database. @param input - the option `prefix` @throws InvalidOptionError */
-export function locationIn(database: Database, input: string | undefined): DatabaseLocation {
+export function parseDatabaseLocation(database: Database, input: string | undefined): DatabaseLocation {
   const [, schema, prefix] = /^(?:([\w-]+)\.)?([a-z][a-z\d_]{0,23})$/.exec(input ?? '') ?? [];
   if (input !== undefined && (prefix === undefined || (schema !== undefined && database.dialect === 'sqlite'))) {
     const allowed =
@@ -79,7 +79,9 @@ export function locationIn(database: Database, input: string | undefined): Datab
 }
 
 /** The names of the tables of an app, or their prefixes. */
-export function tablesOf(prefix = 'quorate'): Record<'store' | 'jobs' | 'streams' | 'transactions' | 'limits', string> {
+export function appTableNames(
+  prefix = 'quorate',
+): Record<'store' | 'jobs' | 'streams' | 'transactions' | 'limits', string> {
   return {
     store: `${prefix}_store`,
     jobs: `${prefix}_jobs`,

@@ -7,7 +7,13 @@ import type { App, AppEngine } from '../app.js';
 import { createApp, sagasUnsupportedError } from '../create-app.js';
 import { waitForServer } from './wait-for-server.js';
 import { APP_KEYS, type AppOptions, type DatabaseAppOptions } from './options.js';
-import { locationIn, readAppUrl, type AppLocation, type DatabaseLocation, type ServerLocation } from './location.js';
+import {
+  parseDatabaseLocation,
+  readAppUrl,
+  type AppLocation,
+  type DatabaseLocation,
+  type ServerLocation,
+} from './location.js';
 import '../embedded/add-job-type.js';
 
 /**
@@ -53,7 +59,7 @@ export async function openApp<State extends AnyState>(
 ): Promise<App<State>> {
   const { prefix } = checkOptions('options', options);
   const isDatabase = typeof (Object(target) as Partial<Database>).dialect === 'string';
-  const location = isDatabase ? locationIn(target as Database, prefix) : await readAppUrl(target);
+  const location = isDatabase ? parseDatabaseLocation(target as Database, prefix) : await readAppUrl(target);
   if (isDatabase) checkOptionKeysStrict('openApp', options, `${APP_KEYS} prefix`);
   else checkOptionKeysStrict('openApp', options as AppOptions<State>, APP_KEYS);
   const { sagas = [] } = options;

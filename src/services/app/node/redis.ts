@@ -8,7 +8,7 @@ import { LINK_KEYS, type Part } from '../../engine-client/link.js';
 import { connectRedisJobs } from '../../jobs/redis/connect.js';
 import { connectRedisStreams } from '../../stream/redis/connect.js';
 import { COMMON_KEYS, type AppEngine } from '../app.js';
-import { closerOf } from '../closer.js';
+import { createEngineCloser } from '../closer.js';
 import type { AppOptions } from './options.js';
 import type { ServerLocation } from './location.js';
 
@@ -30,7 +30,7 @@ export async function openRedis(location: ServerLocation, options: AppOptions): 
     const jobs = await connectRedisJobs(engineOptions);
     opened.push(jobs);
     const parts = { store, jobs, streams: await connectRedisStreams(engineOptions) };
-    return { ...parts, rateLimiter: limits.rateLimiter, close: closerOf(parts, () => limits.close()) };
+    return { ...parts, rateLimiter: limits.rateLimiter, close: createEngineCloser(parts, () => limits.close()) };
   } catch (error) {
     await Promise.all(opened.map((part) => part.close()));
     throw error;

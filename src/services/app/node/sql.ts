@@ -17,11 +17,11 @@ import { namedSchemas } from '../../stream/groups/rules.js';
 import { SqlStreams } from '../../stream/sql/sql-streams.js';
 import { TransactionTable } from '../../transaction/store/table.js';
 import { COMMON_KEYS, type AppEngine } from '../app.js';
-import { closerOf } from '../closer.js';
+import { createEngineCloser } from '../closer.js';
 import { allowExtraConnections, openPool } from './databases.js';
-import { namingOf, prepareLayout, type TableNaming, type AppPartName } from './layout.js';
+import { parseTableNaming, prepareLayout, type TableNaming, type AppPartName } from './layout.js';
 import type { AppOptions } from './options.js';
-import { tablesOf, type DatabaseLocation, type ServerLocation } from './location.js';
+import { appTableNames, type DatabaseLocation, type ServerLocation } from './location.js';
 import { betweenUserStatements } from './sqlite.js';
 import { URL_ARGUMENT } from './url.js';
 
@@ -41,13 +41,13 @@ export async function openSql(location: ServerLocation, options: AppOptions): Pr
   try {
     const { database, forUser = database } = pool;
     database.ownerLogging = forUser.ownerLogging = { log: options.log };
-    const naming = namingOf(location);
+    const naming = parseTableNaming(location);
     forUser.qualifier = qualifierIn(database.dialect, naming.schema);
     const parts = await openParts(pool, naming, options);
     // Warn only after a successful open. Failed attempts are retried, and each would repeat the warning.
     warnOfSecurity(options, securityWarning);
     if (database.dialect !== 'sqlite') forUser.beginTimeoutMs = options.timeoutMs ?? 30_000;
-    return { ...parts, database: forUser, close: closerOf(parts, close) };
+    return { ...parts, database: forUser, close: createEngineCloser(parts, close) };
   } catch (error) {
     await close();
     throw error;
@@ -62,7 +62,7 @@ export async function openOnDatabase(
   allowExtraConnections(database);
   const pool = borrowConnections(database.dialect === 'sqlite' ? betweenUserStatements(database) : database);
   const parts = await openParts(pool, { schema, prefix, isUrl: false }, options);
-  return { ...parts, database, close: closerOf(parts) };
+  return { ...parts, database, close: createEngineCloser(parts) };
 }
 
 /**
@@ -72,7 +72,7 @@ export async function openOnDatabase(
 function openParts(pool: Connections, naming: TableNaming, options: AppOptions): Promise<Omit<AppEngine, 'close'>> {
   const { database } = pool;
   const size = knownPoolOf(database)?.size ?? POOL_SIZE;
-  const tables = tablesOf(naming.prefix);
+  const tables = appTableNames(naming.prefix);
   const engineOptions = pickOptions(options, LINK_KEYS);
   const storeOptions = pickOptions(options, `${COMMON_KEYS} callTimeoutMs pollMs`);
   const timeout = { clock: database.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'the database' };

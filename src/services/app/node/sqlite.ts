@@ -87,8 +87,8 @@ const inodeOf = (path: string): bigint | undefined => statSync(path, { bigint: t
 function withReopening(database: Database, first: Handle, open: (file: string) => Handle): OpenedDatabase {
   const [{ file }] = first.prepare('PRAGMA database_list').all() as [{ readonly file: string }];
   const [wal, inode, handles] = [`${file}-wal`, inodeOf(file), [first]];
-  const connectionOf = (driver: Handle) => ({ driver, query: sqliteQuery(driver), walInode: inodeOf(wal) });
-  let current = connectionOf(first);
+  const wrapConnection = (driver: Handle) => ({ driver, query: sqliteQuery(driver), walInode: inodeOf(wal) });
+  let current = wrapConnection(first);
   let isClosed = false;
   const isStale = (): boolean => !isClosed && inodeOf(wal) !== current.walInode && inodeOf(file) === inode;
   const closeAll = (): void => {
@@ -103,7 +103,7 @@ function withReopening(database: Database, first: Handle, open: (file: string) =
     current.walInode = -1n;
     handles.push(open(file));
     handles.at(-1)!.exec(`PRAGMA busy_timeout = 5000; ${MULTI_PROCESS_PRAGMAS}`);
-    current = connectionOf(handles.at(-1)!);
+    current = wrapConnection(handles.at(-1)!);
   };
   const query: DriverQuery = (text, values) => {
     if (text === 'COMMIT' && isStale()) throw new QuorateError('database-unavailable', `${problem}; try again`);

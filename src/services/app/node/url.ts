@@ -61,7 +61,7 @@ export async function readStoreUrl(
   const secrets = knownParameters.includes('secret') ? await params.takeFiles('secret') : [];
   for (const name of knownParameters) parameters[name] = params.take(name) ?? (await params.takeFile(name));
   const password = (await params.takeFile('password')) ?? (secret && percentDecode(secret, source));
-  const tls = await tlsOf(params, source);
+  const tls = await readTlsOptions(params, source);
   const username = user === undefined || user === '' ? undefined : percentDecode(user, source);
   const { ca, cert, key } = params.paths;
   const security = { username, password, secrets, tls, tlsFiles: { ca, cert, key } };
@@ -80,7 +80,7 @@ export function shownScheme(address: string): string {
   return /^[\w+.-]{1,32}:\/\//.exec(address)?.[0] ?? 'none of them';
 }
 
-async function tlsOf(params: QueryParameters, source: UrlSource): Promise<EngineTlsOptions | undefined> {
+async function readTlsOptions(params: QueryParameters, source: UrlSource): Promise<EngineTlsOptions | undefined> {
   const [tlsFlag, servername] = [params.take('tls'), params.take('servername')];
   if (tlsFlag !== undefined && tlsFlag !== 'true')
     throw source.error(`tls in ${source.name} must be true, found ${JSON.stringify(tlsFlag)}`);
@@ -131,6 +131,6 @@ function percentDecode(text: string, source: UrlSource): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    throw source.error(`${source.name} has a % that is not followed by two hex digits; write it as %25`);
+    throw source.error(`${source.name} has an invalid percent-encoding; write a literal % as %25`);
   }
 }

@@ -17,10 +17,10 @@ import { ConsulReader } from './reader.js';
 import { ConsulSessions } from './sessions.js';
 import { ChangeWaiter } from './waits.js';
 
-/** One operation of a transaction. For a condition, `unmet` creates the error to throw if it fails. */
+/** One operation of a transaction. For a condition, `conditionError` creates the error to throw if it fails. */
 interface Step {
   readonly operation: object;
-  readonly unmet?: (() => Error) | undefined;
+  readonly conditionError?: (() => Error) | undefined;
 }
 
 /** Matches Consul's error messages for a failed condition. */
@@ -138,17 +138,17 @@ export class ConsulEngine implements StoreEngine {
 
   #conditions(key: string, { ifRevision, guard }: WriteConditions): Step[] {
     const steps: Step[] = [];
-    const addCheck = ({ key: checkedKey, token }: Guard, unmet: () => Error): void => {
+    const addCheck = ({ key: checkedKey, token }: Guard, conditionError: () => Error): void => {
       const check = token === 0n ? { Verb: 'check-not-exists' } : { Verb: 'check-index', Index: Number(token) };
-      steps.push(this.#step(checkedKey, check, unmet));
+      steps.push(this.#step(checkedKey, check, conditionError));
     };
     if (guard !== undefined) addCheck(guard, () => notHeldError(guard));
     if (ifRevision !== undefined) addCheck({ key, token: ifRevision }, () => conflictError(key, ifRevision));
     return steps;
   }
 
-  #step(key: string, operation: object, unmet?: Step['unmet']): Step {
-    return { operation: { KV: { Key: this.#keys.encode(key), ...operation } }, unmet };
+  #step(key: string, operation: object, conditionError?: Step['conditionError']): Step {
+    return { operation: { KV: { Key: this.#keys.encode(key), ...operation } }, conditionError };
   }
 
   /**
@@ -160,9 +160,10 @@ export class ConsulEngine implements StoreEngine {
     const operations = steps.map(({ operation }) => operation);
     const { pairs, failure } = await this.#client.transact(operations, { kind, signal });
     if (failure === undefined) return BigInt(pairs.at(-1)?.ModifyIndex ?? 0);
-    const unmet = CONDITION_FAILED.test(failure.What) ? steps[failure.OpIndex]?.unmet : undefined;
+    const conditionError = CONDITION_FAILED.test(failure.What) ? steps[failure.OpIndex]?.conditionError : undefined;
     throw (
-      unmet?.() ?? unavailableError('Consul', `the key cannot be written yet: ${failure.What}`, { outcome: 'failed' })
+      conditionError?.() ??
+      unavailableError('Consul', `the key cannot be written yet: ${failure.What}`, { outcome: 'failed' })
     );
   }
 

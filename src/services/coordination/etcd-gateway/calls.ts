@@ -10,7 +10,7 @@ import { checkBytes } from './checks.js';
 import type { Fields } from './fields.js';
 import { readThrottled } from './ranges.js';
 import { toDelete, toPut, toRangeRequest, toTransaction } from './requests.js';
-import { checkReadable, compactedOf, runTransaction } from './transactions.js';
+import { checkReadable, compactionRevision, runTransaction } from './transactions.js';
 import { WatchFeed } from './watch-feed.js';
 
 /** The longest TTL of a lease, in seconds: as in etcd. */
@@ -128,7 +128,8 @@ export class EtcdCalls {
   async compact(fields: Fields): Promise<EtcdResponse> {
     const revision = fields.number('revision');
     const head = await this.#linearizable.head();
-    if (revision === compactedOf(head) && revision > 0) throw new QuorateError('compacted', 'it is compacted already');
+    if (revision === compactionRevision(head) && revision > 0)
+      throw new QuorateError('compacted', 'it is compacted already');
     checkReadable(head, revision);
     // In etcd, a watch can still start at the compacted revision. Keep that revision's changes by compacting only up to
     // the one before it.

@@ -65,7 +65,7 @@ const statuses = new Map([
  * Converts the error of a rejected request to etcd's status code and message. Returns `undefined` for other errors,
  * such as an outage of the store.
  */
-export function refusalOf(error: unknown): EtcdRefusal | undefined {
+export function toEtcdRefusal(error: unknown): EtcdRefusal | undefined {
   if (error instanceof NotServedError) return { code: error.status, text: error.message };
   const { code: name = '', message = '' } = Object(error) as Partial<QuorateError>;
   const [text, code] = [etcdMessages.get(name), statuses.get(name)];

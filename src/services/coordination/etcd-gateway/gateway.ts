@@ -12,7 +12,7 @@ import type { CoordinationStore } from '../store.js';
 import type { EtcdResponse } from './responses.js';
 import { EtcdCalls } from './calls.js';
 import { MAX_REQUEST_BYTES } from './checks.js';
-import { malformed, refusalOf } from './errors.js';
+import { malformed, toEtcdRefusal } from './errors.js';
 import type { Fields } from './fields.js';
 import { RequestGuard, type GatewayOptions } from './request-guard.js';
 import { JsonFields, parseObjects } from './json.js';
@@ -138,7 +138,7 @@ const HTTP_STATUSES: Readonly<Record<number, number | undefined>> = {
 function errorResponse(error: unknown): Response {
   const { message = String(error) } = Object(error) as Partial<Error>;
   // Without an etcd equivalent, a store error gets gRPC status 14 (UNAVAILABLE), and any other error 13 (INTERNAL).
-  const { code, text } = refusalOf(error) ?? { code: isQuorateError(error) ? 14 : 13, text: message };
+  const { code, text } = toEtcdRefusal(error) ?? { code: isQuorateError(error) ? 14 : 13, text: message };
   return Response.json({ error: text, message: text, code }, { status: HTTP_STATUSES[code] ?? 400 });
 }
 

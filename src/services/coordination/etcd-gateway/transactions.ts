@@ -50,7 +50,7 @@ export async function runTransaction(
  * Returns the compaction revision as etcd reports it. That revision can still be read and watched: only earlier changes
  * are gone.
  */
-export function compactedOf({ compacted }: Pick<Head, 'compacted'>): number {
+export function compactionRevision({ compacted }: Pick<Head, 'compacted'>): number {
   return compacted === FIRST_REVISION ? 0 : compacted + 1;
 }
 
@@ -61,7 +61,7 @@ export function compactedOf({ compacted }: Pick<Head, 'compacted'>): number {
  */
 export function checkReadable(head: Head, revision: number): void {
   if (revision > head.revision) throw new QuorateError('future-revision', `the last revision is ${head.revision}`);
-  if (revision < compactedOf(head)) throw new QuorateError('compacted', `revision ${revision} is compacted`);
+  if (revision < compactionRevision(head)) throw new QuorateError('compacted', `revision ${revision} is compacted`);
 }
 
 /** Whether a comparison applies `<` or `>` to lease ids. `what` is the compared field, and `is` the operator. */

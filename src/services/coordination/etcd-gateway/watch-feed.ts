@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { nullOnError } from '../../../io/client/errors.js';
-import { reporterOf, WATCH_FAILED } from '../background.js';
+import { createStoreReporter, WATCH_FAILED } from '../background.js';
 import { accessOf, type StoreAccess } from '../embedded/access.js';
 import { RangeIndex } from '../embedded/range-index.js';
 import type { KeyRange } from '../embedded/read.js';
@@ -141,7 +141,7 @@ export class WatchFeed {
   }
 
   #retry<Result>(signal: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
-    return retryWatch(this.#store, signal, reporterOf(this.#store, {}, WATCH_FAILED), attempt);
+    return retryWatch(this.#store, signal, createStoreReporter(this.#store, {}, WATCH_FAILED), attempt);
   }
 }
 

@@ -9,7 +9,7 @@ import { FIRST_REVISION, type Head, type Row } from '../embedded/rows.js';
 import { WATCH_MS } from '../embedded/watch-hub.js';
 import { responseAt, type EtcdResponse } from './responses.js';
 import type { WatchSpec, WatchStreamRequest } from './requests.js';
-import { compactedOf } from './transactions.js';
+import { compactionRevision } from './transactions.js';
 import { firstPage, fragmentsOf, fromEvent, type EventPage } from './watch-events.js';
 import {
   MAX_KEY_BYTES,
@@ -168,7 +168,7 @@ export class WatchStream implements FeedReader {
   }
 
   #cancelCompacted({ id }: Watch, head: Pick<Head, 'revision' | 'compacted'>): void {
-    this.#cancel(id, head.revision, { compact_revision: compactedOf(head) || FIRST_REVISION });
+    this.#cancel(id, head.revision, { compact_revision: compactionRevision(head) || FIRST_REVISION });
   }
 
   #remove(watch: Watch): void {

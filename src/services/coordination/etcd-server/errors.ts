@@ -2,7 +2,7 @@
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { isQuorateError, type Outcome } from '../../../base/core/errors.js';
 import { RequestError } from '../../../io/requests/request.js';
-import { refusalOf } from '../etcd-gateway/errors.js';
+import { toEtcdRefusal } from '../etcd-gateway/errors.js';
 import { STATUSES } from '../../../traffic/rpc/status.js';
 
 /** The gRPC status code for a bad request. */
@@ -37,7 +37,7 @@ export function toEtcdError(error: unknown): unknown {
   if (error instanceof EtcdError || !isQuorateError(error)) return error;
   if (error.outcome === 'unknown' || error.code === 'timeout')
     return new EtcdError(UNAVAILABLE, 'etcdserver: request timed out', error.outcome);
-  const refusal = refusalOf(error);
+  const refusal = toEtcdRefusal(error);
   if (refusal !== undefined) return new EtcdError(refusal.code, refusal.text);
   if (error.code === 'not-leader') return noLeaderError();
   if (error.code === 'overloaded') return new EtcdError(RESOURCE_EXHAUSTED, 'etcdserver: too many requests');

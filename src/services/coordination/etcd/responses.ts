@@ -79,7 +79,7 @@ export function readAnswer<Answer, Result>(
 ): Result {
   const answer = parseObject(text) as Record<string, unknown> | null;
   const result = Object(answer?.['result'] ?? answer) as { readonly header?: unknown };
-  const failure = failureOf(answer);
+  const failure = parseFailure(answer);
   if (failure !== null) {
     const [, tag] = TAGGED_MESSAGES.find(([phrase]) => failure.message.includes(phrase)) ?? [];
     throw tagServerError(tag, etcdError(failure.code, failure.message, url));
@@ -119,7 +119,9 @@ function httpError(text: string, status: number, url: string): QuorateError {
  * Extracts the error code and message. They are at the top level (with or without `error`, depending on the version),
  * or nested in `error` in a stream.
  */
-function failureOf(answer: Record<string, unknown> | null): { readonly code: number; readonly message: string } | null {
+function parseFailure(
+  answer: Record<string, unknown> | null,
+): { readonly code: number; readonly message: string } | null {
   const inner = answer?.['error'];
   const { code, grpc_code, message } = Object(typeof inner === 'object' ? inner : answer) as Record<string, unknown>;
   const grpcCode = code ?? grpc_code;

@@ -69,7 +69,7 @@ export class BucketIdentity {
     // caller retry, unless the bucket may have been recreated and has no id to check that.
     const mayBeOldLeader = this.replicas > 1 && (this.id !== undefined || !mayBeRecreated);
     if (mayBeOldLeader) throw unavailableError('NATS', 'an outdated leader answered', { outcome: 'failed' });
-    this.#reportLoss(`went back from revision ${lastWrittenAtStart} to ${state.last}`);
+    this.#reportLoss(`was rolled back from revision ${lastWrittenAtStart} to ${state.last}`);
     return state;
   }
 
@@ -79,7 +79,7 @@ export class BucketIdentity {
     const sequence = await write();
     if (sequence === null) return null;
     if (sequence <= Math.min(lastWrittenAtStart, this.#lastWritten)) {
-      this.#reportLoss(`went back from revision ${lastWrittenAtStart} to ${sequence}`);
+      this.#reportLoss(`was rolled back from revision ${lastWrittenAtStart} to ${sequence}`);
       await this.read(signal, () => this.#options.bucket.state(signal, null)).catch((cause: unknown) => {
         throw unavailableError('NATS', 'it lost data, and the write may be in the old bucket or the new one', {
           cause,

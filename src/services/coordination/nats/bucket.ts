@@ -4,7 +4,7 @@ import type { MsgHdrs, ServerInfo } from '@nats-io/transport-node';
 import { compactBytes } from '../../../base/core/bytes.js';
 import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
 import type { JetStream, NatsLink } from './connection.js';
-import { hadNoResponders, isJetStreamError, wasGone } from './errors.js';
+import { hadNoResponders, isJetStreamError, wasAlreadyDeleted } from './errors.js';
 
 /** A message of a bucket. */
 export interface Message {
@@ -201,7 +201,7 @@ export class Bucket {
       const remove = ({ manager }: JetStream): Promise<boolean> =>
         manager.streams.deleteMessage(this.stream, sequence, false);
       return this.#run(signal, 'unknown', remove).catch((error: unknown) => {
-        if (wasGone(error)) return false;
+        if (wasAlreadyDeleted(error)) return false;
         throw error;
       });
     }

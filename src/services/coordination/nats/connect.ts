@@ -10,7 +10,7 @@ import { NatsLink, type NatsLinkOptions } from './connection.js';
 import { dial } from './dial.js';
 import { CAPS, NatsEngine } from './engine.js';
 import { loadNats } from './load.js';
-import { loginOf } from './login.js';
+import { createLogin } from './login.js';
 
 /** Options of {@link connectNats}. */
 export interface NatsOptions extends ServerStoreOptions {
@@ -131,7 +131,7 @@ export async function openLink(
   const { callTimeoutMs, clock, report } = settings;
   const servers = checkServers(options.servers);
   const { transport, jetstream } = await loadNats(purpose);
-  const connection = await dial(transport, servers, loginOf(transport, options), settings);
+  const connection = await dial(transport, servers, createLogin(transport, options), settings);
   const client = jetstream(connection, { timeout: 2 * callTimeoutMs }); // so that the engine's timeout fires first
   const manager = await client.jetstreamManager(false);
   const link = new NatsLink({ connection, client, manager }, { ...linkOptions, clock, report });

@@ -42,12 +42,12 @@ export class NatsLink {
   /** Why the last reconnect attempt was rejected. */
   #reconnectError: Error | null = null;
   /** How many requests have succeeded. */
-  #successes = 0;
+  #successCount = 0;
   /** When requests started failing for lack of a leader, or `null` if they are not. */
   #leaderlessSince: number | null = null;
   /** Whether publishing hints is permitted. It is reset after a reconnect, since permissions may have changed. */
   #mayPublish = true;
-  #subscribed: 'no' | 'yes' | 'refused' = 'no';
+  #subscriptionState: 'no' | 'yes' | 'refused' = 'no';
 
   constructor(jetStream: JetStream, options: NatsLinkOptions) {
     this.#jetStream = jetStream;
@@ -70,7 +70,7 @@ export class NatsLink {
       this.#disconnected = new AbortController();
       this.#isConnected = this.#mayPublish = true;
       this.#reconnectError = this.#leaderlessSince = null;
-      if (this.#subscribed === 'refused') this.#subscribed = 'no';
+      if (this.#subscriptionState === 'refused') this.#subscriptionState = 'no';
       this.#reconnected.resolve();
       this.#options.onReconnect?.();
     }
@@ -81,7 +81,7 @@ export class NatsLink {
     // Ignore a permission error for a request, because the request's own promise rejects with it.
     if (subject !== undefined && subject !== this.#options.hints) return;
     if (operation === 'publish') this.#mayPublish = false;
-    if (operation === 'subscription') this.#subscribed = 'refused';
+    if (operation === 'subscription') this.#subscriptionState = 'refused';
     if (!this.#isConnected) this.#reconnectError = error;
     this.#options.report(storeError(error, 'failed'));
   }
@@ -105,14 +105,14 @@ export class NatsLink {
       await unlessAborted(this.#reconnected.promise, signal);
     }
     signal.throwIfAborted();
-    const successesAtStart = this.#successes;
+    const successesAtStart = this.#successCount;
     const unwatch = onAbort(signal, () => {
       // If the call timed out and no other request succeeded meanwhile, the server may be partitioned, so try another.
-      if (isQuorateError(signal.reason, 'timeout') && this.#successes === successesAtStart) this.#switchServer();
+      if (isQuorateError(signal.reason, 'timeout') && this.#successCount === successesAtStart) this.#switchServer();
     });
     try {
       const result = await unlessAborted(action(this.#jetStream), this.#disconnected.signal);
-      this.#successes++;
+      this.#successCount++;
       this.#leaderlessSince = null;
       return result;
     } catch (error) {
@@ -143,8 +143,8 @@ export class NatsLink {
 
   /** Subscribes to other clients' hints, unless already subscribed or denied. */
   subscribeToHints(onHint: (message: string) => void): void {
-    if (this.#subscribed !== 'no') return;
-    this.#subscribed = 'yes';
+    if (this.#subscriptionState !== 'no') return;
+    this.#subscriptionState = 'yes';
     this.#jetStream.connection.subscribe(this.#options.hints, {
       callback: (error, message) => void (error === null && onHint(message.string())),
     });

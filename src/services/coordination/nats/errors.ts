@@ -69,7 +69,7 @@ export function hadNoResponders(error: unknown): boolean {
  * Whether a deletion failed because the message was already gone. All failed deletions share one code, so this checks
  * the error text.
  */
-export function wasGone(error: unknown): boolean {
+export function wasAlreadyDeleted(error: unknown): boolean {
   return causesOf(error).some(
     (cause) => !isQuorateError(cause) && /no message found|not found|EOF/.test(cause.message),
   );

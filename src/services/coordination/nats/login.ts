@@ -13,7 +13,7 @@ export type Login = Pick<Transport.ConnectionOptions, 'user' | 'pass' | 'token' 
  *
  * @throws InvalidOptionError, whose message never includes a secret
  */
-export function loginOf({ credsAuthenticator, nkeyAuthenticator }: typeof Transport, options: NatsOptions): Login {
+export function createLogin({ credsAuthenticator, nkeyAuthenticator }: typeof Transport, options: NatsOptions): Login {
   const { username: user = options.user, password: pass = options.pass, token, credentials, nkey } = options;
   const authenticator: Transport.Authenticator[] = [];
   if (credentials !== undefined) {

@@ -21,7 +21,7 @@ export function wrapUserQuery(query: PostgresQuery): Pool {
  * @throws InvalidOptionError
  */
 export function databasePool(database: Database): Pool {
-  const lazyQuery = queryOf(database);
+  const lazyQuery = createLazyQuery(database);
   return { ...wrapUserQuery(lazyQuery), lazyQuery };
 }
 
@@ -55,7 +55,7 @@ export function listeningPool(
 }
 
 /** Runs each statement on a connection of a database. @throws InvalidOptionError */
-export function queryOf(database: Database): LazyQuery {
+export function createLazyQuery(database: Database): LazyQuery {
   const { dialect } = Object(database) as Partial<Database>;
   if (dialect !== 'postgres')
     throw new InvalidOptionError('database', dialect ?? typeof database, 'what postgresDatabase(pool) returns');

@@ -5,7 +5,7 @@ import { causesOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 import { onAbort, sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { reporterOf, WATCH_FAILED } from '../background.js';
+import { createStoreReporter, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { CoordinationStore, WatchOptions } from '../store.js';
 import { retryWatch, signalOf, type LockOptions } from '../waits.js';
@@ -41,8 +41,8 @@ export class Election {
   constructor(store: CoordinationStore, name: string, options?: OwnerOptions) {
     this.#queue = new Queue(store, `elections/${checkName(name)}/`, checkOwnerOptions('Election', options));
     this.#lock = new QueueLock(this.#queue, { abortsOnRelease: true });
-    this.#report = reporterOf(store, options ?? {}, WATCH_FAILED);
-    this.#reportWorkError = reporterOf(store, options ?? {}, 'the work of a leader failed');
+    this.#report = createStoreReporter(store, options ?? {}, WATCH_FAILED);
+    this.#reportWorkError = createStoreReporter(store, options ?? {}, 'the work of a leader failed');
   }
 
   /**

@@ -53,7 +53,10 @@ export interface Grant extends Guard, AsyncDisposable {
 }
 
 /** Returns the `engine` and `cluster` fields by which a `Fence` identifies a token's issuer. */
-export function originOf({ engine, cluster }: Pick<Fenced, 'engine' | 'cluster'>): Pick<Fenced, 'engine' | 'cluster'> {
+export function tokenIssuerOf({
+  engine,
+  cluster,
+}: Pick<Fenced, 'engine' | 'cluster'>): Pick<Fenced, 'engine' | 'cluster'> {
   return cluster === undefined ? { engine } : { engine, cluster };
 }
 
@@ -86,7 +89,7 @@ export class LockTicket implements Grant {
    * Aborts when the lock is lost. Created lazily, because most callers never read `signal`, and creating it makes a
    * lock about 10% more expensive.
    */
-  #lost: AbortController | null = null;
+  #lossController: AbortController | null = null;
   #unlink: Cancel | null = null;
   /** When the key's deletion was detected. */
   #deletedAt = Infinity;
@@ -113,24 +116,25 @@ export class LockTicket implements Grant {
   }
 
   get signal(): AbortSignal {
-    if (this.#lost === null) {
-      this.#lost = new AbortController();
-      if (this.#release?.wasLost !== false) this.#unlink = linkAbort(this.#lost, [this.#owner.session.signal]);
+    if (this.#lossController === null) {
+      this.#lossController = new AbortController();
+      if (this.#release?.wasLost !== false)
+        this.#unlink = linkAbort(this.#lossController, [this.#owner.session.signal]);
     }
-    return this.#lost.signal;
+    return this.#lossController.signal;
   }
 
   requireHeld(): void {
     if (this.#release !== null) throw new ClosedError(`the lock ${this.key}`);
     this.#owner.session.requireValid();
-    this.#lost?.signal.throwIfAborted();
+    this.#lossController?.signal.throwIfAborted();
   }
 
   /**
    * Asks the holder to stop by aborting `signal`, without releasing the lock. Does nothing if `signal` was never read.
    */
   interrupt(reason: Error): void {
-    this.#lost?.abort(reason);
+    this.#lossController?.abort(reason);
   }
 
   #onDeleted(): void {
@@ -138,7 +142,7 @@ export class LockTicket implements Grant {
     const error = new SessionLostError(why, { message: `${why}, so its lock may have another owner; take it again` });
     this.#deletedAt = this.#owner.store.clock.now();
     this.#unlink?.();
-    (this.#lost ??= new AbortController()).abort(error);
+    (this.#lossController ??= new AbortController()).abort(error);
     this.#owner.report(error);
   }
 
@@ -149,7 +153,7 @@ export class LockTicket implements Grant {
 
   /** Returns the fields that a `Fence` checks. */
   toJSON(): Fenced {
-    return { ...originOf(this), token: String(this.token), isShared: this.isShared };
+    return { ...tokenIssuerOf(this), token: String(this.token), isShared: this.isShared };
   }
 
   release(): Promise<void> {

@@ -81,7 +81,7 @@ export class IdBlocks {
   readonly #key: string;
   readonly #size: number;
   readonly #first: number;
-  readonly #hasFirst: boolean;
+  readonly #hasFirstOption: boolean;
   readonly #logging: LogOptions;
   readonly #mayLoseWrites: boolean;
   /** The end of the last block that this process took. */
@@ -97,13 +97,13 @@ export class IdBlocks {
     this.#key = `ids/${checkName(name)}`;
     this.#size = checkNumber('size', size, { min: 1, max: 1_000_000_000 });
     this.#first = checkNumber('first', first, { min: 0 });
-    this.#hasFirst = options.first !== undefined;
+    this.#hasFirstOption = options.first !== undefined;
     this.#logging = { log: options.log ?? logOf(store) };
     this.#mayLoseWrites = store.caps.fencing === 'none' && !unsafe;
     if (!this.#mayLoseWrites) return;
     const problem = `${store.engine} may lose writes, so the ids of ${JSON.stringify(name)} can repeat after a failover or a restart`;
     const remedy = 'use another engine, or pass unsafe: true to count from `first` without this warning';
-    const start = this.#hasFirst ? '' : '. To make that rare, a new counter starts from the clock (16 digits)';
+    const start = this.#hasFirstOption ? '' : '. To make that rare, a new counter starts from the clock (16 digits)';
     warn(this.#logging, 'no-fencing', `${problem}${start}; ${remedy}`);
   }
 
@@ -196,7 +196,7 @@ export class IdBlocks {
    * the counter has already jumped from below `magnitude` to such ids.
    */
   #mayJump(counter: number | null, magnitude: number): boolean {
-    return !this.#hasFirst || (this.#first < magnitude && Math.max(counter ?? 0, this.#reservedEnd) >= magnitude);
+    return !this.#hasFirstOption || (this.#first < magnitude && Math.max(counter ?? 0, this.#reservedEnd) >= magnitude);
   }
 
   #warnOfRestore(first: number): void {
@@ -212,7 +212,7 @@ export class IdBlocks {
   }
 
   #rollbackError(first: number): QuorateError {
-    const problem = `the counter ${this.#key} in ${this.#store.engine} went back from ${this.#reservedEnd} to ${first}`;
+    const problem = `the counter ${this.#key} in ${this.#store.engine} decreased from ${this.#reservedEnd} to ${first}`;
     return new QuorateError('went-back', `${problem}; set the option \`first\` above all ids issued so far`);
   }
 }

@@ -47,7 +47,7 @@ export class Instances {
 
   /** Returns one instance per address, sorted by address. */
   list(): RegisteredInstance[] {
-    return Array.from(this.#byAddress.values(), (parsed) => parsed.reduce(preferred).instance).sort(byAddress);
+    return Array.from(this.#byAddress.values(), (parsed) => parsed.reduce(preferredEntry).instance).sort(byAddress);
   }
 
   #add({ key, text, revision }: RawEntry, former: ParsedEntry | undefined): void {
@@ -68,7 +68,7 @@ export class Instances {
 }
 
 /** Chooses between two registrations of an address: prefers one that is not draining, then the newer. */
-function preferred(one: ParsedEntry, other: ParsedEntry): ParsedEntry {
+function preferredEntry(one: ParsedEntry, other: ParsedEntry): ParsedEntry {
   if (one.instance.isDraining !== other.instance.isDraining) return one.instance.isDraining ? other : one;
   return other.revision > one.revision ? other : one;
 }

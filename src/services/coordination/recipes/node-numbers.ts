@@ -4,7 +4,7 @@ import { type LogOptions, type Report } from '../../../base/core/report.js';
 import { holdProcessUntil, withAnySignal } from '../../../base/waiting/index.js';
 import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { logOptionsOf, reporterOf, reportUnlessOutage } from '../background.js';
+import { logOptionsOf, createStoreReporter, reportUnlessOutage } from '../background.js';
 import { checkName, requireFencing } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { Session } from '../session.js';
@@ -67,7 +67,7 @@ export class NodeNumbers {
     this.#count = checkNumber('count', count, { min: 1, max: 65_536 });
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
     this.#owner = owner;
-    this.#report = reporterOf(store, options, LOCK_FAILED);
+    this.#report = createStoreReporter(store, options, LOCK_FAILED);
   }
 
   /**

@@ -25,9 +25,9 @@ const waitersByStore = /* @__PURE__ */ sharedWeakMap<object, Map<string, PermitW
  */
 export class PermitWaiters {
   readonly #waiters = new LinkedMap<Waiter, Waiter>();
-  readonly #emptied = new AbortController();
+  readonly #noWaitersController = new AbortController();
   /** Aborts when no call is waiting any more. */
-  readonly signal: AbortSignal = this.#emptied.signal;
+  readonly signal: AbortSignal = this.#noWaitersController.signal;
   #lastError: unknown;
 
   /**
@@ -79,7 +79,7 @@ export class PermitWaiters {
   #remove(waiter: Waiter): Waiter {
     waiter.unwatch?.();
     this.#waiters.delete(waiter);
-    if (this.size === 0) this.#emptied.abort();
+    if (this.size === 0) this.#noWaitersController.abort();
     return waiter;
   }
 

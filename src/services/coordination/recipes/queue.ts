@@ -2,7 +2,7 @@ import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { holdProcess, withAnySignal } from '../../../base/waiting/index.js';
-import { logOptionsOf, reporterOf } from '../background.js';
+import { logOptionsOf, createStoreReporter } from '../background.js';
 import { requireFencing } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { Session } from '../session.js';
@@ -108,7 +108,7 @@ export class Queue {
     this.prefix = prefix;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
     this.#owner = owner;
-    this.report = reporterOf(store, options, LOCK_FAILED);
+    this.report = createStoreReporter(store, options, LOCK_FAILED);
   }
 
   /** Joins the end of the queue and runs `action`. Leaves the queue if `action` fails. */

@@ -36,10 +36,10 @@ export class Registration implements AsyncDisposable {
   readonly #options: RegistrationOptions;
   readonly #shutdown = new AbortController();
   /** Resolves when the instance or its stored state changes. */
-  #change = deferred();
+  #nextChange = deferred();
   #instance: RegisteredInstance;
   /** The instance as last written, or `null` if it is not in the store. */
-  #written: RegisteredInstance | null = null;
+  #writtenInstance: RegisteredInstance | null = null;
   /** A dedicated session, so that closing it leaves no key behind, even from a delayed write. */
   #session: Session | null = null;
   #closing: Promise<void> | null = null;
@@ -81,7 +81,7 @@ export class Registration implements AsyncDisposable {
 
   /** Whether the instance is in the store now, as far as this process knows. */
   get isRegistered(): boolean {
-    return this.#written !== null && this.#session?.signal.aborted === false;
+    return this.#writtenInstance !== null && this.#session?.signal.aborted === false;
   }
 
   /**
@@ -118,14 +118,14 @@ export class Registration implements AsyncDisposable {
    */
   async #waitForState(isWritten: boolean, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
-    while ((this.isRegistered && this.#written === this.#instance) !== isWritten) {
-      await unlessAborted(this.#change.promise, signal);
+    while ((this.isRegistered && this.#writtenInstance === this.#instance) !== isWritten) {
+      await unlessAborted(this.#nextChange.promise, signal);
     }
   }
 
   #notifyChange(): void {
-    this.#change.resolve();
-    this.#change = deferred();
+    this.#nextChange.resolve();
+    this.#nextChange = deferred();
   }
 
   /** Rewrites the instance whenever it changes or the session is lost. */
@@ -148,9 +148,9 @@ export class Registration implements AsyncDisposable {
     while (!signal.aborted) {
       await sleepInBackground(this.#store.clock, this.#options.ttlMs, signal);
       try {
-        const [key, written] = [this.#keyOf(this.#session!), this.#written];
+        const [key, written] = [this.#keyOf(this.#session!), this.#writtenInstance];
         if ((await this.#store.get(key, { signal })) !== null || written === null || !this.isRegistered) continue;
-        this.#written = null;
+        this.#writtenInstance = null;
         this.#notifyChange();
         this.#options.onError(new QuorateError('not-found', `the key ${key} of a registered instance was deleted`));
       } catch (error) {
@@ -169,13 +169,13 @@ export class Registration implements AsyncDisposable {
     const instance = this.#instance;
     const key = this.#keyOf(session);
     await this.#store.put(key, JSON.stringify(instance), { session, signal: this.#shutdown.signal });
-    this.#written = instance;
+    this.#writtenInstance = instance;
     this.#notifyChange();
   }
 
   async #openSession(): Promise<Session> {
     if (this.#session?.signal.aborted === false) return this.#session;
-    this.#written = null;
+    this.#writtenInstance = null;
     const { signal } = this.#shutdown;
     const { ttlMs, onError: report } = this.#options;
     const session = await this.#store.openSession({ ttlMs, signal, onError: report });

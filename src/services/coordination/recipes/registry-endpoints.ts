@@ -22,7 +22,7 @@ type WatchService = (signal: AbortSignal) => AsyncIterable<WatchEvent>;
  * Returns a feed of a service's endpoints. An instance that disappears without draining stays listed for `graceMs`.
  * Lists are built only when read.
  */
-export function endpointsOf(
+export function createEndpointFeed(
   watchService: WatchService,
   { clock, graceMs, signal }: CallOptions & { readonly clock: Clock; readonly graceMs: number },
 ): Feed<readonly Endpoint[]> {

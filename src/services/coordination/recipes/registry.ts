@@ -4,14 +4,14 @@ import { type LogOptions, type Report, type ReportOptions } from '../../../base/
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
-import { logOptionsOf, reporterOf, WATCH_FAILED } from '../background.js';
+import { logOptionsOf, createStoreReporter, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';
 import { signalOf } from '../waits.js';
 import { hasMoreInBatch } from '../watches.js';
 import { Instances } from './instances.js';
 import { Registration } from './registration.js';
-import { endpointsOf, skippingInvalid } from './registry-endpoints.js';
+import { createEndpointFeed, skippingInvalid } from './registry-endpoints.js';
 import type { RegisteredInstance, ServiceInstance, ServiceRegistry } from './service-instance.js';
 import { stoppable } from './stoppable.js';
 
@@ -56,8 +56,8 @@ export class Registry implements ServiceRegistry {
     this.#store = store;
     this.#logging = logOptionsOf(store, options);
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
-    this.#report = reporterOf(store, options, 'a registration failed and is retried');
-    this.#reportWatch = reporterOf(store, options, WATCH_FAILED);
+    this.#report = createStoreReporter(store, options, 'a registration failed and is retried');
+    this.#reportWatch = createStoreReporter(store, options, WATCH_FAILED);
   }
 
   /**
@@ -103,7 +103,7 @@ export class Registry implements ServiceRegistry {
     checkNumber('graceMs', graceMs, { min: 0, integer: false });
     const prefix = prefixOf(service);
     const settings = { clock: this.#store.clock, graceMs, signal: checkSignal(options.signal) };
-    return skippingInvalid(endpointsOf((signal) => this.#events(prefix, signal), settings));
+    return skippingInvalid(createEndpointFeed((signal) => this.#events(prefix, signal), settings));
   }
 
   async *#follow(prefix: string, signal: AbortSignal): AsyncGenerator<readonly RegisteredInstance[], void> {

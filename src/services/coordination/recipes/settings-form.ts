@@ -8,7 +8,7 @@ import { isDate } from '../../../base/core/date.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 
 /** Simulates a reader: sends a value through JSON and `check`. Returns `undefined` if `check` throws. */
-type Read = (form: unknown) => unknown;
+type RoundTrip = (form: unknown) => unknown;
 type Path = readonly string[];
 
 /** Returns a value's JSON, or `undefined` if it has none. */
@@ -27,7 +27,7 @@ export function checkForStorage<Value>(
   const inputJson = jsonOf(value); // before `check`, which may change it in place
   const checked = check(value);
   if (inputJson === undefined || inputJson === jsonOf(checked)) return { checked, stored: checked };
-  const read: Read = (form) => tryOrUndefined(() => check(JSON.parse(JSON.stringify(form))));
+  const read: RoundTrip = (form) => tryOrUndefined(() => check(JSON.parse(JSON.stringify(form))));
   // The comparisons throw for a circular result.
   const isStable = tryOrUndefined(() => survivesJson(checked) && isSame(read(checked), checked));
   if (isStable === true || read(JSON.parse(inputJson)) === undefined) return { checked, stored: checked };
@@ -71,7 +71,7 @@ function generatedPaths(input: unknown, first: unknown, second: unknown, path: P
 }
 
 /** Adds each generated default to the input, unless a reader's `check` would convert or refuse it. */
-function addGeneratedDefaults(input: unknown, checked: unknown, read: Read): unknown {
+function addGeneratedDefaults(input: unknown, checked: unknown, read: RoundTrip): unknown {
   const tryAdd = (form: unknown, paths: readonly Path[]): unknown => {
     const copy: unknown = JSON.parse(JSON.stringify(form));
     for (const path of paths)

@@ -6,7 +6,7 @@ import { warnerOf, type Report, type ReportOptions } from '../../../base/core/re
 import { linkAbort, waitAtMost, holdProcessUntil } from '../../../base/waiting/index.js';
 import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { logOf, reporterOf, WATCH_FAILED } from '../background.js';
+import { logOf, createStoreReporter, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';
@@ -114,8 +114,8 @@ export class Settings<Value> {
     this.#initialVersion = { version: 0, value: this.#check(options.initial), changedAt: 0, note: '' };
     this.#historyLimit = checkNumber('historyLimit', historyLimit, { min: 0, max: 1000 });
     this.#cacheAfterMs = checkNumber('cacheAfterMs', cacheAfterMs, { min: 0, integer: false });
-    this.#report = reporterOf(store, options, 'settings could not be read or cached');
-    this.#reportWatch = reporterOf(store, options, WATCH_FAILED);
+    this.#report = createStoreReporter(store, options, 'settings could not be read or cached');
+    this.#reportWatch = createStoreReporter(store, options, WATCH_FAILED);
     this.#lastSeen = new LastSeenCache(cache, this.#report);
   }
 
@@ -372,9 +372,9 @@ function parseVersion({ key, text }: Pick<Entry, 'key' | 'text'>): SettingsVersi
 class LastSeenCache {
   readonly #cache: SettingsCache | undefined;
   readonly #report: Report;
-  #saved = '';
+  #savedText = '';
   /** Settings that the cache does not have yet, or failed to save. */
-  #unsaved: string | undefined;
+  #unsavedText: string | undefined;
   #saving: Promise<void> = Promise.resolve();
 
   constructor(cache: SettingsCache | undefined, report: Report) {
@@ -387,14 +387,14 @@ class LastSeenCache {
   }
 
   async load(): Promise<string | null> {
-    if (this.#unsaved !== undefined) return this.#unsaved;
-    const before = this.#saved;
+    if (this.#unsavedText !== undefined) return this.#unsavedText;
+    const before = this.#savedText;
     try {
       const text = (await this.#cache?.load()) ?? null;
-      if (this.#saved !== before) return this.#saved;
+      if (this.#savedText !== before) return this.#savedText;
       // Treat the loaded string as saved, so that `save` skips it. Rewriting a cache file would briefly empty it while
       // other processes may be reading it.
-      if (text !== null) this.#saved = text;
+      if (text !== null) this.#savedText = text;
       return text;
     } catch (error) {
       this.#report(error);
@@ -404,16 +404,16 @@ class LastSeenCache {
 
   /** Makes `load` return these settings, without writing the cache. */
   remember(text: string): void {
-    if (this.hasCache && text !== this.#saved) this.#unsaved = text;
+    if (this.hasCache && text !== this.#savedText) this.#unsavedText = text;
   }
 
   /** Saves sequentially, and skips pending values that a newer value has superseded. */
   save(text: string): void {
-    if (this.#cache === undefined || text === this.#saved) return;
-    this.#saved = this.#unsaved = text;
+    if (this.#cache === undefined || text === this.#savedText) return;
+    this.#savedText = this.#unsavedText = text;
     this.#saving = this.#saving.then(async () => {
-      if (this.#saved === text) await this.#cache?.save(text);
-      if (this.#unsaved === text) this.#unsaved = undefined;
+      if (this.#savedText === text) await this.#cache?.save(text);
+      if (this.#unsavedText === text) this.#unsavedText = undefined;
     });
     this.#saving = this.#saving.catch(this.#report);
   }

@@ -5,7 +5,7 @@ import { isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { checkSignal, onAbort, sleepInBackground, unlessAborted } from '../../../base/waiting/index.js';
 import { outsideTrace } from '../../../io/requests/traced.js';
-import { reporterOf, SESSION_FAILED } from '../background.js';
+import { createStoreReporter, SESSION_FAILED } from '../background.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall } from '../waits.js';
@@ -87,7 +87,7 @@ function openSharedSession(
 ): Promise<Session> {
   const heldKeys = new Set<HeldKey>();
   const onError = (error: unknown): void => {
-    if (heldKeys.size === 0) reporterOf(store, {}, SESSION_FAILED)(error);
+    if (heldKeys.size === 0) createStoreReporter(store, {}, SESSION_FAILED)(error);
     for (const report of new Set(Array.from(heldKeys, (heldKey) => heldKey.report))) report(error);
   };
   const opening = store.openSession({ ttlMs, onError });

@@ -33,10 +33,10 @@ export function checkHttpOptions(options: HttpOptions, address: string): HttpSet
   const { endpoints = address, prefix = '' } = options;
   if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a string');
   const urls = checkEndpoints(endpoints, settings.tls === null ? 'http' : 'https', address);
-  return { ...settings, prefix, endpoints: urls, ...requesterOf(options.fetch, settings.tls ?? {}) };
+  return { ...settings, prefix, endpoints: urls, ...createRequester(options.fetch, settings.tls ?? {}) };
 }
 
-function requesterOf(fetch: Fetch | undefined, tls: EngineTls): Requester {
+function createRequester(fetch: Fetch | undefined, tls: EngineTls): Requester {
   if (Object.keys(tls).length === 0) return { fetch: checkFetch(fetch), closeConnections: () => {} };
   if (fetch === undefined) return createTlsFetch(tls);
   throw new InvalidOptionError(

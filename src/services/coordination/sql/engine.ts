@@ -136,29 +136,25 @@ export class SqlStoreEngine implements StoreEngine {
   }
 
   /**
-   * Runs a transaction with `count` new revisions. It first checks the stored revision for a rollback. Checking the new
-   * revisions would not be enough: they come from the clock, so they rise even after a data loss. The transaction
-   * returns its check function as `note`, so that the last new revision is recorded only after the commit.
+   * Runs a transaction with `count` new revisions. To detect data loss, it first checks that the stored revision has
+   * not decreased. The new revisions cannot reveal a loss: they come from the clock, so they always increase.
    */
   async #transactWithRevisions<Result>(
     count: number,
     signal: AbortSignal,
     work: (tables: StoreTables, firstRevision: bigint) => Promise<Result>,
   ): Promise<Result> {
-    const {
-      note: checkRevision,
-      last: lastRevision,
-      result,
-    } = await this.access.transaction(signal, async (tables) => {
+    const { checkRevision, lastRevision, result } = await this.access.transaction(signal, async (tables) => {
       const checkRevision = this.#beginRollbackCheck(tables);
       checkRevision(await tables.revision());
       const firstRevision = await tables.begin(count);
       return {
-        note: checkRevision,
-        last: firstRevision + BigInt(count - 1),
+        checkRevision,
+        lastRevision: firstRevision + BigInt(count - 1),
         result: await work(tables, firstRevision),
       };
     });
+    // The check also records the highest revision seen, so pass it the new revision only after the commit.
     checkRevision(lastRevision);
     return result;
   }

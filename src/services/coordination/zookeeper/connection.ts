@@ -7,7 +7,7 @@ import { onAbort, withAnySignal } from '../../../base/waiting/index.js';
 import type { EngineTls } from '../../../io/client/tls.js';
 import type { EngineCredentials } from '../checks.js';
 import { adaptDriver } from './driver.js';
-import { AUTH_FAILED, errorOf, SESSION_EXPIRED, STATE_MISMATCH_CODES, wrongServerError } from './errors.js';
+import { AUTH_FAILED, errorFromCode, SESSION_EXPIRED, STATE_MISMATCH_CODES, wrongServerError } from './errors.js';
 import type { Client, Done, ZooKeeperPackage } from './load.js';
 
 /** Options of {@link Connection}. */
@@ -53,8 +53,8 @@ export class Connection {
     });
     client.on('state', (state: object) => {
       if (state === library.State.SYNC_CONNECTED) this.#connectError = undefined;
-      if (state === library.State.EXPIRED) this.#end(errorOf(SESSION_EXPIRED, isOwner));
-      if (state === library.State.AUTH_FAILED) this.#end(errorOf(AUTH_FAILED, isOwner));
+      if (state === library.State.EXPIRED) this.#end(errorFromCode(SESSION_EXPIRED, isOwner));
+      if (state === library.State.AUTH_FAILED) this.#end(errorFromCode(AUTH_FAILED, isOwner));
     });
     client.connect();
   }
@@ -103,7 +103,7 @@ export class Connection {
         unwatch();
         if (error === null || error === undefined) resolve(results);
         else if (STATE_MISMATCH_CODES.includes(error.code)) resolve(null);
-        else reject(errorOf(error.code, this.#isOwner, error));
+        else reject(errorFromCode(error.code, this.#isOwner, error));
       });
     });
   }
@@ -130,7 +130,7 @@ export class Connection {
   abandon(): void {
     // An all-zero id means that the session never started, so the server has no reason to reject it.
     if (this.#isConnected || /^0*$/.test(this.id)) return;
-    this.#end(errorOf(SESSION_EXPIRED, this.#isOwner));
+    this.#end(errorFromCode(SESSION_EXPIRED, this.#isOwner));
   }
 
   /** Also checks the socket, because the package notices a closed connection late. */

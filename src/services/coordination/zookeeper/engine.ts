@@ -183,7 +183,7 @@ export class ZooKeeperEngine implements StoreEngine {
 
   async get(key: string, callerSignal?: AbortSignal): Promise<Entry | null> {
     return this.#run(callerSignal, async (nodes) => {
-      const [, entry] = await Promise.all([this.#sync(nodes), readEntry(this.#reader(nodes), key)]);
+      const [, entry] = await Promise.all([this.#sync(nodes), readEntry(this.#createReader(nodes), key)]);
       return entry;
     });
   }
@@ -207,7 +207,7 @@ export class ZooKeeperEngine implements StoreEngine {
     }
   }
 
-  #reader(nodes: ZnodeRequests, waiter?: Waiter): ZnodeReader {
+  #createReader(nodes: ZnodeRequests, waiter?: Waiter): ZnodeReader {
     const watch = waiter && ((path: string): Watcher => (waiter.paths.add(path), this.#watcher));
     return { nodes, paths: this.#paths, watch };
   }
@@ -321,13 +321,13 @@ export class ZooKeeperEngine implements StoreEngine {
 
   #list(prefix: string, callerSignal: AbortSignal | undefined, limit: number, waiter?: Waiter): Promise<Listing> {
     return this.#run(callerSignal, async (nodes) =>
-      listEntries(this.#reader(nodes, waiter), prefix, limit, await this.#sync(nodes)),
+      listEntries(this.#createReader(nodes, waiter), prefix, limit, await this.#sync(nodes)),
     );
   }
 
   previous(prefix: string, revision: bigint, callerSignal?: AbortSignal): Promise<Entry | null> {
     return this.#run(callerSignal, async (nodes) =>
-      this.#predecessors.find(this.#reader(nodes), prefix, revision, await this.#sync(nodes)),
+      this.#predecessors.find(this.#createReader(nodes), prefix, revision, await this.#sync(nodes)),
     );
   }
 
@@ -352,7 +352,7 @@ export class ZooKeeperEngine implements StoreEngine {
     const isGone = async (waiter: Waiter): Promise<boolean> => {
       return this.#run(signal, async (nodes) => {
         await this.#sync(nodes);
-        return (await readEntry(this.#reader(nodes, waiter), key)) === null;
+        return (await readEntry(this.#createReader(nodes, waiter), key)) === null;
       });
     };
     while (!(await this.#watch(signal, isGone)));

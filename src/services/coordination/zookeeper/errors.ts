@@ -35,7 +35,7 @@ const REFUSALS: Readonly<Record<number, readonly [name: string, code: QuorateErr
 };
 
 /** Converts a ZooKeeper code to a store error. @param ownsLocks - whether locks depend on the session */
-export function errorOf(code: number | undefined, ownsLocks: boolean, cause?: Error): QuorateError {
+export function errorFromCode(code: number | undefined, ownsLocks: boolean, cause?: Error): QuorateError {
   const refusal = REFUSALS[code ?? 0];
   if (refusal !== undefined) {
     const [name, storeCode, remedy] = refusal;

@@ -13,7 +13,7 @@ export interface ZnodeReader {
   /** Called with each path that is read. Returns the watcher to notify of its next change. */
   readonly watch?: ((path: string) => Watcher) | undefined;
   /** The keys that a listing reads. @defaultValue all */
-  readonly only?: ReadonlySet<string> | undefined;
+  readonly onlyKeys?: ReadonlySet<string> | undefined;
 }
 
 /** A key or folder that has not been read yet. A folder ends with a slash, so that it sorts like the keys inside it. */
@@ -45,11 +45,11 @@ export async function listEntries(
   syncStat: Stat,
 ): Promise<Listing> {
   const entries: Entry[] = [];
-  const stack = (await childrenOf(reader, prefix)).children.reverse();
+  const stack = (await readChildren(reader, prefix)).children.reverse();
   let emptyFolders = 0;
   const expand = async (child: Child): Promise<readonly Child[]> => {
     if (!child.isFolder) return [child];
-    const { children, path, stat } = await childrenOf(reader, child.key);
+    const { children, path, stat } = await readChildren(reader, child.key);
     if (children.length === 0) emptyFolders++;
     if (stat?.numChildren === 0) await cleanUpFolder(reader.nodes, { folder: child.key, path, stat }, syncStat);
     return children;
@@ -63,7 +63,7 @@ export async function listEntries(
     // Read the leading keys, and replace the remaining folders with their children. With a limit, the folders wait for
     // the next iteration, because the keys alone may reach the limit.
     const [readEntries, rest] = await Promise.all([
-      Promise.all(keys.filter(({ key }) => reader.only?.has(key) ?? true).map(({ key }) => readEntry(reader, key))),
+      Promise.all(keys.filter(({ key }) => reader.onlyKeys?.has(key) ?? true).map(({ key }) => readEntry(reader, key))),
       keys.length > 0 && limit < Infinity ? batch : Promise.all(batch.map(expand)),
     ]);
     for (const entry of readEntries) if (entry !== null) entries.push(entry);
@@ -77,7 +77,7 @@ export async function listEntries(
 }
 
 /** Lists the direct children of a prefix's folder that start with the prefix, in order. */
-async function childrenOf(
+async function readChildren(
   { nodes, paths, watch }: ZnodeReader,
   prefix: string,
 ): Promise<{ readonly children: Child[]; readonly path: string; readonly stat: Stat | undefined }> {

@@ -26,7 +26,7 @@ export class Predecessors {
   async find(reader: ZnodeReader, prefix: string, revision: bigint, syncStat: Stat): Promise<Entry | null> {
     const cached = this.#earlierKeys.get(revision);
     const candidateKeys = cached !== undefined && prefix.startsWith(cached.prefix) ? cached.keys : undefined;
-    const { entries } = await listEntries({ ...reader, only: candidateKeys }, prefix, Infinity, syncStat);
+    const { entries } = await listEntries({ ...reader, onlyKeys: candidateKeys }, prefix, Infinity, syncStat);
     const earlier = entries.filter((entry) => entry.revision < revision);
     this.#earlierKeys.delete(revision);
     if (earlier.length === 0) return null;

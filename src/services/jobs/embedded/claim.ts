@@ -30,7 +30,7 @@ export interface ClaimScope {
   readonly queue: string;
   readonly limits: JobLimits;
   /** The time at which the current leader was elected. */
-  readonly ledSince: number;
+  readonly leaderSince: number;
 }
 
 /**
@@ -189,7 +189,7 @@ export function nextInMs(state: ReadableState, scope: ClaimScope): number | null
  * Collects what may be holding up a queue, for health checks: its earliest lease expiry, its rate limit, and its
  * longest-blocked key.
  */
-export function stallsOf(state: ReadableState, queue: string): JobStalls {
+export function readStalls(state: ReadableState, queue: string): JobStalls {
   const { windowMs } = statsOf(state, queue);
   return {
     now: state.context.time,
@@ -201,7 +201,7 @@ export function stallsOf(state: ReadableState, queue: string): JobStalls {
 
 /** The time until a job with an expired lease can start again. */
 function reclaimInMs(state: ReadableState, scope: ClaimScope, row: Row, slots: KeySlots): number {
-  const graceMs = row.at! <= scope.ledSince ? scope.ledSince + GRACE_MS - state.context.time : 0;
+  const graceMs = row.at! <= scope.leaderSince ? scope.leaderSince + GRACE_MS - state.context.time : 0;
   return Math.max(graceMs, keyWaitMs(state, scope, row), slots.isFull(row) ? KEY_FULL_DELAY_MS : 0);
 }
 

@@ -70,7 +70,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
    * The queues that probably have a job ready, so the claim command is sent directly. For other queues, a read-only
    * query checks first, to avoid a useless log write.
    */
-  readonly #likelyReady = new Set<string>();
+  readonly #likelyReadyQueues = new Set<string>();
   /** The workers that use this engine. */
   readonly #workers = new Set<LocalWorker>();
   /**
@@ -108,7 +108,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
       if (!isIdle || !jobs.some((job) => job.queue === queue && job.delayMs + job.runAt === 0)) continue;
       worker.isIdle = false;
       worker.wasWokenEarly = true;
-      this.#likelyReady.add(queue);
+      this.#likelyReadyQueues.add(queue);
       worker.wake();
       return true;
     }
@@ -136,7 +136,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
   claim(queue: string, claim: Engine.Claim, options?: CallOptions): Promise<Engine.Claimed> {
     const followsAdd = this.#sendAdd !== undefined;
     return this.#call(options, async (state) => {
-      if (!this.#likelyReady.delete(queue) && !claim.isRepeat) {
+      if (!this.#likelyReadyQueues.delete(queue) && !claim.isRepeat) {
         const nextInMs = await state.nextInMs(queue, claim.limits, withKeepsDead(claim));
         this.#setIdle(queue, nextInMs !== 0);
         if (nextInMs !== 0) return { jobs: [], nextInMs };
@@ -154,7 +154,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
     { id }: Engine.Claim,
     result: ClaimResult,
   ): EngineResult<'claim'> {
-    if (result.nextInMs === 0) this.#likelyReady.add(queue);
+    if (result.nextInMs === 0) this.#likelyReadyQueues.add(queue);
     const wire =
       'jobs' in result ? result.jobs : await fetchAll(result.numbers, (numbers) => state.claimed(id, numbers));
     const jobs = wire.map(fromWireJob).map(([job, wasLost]) => Object.assign(job, { wasLost }));
@@ -173,7 +173,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
     if (this.#clock.now() >= this.#retryExchangeAt) {
       try {
         return await this.#call(options, async (state) => {
-          if (claim !== null) this.#likelyReady.delete(queue);
+          if (claim !== null) this.#likelyReadyQueues.delete(queue);
           const { answers, claimed } = await state.exchange(queue, settlements, claim && withKeepsDead(claim));
           return { answers, claimed: claimed && (await this.#decodeClaim(state, queue, claim!, claimed)) };
         });
@@ -314,7 +314,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
       try {
         let isChange = false;
         for await (const _ of this.#access.watch('news', [queue, topic], { signal })) {
-          if (isChange && topic === 'ready' && !worker.wasWokenEarly) this.#likelyReady.add(queue);
+          if (isChange && topic === 'ready' && !worker.wasWokenEarly) this.#likelyReadyQueues.add(queue);
           worker.wasWokenEarly = false;
           isChange = true;
           failures = 0;

@@ -93,7 +93,10 @@ export function enforceQuota(writer: JobWriter, maxBytes: number): void {
   const fits = (): boolean => writer.growth <= 0 || usedBytes + writer.growth <= maxBytes;
   if (fits()) return;
   const queueBytes = (): number =>
-    Math.max(growth, ...Array.from(writer.addedTo, (queue) => estimateSize(state, queue, writer.stats(queue)).bytes));
+    Math.max(
+      growth,
+      ...Array.from(writer.queuesAddedTo, (queue) => estimateSize(state, queue, writer.stats(queue)).bytes),
+    );
   // Small queues may exceed `maxBytes` by a reserve, so that one large queue cannot block them. Once that reserve is in
   // use, a large queue may evict only its own jobs. Otherwise it would take over the reserve by evicting the finished
   // jobs of small queues.
@@ -102,7 +105,7 @@ export function enforceQuota(writer: JobWriter, maxBytes: number): void {
     usedBytes > reserveThreshold &&
     usageOf(state, maxBytes).used > reserveThreshold &&
     !isSmallTenant(maxBytes, queueBytes());
-  const queues = [...state.queues].filter(([queue]) => !evictsOwnJobsOnly || writer.addedTo.has(queue));
+  const queues = [...state.queues].filter(([queue]) => !evictsOwnJobsOnly || writer.queuesAddedTo.has(queue));
   for (const list of evictionOrder(state)) if (!fits()) evict(writer, queues, list, fits);
   if (fits() || mayUseReserve(writer, maxBytes, usedBytes + writer.growth, queueBytes())) return;
   const problem = `all queues hold ${usedBytes} bytes, and ${growth} more exceed the limit of ${maxBytes}`;

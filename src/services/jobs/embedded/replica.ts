@@ -12,7 +12,7 @@ import { openReplica, REPLICA_KEYS, type Replica, type ReplicaOptions } from '..
 import type { WithoutState } from '../../coordination/embedded/replica.js';
 import { Jobs } from '../jobs.js';
 import { LINK_KEYS } from '../../engine-client/link.js';
-import { operatorViewOf } from '../../engine-client/member.js';
+import { createOperatorView } from '../../engine-client/member.js';
 import type { JobsOptions } from '../link.js';
 import { EmbeddedEngine } from './engine.js';
 import { jobsState, type JobsLimits, type JobsState } from './state.js';
@@ -86,7 +86,7 @@ export async function openMemberJobs(
     readsLocally: true,
     close: () => replica.stop(),
   };
-  const member = operatorViewOf(replica);
+  const member = createOperatorView(replica);
   try {
     return Object.assign(new Jobs(new EmbeddedEngine(access, clock, options.random), pickOptions(options, LINK_KEYS)), {
       member,

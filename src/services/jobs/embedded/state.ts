@@ -16,7 +16,7 @@ import type {
   Settlement,
   UpsertedJob,
 } from '../engine.js';
-import { claimJobs, nextInMs, stallsOf, type ClaimScope } from './claim.js';
+import { claimJobs, nextInMs, readStalls, type ClaimScope } from './claim.js';
 import { isCancelled } from './history.js';
 import { pageOf, pageOfDelayed, pageOfKey } from './lists.js';
 import { bytesOf, countsOf, outcomesOf, expiredJobs, toWireJob, type WireJob, type SweepRule } from './read.js';
@@ -82,7 +82,7 @@ export type JobsState = ReturnType<typeof jobsState>;
 export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: Settings = {}) {
   checkNumber('maxBytes', maxBytes, { min: 1, max: MAX_BYTES });
   const scopeOf = ({ context }: ReadableState, queue: string, limits: JobLimits): ClaimScope => {
-    return { queue, limits, ledSince: context.time - Math.floor(ledForMs()) };
+    return { queue, limits, leaderSince: context.time - Math.floor(ledForMs()) };
   };
   const settle = (writer: JobWriter, queue: string, settlements: readonly Settlement[]) =>
     settlements.map((settlement) => settleJob(writer, queue, settlement, maxBytes));
@@ -241,7 +241,7 @@ const queries = {
   page: pageOf,
   pageOfDelayed,
   pageOfKey,
-  stalls: stallsOf,
+  stalls: readStalls,
   childOutcomes: outcomesOf,
   counts: countsOf,
   hasOutdated: (state: ReadableState, queue: string, rule: SweepRule) => expiredJobs(state, queue, rule, 1).length > 0,

@@ -38,7 +38,7 @@ export class JobWriter {
   /** The net number of bytes that this command has added; negative if it has freed space. */
   growth = 0;
   /** The queues in which this command has added or replaced jobs. */
-  readonly addedTo = new Set<string>();
+  readonly queuesAddedTo = new Set<string>();
   readonly #statsByQueue = new Map<string, QueueStats>();
   /** A local copy of the `state.sequence` counter. `commit` writes it back once, instead of on every increment. */
   #sequence: number;
@@ -105,7 +105,7 @@ export class JobWriter {
     children.forEach((child, index) => this.add(child, [number, index]));
     const stats = this.stats(queue);
     if (++stats.waiting + stats.running > maxJobs) throw queueFull(queue, maxJobs);
-    this.addedTo.add(queue);
+    this.queuesAddedTo.add(queue);
     state.numbers.set(indexKey(queue, id), number);
     this.growth += rowBytes(job);
     this.#setPayload('input', number, job.input);
@@ -134,7 +134,7 @@ export class JobWriter {
   /** Overwrites an unstarted job's contents and due time. The job keeps its id and its position within its key. */
   replace(row: Row, job: NewJob): void {
     const { input, meta, priority } = job;
-    this.addedTo.add(row.queue);
+    this.queuesAddedTo.add(row.queue);
     this.#unindex(row);
     this.#setPayload('input', row.number, input);
     this.#setPayload('meta', row.number, meta);

@@ -12,7 +12,7 @@ import { MAX_POLL_MS, STANDBY_DELAY } from './loop.js';
 import { advance, lostSlotErrors, type Step } from './plan.js';
 import { GRACE_MS, readRecord, type ScheduleInfo } from './record.js';
 import { StalledClockGuard } from './stalled-clock.js';
-import { snapshotOf, readPage } from './stored.js';
+import { createScheduleSnapshot, readPage } from './stored.js';
 import { isoOf, timingOf } from './timing.js';
 
 /** How many due schedules are advanced at once. */
@@ -95,7 +95,7 @@ export class ScheduleDispatcher {
   async #advance(stored: StoredSchedule, now: number, maxRuns = Infinity): Promise<boolean> {
     const record = readRecord(stored.name, stored.text);
     if (record instanceof QuorateError) return this.#postpone(stored, now, record);
-    const snapshot = snapshotOf(this.#link, this.#rules, { ...stored, now }, this.#signal);
+    const snapshot = createScheduleSnapshot(this.#link, this.#rules, { ...stored, now }, this.#signal);
     // Version 0.2.0 changes a schedule without its entry in the index. Storing it again corrects the entry.
     if (record.definition.runBy !== 'workers' || (record.next ?? Infinity) > now) return snapshot.replace(record, []);
     const unfinishedRuns = await snapshot.stillOpen(record);

@@ -17,7 +17,7 @@ import { ScheduleLoop, type ScheduleSnapshot } from './loop.js';
 import { checksumOf, redefine } from './plan.js';
 import type { ScheduleInfo } from './record.js';
 import { ScheduleQuota } from './quota.js';
-import { changeOf, checkSize, snapshotOf, readPage } from './stored.js';
+import { createScheduleChange, checkSize, createScheduleSnapshot, readPage } from './stored.js';
 
 /**
  * A handle for a schedule that this process takes part in running. It keeps the process alive until it is closed. With
@@ -44,7 +44,7 @@ const MAX_POLLED = 1000;
 interface SharedSchedules {
   readonly loops: Map<string, { readonly loop: ScheduleLoop; handles: number }>;
   /** For each schedule name, the checksum of the definition that this process last passed to `define`. */
-  readonly defined: Map<string, number>;
+  readonly definedChecksums: Map<string, number>;
   /** The quota for new schedules, by `runBy`. */
   readonly quotas: Readonly<Record<'definers' | 'workers', ScheduleQuota>>;
 }
@@ -68,7 +68,7 @@ export class QueueSchedules {
     this.#rules = rules;
     this.#shared = all.get(rules.name) ?? {
       loops: new Map(),
-      defined: new Map(),
+      definedChecksums: new Map(),
       quotas: { definers: new ScheduleQuota(link.clock), workers: new ScheduleQuota(link.clock) },
     };
     sharedByLink.set(link, all.set(rules.name, this.#shared));
@@ -89,7 +89,7 @@ export class QueueSchedules {
     }
     await createDraft(this.#link, this.#rules, definition.input, {}).check();
     const now = await this.#store(name, definition, signal);
-    evictOldest(this.#shared.defined.set(name, checksumOf(definition)), MAX_POLLED);
+    evictOldest(this.#shared.definedChecksums.set(name, checksumOf(definition)), MAX_POLLED);
     const close = definition.runBy === 'workers' ? () => Promise.resolve() : this.#joinLoop(name, definition, now);
     return { name, close, [Symbol.asyncDispose]: close };
   }
@@ -120,7 +120,7 @@ export class QueueSchedules {
     for (;;) {
       const [stored] = (await this.#get(name, signal)).schedules;
       existed ||= stored !== undefined;
-      if (stored === undefined || (await this.#change(changeOf(name, stored.text, null), signal))) break;
+      if (stored === undefined || (await this.#change(createScheduleChange(name, stored.text, null), signal))) break;
     }
     await entry?.loop.close();
     return existed;
@@ -138,18 +138,18 @@ export class QueueSchedules {
 
   /** Stores a definition, unless the stored one takes precedence. Returns the engine's time. */
   async #store(name: string, definition: Definition, signal: AbortSignal | undefined): Promise<number> {
-    const { defined, quotas } = this.#shared;
+    const { definedChecksums, quotas } = this.#shared;
     const runBy = definition.runBy ?? 'definers';
     for (;;) {
       const { now, schedules } = await this.#get(name, signal);
       const expected = schedules[0]?.text ?? null;
-      const { record, warning } = redefine(name, expected, definition, now, defined.get(name));
+      const { record, warning } = redefine(name, expected, definition, now, definedChecksums.get(name));
       if (warning !== undefined) {
         if (record === undefined && runBy === 'workers' && warning.code !== 'invalid-option') throw warning;
         warn(this.#link.reporting, warning.code, warning.message);
       }
       if (record === undefined) return now;
-      const write = (): Promise<boolean> => this.#change(changeOf(name, expected, record), signal);
+      const write = (): Promise<boolean> => this.#change(createScheduleChange(name, expected, record), signal);
       const countFree = (): Promise<number> => this.#countFree(name, definition, signal);
       if (await (expected === null ? quotas[runBy].create(countFree, write, signal) : write())) return now;
     }
@@ -202,6 +202,6 @@ export class QueueSchedules {
     const { now, schedules } = await link.attempt(closed, (signal) =>
       link.engine.schedules(this.#rules.name, name, { signal }),
     );
-    return snapshotOf(link, this.#rules, { name, now, text: schedules[0]?.text ?? null }, closed);
+    return createScheduleSnapshot(link, this.#rules, { name, now, text: schedules[0]?.text ?? null }, closed);
   }
 }

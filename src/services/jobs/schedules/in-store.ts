@@ -9,7 +9,7 @@ import { warn } from '../../../base/core/report.js';
 import { systemRandom } from '../../../base/core/system.js';
 import { checkSignal, withTimeout } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { logOf, randomOf, reporterOf } from '../../coordination/background.js';
+import { logOf, randomOf, createStoreReporter } from '../../coordination/background.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import { retryCall, signalOf } from '../../coordination/waits.js';
 import { checkName } from '../../engine-client/strings.js';
@@ -90,7 +90,7 @@ export async function openSchedule<Input = undefined>(
     startedAt,
     clock,
     random: randomOf(store) ?? systemRandom,
-    report: reporterOf(store, options, `the schedule ${name} needs attention`),
+    report: createStoreReporter(store, options, `the schedule ${name} needs attention`),
     read: (signal) => readSnapshot(store, key, runs, signal),
     onRecord: (record) => runs.runOpenSlots(record),
     onEnd: () => void runs.close(),

@@ -5,7 +5,7 @@ import { retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { Attempt, checkMaxStuck, drain, Runner } from '../../../base/waiting/runner.js';
 import { addWork } from '../../../base/waiting/work.js';
 import { nullOnError } from '../../../io/client/errors.js';
-import { logOf, reporterOf } from '../../coordination/background.js';
+import { logOf, createStoreReporter } from '../../coordination/background.js';
 import type { Grant } from '../../coordination/recipes/grant.js';
 import { Mutex } from '../../coordination/recipes/mutex.js';
 import type { OwnerOptions } from '../../coordination/recipes/queue.js';
@@ -107,8 +107,8 @@ export class SlotRuns {
     checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false });
     this.#maxStuckMs = checkMaxStuck(options.maxStuckMs, timeoutMs);
     this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
-    this.#reportStore = reporterOf(store, options, `the schedule ${name} needs attention`);
-    this.#reportRun = reporterOf(store, options, `a run of the schedule ${name} failed`, ({ slot }) => ({
+    this.#reportStore = createStoreReporter(store, options, `the schedule ${name} needs attention`);
+    this.#reportRun = createStoreReporter(store, options, `a run of the schedule ${name} failed`, ({ slot }) => ({
       slot: isoOf(slot),
     }));
     this.#runner = new Runner({

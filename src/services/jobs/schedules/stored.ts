@@ -44,13 +44,17 @@ export async function readPage<Input>(
 }
 
 /** The change that stores a record, or removes it. Only schedules that workers run enter the index of due times. */
-export function changeOf(name: string, expected: string | null, record: ScheduleRecord | null): ScheduleChange {
+export function createScheduleChange(
+  name: string,
+  expected: string | null,
+  record: ScheduleRecord | null,
+): ScheduleChange {
   const change = { name, expected, text: record && JSON.stringify(record), jobs: [] };
   return record?.definition.runBy === 'workers' && record.next !== null ? { ...change, dueAt: record.next } : change;
 }
 
 /** Wraps a schedule that was just read, with the calls that check its open jobs and advance it. */
-export function snapshotOf(
+export function createScheduleSnapshot(
   link: JobsLink,
   rules: QueueRules,
   { name, text, now }: Pick<ScheduleSnapshot, 'text' | 'now'> & { readonly name: string },
@@ -73,7 +77,7 @@ export function snapshotOf(
     shouldSkipDueRuns: async ({ definition }) => definition.missed === 'skip' && isPaused(link, rules, closed),
     async replace(record, slots) {
       const jobs = slots.map((slot) => jobOf(record.definition, slot));
-      const change = { ...changeOf(name, text, { ...record, open: groupOpenRuns(record, slots) }), jobs };
+      const change = { ...createScheduleChange(name, text, { ...record, open: groupOpenRuns(record, slots) }), jobs };
       try {
         return await link.attempt(closed, (signal) => engine.changeSchedule(rules.name, change, { signal }));
       } catch (cause) {

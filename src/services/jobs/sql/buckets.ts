@@ -22,7 +22,7 @@ export class Buckets {
   readonly #now: number;
   /** The time until each loaded bucket is full again. */
   readonly #refillMs = new Map<string, number>();
-  readonly #charged = new Set<string>();
+  readonly #chargedBuckets = new Set<string>();
 
   constructor(session: JobSession, queue: string, limits: JobLimits, now: number) {
     this.#session = session;
@@ -64,7 +64,7 @@ export class Buckets {
   }
 
   async write(): Promise<void> {
-    const rows = Array.from(this.#charged, (name) => ({
+    const rows = Array.from(this.#chargedBuckets, (name) => ({
       line: name,
       queue: this.#queue,
       full_at: this.#now + this.#refillMs.get(name)!,
@@ -85,7 +85,7 @@ export class Buckets {
     if (rate === undefined) return;
     const name = nameOf(queueOrKey, rate);
     this.#refillMs.set(name, this.#refillMs.get(name)! + rate.windowMs / rate.limit);
-    this.#charged.add(name);
+    this.#chargedBuckets.add(name);
   }
 }
 

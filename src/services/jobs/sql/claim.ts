@@ -18,13 +18,13 @@ import { allocateSerials, nextToken } from './tokens.js';
 interface StartedJobs {
   readonly entries: readonly JobEntry[];
   /** The `seq` of the jobs whose lease had expired. */
-  readonly lost: ReadonlySet<number>;
+  readonly expiredSeqs: ReadonlySet<number>;
   /** The serial numbers for the fencing tokens of keyed jobs, by `seq`. */
-  readonly drawn: ReadonlyMap<number, number>;
+  readonly serials: ReadonlyMap<number, number>;
   readonly nextInMs: number | null;
 }
 
-const NO_JOBS: StartedJobs = { entries: [], lost: new Set(), drawn: new Map(), nextInMs: null };
+const NO_JOBS: StartedJobs = { entries: [], expiredSeqs: new Set(), serials: new Map(), nextInMs: null };
 
 /** The delay before the next claim when other transactions have locked the ready jobs. */
 export const LOCKED_RETRY_MS = 10;
@@ -115,21 +115,21 @@ export function msUntilClaimable(summary: QueueSummary, { concurrency = Infinity
  * The key of a claim's receipt: a row in the `rates` table that deduplicates retries of the claim. Each request writes
  * it before starting jobs.
  */
-export const receiptOf = (queue: string, claim: Claim): string => `claim:${qualify(queue, claim.id)}`;
+export const receiptKeyOf = (queue: string, claim: Claim): string => `claim:${qualify(queue, claim.id)}`;
 
 /**
  * Serves a claim at most once, in a transaction. Its requests are serialized by the lock on its receipt row: a retry
  * sees the jobs of an earlier request, and a first request that arrives after its retry starts nothing.
  */
 export async function startOnce(session: JobSession, queue: string, claim: Claim): Promise<StartedJobs> {
-  const receiptKey = receiptOf(queue, claim);
+  const receiptKey = receiptKeyOf(queue, claim);
   if (claim.isRepeat) {
     await session.upsert('rates', 'line', 'full_at', [
       { line: receiptKey, queue, full_at: sql`${session.now} + ${RECEIPT_MS}` },
     ]);
     const entries = await reclaim(session, queue, claim);
     if (entries.length > 0)
-      return { ...NO_JOBS, entries, drawn: await allocateSerials(session, queue, entries), nextInMs: 0 };
+      return { ...NO_JOBS, entries, serials: await allocateSerials(session, queue, entries), nextInMs: 0 };
   } else {
     await session.upsert('rates', 'line', 'queue', [{ line: receiptKey, queue, full_at: 0 }]);
     const repeats =
@@ -166,10 +166,10 @@ export async function start(session: JobSession, queue: string, claim: Claim): P
   if (summary.hasWakeups && (isLocked || (await session.lockQueue(queue, 'skip'))))
     await processWakeups(session, queue, limits.keyConcurrency ?? 1, now);
   const hasEnded = (tier: number): Sql => sql`AND tier = ${tier} AND moment <= ${now}`;
-  const batchOf = (stage: number, columns: Sql, condition: Sql): Promise<JobEntry[]> =>
+  const lockBatch = (stage: number, columns: Sql, condition: Sql): Promise<JobEntry[]> =>
     session.entries(session.first(MAX_BATCH, session.selectByStage(columns, queue, stage, condition), 'skip'));
   const makeReady = async (condition: Sql): Promise<void> => {
-    const due = await batchOf(DELAYED, ENTRY_COLUMNS, condition);
+    const due = await lockBatch(DELAYED, ENTRY_COLUMNS, condition);
     await session.update(
       due.map(({ seq, priority, moment }) => ({ seq, stage: READY, tier: -priority, moment: Math.min(moment, now) })),
     );
@@ -179,7 +179,7 @@ export async function start(session: JobSession, queue: string, claim: Claim): P
   if (summary.hasOverThrottled) await makeReady(isOverThrottled(session, limits));
   const selector = new JobSelector(session, queue, claim, summary);
   await selector.takeExpired(
-    summary.leaseEndsAt <= now ? await batchOf(RUNNING, session.entryColumns, hasEnded(0)) : [],
+    summary.leaseEndsAt <= now ? await lockBatch(RUNNING, session.entryColumns, hasEnded(0)) : [],
   );
   for (let round = 0; round < MAX_ROUNDS && (await selector.takeReady()); round++);
   return selector.end();
@@ -192,7 +192,7 @@ class JobSelector {
   readonly #claim: Claim;
   readonly #now: number;
   readonly #buckets: Buckets;
-  readonly #taken: JobEntry[] = [];
+  readonly #selectedJobs: JobEntry[] = [];
   readonly #changes: JobChange[] = [];
   /** The taken jobs that are not written yet. */
   readonly #starts: JobEntry[] = [];
@@ -218,7 +218,9 @@ class JobSelector {
 
   /** How many more jobs this claim may take, given `maxJobs`, the response size and the queue's rate. */
   get #remaining(): number {
-    return this.#bytes > MAX_RESPONSE_BYTES || this.#buckets.waitMs > 0 ? 0 : this.#claim.maxJobs - this.#taken.length;
+    return this.#bytes > MAX_RESPONSE_BYTES || this.#buckets.waitMs > 0
+      ? 0
+      : this.#claim.maxJobs - this.#selectedJobs.length;
   }
 
   /** Reads the heads of the jobs' keys, and counts the free slots of the keys that are over their limit. */
@@ -313,7 +315,7 @@ class JobSelector {
     if (slots !== undefined) this.#keySlots.set(entry.line, slots - 1);
     this.#starts.push(entry);
     this.#buckets.charge(entry.line);
-    this.#taken.push(entry);
+    this.#selectedJobs.push(entry);
     this.#bytes += entry.bytes;
   }
 
@@ -339,7 +341,7 @@ class JobSelector {
   /** Flushes the remaining writes, and returns the claim's result. */
   async end(): Promise<StartedJobs> {
     const [session, queue, { limits }] = [this.#session, this.#queue, this.#claim];
-    const hasWorked = this.#taken.length + this.#changes.length > 0;
+    const hasWorked = this.#selectedJobs.length + this.#changes.length > 0;
     await this.#write();
     await session.insert(
       'notes',
@@ -348,11 +350,11 @@ class JobSelector {
     await this.#buckets.write();
     const summary = await readSummary(session, queue, limits, this.#expiredWaitMs === Infinity ? -1 : this.#now);
     const waitMs = Math.max(Math.min(msUntilClaimable(summary, limits), this.#expiredWaitMs), this.#buckets.waitMs);
-    const lost = new Set(this.#taken.filter(({ stage }) => stage === RUNNING).map(({ seq }) => seq));
+    const expiredSeqs = new Set(this.#selectedJobs.filter(({ stage }) => stage === RUNNING).map(({ seq }) => seq));
     return {
-      entries: this.#taken,
-      lost,
-      drawn: this.#serials,
+      entries: this.#selectedJobs,
+      expiredSeqs,
+      serials: this.#serials,
       nextInMs: waitMs === Infinity ? null : waitMs || (hasWorked ? 0 : LOCKED_RETRY_MS),
     };
   }

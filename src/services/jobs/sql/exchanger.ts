@@ -187,7 +187,7 @@ export class Exchanger {
       started: await startOnce(session, queue, claim),
     }));
     if (this.#serverId !== undefined) this.#serverId = serverId;
-    const { entries, lost, drawn: serials, nextInMs } = started;
+    const { entries, expiredSeqs, serials, nextInMs } = started;
     if (entries.length === 0) return { claimed: { jobs: [], nextInMs }, leavesWork: false };
     if (access.database.dialect === 'mysql') for (const { path, seq } of entries) this.#seqs.set(path, seq);
     // Read the payloads after the commit. Otherwise the server would hold its locks while sending a large response to a
@@ -195,7 +195,9 @@ export class Exchanger {
     const rows = await access.read(signal, (session) => session.reread(entries, sql`${JOB_COLUMNS}, claim`), 'unknown');
     const jobs = rows
       .filter((row) => textOrNull(row['claim']) === claim.id)
-      .map((row) => claimedJobOf(queue, row, serials.get(Number(row['seq'])) ?? 0, lost.has(Number(row['seq']))));
+      .map((row) =>
+        claimedJobOf(queue, row, serials.get(Number(row['seq'])) ?? 0, expiredSeqs.has(Number(row['seq']))),
+      );
     return { claimed: { jobs, nextInMs }, leavesWork: nextInMs === 0 };
   }
 }

@@ -9,7 +9,7 @@ import type { Row } from '../../../io/sql/query.js';
 import { NOTHING, type Locking } from '../../../io/sql/session.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
 import { MAX_RESPONSE_BYTES, MAX_BATCH, type Claim, type Claimed, type Settlement } from '../engine.js';
-import { LOCKED_RETRY_MS, receiptOf } from './claim.js';
+import { LOCKED_RETRY_MS, receiptKeyOf } from './claim.js';
 import { selectWakeups } from './wakeups.js';
 import { PlanCache, opaqueParam } from './plans.js';
 import { settleCtes } from './postgres.js';
@@ -222,7 +222,7 @@ function startCtes(session: JobSession, request: ClaimRequest): Sql {
       SELECT *, sum(bytes) OVER (ORDER BY tier, moment, seq) - bytes AS bytes_before, CASE WHEN ${need} END AS need
       FROM (${withKeys ? readyOrFreed : ready}) job),
     receipt AS (
-      INSERT INTO ${session.table('rates')} (line, queue, full_at) SELECT ${receiptOf(queue, claim)}::text, ${queue}::text, 0
+      INSERT INTO ${session.table('rates')} (line, queue, full_at) SELECT ${receiptKeyOf(queue, claim)}::text, ${queue}::text, 0
       FROM picked HAVING bool_and(need IS NULL) ON CONFLICT DO NOTHING RETURNING line),
     chosen AS MATERIALIZED (SELECT * FROM picked WHERE bytes_before <= ${MAX_RESPONSE_BYTES} AND EXISTS (SELECT FROM receipt)),
     ${withKeys ? keyCtes : NOTHING}

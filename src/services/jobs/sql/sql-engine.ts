@@ -167,12 +167,13 @@ export class SqlEngine implements InternalEngine {
     { signal }: CallOptions = {},
   ): EngineResult<'exchange'> {
     const { answers, served: claimOutcome } = await this.#exchanger.exchange({ queue, signal }, settlements, claim);
-    const endings = settlements.filter(({ type }) => type !== 'renew');
+    const finalSettlements = settlements.filter(({ type }) => type !== 'renew');
     // Wake no other worker if this claim has taken all the jobs that the settlements unblocked.
-    const isAllTaken = claim !== null && (!hasLimits(claim.limits) || claimOutcome!.claimed.nextInMs === null);
-    const leavesWork = claimOutcome?.leavesWork === true || endings.some(({ type }) => type === 'retry' || !isAllTaken);
+    const hasClaimedAll = claim !== null && (!hasLimits(claim.limits) || claimOutcome!.claimed.nextInMs === null);
+    const leavesWork =
+      claimOutcome?.leavesWork === true || finalSettlements.some(({ type }) => type === 'retry' || !hasClaimedAll);
     if (leavesWork) this.#notifier.announce(`ready ${queue}`);
-    if (endings.length > 0) this.#notifier.announce(`finished ${queue}`);
+    if (finalSettlements.length > 0) this.#notifier.announce(`finished ${queue}`);
     return { answers, claimed: claimOutcome?.claimed ?? null };
   }
 

@@ -101,8 +101,8 @@ async function unblockKeys(
   now: number,
 ) {
   const heads = await readKeyHeads(session, [...keys.keys()]);
-  const headless = [...keys.keys()].filter((key) => heads.get(key)!.next === undefined);
-  const queued = await readQueuedByKey(session, headless, 1);
+  const keysWithoutHead = [...keys.keys()].filter((key) => heads.get(key)!.next === undefined);
+  const queued = await readQueuedByKey(session, keysWithoutHead, 1);
   const changes = [...keys].flatMap(([key, leftAt]) => {
     const { started, next = queued.get(key)?.[0] } = heads.get(key)!;
     if (next === undefined || next.stage > HELD) return [];

@@ -96,9 +96,9 @@ export class FetchRound {
   /**
    * Members whose request failed. They are skipped for the rest of the round, since each request could time out again.
    */
-  readonly #failed = new Set<NodeId>();
+  readonly #failedMembers = new Set<NodeId>();
   /** Files that another member has dropped. This member will drop them too before it serves a read. */
-  readonly #dropped = new Set<string>();
+  readonly #droppedFiles = new Set<string>();
   readonly #relay: number;
 
   constructor(sources: FileSources, relay: number) {
@@ -108,11 +108,11 @@ export class FetchRound {
   }
 
   get someAnswered(): boolean {
-    return this.#failed.size < this.#members.length;
+    return this.#failedMembers.size < this.#members.length;
   }
 
   get allAnswered(): boolean {
-    return this.#failed.size === 0;
+    return this.#failedMembers.size === 0;
   }
 
   /** Copies the intact frames of a range from the other members, and returns the ranges that are still missing. */
@@ -126,7 +126,7 @@ export class FetchRound {
     for (const member of this.#members) {
       const read = (position: number, length: number) => this.#read(member, { index, name, position, length });
       for (const part of missing.splice(0)) missing.push(...(await findDamage(file, part, read, write)));
-      if (this.#dropped.has(name)) return [];
+      if (this.#droppedFiles.has(name)) return [];
     }
     return missing;
   }
@@ -134,18 +134,19 @@ export class FetchRound {
   /** Asks the responsive members to verify their copies of a file, so that the leader's status shows the damage. */
   announceDamage(name: string, index: number): void {
     const request = { index, name, position: 0, length: 0, relay: 0 };
+    // Failures are ignored, since the next round retries.
     for (const member of this.#members)
-      if (!this.#failed.has(member)) this.#sources.ask(member, request).catch(() => null); // the next round retries
+      if (!this.#failedMembers.has(member)) this.#sources.ask(member, request).catch(() => null);
   }
 
   async #read(member: NodeId, wanted: Omit<FileChunkRequest, 'relay'>): Promise<Uint8Array> {
     const chunkBytes = Math.min(CHUNK_BYTES, this.#sources.maxBytesFrom?.(member) ?? Infinity);
     const chunks: Uint8Array[] = [];
-    for (let done = 0; done < wanted.length && !this.#failed.has(member); done += chunkBytes) {
+    for (let done = 0; done < wanted.length && !this.#failedMembers.has(member); done += chunkBytes) {
       const length = Math.min(chunkBytes, wanted.length - done);
       const request = { ...wanted, position: wanted.position + done, length, relay: this.#relay };
-      const chunk = await this.#sources.ask(member, request).catch(() => void this.#failed.add(member));
-      if (chunk === null) this.#dropped.add(wanted.name);
+      const chunk = await this.#sources.ask(member, request).catch(() => void this.#failedMembers.add(member));
+      if (chunk === null) this.#droppedFiles.add(wanted.name);
       if (!isBytes(chunk)) break;
       chunks.push(chunk);
       if (chunk.length < length) break;

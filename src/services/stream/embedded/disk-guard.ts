@@ -67,7 +67,7 @@ export class DiskGuard {
 
   /** Whether free space is close to the reserve, in which case this member reclaims space immediately. */
   isLow(disk = this.#deps.measure()): boolean {
-    return disk !== null && this.#spareOf(disk) < marginOf(disk);
+    return disk !== null && this.#spareBytesOf(disk) < marginOf(disk);
   }
 
   /** Whether space is low, and a snapshot would fit and would free a useful amount of the log. */
@@ -103,7 +103,7 @@ export class DiskGuard {
     return undefined;
   }
 
-  #spareOf(disk: DiskUsage): number {
+  #spareBytesOf(disk: DiskUsage): number {
     return disk.limit - disk.used - this.reserveOf(disk);
   }
 
@@ -120,7 +120,7 @@ export class DiskGuard {
     const [peers, completed] = [this.peers!, this.#completedBytes];
     const ceilingOf = async (member: NodeId): Promise<[NodeId, number]> => {
       const disk = member === id ? measure() : await this.#fetchUsage(member);
-      return [member, disk ? completed + this.#spareOf(disk) : (this.#ceilings.get(member) ?? Infinity)];
+      return [member, disk ? completed + this.#spareBytesOf(disk) : (this.#ceilings.get(member) ?? Infinity)];
     };
     this.#ceilings = new Map(await Promise.all([id, ...peers.reachable(peers.others)].map(ceilingOf)));
     this.#measuredAt = clock.now();

@@ -63,7 +63,7 @@ export function encodeRecords(records: readonly NewRecord[]): Uint8Array {
 /** The offsets of a record's fields within an encoded append. */
 export interface RecordOffsets {
   /** The record's size according to `recordBytes`. */
-  readonly counted: number;
+  readonly countedBytes: number;
   readonly body: number;
   readonly id: number;
   /** The start of the key. The id ends one byte earlier. */
@@ -82,7 +82,7 @@ export function locateRecords(bytes: Uint8Array): RecordOffsets[] {
     const keyEnd = bytes.indexOf(0, key);
     if (key === 0 || keyEnd < 0 || keyEnd >= end || end > bytes.length)
       throw new MalformedError('a record of an append is cut off');
-    records.push({ counted: wordAt(bytes, at + 4) >>> 0, body, id: body + TEXT, key, keyEnd, end });
+    records.push({ countedBytes: wordAt(bytes, at + 4) >>> 0, body, id: body + TEXT, key, keyEnd, end });
     at = end;
   }
   return records;
@@ -155,7 +155,7 @@ export class Frame {
   }
 
   /** The record's size as counted towards retention limits (`recordBytes`). */
-  get counted(): number {
+  get countedBytes(): number {
     return this.#view.getUint32(this.at + RECORD_BYTES, true);
   }
 
@@ -216,7 +216,7 @@ export class Frame {
     const { at, bytes } = this;
     const view = this.#view;
     view.setUint32(at + BODY_BYTES, record.end - record.body, true);
-    view.setUint32(at + RECORD_BYTES, record.counted, true);
+    view.setUint32(at + RECORD_BYTES, record.countedBytes, true);
     view.setFloat64(at + OFFSET, offset, true);
     view.setFloat64(at + TIME, time, true);
     if (links !== null) {

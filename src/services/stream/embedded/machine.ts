@@ -172,7 +172,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
-    this.#deletableCount = this.state.dropped.length;
+    this.#deletableCount = this.state.droppedFiles.length;
     this.state.needsSnapshot = false;
     this.state.droppedBytes = 0;
     return this.#trackSize(this.#chunks(this.state.save(), this.state.segments().values(), this.#store.snapshot()));
@@ -221,7 +221,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
    * them.
    */
   async snapshotStored(): Promise<void> {
-    const names = this.state.dropped.splice(0, this.#deletableCount);
+    const names = this.state.droppedFiles.splice(0, this.#deletableCount);
     this.#deletableCount = 0;
     await Promise.all(names.map((name) => this.#disk.remove(name)));
   }

@@ -143,7 +143,7 @@ export class Partition {
       .write(encoded, record, end.offset, time, links, seedAt(this.seed, end.position));
     end.offset++;
     end.position += bytes;
-    end.counted += record.counted;
+    end.counted += record.countedBytes;
   }
 
   /** Moves the start of the partition to `start`, and returns the files that are no longer needed. */
@@ -175,9 +175,10 @@ export class Partition {
     let found: Mark = end;
     await this.scan(position, end.position, (frame) => {
       const mark = { offset: frame.offset, position, counted, time: frame.time };
-      if (matches(mark, frame.counted)) found = { ...mark, time }; // use the previous record's time, so that a trim remembers when the last removed record was written
+      // Use the previous record's time, so that a trim remembers when the last removed record was written.
+      if (matches(mark, frame.countedBytes)) found = { ...mark, time };
       time = frame.time;
-      counted += frame.counted;
+      counted += frame.countedBytes;
       position += frame.end - frame.at;
       return found === end;
     }).catch(async (error: unknown) => {
@@ -195,8 +196,8 @@ export class Partition {
     let found = next;
     let intactTo = from;
     for (const { frame, position } of (await this.#intactFrames(from, next.position)).reverse()) {
-      const mark = { offset: frame.offset, position, counted: found.counted - frame.counted, time: frame.time };
-      if (!matches(mark, frame.counted)) {
+      const mark = { offset: frame.offset, position, counted: found.counted - frame.countedBytes, time: frame.time };
+      if (!matches(mark, frame.countedBytes)) {
         intactTo = position + frame.end;
         if (intactTo === found.position) return { ...found, time: frame.time };
         break;

@@ -48,8 +48,7 @@ export function createDecrypt(cipher: Cipher, stream: StoredStream, partitionNum
 }
 
 /**
- * Reads a page of frames, starting at the offset `from`. A frame's `counted` is its record's size as counted towards
- * the page limit.
+ * Reads a page of frames, starting at the offset `from`. The page limit applies to the frames' `countedBytes`.
  *
  * @throws `trimmed`; QuorateError with code `journal-corrupt`
  */
@@ -81,7 +80,7 @@ export async function readPage(
       else if (frame.at === 0) chunks.push({ bytes: frame.bytes, to: frame.end });
       else chunks.at(-1)!.to = frame.end;
       position += frame.end - frame.at;
-      recordBytesRead += frame.counted;
+      recordBytesRead += frame.countedBytes;
       next = skipGaps(next + 1);
       return ++count < MAX_RECORDS && recordBytesRead <= MAX_PAGE_BYTES;
     })
@@ -129,7 +128,7 @@ export async function readKey(
     if (!frame.hasValidBody()) throw partition.damageError(position);
     if (frame.isErased) throw keyErased(info, key);
     frames.push(decrypt?.(frame, position) ?? frame.bytes.subarray(0, frame.end));
-    recordBytesRead += frame.counted;
+    recordBytesRead += frame.countedBytes;
   }
   return { frames: joinBytes(frames), version };
 }

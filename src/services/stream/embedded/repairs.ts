@@ -218,7 +218,7 @@ export class Repairs {
     const partitions = new Map<Partition, number>();
     for (const [name, { erasedUpTo }] of changed) {
       const partition = files.get(name)?.partition;
-      if (partition === undefined) state.dropped.push(name);
+      if (partition === undefined) state.droppedFiles.push(name);
       else partitions.set(partition, Math.min(erasedUpTo, partitions.get(partition) ?? Infinity));
     }
     for (const [partition, index] of partitions)

@@ -27,7 +27,7 @@ import { toStoreClient } from '../../coordination/embedded/client.js';
 import { openStoreMember, type StoreSettings, type WithoutState } from '../../coordination/embedded/replica.js';
 import { storeState } from '../../coordination/embedded/state.js';
 import { ATTEMPT_MS, LINK_KEYS } from '../../engine-client/link.js';
-import { operatorViewOf } from '../../engine-client/member.js';
+import { createOperatorView } from '../../engine-client/member.js';
 import { Streams, type StreamsOptions } from '../streams.js';
 import type { FileSources } from './catch-up.js';
 import type { Cryptography } from './data-keys.js';
@@ -184,7 +184,7 @@ export async function openMemberStreams(
     );
     host.watchCapacity(replica!);
     const streams = host.createStreams(replica!, store, () => store.close().finally(() => host.close()));
-    return Object.assign(streams, { member: operatorViewOf(replica!) });
+    return Object.assign(streams, { member: createOperatorView(replica!) });
   } catch (error) {
     await replica?.close();
     await host.close();

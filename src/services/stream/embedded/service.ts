@@ -386,7 +386,7 @@ export class StreamsService {
    */
   #reclaimSoon(waitedMs = RECLAIM_MS): void {
     const { machine, clock, guard } = this.#deps;
-    if (machine.state.dropped.length === 0 && !machine.state.needsSnapshot) return;
+    if (machine.state.droppedFiles.length === 0 && !machine.state.needsSnapshot) return;
     this.#cancelReclaim ??= clock.after(RECLAIM_MS, () => {
       this.#cancelReclaim = undefined;
       const { state, sizes } = machine;

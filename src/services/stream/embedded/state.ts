@@ -84,7 +84,7 @@ export class StreamsState {
   time = 0;
   readonly streams = new Map<string, StoredStream>();
   /** Files that are no longer in use, but cannot be deleted yet because the last snapshot may still reference them. */
-  readonly dropped: string[] = [];
+  readonly droppedFiles: string[] = [];
   /** The disk space of the files that were dropped since a snapshot was begun. */
   droppedBytes = 0;
   readonly erasures: Erasure[] = [];
@@ -237,7 +237,7 @@ export class StreamsState {
 
   #drop(files: readonly RecordFile[]): void {
     for (const { name, from, to } of files) {
-      this.dropped.push(name);
+      this.droppedFiles.push(name);
       this.droppedBytes += Math.max(to - from, BLOCK_BYTES);
     }
   }
@@ -286,7 +286,7 @@ export class StreamsState {
       const id = digestOf(bytes, record.id, record.key - 1, seed);
       version = this.#recentIds.versionOf(id);
       if (version !== undefined) continue;
-      const links = info.versioned ? keys.extend(keyDigest(part, record), end.position, record.counted) : null;
+      const links = info.versioned ? keys.extend(keyDigest(part, record), end.position, record.countedBytes) : null;
       this.#write(stream, part, at, links, segmentBytes);
       partition.changedAt = this.index;
       this.#recentIds.add(id, (version = links?.version ?? 0), this.time);
@@ -320,8 +320,8 @@ export class StreamsState {
   }
 
   /**
-   * Checks an append to a versioned stream for erased keys, version conflicts and size limits. A record's `counted` is
-   * its size towards `maxBytes`.
+   * Checks an append to a versioned stream for erased keys, version conflicts and size limits. `maxBytes` applies to
+   * the records' `countedBytes`.
    */
   #findRefusal(info: Engine.StreamInfo, part: PartitionAppend, { maxKeys }: CommandStamp): QuorateError | undefined {
     const { partition, expected, bytes } = part;
@@ -336,7 +336,7 @@ export class StreamsState {
       if (expected >= 0 && expected !== key.version)
         return versionConflict(info, textOf(record), expected, key.version);
       if (key === NEW_KEY) newKeys.add(digest.join());
-      addedBytes += record.counted;
+      addedBytes += record.countedBytes;
     }
     if (addedBytes > 0 && partition.bytes + addedBytes > maxPartitionBytes(info))
       return streamFull(info, `it may have ${info.maxBytes} bytes; raise maxBytes`);

@@ -248,7 +248,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
         throw conflict('after your transaction began; roll it back, and begin again');
       const priorCommand = current.commands.find(([other]) => other === id);
       if (priorCommand !== undefined)
-        return resultOf(current, await this.#histories.eventsOf(key, priorCommand, call), true);
+        return resultOf(current, await this.#histories.readCommandEvents(key, priorCommand, call), true);
       if (expected !== undefined && expected !== current.version) {
         const message = `${describeKey()} has version ${current.version}, and ${expected} was expected; load it again`;
         throw Object.assign(new QuorateError('conflict', message), { actualVersion: current.version });
@@ -268,7 +268,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     current: LoadedKey<State>,
   ): Promise<CommandResult<State, Event, Position | null> | undefined> {
     const { link } = this.#log;
-    const decide = (): unknown => this.#decide(call.command, this.#histories.copyOf(current));
+    const decide = (): unknown => this.#decide(call.command, this.#histories.copyState(current));
     const decided = await withTimeout({ clock: link.clock, signal: call.signal, what: 'decide' }, decide);
     if (decided === undefined || decided === null)
       throw new InvalidOptionError('the result of decide', decided, 'an event or a list of events, or [] for none');

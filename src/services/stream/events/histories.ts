@@ -67,7 +67,7 @@ export class Histories<State, Event> {
       const base = query === undefined ? await snapshots.get(key, signal) : snapshots.peek(key);
       const fromSnapshot = await this.#replay(key, base, options);
       const read = fromSnapshot ?? (await this.#replay(key, undefined, options))!;
-      const position = read.version === 0 ? await this.#startOf(key, options) : read.position;
+      const position = read.version === 0 ? await this.#readStartPosition(key, options) : read.position;
       // The snapshot's last event is missing from the stream. If the stream's id is unchanged, records were lost;
       // otherwise the stream was recreated. Report this only outside a transaction, since a transaction may simply not
       // see the newest events.
@@ -104,7 +104,7 @@ export class Histories<State, Event> {
   }
 
   /** Returns a defensive copy of the state for user code, if the state can be copied. */
-  copyOf({ state, snapshot }: LoadedKey<State>): State {
+  copyState({ state, snapshot }: LoadedKey<State>): State {
     return snapshot === undefined ? state : (snapshot.state.copy() as State);
   }
 
@@ -129,7 +129,7 @@ export class Histories<State, Event> {
   }
 
   /** Returns the events that an earlier command caused. */
-  async eventsOf(
+  async readCommandEvents(
     key: string,
     [id, versionBefore]: History['commands'][number],
     options: InTransaction,
@@ -183,7 +183,7 @@ export class Histories<State, Event> {
   }
 
   /** Returns the position for a key without events: the partition's start, which every reader has reached. */
-  #startOf(key: string, { signal, query }: InTransaction): Promise<Position> {
+  #readStartPosition(key: string, { signal, query }: InTransaction): Promise<Position> {
     const log = this.#log;
     const start = async (info: StreamInfo): Promise<Position> =>
       toPosition(info, new Map([[log.partitionOf(info, key), 0]]));

@@ -45,7 +45,7 @@ export async function openMemoryProjection<State, Written, Event>(
   checkFunction('initial', options.initial, 'a function that makes the first state');
   checkFunction('evolve', options.evolve);
   const [opened, start] = await log.link.call(checkSignal(options.signal), (signal) =>
-    log.use(signal, async (opened) => [opened, await log.offsetsOf(opened.info, 'start', signal)] as const),
+    log.use(signal, async (opened) => [opened, await log.resolveOffsets(opened.info, 'start', signal)] as const),
   );
   warnIfTrimmed(log, start, options);
   const projection = new MemoryProjection(parts, opened, start, options as MemoryProjectionOptions<State, unknown>);
@@ -175,7 +175,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
     const [log, opened] = [this.#log, this.#opened];
     const wait = async (signal: AbortSignal): Promise<State> => {
       signal.throwIfAborted();
-      const offsets = await log.link.call(signal, (signal) => log.offsetsOf(opened.info, target, signal));
+      const offsets = await log.link.call(signal, (signal) => log.resolveOffsets(opened.info, target, signal));
       const isBehind = ([partition, offset]: [number, number]): boolean => this.#offsets.get(partition)! < offset;
       // Wake the reader now, instead of waiting for its next poll.
       for (const [partition] of [...offsets].filter(isBehind)) opened.tail.appended(partition);

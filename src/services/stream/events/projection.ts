@@ -11,7 +11,7 @@ import type { StreamInfo } from '../engine.js';
 import { Consumer } from '../groups/consumer.js';
 import { Group, pollUntilFound, withWaitOptions, type GroupStatus, type GroupWaitOptions } from '../groups/group.js';
 import type { PositionTable } from '../groups/position-table.js';
-import { hasRolledBack, hasReached, progressOf, type GroupRef } from '../groups/progress.js';
+import { hasRolledBack, hasReached, readGroupProgress, type GroupRef } from '../groups/progress.js';
 import {
   createPositionTable,
   type ConsumeOptions,
@@ -160,10 +160,10 @@ export class Projection<Written = unknown, Event = Written> {
     const publishReadiness = async (): Promise<never> => {
       const { signal } = closing;
       if (!ready.has(version)) {
-        const start = await this.#log.call(signal, (info, signal) => this.#log.offsetsOf(info, 'start', signal));
+        const start = await this.#log.call(signal, (info, signal) => this.#log.resolveOffsets(info, 'start', signal));
         warnIfTrimmed(this.#log, start, options);
       }
-      if (ready.has(version) && latest !== version) await this.#mark({ mark: 'started', version }, signal);
+      if (ready.has(version) && latest !== version) await this.#appendMark({ mark: 'started', version }, signal);
       for (;;) {
         await this.#markWhenReady(version, maxLagMs, signal);
         await claimWakeUp.wait(Infinity, signal);
@@ -200,7 +200,7 @@ export class Projection<Written = unknown, Event = Written> {
    */
   async current(options?: CallOptions): Promise<number | null> {
     const signal = signalOf('current', options, this.#log.link.reporting);
-    return this.#currentOf(await this.#verifiedMarks(signal), signal);
+    return this.#findCurrentVersion(await this.#readVerifiedMarks(signal), signal);
   }
 
   /**
@@ -219,7 +219,7 @@ export class Projection<Written = unknown, Event = Written> {
           // Check for a rollback before reading the status. A consumer marks the version as behind before it corrects the
           // offsets, so in this order at least one check sees a restore.
           if (await hasRolledBack(this.#groupRefOf(version), signal)) return undefined;
-          const { ready } = this.#requireUsable(await this.#marks(signal), version);
+          const { ready } = this.#requireUsable(await this.#readMarks(signal), version);
           return ready.has(version) ? true : undefined;
         }),
     );
@@ -242,7 +242,7 @@ export class Projection<Written = unknown, Event = Written> {
       subject: `the projection ${this.name}`,
     };
     return withWaitOptions(log, wait, async (waitSignal) => {
-      const offsets = await log.call(waitSignal, (info, signal) => log.offsetsOf(info, position, signal));
+      const offsets = await log.call(waitSignal, (info, signal) => log.resolveOffsets(info, position, signal));
       return pollUntilFound(log, waitSignal, async (signal) => {
         const version = await this.current({ signal });
         return version !== null && (await hasReached(this.#groupRefOf(version), offsets, signal)) ? version : undefined;
@@ -254,14 +254,17 @@ export class Projection<Written = unknown, Event = Written> {
   async status(options?: CallOptions): Promise<ProjectionStatus> {
     const signal = signalOf('status', options, this.#log.link.reporting);
     const groupPattern = new RegExp(`^${this.name}-v([1-9]\\d{0,5})$`);
-    const [groups, marks] = await Promise.all([this.#stream.groups({ signal }), this.#verifiedMarks(signal)]);
+    const [groups, marks] = await Promise.all([this.#stream.groups({ signal }), this.#readVerifiedMarks(signal)]);
     const numbers = groups.flatMap((group) => groupPattern.exec(group)?.[1] ?? []).map(Number);
     const statusOf = async (version: number): Promise<ProjectionStatus['versions'][number]> => ({
       ...(await new Group(this.#stream.parts, this.#groupOf(version), this.#table).status({ signal })),
       ...{ version, isReady: marks.ready.has(version) },
     });
     const versions = numbers.filter((version) => !marks.dropped.has(version)).sort((a, b) => a - b);
-    return { current: await this.#currentOf(marks, signal), versions: await Promise.all(versions.map(statusOf)) };
+    return {
+      current: await this.#findCurrentVersion(marks, signal),
+      versions: await Promise.all(versions.map(statusOf)),
+    };
   }
 
   /**
@@ -274,7 +277,7 @@ export class Projection<Written = unknown, Event = Written> {
     const signal = signalOf('drop', options, this.#log.link.reporting);
     const group = this.#stream.group(this.#groupOf(version));
     await group.requireUnused(signal);
-    await this.#mark({ mark: 'dropped', version }, signal);
+    await this.#appendMark({ mark: 'dropped', version }, signal);
     await group.delete({ signal });
   }
 
@@ -283,7 +286,7 @@ export class Projection<Written = unknown, Event = Written> {
     const { clock } = this.#log.link;
     const group = this.#stream.group(this.#groupOf(version));
     const info = await this.#info(signal);
-    while (!(await this.#versions.marksOf(info, signal)).ready.has(version)) {
+    while (!(await this.#versions.readMarks(info, signal)).ready.has(version)) {
       const since = clock.now();
       await group.untilCaughtUp({ signal });
       if (clock.now() - since <= maxLagMs) return this.#versions.mark(info, { mark: 'ready', version }, signal);
@@ -291,7 +294,7 @@ export class Projection<Written = unknown, Event = Written> {
   }
 
   async #markBehind(version: number, signal: AbortSignal): Promise<void> {
-    if ((await this.#marks(signal)).ready.has(version)) await this.#mark({ mark: 'behind', version }, signal);
+    if ((await this.#readMarks(signal)).ready.has(version)) await this.#appendMark({ mark: 'behind', version }, signal);
   }
 
   /**
@@ -299,14 +302,14 @@ export class Projection<Written = unknown, Event = Written> {
    * data.
    */
   async #beforeStart(version: number, signal = this.#log.link.closed): Promise<VersionMarks> {
-    const marks = this.#requireUsable(await this.#marks(signal), version);
+    const marks = this.#requireUsable(await this.#readMarks(signal), version);
     const others = usableVersionsOf(marks).filter((other) => other !== version && marks.ready.has(other));
     if (!marks.ready.has(version) || others.length === 0) return marks;
     const [progress, ...rest] = await Promise.all(
-      [version, ...others].map((candidate) => progressOf(this.#log, this.#groupOf(candidate), signal)),
+      [version, ...others].map((candidate) => readGroupProgress(this.#log, this.#groupOf(candidate), signal)),
     );
     if (!progress!.isRunning && rest.some(({ handled }) => handled > progress!.handled))
-      await this.#mark({ mark: 'behind', version, wasStopped: true }, signal);
+      await this.#appendMark({ mark: 'behind', version, wasStopped: true }, signal);
     return marks;
   }
 
@@ -314,13 +317,13 @@ export class Projection<Written = unknown, Event = Written> {
    * Chooses the highest ready version that is running and not behind a higher one, or else the ready version that has
    * handled the most records.
    */
-  async #currentOf(marks: VersionMarks, signal = this.#log.link.closed): Promise<number | null> {
+  async #findCurrentVersion(marks: VersionMarks, signal = this.#log.link.closed): Promise<number | null> {
     const usable = usableVersionsOf(marks);
     const ready = usable.filter((version) => marks.ready.has(version));
     if (usable.length < 2) return ready[0] ?? null;
     let furthest: { readonly version: number; readonly handled: number } | undefined;
     for (const version of ready) {
-      const { isRunning, handled } = await progressOf(this.#log, this.#groupOf(version), signal);
+      const { isRunning, handled } = await readGroupProgress(this.#log, this.#groupOf(version), signal);
       if (isRunning && handled >= (furthest?.handled ?? 0)) return version;
       if (handled > (furthest?.handled ?? -1)) furthest = { version, handled };
     }
@@ -328,7 +331,7 @@ export class Projection<Written = unknown, Event = Written> {
     return wasRestored ? null : (furthest?.version ?? null);
   }
 
-  async #mark(record: MarkRecord, signal: AbortSignal | undefined): Promise<void> {
+  async #appendMark(record: MarkRecord, signal: AbortSignal | undefined): Promise<void> {
     await this.#versions.mark(await this.#info(signal), record, signal);
   }
 
@@ -336,19 +339,19 @@ export class Projection<Written = unknown, Event = Written> {
     return this.#log.call(signal, async (info) => info);
   }
 
-  async #marks(signal: AbortSignal | undefined): Promise<VersionMarks> {
-    return this.#versions.marksOf(await this.#info(signal), signal);
+  async #readMarks(signal: AbortSignal | undefined): Promise<VersionMarks> {
+    return this.#versions.readMarks(await this.#info(signal), signal);
   }
 
   /** Returns the marks, but treats a version as not ready if the user's database has lost its records. */
-  async #verifiedMarks(signal = this.#log.link.closed): Promise<VersionMarks> {
-    const before = await this.#marks(signal);
+  async #readVerifiedMarks(signal = this.#log.link.closed): Promise<VersionMarks> {
+    const before = await this.#readMarks(signal);
     if (this.#table === undefined) return before;
     const intact: number[] = [];
     for (const version of usableVersionsOf(before))
       if (!(await hasRolledBack(this.#groupRefOf(version), signal, this.#log.link.timeoutMs))) intact.push(version);
     // A consumer that acquired a partition may have marked a version as behind and corrected its offsets meanwhile.
-    const marks = await this.#marks(signal);
+    const marks = await this.#readMarks(signal);
     return { ...marks, ready: new Set(intact.filter((version) => marks.ready.has(version))) };
   }
 

@@ -47,7 +47,7 @@ export interface SnapshotOptions {
 export function storeSnapshots(store: CoordinationStore, prefix = 'snapshots/'): SnapshotStore {
   if (typeof (store as Partial<CoordinationStore> | undefined)?.put !== 'function')
     throw new InvalidOptionError('store', store, 'a CoordinationStore');
-  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
+  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a string');
   return {
     get: async (key, options) => (await store.get(prefix + key, options))?.text,
     set: (key, text, options) => store.put(prefix + key, text, options),

@@ -55,7 +55,7 @@ export class ProjectionVersions {
   }
 
   /** Reads all marks that were acknowledged before this call. This usually takes one request. */
-  marksOf(stream: StreamInfo, callerSignal: AbortSignal | undefined): Promise<VersionMarks> {
+  readMarks(stream: StreamInfo, callerSignal: AbortSignal | undefined): Promise<VersionMarks> {
     const { log } = this.#appender;
     const key = this.#keyOf(stream);
     return log.call(callerSignal, async (info, signal) => {
@@ -68,7 +68,7 @@ export class ProjectionVersions {
         dropped: new Set(cached?.marks.dropped),
         latest: cached?.marks.latest,
       };
-      let next = cached?.next ?? (await log.offsetsOf(info, 'start', signal, [partition])).get(partition)!;
+      let next = cached?.next ?? (await log.resolveOffsets(info, 'start', signal, [partition])).get(partition)!;
       for (let hasMore = true; hasMore;) {
         const page = await log.read(info, partition, next, signal);
         for (const { data } of page.records.filter((record) => record.key === key)) {

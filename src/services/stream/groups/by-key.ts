@@ -59,13 +59,13 @@ export async function handleByKey(run: PartitionRun): Promise<void> {
 class KeyScheduler {
   readonly #run: PartitionRun;
   /** The last record of each key that has unfinished records. */
-  readonly #lastOfKey = new Map<string | null, WindowEntry>();
+  readonly #lastEntryByKey = new Map<string | null, WindowEntry>();
   /** The queue of records that are only waiting for a handler slot. */
   readonly #ready: WindowEntry[] = [];
   readonly #progress: WakeablePause;
   readonly #window = { records: 0, length: 0 };
   /** The records that the previous owner finished out of order. Cleared once they have all been read. */
-  #inherited: Assignment['passed'];
+  #inheritedProgress: Assignment['passed'];
   /** The window: a linked list that starts at the oldest unfinished record. */
   #oldest: WindowEntry | undefined;
   #newest: WindowEntry | undefined;
@@ -79,8 +79,8 @@ class KeyScheduler {
   constructor(run: PartitionRun, from: number) {
     this.#run = run;
     this.#progress = new WakeablePause(run.source.log.link.clock);
-    this.#inherited = run.assignment.passed;
-    run.passed = this.#inherited;
+    this.#inheritedProgress = run.assignment.passed;
+    run.finishedAhead = this.#inheritedProgress;
     this.#readUntil = from;
     run.begin(from, run.committer.last);
   }
@@ -95,18 +95,19 @@ class KeyScheduler {
           continue;
         }
         const page = await run.read(this.#readUntil);
-        if (this.#inherited !== undefined && !(await run.serverHas(this.#inherited))) this.#inherited = undefined;
-        const { offset = -1, open = [] } = this.#inherited ?? {};
+        if (this.#inheritedProgress !== undefined && !(await run.serverHas(this.#inheritedProgress)))
+          this.#inheritedProgress = undefined;
+        const { offset = -1, open = [] } = this.#inheritedProgress ?? {};
         const unfinished = new Set(open);
         for (const record of page.records) this.#add(record, record.offset <= offset && !unfinished.has(record.offset));
-        if (page.next > offset) this.#inherited = undefined;
+        if (page.next > offset) this.#inheritedProgress = undefined;
         this.#readUntil = page.next;
         this.#advance();
       }
     } finally {
       while (this.#scheduledCount > 0) await this.#progress.wait(Infinity);
       this.#ended.abort();
-      run.passed = this.#finishedAhead();
+      run.finishedAhead = this.#finishedAhead();
     }
   }
 
@@ -126,8 +127,8 @@ class KeyScheduler {
     this.#window.length += lengthOf(record);
     if (isDone) return;
     const { key } = record;
-    const previousOfKey = this.#lastOfKey.get(key);
-    this.#lastOfKey.set(key, entry);
+    const previousOfKey = this.#lastEntryByKey.get(key);
+    this.#lastEntryByKey.set(key, entry);
     if (previousOfKey !== undefined) return void (previousOfKey.nextOfKey = entry);
     void this.#schedule(entry);
   }
@@ -187,10 +188,10 @@ class KeyScheduler {
   #finish(entry: WindowEntry): void {
     entry.isDone = true;
     this.#run.failures?.finish(entry.record.offset);
-    if (!this.#isCheckpointDue && (entry !== this.#oldest || this.#run.passed !== undefined))
+    if (!this.#isCheckpointDue && (entry !== this.#oldest || this.#run.finishedAhead !== undefined))
       void this.#checkpointSoon();
     this.#advance();
-    if (entry.nextOfKey === undefined) this.#lastOfKey.delete(entry.record.key);
+    if (entry.nextOfKey === undefined) this.#lastEntryByKey.delete(entry.record.key);
     else void this.#schedule(entry.nextOfKey);
   }
 
@@ -238,7 +239,7 @@ class KeyScheduler {
       if (entry.isDone) last = entry.record;
       else open.push(entry.record.offset);
     }
-    const inherited = this.#inherited;
+    const inherited = this.#inheritedProgress;
     if (inherited !== undefined)
       return { ...inherited, open: [...open, ...inherited.open.filter((at) => at >= this.#readUntil)] };
     return last && { offset: last.offset, id: last.id, open: open.filter((at) => at < last.offset) };

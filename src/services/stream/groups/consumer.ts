@@ -64,7 +64,7 @@ export class Consumer implements AsyncDisposable {
   readonly #report: Report;
   readonly #reportEngine: Report;
   /** Detects restores of the user's database; `undefined` without a database. */
-  readonly #restores: RestoreWatch | undefined;
+  readonly #restoreWatch: RestoreWatch | undefined;
   /** The work on each partition that this consumer currently owns. */
   readonly #runs = new Set<PartitionRun>();
   /** The current problem of each partition. The key -1 is for problems with joining the group. */
@@ -102,7 +102,7 @@ export class Consumer implements AsyncDisposable {
     // The link's reporter is for outages of the engine. If positions are stored in the user's database, an error may
     // come from that database instead, so use the consumer's own reporter.
     this.#reportEngine = rules.table ? this.#report : link.reporter(reporting, errorContext);
-    const [{ schema }, dead] = [parts, parts.deadOf(group)];
+    const [{ schema }, dead] = [parts, parts.deadLetterAppender(group)];
     const { timeoutMs } = rules;
     const timeoutError = (_: string, cause: unknown): Error =>
       new TimeoutError(`the handler of the group ${group}`, timeoutMs, { cause });
@@ -125,7 +125,7 @@ export class Consumer implements AsyncDisposable {
       logging: reporting,
       onClaim,
     });
-    this.#restores = rules.table && new RestoreWatch(rules.table, this.#processor.parts, this.#runs);
+    this.#restoreWatch = rules.table && new RestoreWatch(rules.table, this.#processor.parts, this.#runs);
     this.#cleanups = [
       link.adopt(this),
       addWork({
@@ -208,7 +208,7 @@ export class Consumer implements AsyncDisposable {
     const { signal } = this.#draining;
     const releases = [
       holdProcess(link.clock),
-      registerLocalConsumer(link, { stream, group, applied: this.#restores?.applied }),
+      registerLocalConsumer(link, { stream, group, applied: this.#restoreWatch?.applied }),
     ];
     const serve = async (): Promise<void> => {
       this.#replayId = undefined;
@@ -217,12 +217,12 @@ export class Consumer implements AsyncDisposable {
       const starts =
         rules.from === 'end' ? await log.evictIfDeleted(opened, link.attempt(signal, readStartOffsets)) : undefined;
       const source = {
-        ...sourceOf(log, opened, rules.from, starts),
+        ...createSource(log, opened, rules.from, starts),
         ...{ origin: opened.info, skipsTrimmed: rules.whenTrimmed === 'skip', until: Infinity },
       };
       await this.#serve(source, signal, async (signal) => {
         this.#problems.clear();
-        await (this.#restores?.poll(opened.info, signal) ?? sleepInBackground(link.clock, Infinity, signal));
+        await (this.#restoreWatch?.poll(opened.info, signal) ?? sleepInBackground(link.clock, Infinity, signal));
         signal.throwIfAborted();
       });
     };
@@ -261,8 +261,8 @@ export class Consumer implements AsyncDisposable {
       Promise.all([this.#parts.appender.log.open(signal), dead.log.open(signal)]),
     );
     if (request !== undefined && request.deadLetterStreamId !== opened.info.id) return 0;
-    await this.#restores?.beforeReplay(this.#parts.appender.log, origin.info, signal);
-    const source = { ...sourceOf(dead.log, opened, 'start'), origin: origin.info, originalOf: decodeDeadLetter };
+    await this.#restoreWatch?.beforeReplay(this.#parts.appender.log, origin.info, signal);
+    const source = { ...createSource(dead.log, opened, 'start'), origin: origin.info, originalOf: decodeDeadLetter };
     await this.#serve(
       { ...source, ...(request && replayRulesOf(request)), skipsTrimmed: true, until },
       signal,
@@ -351,7 +351,7 @@ function replayRulesOf({ onlyOffset }: ReplayRequest): Pick<ConsumerSource, 'ori
   };
 }
 
-function sourceOf(
+function createSource(
   log: Log,
   opened: OpenedStream,
   from: From,
@@ -359,7 +359,7 @@ function sourceOf(
 ): Omit<ConsumerSource, 'origin' | 'skipsTrimmed' | 'until'> {
   const first = async (partition: number, signal: AbortSignal): Promise<number> => {
     if (starts !== undefined) return starts.get(partition)!;
-    const offsets = log.link.call(signal, (signal) => log.startsOf(opened.info, from, signal, [partition]));
+    const offsets = log.link.call(signal, (signal) => log.resolveStartOffsets(opened.info, from, signal, [partition]));
     return (await log.evictIfDeleted(opened, offsets)).get(partition)!;
   };
   const truncationCheck = new TruncationCheck(log.link.engine, opened.info);

@@ -42,7 +42,7 @@ export class CrashDetector {
   readonly #save: () => Promise<void>;
   readonly #startedAt: number;
   /** The suspects whose crashes this run has reported. */
-  readonly #blamed = new Set<number>();
+  readonly #reportedOffsets = new Set<number>();
   #offset: number | undefined;
   #backlog: { readonly end: number; readonly survivedAt: number } | undefined;
 
@@ -94,8 +94,8 @@ export class CrashDetector {
 
   /** Returns the failure to report for a record that crashed earlier owners, at most once per record and run. */
   takeCrashFailure(offset: number): { readonly attempts: number; readonly error: Error } | undefined {
-    if (this.#strikesOf(offset) < MIN_CRASHES || this.#blamed.has(offset)) return undefined;
-    this.#blamed.add(offset);
+    if (this.#strikesOf(offset) < MIN_CRASHES || this.#reportedOffsets.has(offset)) return undefined;
+    this.#reportedOffsets.add(offset);
     const attempts = MIN_CRASHES + this.#strikesOf(offset);
     const problem = `${attempts} consumers crashed or lost their lease while they handled this record`;
     const remedy = 'check whether the handler exits, runs out of memory or blocks the event loop';

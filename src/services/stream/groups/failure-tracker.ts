@@ -30,23 +30,23 @@ interface FailureTrackerDeps {
 
 /** Tracks the failing records of one partition, and applies an operator's request to skip one. */
 export class FailureTracker {
-  readonly #parts: FailureTrackerDeps;
+  readonly #deps: FailureTrackerDeps;
   /** The unfinished records that have failed, by offset. */
-  readonly #failing = new Map<number, StuckRecord>();
+  readonly #failingRecords = new Map<number, StuckRecord>();
   /**
    * The offsets of the stuck records. Each controller aborts when an operator asks to skip that record. Only the first
    * entry is published.
    */
-  readonly #stuck = new Map<number, AbortController>();
+  readonly #stuckOffsets = new Map<number, AbortController>();
   #publishedAt = -Infinity;
 
   constructor(parts: FailureTrackerDeps) {
     const { metadata, assignment } = parts;
-    this.#parts = parts;
+    this.#deps = parts;
     if (metadata.stuck === undefined) return;
     const { record, seek } = metadata.stuck;
-    this.#failing.set(record.offset, record);
-    this.#stuck.set(record.offset, new AbortController());
+    this.#failingRecords.set(record.offset, record);
+    this.#stuckOffsets.set(record.offset, new AbortController());
     // A seek since the previous owner's commit makes its stuck record obsolete.
     if (seek !== assignment.seek?.id) this.finish(record.offset);
   }
@@ -58,24 +58,24 @@ export class FailureTracker {
    */
   add({ offset, id, key }: StoredRecord, error: unknown, verdict: FailureVerdict, crashes?: number): void {
     if ('deadLetterCause' in verdict || verdict.isUncounted) return;
-    const { clock, assignment, canSkip } = this.#parts;
-    const { attempts = 0, since = Math.floor(clock.wall()) } = this.#failing.get(offset) ?? {};
+    const { clock, assignment, canSkip } = this.#deps;
+    const { attempts = 0, since = Math.floor(clock.wall()) } = this.#failingRecords.get(offset) ?? {};
     const cause = deadLetterCauseOf(crashes ?? attempts + 1, error);
-    this.#failing.set(offset, { partition: assignment.partition, offset, id, key, since, canSkip, ...cause });
+    this.#failingRecords.set(offset, { partition: assignment.partition, offset, id, key, since, canSkip, ...cause });
     const isStuck = crashes !== undefined || (cause.attempts >= STUCK_ATTEMPTS && clock.wall() - since >= STUCK_MS);
-    if (isStuck && !this.#stuck.has(offset)) this.#stuck.set(offset, new AbortController());
+    if (isStuck && !this.#stuckOffsets.has(offset)) this.#stuckOffsets.set(offset, new AbortController());
     this.#publish();
   }
 
   /** Forgets a record that was handled or dead-lettered. */
   finish(offset: number): void {
-    if (this.#failing.delete(offset) && this.#stuck.delete(offset)) this.#publish();
+    if (this.#failingRecords.delete(offset) && this.#stuckOffsets.delete(offset)) this.#publish();
   }
 
   /** Forgets the records before `position`. Stops at the first later record, so that the cost is constant. */
   advance(position: number): void {
-    if (this.#failing.size === 0) return;
-    for (const records of [this.#stuck, this.#failing])
+    if (this.#failingRecords.size === 0) return;
+    for (const records of [this.#stuckOffsets, this.#failingRecords])
       for (const offset of records.keys()) {
         if (offset >= position) break;
         this.finish(offset);
@@ -87,17 +87,18 @@ export class FailureTracker {
    * failure (`since`), so that an old request does not skip the record again after a seek.
    */
   accept(requests: readonly GroupRequest[]): void {
-    const { assignment, canSkip } = this.#parts;
+    const { assignment, canSkip } = this.#deps;
     for (const request of requests) {
       if (!canSkip || request.type !== 'skip' || request.partition !== assignment.partition) continue;
-      if (this.#failing.get(request.offset)?.since === request.since) this.#stuck.get(request.offset)?.abort();
+      if (this.#failingRecords.get(request.offset)?.since === request.since)
+        this.#stuckOffsets.get(request.offset)?.abort();
     }
   }
 
   /** Returns the cause for the dead letter, if an operator has asked to skip this record. */
   skipCauseOf(offset: number): DeadLetterCause | undefined {
-    if (this.#stuck.get(offset)?.signal.aborted !== true) return undefined;
-    const { attempts, error } = this.#failing.get(offset)!;
+    if (this.#stuckOffsets.get(offset)?.signal.aborted !== true) return undefined;
+    const { attempts, error } = this.#failingRecords.get(offset)!;
     return { attempts, error };
   }
 
@@ -106,14 +107,14 @@ export class FailureTracker {
    * the record is not stuck.
    */
   backOff(offset: number, ms: number, releasing: AbortSignal): Promise<unknown> | undefined {
-    const skipped = this.#stuck.get(offset)?.signal;
-    return skipped && withAnySignal([releasing, skipped], (signal) => sleepInBackground(this.#parts.clock, ms, signal));
+    const skipped = this.#stuckOffsets.get(offset)?.signal;
+    return skipped && withAnySignal([releasing, skipped], (signal) => sleepInBackground(this.#deps.clock, ms, signal));
   }
 
   #publish(): void {
-    const { clock, assignment, metadata, onChange } = this.#parts;
-    const [offset] = this.#stuck.keys();
-    const record = offset === undefined ? undefined : this.#failing.get(offset);
+    const { clock, assignment, metadata, onChange } = this.#deps;
+    const [offset] = this.#stuckOffsets.keys();
+    const record = offset === undefined ? undefined : this.#failingRecords.get(offset);
     const isUpdateDue = record !== undefined && clock.now() - this.#publishedAt >= UPDATE_MS;
     if (offset === metadata.stuck?.record.offset && !isUpdateDue) return;
     metadata.stuck = record && { record: truncateToFit(record), seek: assignment.seek?.id };

@@ -105,7 +105,7 @@ export class Group<Data = unknown> {
     this.name = name;
     this.#log = parts.appender.log;
     this.#format = parts.format;
-    this.#deadLog = parts.deadOf(name).log;
+    this.#deadLog = parts.deadLetterAppender(name).log;
     this.#groups = this.#log.link.engine.groups;
     this.#ref = { log: this.#log, group: name, table };
   }
@@ -161,7 +161,9 @@ export class Group<Data = unknown> {
    */
   async seek(to: From, options?: CallOptions): Promise<void> {
     checkFrom('to', to);
-    const offsets = await this.#call('seek', options, (info, signal) => this.#log.startsOf(info, to, signal));
+    const offsets = await this.#call('seek', options, (info, signal) =>
+      this.#log.resolveStartOffsets(info, to, signal),
+    );
     const id = this.#log.link.newId();
     await this.#call('seek', options, (info, signal) => this.#groups.seek(info, this.name, offsets, { id, signal }));
   }
@@ -249,7 +251,7 @@ export class Group<Data = unknown> {
       async (callerSignal) => {
         if (target === 'end')
           await pollUntilFound(log, callerSignal, async (signal) => ((await log.isMissing(signal)) ? undefined : true));
-        const offsets = await log.call(callerSignal, (info, signal) => log.offsetsOf(info, target, signal));
+        const offsets = await log.call(callerSignal, (info, signal) => log.resolveOffsets(info, target, signal));
         await waitForOffsets(this.#ref, offsets, callerSignal);
       },
     );

@@ -31,7 +31,7 @@ export interface CommitMetadata {
   stuck?: { readonly record: StuckRecord; readonly seek: string | undefined } | undefined;
 }
 
-type LastBefore = (offset: number) => Fingerprint | undefined;
+type FingerprintBefore = (offset: number) => Fingerprint | undefined;
 
 /** Commits a partition's position together with its metadata, one commit at a time. */
 export class OffsetCommitter {
@@ -39,7 +39,7 @@ export class OffsetCommitter {
   readonly metadata: CommitMetadata;
   /** The record before the assignment's offset, if an earlier owner recorded it. */
   readonly last: Fingerprint | undefined;
-  readonly #lastBefore: LastBefore | undefined;
+  readonly #fingerprintBefore: FingerprintBefore | undefined;
   readonly #assignment: Assignment;
   readonly #usesDatabase: boolean;
   readonly #commits = new KeyedMutex<null>('commits of a partition');
@@ -51,13 +51,13 @@ export class OffsetCommitter {
    * @param usesDatabase - whether the authoritative position is in a database
    * @param lastBefore - if given, each commit includes the fingerprint of the record before the position
    */
-  constructor(assignment: Assignment, usesDatabase: boolean, lastBefore?: LastBefore) {
+  constructor(assignment: Assignment, usesDatabase: boolean, lastBefore?: FingerprintBefore) {
     const metadata = JSON.parse(assignment.note ?? '{}') as CommitMetadata;
     this.metadata = usesDatabase
       ? metadata
       : { crashes: metadata.crashes, strikes: metadata.strikes, stuck: metadata.stuck };
     this.last = metadata.last?.seek === assignment.seek?.id ? metadata.last : undefined;
-    this.#lastBefore = lastBefore;
+    this.#fingerprintBefore = lastBefore;
     this.#assignment = assignment;
     this.#usesDatabase = usesDatabase;
     this.#finishedAhead = assignment.passed;
@@ -79,7 +79,7 @@ export class OffsetCommitter {
   }
 
   #serialize(offset: number): string | undefined {
-    const before = this.#usesDatabase ? undefined : this.#lastBefore?.(offset);
+    const before = this.#usesDatabase ? undefined : this.#fingerprintBefore?.(offset);
     const last = before && { ...before, seek: this.#assignment.seek?.id };
     const text = JSON.stringify({ ...this.metadata, last, at: this.#usesDatabase ? offset : undefined });
     return text === '{}' ? undefined : text;

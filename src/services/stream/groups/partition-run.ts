@@ -56,7 +56,7 @@ export class PartitionRun {
   /** All records before this offset are done. `null` until the position is loaded. */
   offset: number | null = null;
   /** The records after `offset` that finished out of order. Stored with each commit. */
-  passed: Assignment['passed'];
+  finishedAhead: Assignment['passed'];
   /** The partition's end offset at the last read. */
   end = 0;
   /** When `offset` last advanced, or records arrived while the run was idle. */
@@ -199,7 +199,7 @@ export class PartitionRun {
 
   /** Commits the records that finished out of order, even if the position has not advanced. */
   checkpoint(finishedAhead: Assignment['passed']): void {
-    this.passed = finishedAhead;
+    this.finishedAhead = finishedAhead;
     this.#commitWakeUp.wake();
   }
 
@@ -349,10 +349,10 @@ export class PartitionRun {
     for (let committed = assignment.offset, finishedAhead; !assignment.signal.aborted;) {
       if (
         this.offset !== null &&
-        (this.offset !== committed || this.passed !== finishedAhead || this.#hasNewMetadata)
+        (this.offset !== committed || this.finishedAhead !== finishedAhead || this.#hasNewMetadata)
       ) {
         this.#hasNewMetadata = false;
-        [committed, finishedAhead] = [this.offset, this.passed];
+        [committed, finishedAhead] = [this.offset, this.finishedAhead];
         await this.committer.commit(committed, finishedAhead);
         await sleepInBackground(clock, COMMIT_MS - (clock.now() % COMMIT_MS), finished);
       } else if (finished.aborted) return;

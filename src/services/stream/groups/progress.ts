@@ -44,7 +44,7 @@ function fetchGroup(log: Log, group: string, callerSignal: AbortSignal): Promise
 }
 
 /** Whether a group has a consumer in any process, and the sum of its offsets. */
-export async function progressOf(
+export async function readGroupProgress(
   log: Log,
   group: string,
   signal: AbortSignal,

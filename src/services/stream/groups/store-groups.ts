@@ -79,7 +79,7 @@ function parse<Value>(entry: Entry | null | undefined): Value | undefined {
 const MAX_SINGLE_READS = 4;
 
 /** The stored positions of a group: at least those of the partitions in `only`, or all. */
-async function positionsOf(
+async function readPositions(
   store: CoordinationStore,
   prefix: string,
   only: readonly number[] | undefined,
@@ -163,7 +163,7 @@ async function readGroup(
 ): Promise<StoredGroup> {
   const keys = keysOf(stream, group);
   const [entries, entry, view] = await Promise.all([
-    positionsOf(store, keys.positions, only, options),
+    readPositions(store, keys.positions, only, options),
     store.get(keys.control, options),
     only === undefined ? ShardView.read(store, keys.shards, options) : new ShardView(keys.shards),
   ]);

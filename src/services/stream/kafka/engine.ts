@@ -98,7 +98,7 @@ class KafkaStreamEngine implements Engine.StreamEngine {
     const { start, end } = await this.boundsOf(stream, partition, options);
     if (from < start) throw trimmed(stream, partition, from, start);
     if (from >= end) return { records: [], next: from, end };
-    const page = await this.#readerOf(stream).read(partition, from, options?.signal);
+    const page = await this.#getReader(stream).read(partition, from, options?.signal);
     return { ...page, end: Math.max(end, page.end) };
   }
 
@@ -149,7 +149,7 @@ class KafkaStreamEngine implements Engine.StreamEngine {
     await Promise.all([this.#writer.close(), this.#topics.close()]);
   }
 
-  #readerOf(stream: Engine.StreamInfo): PartitionReader {
+  #getReader(stream: Engine.StreamInfo): PartitionReader {
     if (this.#closing !== undefined) throw new ClosedError('the engine');
     const key = keyOf(stream);
     const { reader = createReader(this.#topics, stream), cancelIdleTimer } = this.#readers.get(key) ?? {};

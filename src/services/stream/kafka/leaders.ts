@@ -43,7 +43,7 @@ export class Leaders {
   /** Waits for an answer with at least one message. */
   fetch(topic: string, partition: number, from: number, signal: AbortSignal | undefined): Promise<FetchedPartition> {
     return this.#withLeader(topic, partition, signal, (nodeId) =>
-      this.#fetcherOf(nodeId).fetch(topic, partition, from, signal),
+      this.#getFetcher(nodeId).fetch(topic, partition, from, signal),
     );
   }
 
@@ -107,7 +107,7 @@ export class Leaders {
     });
   }
 
-  #fetcherOf(nodeId: string): Fetcher {
+  #getFetcher(nodeId: string): Fetcher {
     const fetcher =
       this.#fetchers.get(nodeId) ??
       new Fetcher(this.#clock, (request) =>

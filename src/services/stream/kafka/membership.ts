@@ -46,7 +46,7 @@ export class KafkaMembership implements PartitionOwner {
   /** The partitions whose last commit the broker has acknowledged. */
   readonly #acknowledgedPartitions = new Set<number>();
   #session: ConsumerSession | undefined;
-  #assigned: readonly number[] = [];
+  #assignedPartitions: readonly number[] = [];
   #validUntil = -Infinity;
   #pendingRead: Promise<readonly KafkaCommit[]> | undefined;
   #closing: Promise<void> | undefined;
@@ -75,7 +75,8 @@ export class KafkaMembership implements PartitionOwner {
   /** Whether the member holds all partitions that Kafka has assigned to it. */
   get isSettled(): boolean {
     return (
-      !this.isRebalancing && this.#assigned.every((partition) => this.ownedPartitions.get(partition)?.isLost === false)
+      !this.isRebalancing &&
+      this.#assignedPartitions.every((partition) => this.ownedPartitions.get(partition)?.isLost === false)
     );
   }
 
@@ -93,7 +94,7 @@ export class KafkaMembership implements PartitionOwner {
     if (!isLossOfRecords(error)) this.#failures.add(partition);
     const session = this.#session;
     const reason = `all partitions of ${this.name} keep failing in this process; it leaves them to the others for a while`;
-    void this.#shouldStayOut().then((should) => should && session?.fail(new QuorateError('not-held', reason)));
+    void this.#shouldYieldPartitions().then((should) => should && session?.fail(new QuorateError('not-held', reason)));
   }
 
   checkSession(): void {
@@ -132,9 +133,10 @@ export class KafkaMembership implements PartitionOwner {
   }
 
   /** Whether all assigned partitions keep failing here, and another process could take them. */
-  async #shouldStayOut(): Promise<boolean> {
+  async #shouldYieldPartitions(): Promise<boolean> {
     const declined = this.#failures.declined();
-    const isFailing = this.#assigned.length > 0 && this.#assigned.every((partition) => partition in declined);
+    const isFailing =
+      this.#assignedPartitions.length > 0 && this.#assignedPartitions.every((partition) => partition in declined);
     return isFailing && this.#context.hasOthers(this.#closed.signal);
   }
 
@@ -142,7 +144,7 @@ export class KafkaMembership implements PartitionOwner {
   async #runSession(): Promise<void> {
     const { topics, stream, group } = this.#context;
     const { clock } = this.retryOptions;
-    while (this.joins > 0 && (await this.#shouldStayOut()))
+    while (this.joins > 0 && (await this.#shouldYieldPartitions()))
       await sleepInBackground(clock, this.member.ttlMs, this.#closed.signal);
     this.#closed.signal.throwIfAborted();
     const session = (this.#session = new ConsumerSession(
@@ -175,14 +177,15 @@ export class KafkaMembership implements PartitionOwner {
       this.checkSession();
       answeredAt = clock.now();
       this.#validUntil = since + this.member.ttlMs;
-      if (answeredAt < this.#validUntil) this.#setOwned(this.#assigned, 'Kafka has given it to another consumer');
+      if (answeredAt < this.#validUntil)
+        this.#setOwned(this.#assignedPartitions, 'Kafka has given it to another consumer');
       this.#leaseWakeUp.wake();
     };
     session.on('group_join', ({ memberId, memberAssignment }) => {
       const partitions = memberAssignment[stream.name] ?? [];
       session.consumer.pause([{ topic: stream.name, partitions }]);
-      this.#assigned = partitions.filter((partition) => partition < stream.partitions);
-      if (this.#assigned.length < partitions.length && usesAllPartitions(stream.name))
+      this.#assignedPartitions = partitions.filter((partition) => partition < stream.partitions);
+      if (this.#assignedPartitions.length < partitions.length && usesAllPartitions(stream.name))
         this.member.report(layoutChanged(stream, 'more'));
       this.#pendingRead = undefined;
       this.memberId = memberId;

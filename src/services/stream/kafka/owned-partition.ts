@@ -39,8 +39,8 @@ export interface PartitionOwner {
 export class OwnedPartition {
   readonly #owner: PartitionOwner;
   readonly #partition: number;
-  readonly #lost = new AbortController();
-  readonly #changed: WakeablePause;
+  readonly #lossController = new AbortController();
+  readonly #pause: WakeablePause;
   readonly #writes = new KeyedMutex<null>('writes of a group');
   #releasing = new AbortController();
   #running: Promise<unknown> = Promise.resolve();
@@ -51,12 +51,12 @@ export class OwnedPartition {
   constructor(owner: PartitionOwner, partition: number) {
     this.#owner = owner;
     this.#partition = partition;
-    this.#changed = new WakeablePause(owner.retryOptions.clock);
+    this.#pause = new WakeablePause(owner.retryOptions.clock);
     void this.#runLoop();
   }
 
   get isLost(): boolean {
-    return this.#lost.signal.aborted;
+    return this.#lossController.signal.aborted;
   }
 
   /** Asks the current run to drain, and resolves when it has ended. */
@@ -67,14 +67,14 @@ export class OwnedPartition {
 
   /** Signals that work may resume. */
   wake(): void {
-    this.#changed.wake();
+    this.#pause.wake();
   }
 
   /** Gives up ownership, because another member may now own the partition. */
   lose(reason: string): void {
     if (this.isLost) return;
     const problem = `partition ${this.#partition} of ${this.#owner.name} is no longer held`;
-    this.#lost.abort(new QuorateError('not-held', `${problem}: ${reason}`));
+    this.#lossController.abort(new QuorateError('not-held', `${problem}: ${reason}`));
     this.#owner.reader.forget(this.#partition);
   }
 
@@ -84,9 +84,9 @@ export class OwnedPartition {
   }
 
   async #runLoop(): Promise<void> {
-    const { signal } = this.#lost;
+    const { signal } = this.#lossController;
     const { retryOptions, member } = this.#owner;
-    const work = (): Promise<void> => (this.#owner.isWorking ? this.#run() : this.#changed.wait(Infinity, signal));
+    const work = (): Promise<void> => (this.#owner.isWorking ? this.#run() : this.#pause.wait(Infinity, signal));
     const onFailure = (error: unknown): void => this.#owner.reportFailure(this.#partition, error);
     try {
       while (!signal.aborted) await retryForever({ ...retryOptions, signal }, work, onFailure);
@@ -98,7 +98,7 @@ export class OwnedPartition {
   }
 
   async #run(): Promise<void> {
-    const { signal } = this.#lost;
+    const { signal } = this.#lossController;
     const [partition, { member, reader }] = [this.#partition, this.#owner];
     const releasing = (this.#releasing = new AbortController());
     const unlink = linkAbort(releasing, [signal]);
@@ -121,12 +121,12 @@ export class OwnedPartition {
 
   #requireValid(): void {
     this.#owner.checkSession();
-    this.#lost.signal.throwIfAborted();
+    this.#lossController.signal.throwIfAborted();
   }
 
   /** Updates and commits the partition's state. A state without an offset stays local, since Kafka cannot store it. */
   #write(change: (state: KafkaCommit) => KafkaCommit): Promise<KafkaCommit> {
-    const { signal } = this.#lost;
+    const { signal } = this.#lossController;
     const attempt = async (): Promise<KafkaCommit> => {
       this.#requireValid();
       while (this.#checkedJoin !== this.#owner.joins) await this.#claim();

@@ -92,7 +92,7 @@ export function plainDraft(subject: string, record: NewRecord): MessageDraft {
 }
 
 /** Returns the header that makes JetStream store a message only directly after the given message. */
-export function onlyAfter({ headers }: MessageDraft): Header {
+export function expectedLastIdHeader({ headers }: MessageDraft): Header {
   return ['Nats-Expected-Last-Msg-Id', headers[0]![1]];
 }
 

@@ -1,6 +1,6 @@
 /** Appends to, and enforces the retention of, unversioned ("plain") streams on NATS. */
 import { DEDUPE_WINDOW_MS, MAX_RECORDS, recordBytes, type Append, type Appended } from '../engine.js';
-import { onlyAfter, plainDraft, plainRecord, type MessageDraft } from './format.js';
+import { expectedLastIdHeader, plainDraft, plainRecord, type MessageDraft } from './format.js';
 import type { Ack, Partition, NatsPartitionState } from './partition.js';
 import type { Signal } from './server.js';
 
@@ -67,7 +67,9 @@ async function publishInOrder(
       distinctKeyCount < unsent.length && partition.replicas === 1 ? Math.min(countChainable(unsent), maxChain) : 0;
     const drafts = unsent.slice(0, Math.max(distinctKeyCount, chainLength)).map(({ draft }, index) => {
       const isLinked = chainLength > distinctKeyCount && index > 0;
-      return isLinked ? { ...draft, headers: [...draft.headers, onlyAfter(unsent[index - 1]!.draft)] } : draft;
+      return isLinked
+        ? { ...draft, headers: [...draft.headers, expectedLastIdHeader(unsent[index - 1]!.draft)] }
+        : draft;
     });
     const before = acks.size;
     for (const [index, ack] of (await partition.publish(signal, drafts)).entries())
@@ -86,7 +88,7 @@ function countDistinct(unsent: readonly PendingMessage[]): number {
 }
 
 function countChainable(unsent: readonly PendingMessage[]): number {
-  return unsent.findIndex(({ draft }) => !CHAINABLE_ID.test(onlyAfter(draft)[1])) + 1 || unsent.length;
+  return unsent.findIndex(({ draft }) => !CHAINABLE_ID.test(expectedLastIdHeader(draft)[1])) + 1 || unsent.length;
 }
 
 /**

@@ -37,7 +37,7 @@ interface PublishAttempt {
   /** The batch that is being published. */
   readonly batch: KeyBatch;
   /** The batch's records that are not duplicates. */
-  readonly fresh: readonly NewRecord[];
+  readonly newRecords: readonly NewRecord[];
   readonly draft: MessageDraft;
 }
 
@@ -87,23 +87,23 @@ export class VersionedAppends {
     for (const batch of pending) {
       const { append, key, records } = batch;
       if (keys.has(key) || records.some(({ id }) => ids.has(id))) break;
-      const fresh = this.#unwrittenRecords(batch);
-      append.refused ??= this.#findRefusal(batch, fresh, state);
-      if (append.refused !== undefined || fresh.length === 0) {
+      const newRecords = this.#unwrittenRecords(batch);
+      append.refused ??= this.#findRefusal(batch, newRecords, state);
+      if (append.refused !== undefined || newRecords.length === 0) {
         if (append.refused === undefined) this.#finish(batch);
         pending.delete(batch);
         continue;
       }
       keys.add(key);
-      for (const { id } of fresh) ids.add(id);
-      attempts.push({ batch, fresh, draft: this.#draftOf(batch, fresh) });
+      for (const { id } of newRecords) ids.add(id);
+      attempts.push({ batch, newRecords, draft: this.#createDraft(batch, newRecords) });
     }
     return attempts;
   }
 
   #findRefusal(
     { append, key }: KeyBatch,
-    fresh: readonly NewRecord[],
+    newRecords: readonly NewRecord[],
     state: NatsPartitionState,
   ): QuorateError | undefined {
     const { stream } = this.#partition;
@@ -114,12 +114,13 @@ export class VersionedAppends {
     if (erased !== undefined && isAdmitted && batches.length > 1) throw keyErased(stream, key);
     if (erased !== undefined) return keyErased(stream, erased.key);
     const { version } = this.#keys.get(key)!;
-    if (fresh.length > 0 && (expected ?? version) !== version) return versionConflict(stream, key, expected!, version);
+    if (newRecords.length > 0 && (expected ?? version) !== version)
+      return versionConflict(stream, key, expected!, version);
     if (isAdmitted) return undefined;
     let bytes = 0;
     for (const batch of batches) {
       const records = this.#unwrittenRecords(batch);
-      const error = records.length > 0 ? this.#partition.sizeError(this.#draftOf(batch, records)) : undefined;
+      const error = records.length > 0 ? this.#partition.sizeError(this.#createDraft(batch, records)) : undefined;
       if (error !== undefined) return error;
       for (const record of records) bytes += recordBytes(record);
     }
@@ -130,7 +131,7 @@ export class VersionedAppends {
     return undefined;
   }
 
-  async #handleAck({ batch, fresh, draft }: PublishAttempt, ack: Ack): Promise<void> {
+  async #handleAck({ batch, newRecords, draft }: PublishAttempt, ack: Ack): Promise<void> {
     const { append, key } = batch;
     const head = this.#keys.get(key)!;
     if (ack === null || (!ack.isNew && hasSlotId(draft))) {
@@ -141,16 +142,16 @@ export class VersionedAppends {
     const { sequence, isNew } = ack;
     const offset = sequence * VERSIONED_STRIDE - 1;
     if (isNew) {
-      for (const [index, { id }] of fresh.entries())
+      for (const [index, { id }] of newRecords.entries())
         this.#remember(key, id, { offset, version: head.version + index + 1 });
-      this.#keys.set(key, { ...head, sequence, version: head.version + fresh.length });
-      append.added += fresh.length;
+      this.#keys.set(key, { ...head, sequence, version: head.version + newRecords.length });
+      append.added += newRecords.length;
       return;
     }
     // The first id is a duplicate, from another key or from a delayed earlier attempt.
     const message = await this.#partition.get(this.#signal, { seq: sequence });
     if (append.expected !== null && message?.subject !== draft.subject) return void (batch.sharesId = true);
-    this.#locations.set(fresh[0]!.id, { offset, version: head.version });
+    this.#locations.set(newRecords[0]!.id, { offset, version: head.version });
     for (const record of message === null ? [] : versionedRecords(message))
       this.#remember(record.key!, record.id, record);
   }
@@ -178,7 +179,7 @@ export class VersionedAppends {
     return this.#locations.get(append.expected === null ? id : `${key}\0${id}`) ?? this.#keys.get(key)?.ids.get(id);
   }
 
-  #draftOf({ key, sharesId = false }: KeyBatch, records: readonly NewRecord[]): MessageDraft {
+  #createDraft({ key, sharesId = false }: KeyBatch, records: readonly NewRecord[]): MessageDraft {
     const { sequence, version } = this.#keys.get(key)!;
     const slot = this.#partition.slotOf(key, sequence);
     return versionedDraft({ ...slot, isReplicated: slot.isReplicated || sharesId }, records, version);

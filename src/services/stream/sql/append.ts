@@ -153,7 +153,7 @@ async function findStoredIds(
   return known;
 }
 
-function withEnds(
+function withEndOffsets(
   answers: AppendResults,
   appends: readonly Engine.Append[],
   endOf: (partition: number) => number,
@@ -200,7 +200,7 @@ export async function appendDirectly(
   await planner.save(session);
   await locked.add(planner.additions);
   await locked.save();
-  return withEnds(answers, appends, (partition) => locked.heads.get(partOf(info, partition))!.end);
+  return withEndOffsets(answers, appends, (partition) => locked.heads.get(partOf(info, partition))!.end);
 }
 
 /**

@@ -76,7 +76,7 @@ export async function seesLaterCommits(session: StreamSession): Promise<boolean>
   return (await session.run`SELECT 1 WHERE current_setting('transaction_isolation') = 'read committed'`).length > 0;
 }
 
-const DEAD_NAMES = `%${DEAD_SUFFIX}`;
+const DEAD_LETTER_PATTERN = `%${DEAD_SUFFIX}`;
 
 export async function open(session: StreamSession, definition: StreamDefinition): Promise<StreamInfo> {
   const streams = session.table('streams');
@@ -84,7 +84,7 @@ export async function open(session: StreamSession, definition: StreamDefinition)
   while (stream === undefined) {
     const like = raw(isDeadLetterStream(definition.name) ? 'LIKE' : 'NOT LIKE');
     const [row] =
-      await session.run`SELECT count(*) AS streams FROM ${streams} WHERE name < ${DELETED_PREFIX} AND name ${like} ${DEAD_NAMES}`;
+      await session.run`SELECT count(*) AS streams FROM ${streams} WHERE name < ${DELETED_PREFIX} AND name ${like} ${DEAD_LETTER_PATTERN}`;
     if (Number(row!['streams']) >= streamQuotaOf(definition.name)) throw tooManyStreams(definition);
     stream = await insert(session, definition);
     const partitions = stream?.id === definition.id ? partsOf(stream).map((part) => ({ part })) : [];

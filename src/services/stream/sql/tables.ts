@@ -20,7 +20,7 @@ export type StreamSession = SqlSession<Table>;
  * No two indexes of a table begin with the same column, so the query planner cannot choose the wrong index, whatever
  * its statistics say.
  */
-function shapesOf(dialect: SqlDialect): Readonly<Record<Table, TableShape>> {
+function tableShapes(dialect: SqlDialect): Readonly<Record<Table, TableShape>> {
   const { name, text } = exactTextTypes(dialect);
   const record = `appended_at bigint NOT NULL, version bigint, bytes integer NOT NULL, part ${name} NOT NULL, id ${name} NOT NULL,
     record_key ${name}, line ${name}, headers ${text} NOT NULL, data ${text} NOT NULL`;
@@ -54,7 +54,7 @@ function shapesOf(dialect: SqlDialect): Readonly<Record<Table, TableShape>> {
 
 /** The statements that create the tables. The `records` table comes last. */
 export function schemaOf(dialect: SqlDialect, prefix: string): readonly string[] {
-  return Object.entries(shapesOf(dialect)).flatMap(([table, shape]) =>
+  return Object.entries(tableShapes(dialect)).flatMap(([table, shape]) =>
     createTableSql(dialect, `${prefix}_${table}`, shape),
   );
 }

@@ -58,11 +58,11 @@ function imageOf(row: Row, side: Side): RowImage | null {
 }
 
 /**
- * The net effect of changes to one table: the rows that they removed (`taken`) and the rows that they added (`left`).
+ * The net effect of changes to one table: the rows that they removed and the rows that they added.
  * An image that one change wrote and another replaced cancels out. The result does not depend on the order of the
  * changes, which is unreliable when a trigger updates its own row.
  */
-function netEffect(changes: readonly Change[]): { readonly taken: RowImage[]; readonly left: RowImage[] } {
+function netEffect(changes: readonly Change[]): { readonly removed: RowImage[]; readonly added: RowImage[] } {
   const counts = new Map<string, { count: number } & Partial<Record<Side, RowImage>>>();
   for (const change of changes) {
     for (const side of ['old', 'new'] as const) {
@@ -76,8 +76,8 @@ function netEffect(changes: readonly Change[]): { readonly taken: RowImage[]; re
   }
   const entries = [...counts.values()];
   return {
-    taken: entries.flatMap((entry) => (entry.count < 0 ? [entry.old!] : [])),
-    left: entries.flatMap((entry) => (entry.count > 0 ? [entry.new!] : [])),
+    removed: entries.flatMap((entry) => (entry.count < 0 ? [entry.old!] : [])),
+    added: entries.flatMap((entry) => (entry.count > 0 ? [entry.new!] : [])),
   };
 }
 
@@ -91,7 +91,7 @@ const setOf = (images: readonly RowImage[], part: 'row' | 'key' | 'now'): Readon
  * @returns the sequence numbers of all changes to that row; empty if there is no such row
  */
 export function changedByOthers(changes: readonly Change[], mayBeHidden: boolean): string[] {
-  const { taken: removed, left: added } = netEffect(changes);
+  const { removed, added } = netEffect(changes);
   const [expectedRows, removedKeys] = [setOf([...removed, ...added], 'row'), setOf(removed, 'key')];
   const changed =
     added.find(({ now: currentRow, key }) =>
@@ -102,8 +102,8 @@ export function changedByOthers(changes: readonly Change[], mayBeHidden: boolean
 }
 
 /** The statements still needed to return the rows of a table to their state before `changes`. */
-export function repairsOf(table: TrackedTable, changes: readonly Change[]): RestoreStep[] {
-  const { taken: removed, left: added } = netEffect(changes);
+export function planRepairs(table: TrackedTable, changes: readonly Change[]): RestoreStep[] {
+  const { removed, added } = netEffect(changes);
   const overwritten = setOf(removed, 'now');
   return [
     ...added

@@ -6,7 +6,7 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/
 import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { nameOf, type BranchNames } from '../finish.js';
-import { changedByOthers, inverseOf, joinReplacements, readChanges, repairsOf, type Change } from './changes.js';
+import { changedByOthers, inverseOf, joinReplacements, readChanges, planRepairs, type Change } from './changes.js';
 import {
   isTrue,
   read,
@@ -206,7 +206,7 @@ export class Undo {
   /** Restores the rows that still differ, until none does. */
   async #repair(): Promise<void> {
     for (let round = 0; ; round++) {
-      const repairs = (await this.#readChanges()).flatMap((changes) => repairsOf(changes[0]!.table, changes));
+      const repairs = (await this.#readChanges()).flatMap((changes) => planRepairs(changes[0]!.table, changes));
       if (repairs.length === 0) return;
       const refused = round < MAX_REPAIR_ROUNDS ? await this.#tryAll(repairs) : repairs;
       if (refused.length === repairs.length) throw await this.#errorForRejected(refused);

@@ -11,7 +11,7 @@ import { causesOf, type ExecutedStep } from './step.js';
 export class CodeChangeDetector {
   readonly #ledger: SagaLedger;
   /** Names of steps that were called at a different point than the history records. */
-  readonly #moved = new Set<string>();
+  readonly #movedSteps = new Set<string>();
 
   constructor(ledger: SagaLedger) {
     this.#ledger = ledger;
@@ -27,9 +27,9 @@ export class CodeChangeDetector {
     const after = history.beginRecordOf(label)?.after;
     if (after !== undefined && cause?.label !== after) {
       const nearest = causesOf(cause).find((ancestor) => ancestor.label === after || ancestor.name === name);
-      if (nearest?.label !== after) this.#moved.add(name);
+      if (nearest?.label !== after) this.#movedSteps.add(name);
     }
-    if (!this.#moved.has(name)) return undefined;
+    if (!this.#movedSteps.has(name)) return undefined;
     // The name is used only once, so the step cannot be confused with another.
     if (label === history.labelOf(name, 1) && history.progressOf(history.labelOf(name, 2)) === undefined)
       return undefined;

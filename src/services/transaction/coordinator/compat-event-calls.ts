@@ -23,7 +23,7 @@ export class EventCalls {
   /** The calls for each event name, without those that a later call has replaced. */
   readonly #calls = new Map<string, WaitCall[]>();
   /** Calls that were replaced before they had an outcome, with how often their promise had been awaited by then. */
-  readonly #replaced = new Map<WaitCall, number>();
+  readonly #replacedCalls = new Map<WaitCall, number>();
 
   constructor(ledger: SagaLedger, settings: CoordinatorSettings) {
     this.#ledger = ledger;
@@ -36,7 +36,7 @@ export class EventCalls {
 
   /** An error message if the saga function awaits a replaced promise, which will never settle. */
   get problem(): string | undefined {
-    const [call] = [...this.#replaced].find(([{ promise }, readers]) => promise.readers > readers) ?? [];
+    const [call] = [...this.#replacedCalls].find(([{ promise }, readers]) => promise.readers > readers) ?? [];
     return (
       call &&
       `it awaits a promise for ${call.name} that a later wait has replaced; keep one promise, or make a new one each time`
@@ -50,7 +50,7 @@ export class EventCalls {
     const isReplaced = previous !== undefined && isAbandoned(previous);
     if (isReplaced) {
       calls.pop();
-      if (previous.delivery === undefined) this.#replaced.set(previous, previous.promise.readers);
+      if (previous.delivery === undefined) this.#replacedCalls.set(previous, previous.promise.readers);
     } else if (previous && this.#ledger.history.beginRecordOf(call.step.label) === undefined)
       this.#warnIfUnread(previous);
     calls.push(call);
@@ -59,7 +59,7 @@ export class EventCalls {
   }
 
   isReplaced(call: WaitCall): boolean {
-    return this.#replaced.has(call);
+    return this.#replacedCalls.has(call);
   }
 
   /** The queue positions (slots, counted from 1) of the events that calls have received. Other calls add a 0. */

@@ -31,7 +31,7 @@ export interface Continuation {
   /** The encoded input of the next run. */
   readonly input: string;
   /** The record names of the events that the saga function has read. */
-  readonly taken: ReadonlySet<string>;
+  readonly consumedEvents: ReadonlySet<string>;
 }
 
 /**
@@ -64,7 +64,7 @@ export async function continueAsNew(
 function nextRunRecords(
   previous: readonly StepRecord[],
   { history, token, timeoutMs }: SagaLedger,
-  { input, taken: consumedEvents }: Continuation,
+  { input, consumedEvents }: Continuation,
 ): StepRecord[] {
   const receivedKeys = [...history.run.received];
   const records: [name: string, value: object][] = [];

@@ -320,7 +320,7 @@ export class Coordinator implements AsyncDisposable {
   /** Returns the coordinator's current status. */
   status(): CoordinatorStatus {
     const [running, waiting] = [this.#runs.size, this.#waiters.size];
-    return { running, waiting, missing: this.#housekeeping.missing, storeProblem: this.#storeProblem };
+    return { running, waiting, missing: this.#housekeeping.missingSagas, storeProblem: this.#storeProblem };
   }
 
   /**
@@ -391,7 +391,7 @@ export class Coordinator implements AsyncDisposable {
       this.#results.requestSweep();
       this.#schedule.wake();
     } else if (wake.startsWith(ENDED)) {
-      if (this.#results.noteEnd(wake.slice(ENDED.length))) this.#schedule.wake();
+      if (this.#results.recordEnd(wake.slice(ENDED.length))) this.#schedule.wake();
     } else if (wake.startsWith(CHANGED)) {
       const id = wake.slice(CHANGED.length);
       this.#runs.get(id)?.run.notify();

@@ -35,7 +35,7 @@ export class EarlyCompensations {
   readonly #ledger: SagaLedger;
   readonly #settings: CoordinatorSettings;
   readonly #host: CompensationHost;
-  readonly #started = new Map<ExecutedStep, Compensation>();
+  readonly #compensations = new Map<ExecutedStep, Compensation>();
   readonly #runningSince = new Map<ExecutedStep, number>();
   /** The number of leading steps that need no early compensation. A long saga skips them in later scans. */
   #settledCount = 0;
@@ -66,7 +66,7 @@ export class EarlyCompensations {
    */
   startDue(): void {
     for (const step of this.#stepsToCompensate())
-      if (!hasTimeout(step) && !this.#started.has(step)) this.#started.set(step, this.#start(step));
+      if (!hasTimeout(step) && !this.#compensations.has(step)) this.#compensations.set(step, this.#start(step));
   }
 
   /** The failed steps to compensate before `next` runs. */
@@ -85,9 +85,9 @@ export class EarlyCompensations {
    * @returns the failure that blocks `next`, if any
    */
   async runBefore(next: ExecutedStep, failed: readonly ExecutedStep[]): Promise<FinishResult | undefined> {
-    for (const step of failed) if (!this.#started.has(step)) this.#started.set(step, this.#start(step));
+    for (const step of failed) if (!this.#compensations.has(step)) this.#compensations.set(step, this.#start(step));
     for (const step of failed) {
-      const { result, grace } = this.#started.get(step)!;
+      const { result, grace } = this.#compensations.get(step)!;
       await grace;
       const finished = step.name === next.name ? await result : undefined;
       if (finished !== undefined && finished.problems.length > 0) return finished;
@@ -115,7 +115,7 @@ export class EarlyCompensations {
    */
   async onLateSuccess(step: ExecutedStep, isAborted: boolean): Promise<void> {
     const [{ steps }, { id }] = [this.#host, this.#ledger];
-    const mayHaveRun = this.#started.has(step) || this.#host.hasEnded();
+    const mayHaveRun = this.#compensations.has(step) || this.#host.hasEnded();
     if (step.branch.cancel === undefined || !mayHaveRun) return;
     const isRepeat = (other: ExecutedStep): boolean => other.name === step.name && other.cause !== step.cause;
     const isRepeated = !isAborted && steps.slice(steps.indexOf(step) + 1).some(isRepeat);

@@ -53,9 +53,9 @@ export class Execution {
   readonly #ended = deferred<ExecutionEnd>();
   readonly #stepFactory: StepFactory;
   /** Steps whose outcome has not been delivered to the saga function, with their pending calls. */
-  readonly #awaited = new Map<ExecutedStep, StepCall>();
+  readonly #awaitedSteps = new Map<ExecutedStep, StepCall>();
   readonly #codeChanges: CodeChangeDetector;
-  readonly #uncalled: Set<string>;
+  readonly #uncalledLabels: Set<string>;
   #runningCount = 0;
   #idleWaiters: (() => void)[] = [];
   #lastOrder: number;
@@ -86,7 +86,7 @@ export class Execution {
     this.#ledger = ledger;
     this.#settings = settings;
     this.#lastOrder = ledger.history.lastOrder;
-    this.#uncalled = new Set(ledger.history.labels);
+    this.#uncalledLabels = new Set(ledger.history.labels);
     this.#stepFactory = new StepFactory(definition, ledger);
     this.#codeChanges = new CodeChangeDetector(ledger);
     this.#outcomeQueue = new OutcomeQueue(settings.nextTurn, () => this.#isParallel, this.#checkEnded);
@@ -100,7 +100,7 @@ export class Execution {
       track: (work) => this.#track(work),
       holdMs: () => this.#holdMs,
       steps: this.steps,
-      hasOneStep: () => this.#awaited.size === 1,
+      hasOneStep: () => this.#awaitedSteps.size === 1,
       pause: (attempts, problem, isFinal = false) => this.#pauseStep({ type: 'pause', attempts, problem, isFinal }),
       ...outcomes,
     });
@@ -129,10 +129,11 @@ export class Execution {
     for (let delayMs = 0; ; delayMs = 20) {
       await this.untilIdle();
       await sleepInBackground(clock, delayMs); // lets the function reach its next step
-      const isComplete = this.#isIdle && this.unseen.length === 0;
+      const isComplete = this.#isIdle && this.uncalledLabels.length === 0;
       if (isComplete || this.#interruption !== null || clock.now() >= deadline) break;
     }
-    const hasReturned = this.#output !== null && !this.#awaitsStep && !this.#codeChanges.skippedWait(this.unseen, true);
+    const hasReturned =
+      this.#output !== null && !this.#awaitsStep && !this.#codeChanges.skippedWait(this.uncalledLabels, true);
     return this.#interruption ?? (hasReturned ? { type: 'returned', output: this.#output! } : null);
   }
 
@@ -158,7 +159,7 @@ export class Execution {
     const mayBeLast = ({ branch, effect }: ExecutedStep): boolean =>
       branch.cancel === undefined && (effect === 'unanswered' || effect === 'done');
     const hasJustDelivered = !this.#awaitsStep && !this.#outcomeQueue.isIdle;
-    if (!hasJustDelivered && ![...this.#awaited.keys()].some(mayBeLast)) this.#mayAttempt();
+    if (!hasJustDelivered && ![...this.#awaitedSteps.keys()].some(mayBeLast)) this.#mayAttempt();
   }
 
   /** Aborts the running steps, and waits up to `limitMs` for them to end. */
@@ -180,8 +181,8 @@ export class Execution {
   }
 
   /** Steps that have a record, and that the function has not called. */
-  get unseen(): readonly string[] {
-    return [...this.#uncalled];
+  get uncalledLabels(): readonly string[] {
+    return [...this.#uncalledLabels];
   }
 
   /** Suspends the saga for a step's retry, once the parallel steps have got as far as they can. */
@@ -196,7 +197,7 @@ export class Execution {
 
   /** Whether a step is pending. Waits do not count, because the loser of a race may never end. */
   get #awaitsStep(): boolean {
-    return [...this.#awaited.keys()].some((step) => !this.#waitSteps.has(step));
+    return [...this.#awaitedSteps.keys()].some((step) => !this.#waitSteps.has(step));
   }
 
   get #isIdle(): boolean {
@@ -251,8 +252,8 @@ export class Execution {
   readonly #continueAsNew = (input: string): void => {
     this.waits.eventCalls.warnOfUnread();
     this.#markFollower();
-    this.continuation ??= { input, taken: this.waits.readRecords() };
-    for (const step of this.#waitSteps.keys()) this.#awaited.delete(step); // their events are for the next run
+    this.continuation ??= { input, consumedEvents: this.waits.readRecords() };
+    for (const step of this.#waitSteps.keys()) this.#awaitedSteps.delete(step); // their events are for the next run
     this.#onReturn(undefined);
   };
 
@@ -262,10 +263,13 @@ export class Execution {
     const mayBeEarly = this.#settings.startupEndsAt !== undefined && storedError(error).step === undefined;
     // Retry later if the program may still be initializing. If the history has steps that this run has not reached, an
     // earlier run got further, so any error is attributed to incomplete startup.
-    if (mayBeEarly && (isUninitialized(error) || (this.#uncalled.size > 0 && this.#replayProblem === undefined))) {
+    if (
+      mayBeEarly &&
+      (isUninitialized(error) || (this.#uncalledLabels.size > 0 && this.#replayProblem === undefined))
+    ) {
       this.#runner.postpone(error);
       this.#checkEnded();
-    } else if (this.#isBadRelease(error))
+    } else if (this.#isCausedByCodeChange(error))
       this.#needsAttention(
         `its function has changed, and now throws: ${fullReasonOf(error)}; fix or roll back the release, or abort it`,
       );
@@ -276,10 +280,10 @@ export class Execution {
    * Whether the saga function probably threw because its code has changed since the transaction started. Such an error
    * must not abort the transaction.
    */
-  #isBadRelease(error: unknown): boolean {
+  #isCausedByCodeChange(error: unknown): boolean {
     const { history } = this.#ledger;
     if (storedError(error).step !== undefined || this.#replayProblem !== undefined) return false;
-    const earlierRunGotFurther = this.unseen.some((label) => history.dutiesOf(label) !== undefined);
+    const earlierRunGotFurther = this.uncalledLabels.some((label) => history.dutiesOf(label) !== undefined);
     if (error instanceof TypeError || error instanceof ReferenceError)
       return earlierRunGotFurther || history.version < (this.#definition.options.version ?? 1);
     // Other errors count only during pure replay, because a new step outcome could legitimately cause them.
@@ -314,9 +318,9 @@ export class Execution {
     this.#waitSteps.set(step, wait);
     const { previous, isReplaced } = wait.type === 'event' ? this.waits.eventCalls.add(wait) : {};
     if (previous && isReplaced) {
-      this.#awaited.delete(previous);
+      this.#awaitedSteps.delete(previous);
       this.waits.remove(previous);
-    } else if (previous && this.#awaited.has(previous) && previous.cause !== step.cause)
+    } else if (previous && this.#awaitedSteps.has(previous) && previous.cause !== step.cause)
       this.#needsAttention(
         `it waits for ${wait.name} while an earlier wait for that event is open; await the earlier promise again, or use another name`,
       );
@@ -324,11 +328,11 @@ export class Execution {
   };
 
   #call(step: ExecutedStep, call: StepCall, replaces?: string): void {
-    this.#uncalled.delete(step.label);
-    this.#awaited.set(step, call);
+    this.#uncalledLabels.delete(step.label);
+    this.#awaitedSteps.set(step, call);
     this.#lastCalled = step;
     this.#mayBeComputing = false;
-    this.#isParallel ||= this.#awaited.size > 1 || this.#waitSteps.has(step);
+    this.#isParallel ||= this.#awaitedSteps.size > 1 || this.#waitSteps.has(step);
     const problem = this.#codeChanges.movedStep(step);
     if (problem !== undefined) this.#needsAttention(problem);
     const outcome = this.#ledger.history.outcomeOf(step.label);
@@ -354,9 +358,9 @@ export class Execution {
   #checkSamePath(next?: ExecutedStep): boolean {
     const isDeciding = next === undefined || isPivot(next);
     const isReversible = !isDeciding && next.branch.cancel !== undefined;
-    const skipped = isReversible ? undefined : this.#codeChanges.skippedWait(this.unseen, isDeciding);
+    const skipped = isReversible ? undefined : this.#codeChanges.skippedWait(this.uncalledLabels, isDeciding);
     const problem =
-      this.#replayProblem !== undefined && this.#uncalled.size > 0
+      this.#replayProblem !== undefined && this.#uncalledLabels.size > 0
         ? this.#replayProblem
         : (skipped ?? this.waits.eventCalls.problem);
     if (problem !== undefined) this.#needsAttention(problem);
@@ -372,7 +376,7 @@ export class Execution {
     this.#cancelStoring();
     this.#storeFailure();
     const { cause, label } = step;
-    const isRacing = cause !== undefined && this.#awaited.keys().next().value!.cause !== cause;
+    const isRacing = cause !== undefined && this.#awaitedSteps.keys().next().value!.cause !== cause;
     const beginRecord: StepBeginRecord = {
       ...this.#stepFactory.metadataOf(step),
       ...(isRacing && { after: cause.label }),
@@ -402,14 +406,14 @@ export class Execution {
     try {
       await work();
     } catch (error) {
-      this.#stopFor(error);
+      this.#interruptOnError(error);
     } finally {
       this.#runningCount--;
       this.#checkEnded();
     }
   }
 
-  #stopFor(error: unknown): void {
+  #interruptOnError(error: unknown): void {
     if (error instanceof ClaimLostError) return this.interrupt({ type: 'lost' });
     // Other errors, such as from a branch's vote or the user's `isFinal` callback, count as thrown by the saga.
     if (!(error instanceof NotCommittedError)) return this.interrupt({ type: 'threw', error });
@@ -473,16 +477,16 @@ export class Execution {
     this.#cancelStoring();
     this.#cancelStoring = this.#settings.clock.after(0, () => {
       this.#storeFailure();
-      this.#ledger.flush().catch((error: unknown) => this.#stopFor(error));
+      this.#ledger.flush().catch((error: unknown) => this.#interruptOnError(error));
     });
     this.#deliver(step, delivery);
     return true;
   }
 
   #deliver(step: ExecutedStep, delivery: Delivery): void {
-    const call = this.#awaited.get(step);
+    const call = this.#awaitedSteps.get(step);
     if (call === undefined) return; // a later wait has replaced this one
-    this.#awaited.delete(step);
+    this.#awaitedSteps.delete(step);
     const wait = this.#waitSteps.get(step);
     if (wait) wait.delivery = { readers: wait.promise.readers, isOvertaken: this.#lastCalled?.cause !== step.cause };
     this.#lastDelivered = step;

@@ -12,7 +12,7 @@ import { checkResponse, isFinal } from './errors.js';
 import type { SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { SagaOptions } from './saga.js';
-import { requestedDelayMs, contextOf, stepBackoffMs, type ExecutedStep } from './step.js';
+import { requestedDelayMs, createStepContext, stepBackoffMs, type ExecutedStep } from './step.js';
 import { isHeld } from './votes.js';
 import { traceStep } from './traced.js';
 
@@ -65,7 +65,7 @@ export async function finishSteps(
   const finish = async (operation: 'confirm' | 'cancel', step: ExecutedStep): Promise<void> => {
     const { label, branch } = step;
     if (plan.isRepeat !== true && ledger.history.isFinished(operation, label)) return;
-    const context = contextOf(ledger.id, label, operation, signal);
+    const context = createStepContext(ledger.id, label, operation, signal);
     if (step.effect === 'done' && jointWorks.has(branch)) callsAfterRun.add(context);
     const activity = () => ({
       code: `the ${operation === 'cancel' ? 'compensation' : 'confirmation'} of the step ${label} of ${settings.saga}`,

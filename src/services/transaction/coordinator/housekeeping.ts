@@ -15,7 +15,7 @@ const CLEAN_BATCH_SIZE = 1000;
  */
 export class Housekeeping {
   /** The names of overdue sagas for which this process has no definition. */
-  missing: readonly string[] = [];
+  missingSagas: readonly string[] = [];
   readonly #settings: CoordinatorSettings;
   readonly #sagas: Registrations;
   readonly #openedAt: number;
@@ -46,8 +46,8 @@ export class Housekeeping {
     const overdue = await (store.overdueNames?.(leaseMs) ?? overdueNamesByCount(store, leaseMs));
     this.#reportIfFull(now, overdue);
     const missing = overdue.filter((name) => !this.#sagas.byName.has(name));
-    const added = missing.filter((name) => !this.missing.includes(name));
-    this.missing = missing;
+    const added = missing.filter((name) => !this.missingSagas.includes(name));
+    this.missingSagas = missing;
     for (const name of added) {
       const message = this.#describeMissing(name);
       report.missing(null, message, needsAttentionError(message));

@@ -13,11 +13,11 @@ import type { SagaEvent } from './select.js';
 /** The events of a transaction as of the last read, and which of them have been taken. */
 export class SagaInbox {
   /** The record names of the events that the saga function has received from this inbox. */
-  readonly delivered = new Set<string>();
+  readonly deliveredEvents = new Set<string>();
   readonly #ledger: SagaLedger;
   readonly #takenByEventCalls: (name: string) => ReadonlySet<number>;
   /** The slots taken from each queue. */
-  readonly #taken = new Map<string, Set<number>>();
+  readonly #takenSlots = new Map<string, Set<number>>();
   readonly #listenedNames: Set<string>;
   #queues: ReadonlyMap<string, readonly StoredEvent[]>;
 
@@ -32,7 +32,7 @@ export class SagaInbox {
 
   /** Whether the saga has called `select` or `closeInbox`, in this run or an earlier one. */
   get isInUse(): boolean {
-    return this.#listenedNames.size + this.#taken.size > 0;
+    return this.#listenedNames.size + this.#takenSlots.size > 0;
   }
 
   get isEmpty(): boolean {
@@ -69,7 +69,7 @@ export class SagaInbox {
   }
 
   #isUnconsumedIn(name: string): (slot: number) => boolean {
-    const [taken, takenByEventCalls] = [this.#taken.get(name), this.#takenByEventCalls(name)];
+    const [taken, takenByEventCalls] = [this.#takenSlots.get(name), this.#takenByEventCalls(name)];
     return (slot) => taken?.has(slot) !== true && !takenByEventCalls.has(slot);
   }
 
@@ -88,14 +88,15 @@ export class SagaInbox {
   }
 
   take(events: readonly EventRef[]): void {
-    for (const [name, slot] of events) this.#taken.set(name, (this.#taken.get(name) ?? new Set<number>()).add(slot));
+    for (const [name, slot] of events)
+      this.#takenSlots.set(name, (this.#takenSlots.get(name) ?? new Set<number>()).add(slot));
   }
 
   /** Returns taken events in the form that the saga function receives. */
   deliver(events: readonly EventRef[]): SagaEvent[] {
     return events.map(([name, slot]) => {
       const { result, ageMs } = this.recordAt(name, slot)!;
-      this.delivered.add(slotName(name, slot));
+      this.deliveredEvents.add(slotName(name, slot));
       return { name, value: valueOf(JSON.parse(result!) as StoredResult), ageMs };
     });
   }

@@ -101,9 +101,10 @@ export class SagaLedger {
     const { timeoutMs: storedMs = timeoutMs } = this.history;
     // A process that only starts sagas may define them without a timeout. So if no step has run yet, the worker's
     // timeout applies.
-    const isLeftToWorker = storedMs === Infinity && this.history.run.number === 1 && this.history.labels.length === 0;
+    const usesWorkerTimeout =
+      storedMs === Infinity && this.history.run.number === 1 && this.history.labels.length === 0;
     // Raising the timeout without a new version gives open transactions more time. Nothing shortens it.
-    const sameVersionMs = isLeftToWorker ? timeoutMs : Math.max(storedMs, timeoutMs);
+    const sameVersionMs = usesWorkerTimeout ? timeoutMs : Math.max(storedMs, timeoutMs);
     this.timeoutMs = version === this.history.version ? sameVersionMs : storedMs;
     this.#isTimeoutStored = this.history.timeoutMs === this.timeoutMs;
     this.attempts = history.attempts;

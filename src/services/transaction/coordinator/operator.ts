@@ -41,7 +41,7 @@ function waitsOf(history: TransactionHistory): Pick<TransactionRecord, 'waits'> 
 }
 
 /** Prepares a transaction for display: adds its pending sleeps and event waits, and removes internal records. */
-export function forOperators(found: TransactionHistory): TransactionHistory {
+export function toOperatorView(found: TransactionHistory): TransactionHistory {
   const hidden = [ABORT, BEGIN, CONTINUES, PAUSE, RETRY, RUN];
   const steps = found.steps.filter(({ name }) => !hidden.some((mark) => name.startsWith(mark)));
   const { input = found.input } = found.steps.some(({ name }) => name === RUN) ? new History(found).run : {};
@@ -104,7 +104,7 @@ export class TransactionOperator {
   /** Returns a transaction with the input and the step results of its current run, and what it waits for. */
   async get(id: string): Promise<TransactionHistory | null> {
     const found = await this.#store.get(id);
-    return found && forOperators(found);
+    return found && toOperatorView(found);
   }
 
   /**

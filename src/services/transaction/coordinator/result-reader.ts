@@ -23,7 +23,7 @@ export class ResultReader {
   readonly #waiters: ResultWaiters;
   readonly #runs: ReadonlyMap<string, unknown>;
   /** The awaited transactions that have probably ended. */
-  readonly #unread = new Set<string>();
+  readonly #unreadIds = new Set<string>();
   /**
    * The ids of recently ended transactions, in two generations. The older set is dropped when the newer set fills up.
    */
@@ -37,7 +37,7 @@ export class ResultReader {
   }
 
   /** Records a notification that a transaction has ended. Returns whether its result must now be read. */
-  noteEnd(id: string): boolean {
+  recordEnd(id: string): boolean {
     const [newest] = this.#recentEnds;
     if (newest.add(id).size >= RECENT_ENDS) this.#recentEnds = [new Set(), newest];
     return this.queueIfEnded(id);
@@ -46,7 +46,7 @@ export class ResultReader {
   /** Queues a read if the transaction is awaited and is known to have ended. Returns whether a read was queued. */
   queueIfEnded(id: string): boolean {
     const isReady = this.#waiters.has(id) && !this.#runs.has(id) && this.#recentEnds.some((ends) => ends.has(id));
-    if (isReady) this.#unread.add(id);
+    if (isReady) this.#unreadIds.add(id);
     return isReady;
   }
 
@@ -60,10 +60,10 @@ export class ResultReader {
     const { pollMs } = this.#settings;
     // Throttle the sweep, because notifications and backlogs can make polls very frequent.
     if (now - this.#sweptAt >= pollMs / 2) await this.#sweep(now);
-    const ids = [...this.#unread].slice(0, BATCH_SIZE);
-    for (const id of ids) this.#unread.delete(id);
+    const ids = [...this.#unreadIds].slice(0, BATCH_SIZE);
+    for (const id of ids) this.#unreadIds.delete(id);
     while (ids.length > 0) await Promise.all(ids.splice(0, MAX_CONCURRENT_READS).map((id) => this.#deliver(id)));
-    if (this.#unread.size > 0) return now;
+    if (this.#unreadIds.size > 0) return now;
     return this.#waiters.size > 0 ? this.#sweptAt + pollMs : Infinity;
   }
 
@@ -81,7 +81,7 @@ export class ResultReader {
     while (ids.length > 0) {
       const ended = await this.#settings.store.endedAmong?.(ids.splice(0, CHECK_BATCH_SIZE));
       if (ended === undefined) return false;
-      for (const id of ended) this.#unread.add(id);
+      for (const id of ended) this.#unreadIds.add(id);
     }
     return true;
   }

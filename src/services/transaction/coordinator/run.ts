@@ -305,7 +305,11 @@ export class SagaRun {
   }
 
   get #stepsToFinish(): StepsToFinish {
-    return { steps: this.#execution.steps, uncalledLabels: this.#execution.unseen, history: this.#ledger.history };
+    return {
+      steps: this.#execution.steps,
+      uncalledLabels: this.#execution.uncalledLabels,
+      history: this.#ledger.history,
+    };
   }
 
   async #finish(

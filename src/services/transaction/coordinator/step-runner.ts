@@ -20,7 +20,7 @@ import { encodeResult } from './results.js';
 import type { AnySaga, StepContext } from './saga.js';
 import {
   requestedDelayMs,
-  contextOf,
+  createStepContext,
   greaterEffect,
   hasTimeout,
   MAX_IN_MEMORY_WAIT_MS,
@@ -59,7 +59,7 @@ export class StepRunner {
   readonly #host: StepRunnerHost;
   readonly #compensations: EarlyCompensations;
   /** The steps whose backoff is too long to wait out in memory, with their begin records. */
-  readonly #backingOff = new Map<ExecutedStep, StepBeginRecord>();
+  readonly #stepsInBackoff = new Map<ExecutedStep, StepBeginRecord>();
 
   constructor(definition: AnySaga, ledger: SagaLedger, settings: CoordinatorSettings, host: StepRunnerHost) {
     this.#definition = definition;
@@ -71,7 +71,7 @@ export class StepRunner {
 
   /** A request to suspend the saga if any step is in a long backoff, otherwise `null`. */
   get backoffPause(): Interruption | null {
-    const [step] = this.#backingOff.keys();
+    const [step] = this.#stepsInBackoff.keys();
     return step === undefined ? null : { type: 'pause', attempts: step.attempts, problem: step.problem! };
   }
 
@@ -81,9 +81,9 @@ export class StepRunner {
 
   /** Retries the steps whose backoff has ended while parallel steps kept the saga in memory. */
   retryDue(): void {
-    for (const [step, beginRecord] of [...this.#backingOff]) {
+    for (const [step, beginRecord] of [...this.#stepsInBackoff]) {
       if (step.retryAtAgeMs! > this.#ledger.ageMs) continue;
-      this.#backingOff.delete(step);
+      this.#stepsInBackoff.delete(step);
       void this.#host.track(() => this.run(step, beginRecord));
     }
   }
@@ -108,7 +108,7 @@ export class StepRunner {
     if (hasTimeout(step)) this.#setDeadline(step);
     const backoffLeftMs = Math.min((step.retryAtAgeMs ?? 0) - ledger.ageMs, this.#remainingMs(step));
     if (backoffLeftMs > MAX_IN_MEMORY_WAIT_MS && !this.#mustWaitInMemory(step))
-      return void this.#backingOff.set(step, beginRecord);
+      return void this.#stepsInBackoff.set(step, beginRecord);
     if (backoffLeftMs > 0) await this.#backOff(backoffLeftMs);
     const work = isPivot(step) || hasTimeout(step) ? null : ledger.jointWorkOf(step.branch);
     if (work === null || ledger.isResumed)
@@ -118,7 +118,7 @@ export class StepRunner {
     while (host.mayAttempt()) {
       if (this.#remainingMs(step) <= 0) return this.#timeOut(step);
       const previousEffect = step.effect;
-      const context = this.#contextOf(step);
+      const context = this.#createContext(step);
       if (previousEffect === 'none' && !ledger.history.hasGaps) firstCalls.add(context);
       step.effect = 'unanswered';
       try {
@@ -142,7 +142,8 @@ export class StepRunner {
         step.retryAtAgeMs = ledger.ageMs + (delayMs > MAX_IN_MEMORY_WAIT_MS ? delayMs : retryAfterMs);
         const isStuck = step.attempts >= this.#definition.options.attentionAfter;
         const isLong = delayMs > Math.max(MAX_IN_MEMORY_WAIT_MS, host.holdMs());
-        if ((isStuck || isLong) && !this.#mustWaitInMemory(step)) return void this.#backingOff.set(step, beginRecord);
+        if ((isStuck || isLong) && !this.#mustWaitInMemory(step))
+          return void this.#stepsInBackoff.set(step, beginRecord);
         await this.#backOff(delayMs);
       }
     }
@@ -312,7 +313,7 @@ export class StepRunner {
   async recall(step: ExecutedStep): Promise<void> {
     for (let attempt = 1; step.branch.recall !== undefined; attempt++) {
       try {
-        const recalled = await step.branch.recall(this.#contextOf(step));
+        const recalled = await step.branch.recall(this.#createContext(step));
         // An earlier release may have run a different kind of step under this name, which this branch cannot recall. So
         // trust an answer of "no effect" only if this step has all the stored `duties` (confirm, cancel, pivot).
         const isSameKind =
@@ -340,8 +341,8 @@ export class StepRunner {
     return stepBackoffMs(attempts, this.#definition.options, this.#settings.random);
   }
 
-  #contextOf({ label }: ExecutedStep): StepContext {
-    return contextOf(this.#ledger.id, label, '', this.#host.signal);
+  #createContext({ label }: ExecutedStep): StepContext {
+    return createStepContext(this.#ledger.id, label, '', this.#host.signal);
   }
 }
 

@@ -113,7 +113,12 @@ export function branchOf(
  *
  * @param operation - `confirm`, `cancel`, or `''` for the step's own work
  */
-export function contextOf(transaction: string, label: string, operation: string, signal: AbortSignal): StepContext {
+export function createStepContext(
+  transaction: string,
+  label: string,
+  operation: string,
+  signal: AbortSignal,
+): StepContext {
   return { transaction, branch: label, key: `${transaction}/${label}${operation && `/${operation}`}`, signal };
 }
 

@@ -34,7 +34,7 @@ export class Waits {
   readonly #ledger: SagaLedger;
   readonly #settings: CoordinatorSettings;
   readonly #host: WaitsHost;
-  #open: OpenWait[] = [];
+  #openWaits: OpenWait[] = [];
   #needsCheck = false;
   #isChecking = false;
   #isClosed = false;
@@ -49,7 +49,7 @@ export class Waits {
   }
 
   get isEmpty(): boolean {
-    return this.#open.length === 0;
+    return this.#openWaits.length === 0;
   }
 
   /** Whether it is time to call {@link endFirst}. */
@@ -59,14 +59,14 @@ export class Waits {
 
   /** The time until the first deadline; `Infinity` if there is none. */
   get dueInMs(): number {
-    const first = this.#open.reduce((least, { untilAgeMs }) => Math.min(least, untilAgeMs), Infinity);
+    const first = this.#openWaits.reduce((least, { untilAgeMs }) => Math.min(least, untilAgeMs), Infinity);
     return Math.max(Math.ceil(first - this.#ledger.ageMs), 0);
   }
 
   /** The names of the records that would end a wait. */
   get wakeOn(): string[] {
     const { inbox } = this;
-    return this.#open.flatMap((wait) => {
+    return this.#openWaits.flatMap((wait) => {
       const names = (wait.type === 'event' ? [wait.name] : (wait.events ?? [])).filter((name) => !inbox.isClosed(name));
       return names.map((name) => slotName(name, wait.type === 'event' ? this.#slotFor(wait) : inbox.nextSlot(name)));
     });
@@ -74,7 +74,7 @@ export class Waits {
 
   /** Whether the function awaits any of the open waits. */
   get areAwaited(): boolean {
-    return this.#open.some(({ events, promise }) => events !== undefined || promise.isUsed);
+    return this.#openWaits.some(({ events, promise }) => events !== undefined || promise.isUsed);
   }
 
   /** Whether the saga has waited for an event, or has been sent one. */
@@ -84,12 +84,12 @@ export class Waits {
 
   /** The record names of the events that the saga function has read. */
   readRecords(): ReadonlySet<string> {
-    return new Set([...this.inbox.delivered, ...this.eventCalls.readRecords()]);
+    return new Set([...this.inbox.deliveredEvents, ...this.eventCalls.readRecords()]);
   }
 
   /** Drops a wait that has ended, or that a later one has replaced. */
   remove(step: ExecutedStep): void {
-    this.#open = this.#open.filter((wait) => wait.step !== step);
+    this.#openWaits = this.#openWaits.filter((wait) => wait.step !== step);
   }
 
   /** The queue position (slot) whose event or timeout marker ends this call of `step.event`. */
@@ -128,7 +128,7 @@ export class Waits {
     }
     if (type === 'close') return this.#take(step, await this.inbox.close(this.eventCalls.names));
     this.inbox.listen(events ?? []);
-    this.#open.push({ ...wait, untilAgeMs: stored.untilAgeMs ?? Infinity });
+    this.#openWaits.push({ ...wait, untilAgeMs: stored.untilAgeMs ?? Infinity });
     this.#needsCheck = true;
     await ledger.flush();
   }
@@ -153,7 +153,7 @@ export class Waits {
     let first = this.#firstEnded(ageMs);
     // Skip reading the store if a cached event already ends a wait. Any event that the read could add is newer.
     const isKnown = first !== undefined && this.#eventFor(first)?.result !== undefined;
-    if (this.#open.some(({ type }) => type !== 'sleep')) {
+    if (this.#openWaits.some(({ type }) => type !== 'sleep')) {
       await (isKnown ? this.#ledger.flush() : this.inbox.refresh());
       first = this.#firstEnded(isKnown ? -Infinity : ageMs);
     }
@@ -164,7 +164,7 @@ export class Waits {
   }
 
   #firstEnded(ageMs: number): OpenWait | undefined {
-    const ended = this.#open.flatMap((wait) => {
+    const ended = this.#openWaits.flatMap((wait) => {
       const event = this.#eventFor(wait);
       if (event === undefined && wait.untilAgeMs > ageMs) return [];
       return { wait, atMs: event?.ageMs ?? wait.untilAgeMs, sequence: event?.sequence ?? 0 };
@@ -200,7 +200,7 @@ export class Waits {
 
   /** Drops the waits that have lost a race, so that they do not wake the transaction. */
   clear(): void {
-    this.#open = [];
+    this.#openWaits = [];
   }
 
   close(): void {

@@ -5,7 +5,7 @@ import { reporter, type Report, type ReportOptions } from '../../../base/core/re
 import { sleepInBackground, withTimeout } from '../../../base/waiting/index.js';
 import type { Database } from '../../../io/sql/database.js';
 import { branchKinds, voters, type Branch, type BranchContext, type BranchWork, type Voter } from '../branch.js';
-import { checkStore, decisionOf, type Decision, type DecisionStore } from '../decision.js';
+import { checkStore, readDecision, type Decision, type DecisionStore } from '../decision.js';
 import { BranchFence } from '../fence.js';
 import { endBranch, nameOf, runFenced, type BranchNames } from '../finish.js';
 import { HeldSlots } from './slots.js';
@@ -210,7 +210,7 @@ export class HeldBranches {
     while (decision === 'open') {
       try {
         await sleepInBackground(clock, askAfterMs, signal);
-        decision = await withTimeout(limit, () => decisionOf(store, names.transaction, names.branch));
+        decision = await withTimeout(limit, () => readDecision(store, names.transaction, names.branch));
         if (decision === 'open' && !held.hasVoted && clock.now() >= giveUpAt)
           throw new TimeoutError('the coordinator', maxHoldMs);
       } catch (error) {

@@ -25,7 +25,7 @@ const instances = new WeakMap<Clock, HeldSlots>();
  */
 export class HeldSlots {
   readonly #clock: Clock;
-  readonly #granted = new Set<SlotRequest>();
+  readonly #grantedRequests = new Set<SlotRequest>();
   readonly #waiting = new Set<SlotRequest>();
 
   private constructor(clock: Clock) {
@@ -49,16 +49,16 @@ export class HeldSlots {
     const request = { pool, transaction: context.transaction, granted: deferred() };
     const releaseSlot = (): void => {
       this.#waiting.delete(request);
-      this.#granted.delete(request);
+      this.#grantedRequests.delete(request);
       this.#grantFreeSlots();
     };
     const mayWait = firstCalls.has(context) || this.#hasSlot(request);
     const mustQueue = mayWait && [...this.#waiting].some((other) => other.pool === pool);
-    if (!mustQueue && this.#holdersOf(pool).length < pool.maxOpen) this.#granted.add(request);
+    if (!mustQueue && this.#holdersOf(pool).length < pool.maxOpen) this.#grantedRequests.add(request);
     else if (mayWait) this.#waiting.add(request);
     else throw new OverloadedError('HeldBranches', pool.maxOpen);
     this.#grantFreeSlots();
-    return this.#granted.has(request) ? releaseSlot : this.#wait(request, context.signal, releaseSlot);
+    return this.#grantedRequests.has(request) ? releaseSlot : this.#wait(request, context.signal, releaseSlot);
   }
 
   async #wait(request: SlotRequest, signal: AbortSignal, releaseSlot: () => void): Promise<() => void> {
@@ -66,7 +66,7 @@ export class HeldSlots {
     const timeoutMs = this.#hasSlot(request) ? pool.maxHoldMs : pool.lockTimeoutMs;
     try {
       await waitAtMost({ clock: this.#clock, timeoutMs, signal }, grant.promise);
-      if (!this.#granted.has(request)) throw new OverloadedError('HeldBranches', pool.maxOpen);
+      if (!this.#grantedRequests.has(request)) throw new OverloadedError('HeldBranches', pool.maxOpen);
       return releaseSlot;
     } catch (error) {
       releaseSlot();
@@ -83,7 +83,7 @@ export class HeldSlots {
       const { pool, granted: grant } = request;
       const limit = this.#hasSlot(request) ? pool.maxOpen : Math.max(pool.maxOpen - 1, 1);
       if (this.#holdersOf(pool).length >= limit || !this.#waiting.delete(request)) continue;
-      this.#granted.add(request);
+      this.#grantedRequests.add(request);
       grant.resolve();
     }
     const victim = this.#findDeadlocked(this.#waitingHolders).at(-1);
@@ -110,10 +110,10 @@ export class HeldSlots {
   }
 
   #hasSlot({ transaction }: SlotRequest): boolean {
-    return [...this.#granted].some((holder) => holder.transaction === transaction);
+    return [...this.#grantedRequests].some((holder) => holder.transaction === transaction);
   }
 
   #holdersOf(pool: SlotPool): SlotRequest[] {
-    return [...this.#granted].filter((holder) => holder.pool === pool);
+    return [...this.#grantedRequests].filter((holder) => holder.pool === pool);
   }
 }

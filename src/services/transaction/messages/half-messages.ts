@@ -158,7 +158,7 @@ export class HalfMessages {
    */
   submit(id: string): Promise<boolean> {
     return this.#outbox.database.transaction(async (query) => {
-      const halfMessage = await this.#table.takeOut(query, id);
+      const halfMessage = await this.#table.deleteReturning(query, id);
       if (halfMessage !== null)
         await this.#outbox.add(query, { id, key: halfMessage.key, body: JSON.parse(halfMessage.text) });
       return halfMessage !== null;
@@ -171,7 +171,7 @@ export class HalfMessages {
    * @returns `false` if the message was already released or discarded
    */
   discard(id: string): Promise<boolean> {
-    return this.#outbox.database.transaction(async (query) => (await this.#table.takeOut(query, id)) !== null);
+    return this.#outbox.database.transaction(async (query) => (await this.#table.deleteReturning(query, id)) !== null);
   }
 
   /**

@@ -37,7 +37,7 @@ export class HalfTable extends MessageTable {
   }
 
   /** Deletes and returns a message within a transaction. @returns `null` if it does not exist */
-  async takeOut(query: Query, id: string): Promise<StoredMessage | null> {
+  async deleteReturning(query: Query, id: string): Promise<StoredMessage | null> {
     const message = await this.#lock(query, id);
     if (message !== null) await this.#delete(query, message);
     return message;

@@ -15,7 +15,7 @@ import { FAILURE_KEYS, createFailureHandler, type FailureOptions } from './failu
 import { MessageTable, encodeMessageBody, type MessageCount } from './message-table.js';
 import { checkAnswer, randomId, traced, type FailingMessage, type Message, type TracedMessage } from './message.js';
 import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
-import { checkLocalRelays, TargetGuard, targetOf } from './target.js';
+import { checkLocalRelays, TargetGuard, resolveTarget } from './target.js';
 
 /** Options of an {@link Outbox}. */
 export interface OutboxOptions {
@@ -158,7 +158,7 @@ export class Outbox {
   relay<Body = unknown>(send: SendMessage<Body>, options: OutboxRelayOptions = {}): Relay {
     checkHandler('send', send, 'a function that sends a message');
     checkOptionKeys('relay', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS} maxStuckMs target`);
-    const target = targetOf(send, options.target);
+    const target = resolveTarget(send, options.target);
     const localRelay = { table: this.#table.name, target };
     const runningRelays = checkLocalRelays(this.database, localRelay);
     const warnOnce = createWarnOnce(options);

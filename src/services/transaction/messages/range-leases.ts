@@ -48,8 +48,8 @@ export class RangeLeases {
   readonly #table: string;
   readonly #peers: PeerCallbacks;
   /** The last observed value of each lease, and when that value was first seen. */
-  #seen = new Map<string, { readonly lease: Lease; readonly since: number }>();
-  #held: readonly HeldRange[] = [];
+  #observedLeases = new Map<string, { readonly lease: Lease; readonly since: number }>();
+  #heldRanges: readonly HeldRange[] = [];
   #heldUntil = -Infinity;
   #renewAt = -Infinity;
 
@@ -73,7 +73,7 @@ export class RangeLeases {
   }
 
   get #current(): readonly HeldRange[] {
-    return this.#database.clock.now() < this.#heldUntil ? this.#held : [];
+    return this.#database.clock.now() < this.#heldUntil ? this.#heldRanges : [];
   }
 
   /**
@@ -90,7 +90,7 @@ export class RangeLeases {
       await this.release();
       throw held;
     }
-    this.#held = held;
+    this.#heldRanges = held;
     this.#heldUntil = now + this.#ttlMs;
     this.#renewAt = now + this.#ttlMs / 3;
   }
@@ -119,7 +119,7 @@ export class RangeLeases {
     );
     const toAcquire = ranges.filter((lease, range) => isAssigned(range) && !this.#isAlive(lease, now));
     // Stop using these ranges before the write, in case its response is lost.
-    this.#held = this.#held.filter(({ range }) => !toRelease.includes(ranges[range]!));
+    this.#heldRanges = this.#heldRanges.filter(({ range }) => !toRelease.includes(ranges[range]!));
     await this.#transfer(query, toRelease, '');
     await this.#transfer(query, toAcquire, this.#owner);
     const after = toRelease.length + toAcquire.length === 0 ? ranges : rangesIn(await this.#read(query));
@@ -181,17 +181,17 @@ export class RangeLeases {
     // Take the time after the read, because the owner may have renewed just before the read returned.
     const now = this.#database.clock.now();
     const entries = leases.map((lease) => {
-      const seen = this.#seen.get(lease.name);
+      const seen = this.#observedLeases.get(lease.name);
       const isSame = seen?.lease.owner === lease.owner && seen.lease.renewals === lease.renewals;
       return [lease.name, isSame ? seen : { lease, since: now }] as const;
     });
-    this.#seen = new Map(entries);
+    this.#observedLeases = new Map(entries);
   }
 
   /** Whether a lease has an owner that renewed it a short time ago. */
   #isAlive({ name, owner }: Lease, now: number): boolean {
     if (owner === this.#owner) return true;
-    return owner !== '' && now - this.#seen.get(name)!.since < this.#ttlMs;
+    return owner !== '' && now - this.#observedLeases.get(name)!.since < this.#ttlMs;
   }
 
   /** Releases all ranges, so that other relays can take them at once. */

@@ -19,7 +19,7 @@ export class ReceiverTracker {
   /** The number of calls in progress, by receiver. */
   readonly #calls = new Map<string, number>();
   /** The slow receivers, each with its last call. `deferred` counts the messages that were delayed since that call. */
-  readonly #slow = new Map<string, LastCall & { deferred: number }>();
+  readonly #slowReceivers = new Map<string, LastCall & { deferred: number }>();
 
   constructor(concurrency: number, timeoutMs: number) {
     this.#concurrency = concurrency;
@@ -32,7 +32,7 @@ export class ReceiverTracker {
    * @param takeRetrySlot - tries to take one of the slots for calls that are likely to fail
    */
   delayMs(receiver: string, takeRetrySlot: () => boolean): number {
-    const slow = this.#slow.get(receiver);
+    const slow = this.#slowReceivers.get(receiver);
     if (slow === undefined) return 0;
     if (slow.hasTimedOut) return takeRetrySlot() ? 0 : this.#timeoutMs;
     // Divide the slots evenly among the busy receivers, and keep one share free for the others.
@@ -58,8 +58,8 @@ export class ReceiverTracker {
     const calls = this.#calls.get(receiver)! - 1;
     if (calls === 0) this.#calls.delete(receiver);
     else this.#calls.set(receiver, calls);
-    this.#slow.delete(receiver);
-    if (call.hasTimedOut || call.tookMs > SLOW_MS) this.#slow.set(receiver, { ...call, deferred: 0 });
-    if (this.#slow.size > MAX_SLOW) this.#slow.delete(this.#slow.keys().next().value!);
+    this.#slowReceivers.delete(receiver);
+    if (call.hasTimedOut || call.tookMs > SLOW_MS) this.#slowReceivers.set(receiver, { ...call, deferred: 0 });
+    if (this.#slowReceivers.size > MAX_SLOW) this.#slowReceivers.delete(this.#slowReceivers.keys().next().value!);
   }
 }

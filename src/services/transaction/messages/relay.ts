@@ -107,7 +107,7 @@ export class Relay implements AsyncDisposable {
   readonly #ttlMs: number;
   readonly #pollMs: number;
   readonly #report: Report;
-  readonly #finished: Batch<StoredMessage>;
+  readonly #finishBatch: Batch<StoredMessage>;
   readonly #groups = new Map<string, MessageGroup>();
   readonly #scheduler: SendScheduler;
   readonly #runner: Runner;
@@ -159,7 +159,7 @@ export class Relay implements AsyncDisposable {
         ),
       objection: (relays, hasJoined) => work.rivals?.objection(relays, hasJoined),
     });
-    this.#finished = new Batch(BATCH_SIZE, (messages) => this.#write(() => work.finish(messages)));
+    this.#finishBatch = new Batch(BATCH_SIZE, (messages) => this.#write(() => work.finish(messages)));
     const isBusy = (): boolean => !this.#closing.signal.aborted && this.#groups.size > 0;
     this.#end = outsideTrace(() => this.#run()).finally(
       addWork({ kind: 'background', isBusy, drain: (ended) => this.#drain(ended) }),
@@ -336,7 +336,7 @@ export class Relay implements AsyncDisposable {
     do {
       const message = messages.shift()!;
       const maySend = !this.#closing.signal.aborted && this.#leases.has(rangeOf(key));
-      if (maySend && (await this.#send(message, group))) finished.push(this.#finished.add(message));
+      if (maySend && (await this.#send(message, group))) finished.push(this.#finishBatch.add(message));
       else messages.length = 0;
     } while (messages.length > 0 && (this.#clock.now() < until || !this.#scheduler.hasHealthyBacklog));
     await Promise.all(finished);

@@ -43,7 +43,7 @@ const TARGET_NAME_PATTERN = /^[!-~]([ -~]{0,78}[!-~])?$/;
  * @param option - the `target` option
  * @throws InvalidOptionError if `option` is not a valid name
  */
-export function targetOf(send: Send, option: string | undefined): Target {
+export function resolveTarget(send: Send, option: string | undefined): Target {
   if (option !== undefined && !(typeof option === 'string' && TARGET_NAME_PATTERN.test(option)))
     throw new InvalidOptionError('target', option, '1 to 80 printable ASCII characters, without a space at either end');
   const adapter = adapters.get(send);

@@ -1,7 +1,10 @@
 /**
- * The last phase of Paxos Commit: announcing the decision, carrying it out, and forgetting the transaction. In a
- * transaction's state, `owing` lists the nodes that have not acknowledged the decision, `informant` is the node that
- * sent the decision, and `asked` means that a local caller is waiting for it.
+ * The last phase of Paxos Commit: announcing the decision, carrying it out, and forgetting the transaction.
+ *
+ * Compatibility: three fields of the public `Transaction` state keep their released names.
+ * - `owing`: the nodes that have not acknowledged the decision
+ * - `informant`: the node that sent the decision, and awaits this node's acknowledgement
+ * - `asked`: whether a local caller is waiting for the decision
  */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { CommitDecision, HeuristicOutcome } from '../commit/participant.js';
@@ -133,7 +136,8 @@ function acknowledge(pc: PaxosCommit, tx: Transaction): void {
 
 /** Handles another node's acknowledgement of the decision. */
 export function handleEnded(pc: PaxosCommit, from: NodeId, { transaction, heuristic, asks }: Ended): void {
-  if (asks !== undefined) return; // the message only carries a journal identity
+  // An `ended` message with the `asks` field is not an acknowledgement: it only exchanges journal identities.
+  if (asks !== undefined) return;
   const tx = pc.state.transactions[transaction];
   if (tx?.owing?.includes(from) !== true) return;
   tx.owing = tx.owing.filter((id) => id !== from);

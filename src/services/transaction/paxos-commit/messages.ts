@@ -91,7 +91,7 @@ export interface End extends WithRoles {
 export interface Ended extends TransactionMessage {
   readonly type: 'ended';
   readonly heuristic: HeuristicOutcome | null;
-  /** Whether the sender asks for the identity of the receiver's journal. */
+  /** Set only in a message that exchanges journal identities: whether the sender requests the receiver's identity. */
   readonly asks?: boolean;
 }
 

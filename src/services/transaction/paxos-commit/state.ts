@@ -38,14 +38,14 @@ export interface Transaction {
   /** The acceptors to send the vote to. */
   voteTo: readonly NodeId[];
   heuristic: HeuristicOutcome | null;
-  /** The node to notify when the local participant has finished. */
+  /** The node that sent the decision. It gets an acknowledgement when the local participant has finished. */
   informant: NodeId | null;
 
   /** The highest ballot that this node has promised as an acceptor, or started as a leader. */
   promised: Ballot | null;
   accepted: Accepted;
 
-  /** Whether a program on this node waits for the decision. */
+  /** Whether a local caller is waiting for the decision. */
   asked: boolean;
   /** This node's current attempt as leader, until there is a decision. */
   attempt: Attempt | null;

@@ -18,7 +18,7 @@ const CLOSE_TIMEOUT_MS = 2000;
 export function checkAmqpName(option: string, name: unknown, minBytes = 1): string {
   const bytes = typeof name === 'string' ? encoder.encode(name).length : -1;
   if (bytes >= minBytes && bytes <= 255) return name as string;
-  throw new InvalidOptionError(option, name, `a text of ${minBytes} to 255 bytes`);
+  throw new InvalidOptionError(option, name, `a string of ${minBytes} to 255 bytes`);
 }
 
 /** An AMQP connection with one channel. If either fails, both are closed. */

@@ -60,7 +60,7 @@ export class Admission {
   #connectionsInUse = 0;
   /** The most connections that the pool was seen to hand out at once. */
   #observedPoolSize = 0;
-  #probe: 'due' | 'running' | 'resting' = 'due';
+  #probeState: 'due' | 'running' | 'backing-off' = 'due';
   #failedProbes = 0;
 
   private constructor(database: Database) {
@@ -146,8 +146,9 @@ export class Admission {
       // The 2 counts this branch's connection and one spare connection.
       const leavesSpare = this.#active.size + 2 <= this.#observedPoolSize;
       const mayGrow = this.#observedPoolSize < (knownPoolOf(this.#database)?.size ?? Infinity);
-      if (!leavesSpare && mayGrow && this.#probe === 'due') void this.#probeWithBackoff();
-      if (!leavesSpare && (this.#probe === 'running' || [...this.#active].some((other) => other.rank >= rank))) return;
+      if (!leavesSpare && mayGrow && this.#probeState === 'due') void this.#probeWithBackoff();
+      if (!leavesSpare && (this.#probeState === 'running' || [...this.#active].some((other) => other.rank >= rank)))
+        return;
       this.#active.add(this.#queue.shift()!);
       admitted.resolve(leavesSpare);
     }
@@ -155,18 +156,18 @@ export class Admission {
 
   async #probeWithBackoff(): Promise<void> {
     const before = this.#observedPoolSize;
-    this.#probe = 'running';
+    this.#probeState = 'running';
     await this.#probePool().catch((error: unknown) => {
       // Every queued branch would fail the same way.
       for (const { admitted } of this.#queue.splice(0)) admitted.reject(error);
     });
     this.#failedProbes = this.#observedPoolSize > before ? 0 : this.#failedProbes + 1;
     if (this.#failedProbes > 0 && this.#queue.length > 0) {
-      this.#probe = 'resting';
+      this.#probeState = 'backing-off';
       this.#admit();
       await sleepInBackground(this.#database.clock, backOffMs(PROBE_BACKOFF, this.#failedProbes));
     }
-    this.#probe = 'due';
+    this.#probeState = 'due';
     this.#admit();
   }
 

@@ -5,7 +5,7 @@ import type { Query } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
 import { limitOf, storableReason } from '../../../io/sql/table.js';
 import { preparedBranches, type Branch, type BranchContext, type BranchWork } from '../branch.js';
-import { checkStore, decisionOf, type DecisionStore } from '../decision.js';
+import { checkStore, readDecision, type DecisionStore } from '../decision.js';
 import { BranchFence } from '../fence.js';
 import { endBranch, nameOf, runFenced } from '../finish.js';
 import { Admission } from './admission.js';
@@ -121,7 +121,7 @@ export class XaBranches {
     this.#lockTimeoutMs = checkNumber('lockTimeoutMs', lockTimeoutMs, { min: 1 });
     this.#maxKept = checkNumber('maxKept', maxKept, { min: 0, integer: true });
     this.#fence = new BranchFence(database, { table });
-    this.#engine = engineOf(database, table, formatId);
+    this.#engine = createXaEngine(database, table, formatId);
     this.#admission = Admission.of(database);
     this.#pinned = database.dialect === 'mysql' ? PinnedConnections.of(database) : null;
   }
@@ -266,7 +266,7 @@ export class XaBranches {
   }
 
   async #recover(found: PreparedBranch, store: DecisionStore): Promise<RecoveredBranch> {
-    const decision = await decisionOf(store, found.transaction, found.branch);
+    const decision = await readDecision(store, found.transaction, found.branch);
     if (decision === 'open') return { ...found, state: 'open' };
     try {
       await this.#end(found, decision);
@@ -280,7 +280,7 @@ export class XaBranches {
 const keyOf = ({ coordinator, transaction, branch }: BranchId): string =>
   JSON.stringify([coordinator, transaction, branch]);
 
-function engineOf(database: Database, table: string, formatId: number | undefined): XaEngine {
+function createXaEngine(database: Database, table: string, formatId: number | undefined): XaEngine {
   const { dialect } = database;
   if (dialect === 'postgres') return postgresXa;
   if (dialect === 'mysql') return mysqlXa(table, formatId);

@@ -29,7 +29,10 @@ interface PinnedConnection {
   readonly cancelTimer: () => void;
 }
 
-/** The functions that begin, prepare and roll back a branch's transaction, and restore its connection for reuse. */
+/**
+ * The functions that control a branch's transaction. `begin` starts it, `end` prepares it (it does not commit), and
+ * `undo` rolls it back.
+ */
 export interface BranchBounds extends TransactionBounds {
   /** Restores the connection settings that `begin` changed. */
   readonly restore?: (query: Query) => Promise<unknown>;

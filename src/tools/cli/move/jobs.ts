@@ -19,7 +19,7 @@ import { ifSupported } from '../../../services/jobs/health.js';
 import { JobsLink } from '../../../services/jobs/link.js';
 import { MAX_MS } from '../../../services/jobs/rules.js';
 import { readRecord } from '../../../services/jobs/schedules/record.js';
-import { changeOf } from '../../../services/jobs/schedules/stored.js';
+import { createScheduleChange } from '../../../services/jobs/schedules/stored.js';
 import { movedToken } from '../../../services/jobs/sql/tokens.js';
 import { ItemsByReason, sameEngineError, tokenRollbackError, type MoveReport } from './report.js';
 
@@ -318,11 +318,13 @@ class QueueMove {
         this.#throwIfStopped();
         const record = readRecord(name, text);
         if (record instanceof Error) throw record;
-        const copy = { ...changeOf(name, copies.get(name) ?? null, record), text };
+        const copy = { ...createScheduleChange(name, copies.get(name) ?? null, record), text };
         if (await this.#target((engine, options) => engine.changeSchedule(queue, copy, options)))
           copies.set(name, text);
         else this.#warnings.add(SCHEDULE_EXISTS, name);
-        await this.#source((engine, options) => engine.changeSchedule(queue, changeOf(name, text, null), options));
+        await this.#source((engine, options) =>
+          engine.changeSchedule(queue, createScheduleChange(name, text, null), options),
+        );
       }
     }
   }

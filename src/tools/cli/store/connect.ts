@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises';
 import { warn } from '../../../base/core/report.js';
 import { readText } from '../../../base/core/text.js';
-import { tlsOf } from '../../../services/app/node/cluster.js';
+import { resolveClusterTls } from '../../../services/app/node/cluster.js';
 import { driverUrl, readStoreUrl, shownScheme, type StoreUrl } from '../../../services/app/node/url.js';
 import { connectConsul } from '../../../services/coordination/consul/connect.js';
 import { connectEtcd } from '../../../services/coordination/etcd/connect.js';
@@ -130,7 +130,7 @@ export async function connectionOf(choice: Omit<StoreChoice, 'url'>): Promise<Co
       members: location.members,
       cluster: location.cluster,
       secret: location.secret,
-      tls: tlsOf(location),
+      tls: resolveClusterTls(location),
     });
   return { members, ...fromUrl, ...definedOnly({ cluster, group }), ...(await secretOf(choice)) };
 }

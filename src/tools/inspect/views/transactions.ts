@@ -5,7 +5,7 @@
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { countInBatches } from '../../../services/engine-client/operate.js';
-import { forOperators } from '../../../services/transaction/coordinator/operator.js';
+import { toOperatorView } from '../../../services/transaction/coordinator/operator.js';
 import type { StoredResult } from '../../../services/transaction/coordinator/results.js';
 import { timelineOf, type TimelineEntry } from '../../../services/transaction/coordinator/timeline.js';
 import { byPosition, matchesFilter, selectsEnded, takePage } from '../../../services/transaction/store/browse.js';
@@ -72,7 +72,7 @@ async function listTransactions(store: TransactionStore, { query, signal }: View
   const positions = (await store.browse?.(wanted)) ?? (await browseByList(store, wanted));
   const rows = await countInBatches(positions.slice(0, PAGE_SIZE), signal, async ([, id]) => {
     const stored = await store.get(id);
-    return stored === null ? [] : [rowOf(forOperators(stored))];
+    return stored === null ? [] : [rowOf(toOperatorView(stored))];
   });
   return { transactions: rows.flat(), next: positions.length > PAGE_SIZE ? positions[PAGE_SIZE - 1]!.join(':') : null };
 }
@@ -107,7 +107,7 @@ async function readTransaction(store: TransactionStore, { query, hasToken }: Vie
   const stored = await store.get(id);
   if (stored === null)
     throw new QuorateError('not-found', `there is no transaction ${id}; it may have finished and been deleted`);
-  const transaction = forOperators(stored);
+  const transaction = toOperatorView(stored);
   const show = (value: unknown, maxLength?: number): string | null =>
     hasToken || value === undefined ? formatJson(value, maxLength) : null;
   const [input, output] = [parseResult(transaction.input), parseResult(transaction.output)];

@@ -7,7 +7,7 @@ import { GatedTransport } from '../../../../src/replication/state/stateful-set/g
 import { Store } from '../../../../src/replication/state/store.js';
 import '../../../../src/services/app/embedded/add-job-type.js';
 import { openAppClient } from '../../../../src/services/app/embedded/client.js';
-import { sharesOf } from '../../../../src/services/app/embedded/state.js';
+import { splitMaxBytes } from '../../../../src/services/app/embedded/state.js';
 import { storeState } from '../../../../src/services/coordination/embedded/state.js';
 import { countAll, inCluster, writeToAll } from './cluster.js';
 
@@ -112,8 +112,14 @@ describe('an app member', () => {
   it(
     'still has capacity for locks when the job quota is full',
     inCluster('a', async (cluster) => {
-      expect(sharesOf({ maxBytes: 32e6 })).toEqual({ jobs: 12e6, sagas: 8e6, store: 8e6, groups: 2e6, limits: 2e6 });
-      expect(sharesOf({ maxBytes: 16 }).groups).toBe(1024 ** 2);
+      expect(splitMaxBytes({ maxBytes: 32e6 })).toEqual({
+        jobs: 12e6,
+        sagas: 8e6,
+        store: 8e6,
+        groups: 2e6,
+        limits: 2e6,
+      });
+      expect(splitMaxBytes({ maxBytes: 16 }).groups).toBe(1024 ** 2);
       const a = await cluster.startAll({ maxBytes: 16_000 });
       await a.jobs.queue('mails').add('x'.repeat(5500));
       await expect(a.jobs.queue('mails').add('x')).rejects.toMatchObject({ code: 'queue-full' });

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { FinalError, openCoordinator, saga, type TransactionStore } from '../../../../src/entries/transaction.js';
 import { capacityOf } from '../../../../src/replication/state/capacity.js';
-import { decisionOf } from '../../../../src/services/transaction/decision.js';
+import { readDecision } from '../../../../src/services/transaction/decision.js';
 import { inCluster } from './cluster.js';
 
 const options = { maxBytes: 64_000, log() {} };
@@ -65,7 +65,7 @@ it(
     expect(await sagas.send('a', 'paid', body, { id: '4' })).toBe(false);
     expect(await sagas.send('a', 'sent', 'y'.repeat(2000))).toBe(false);
     expect(await sagas.run(order, 'a', 'first')).toBe(7);
-    expect(await decisionOf(store, 'a', 'gift ~2.1')).toBe('abort');
+    expect(await readDecision(store, 'a', 'gift ~2.1')).toBe('abort');
     expect((await store.get('a'))!.input).toContain('first');
     const full = usedBy(member);
     await store.clean(0);
@@ -92,7 +92,7 @@ it(
     await create(store, 'order', 'a');
     await store.update('a', 1, { state: 'committed', steps: [{ name: 'gift', value: '{"error":' }] });
     await fill(store);
-    expect(await decisionOf(store, 'a', 'gift')).toBe('abort');
+    expect(await readDecision(store, 'a', 'gift')).toBe('abort');
   }),
 );
 

@@ -4,7 +4,7 @@ import { deferred } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { NatsLink } from '../../../../src/services/coordination/nats/connection.js';
 import { dial } from '../../../../src/services/coordination/nats/dial.js';
-import { loginOf } from '../../../../src/services/coordination/nats/login.js';
+import { createLogin } from '../../../../src/services/coordination/nats/login.js';
 
 const { signal } = new AbortController();
 
@@ -134,7 +134,7 @@ describe('the NATS driver', () => {
     const connect = vi.fn(
       async (_: { tls: { checkServerIdentity(name: string, certificate: object): unknown } }) => {},
     );
-    const login = loginOf({} as never, { servers, username: 'ann', password: 'secret', token: 't' });
+    const login = createLogin({} as never, { servers, username: 'ann', password: 'secret', token: 't' });
     await dial({ connect } as never, servers, login, {
       clock: new VirtualClock(),
       callTimeoutMs: 70,
@@ -174,7 +174,7 @@ describe('the NATS driver', () => {
   it('receives credentials with LF line endings, and a seed without a trailing newline', () => {
     const read = (bytes: Uint8Array) => () => new TextDecoder().decode(bytes);
     const texts = [{ credentials: 'a\r\nb\r\nc' }, { nkey: Buffer.from('SU\n') }].flatMap((secret) => {
-      const { authenticator } = loginOf({ credsAuthenticator: read, nkeyAuthenticator: read } as never, {
+      const { authenticator } = createLogin({ credsAuthenticator: read, nkeyAuthenticator: read } as never, {
         servers: 'a',
         ...secret,
       });
@@ -205,7 +205,7 @@ it('an invalid nkey seed is rejected without appearing in the error', () => {
     throw new Error('SUSECRET is invalid');
   };
   const refused = { option: 'nkey', message: expect.not.stringContaining('SECRET') };
-  expect(() => loginOf({ nkeyAuthenticator } as never, { servers: 'a', nkey: 'SUSECRET' })).toThrow(
+  expect(() => createLogin({ nkeyAuthenticator } as never, { servers: 'a', nkey: 'SUSECRET' })).toThrow(
     expect.objectContaining(refused),
   );
 });

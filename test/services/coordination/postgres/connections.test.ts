@@ -4,7 +4,7 @@ import { deferred } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { createPool, type PoolOptions } from '../../../../src/services/coordination/postgres/connections.js';
 import { postgresError, isCollision, needsSchemaSetup } from '../../../../src/io/sql/postgres-errors.js';
-import { queryOf } from '../../../../src/services/coordination/postgres/user-pool.js';
+import { createLazyQuery } from '../../../../src/services/coordination/postgres/user-pool.js';
 import { StatementRunner } from '../../../../src/services/coordination/postgres/statements.js';
 
 const { signal } = new AbortController();
@@ -172,7 +172,7 @@ describe('the PostgreSQL connection pool', () => {
 describe("a connection from the user's pool", () => {
   const lend = (code: string, discard: () => void) => {
     const connection = (work: (...args: unknown[]) => unknown) => work(() => Promise.reject(failure(code)), discard);
-    return queryOf({ dialect: 'postgres', connection } as never);
+    return createLazyQuery({ dialect: 'postgres', connection } as never);
   };
 
   it.each([
@@ -186,7 +186,7 @@ describe("a connection from the user's pool", () => {
 
   it('leaves the outcome unknown when it breaks', async () => {
     const broken = new QuorateError('database-unavailable', 'cut', { cause: failure('ECONNRESET') });
-    const query = queryOf({ dialect: 'postgres', connection: () => Promise.reject(broken) } as never);
+    const query = createLazyQuery({ dialect: 'postgres', connection: () => Promise.reject(broken) } as never);
     expect(await query('', [], signal).then(null, postgresError)).toMatchObject({
       code: 'unavailable',
       outcome: 'unknown',

@@ -5,7 +5,7 @@ import { VirtualClock } from '../../../../src/entries/testing.js';
 import { encoder } from '../../../../src/base/core/utf8.js';
 import { StoredEntry } from '../../../../src/services/coordination/entry.js';
 import { Instances } from '../../../../src/services/coordination/recipes/instances.js';
-import { endpointsOf } from '../../../../src/services/coordination/recipes/registry-endpoints.js';
+import { createEndpointFeed } from '../../../../src/services/coordination/recipes/registry-endpoints.js';
 import { collect } from './collect.js';
 
 const entry = (key: string, revision: bigint, fields?: object) =>
@@ -37,7 +37,7 @@ it('each missing server has its own grace period, which restarts if it goes miss
     }
     await sleep(clock, 1000, signal);
   }
-  const lists = collect(endpointsOf(follow, { clock, graceMs: 100 }));
+  const lists = collect(createEndpointFeed(follow, { clock, graceMs: 100 }));
   for (const [ms, nodes] of [
     [105, 'abc'],
     [120, 'a'],

@@ -29,8 +29,8 @@ export const embeddedStreamMutants: readonly Mutant[] = [
     name: 'deletes a file that the last snapshot references',
     suite: 'test/services/stream/embedded/machine.test.ts',
     file: 'services/stream/embedded/machine.ts',
-    find: 'dropped.splice(0, this.#deletableCount)',
-    replace: 'dropped.splice(0)',
+    find: 'droppedFiles.splice(0, this.#deletableCount)',
+    replace: 'droppedFiles.splice(0)',
   },
   {
     name: 'trusts files that were being fetched at a crash',

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { changedByOthers, repairsOf, type Change } from '../../../../src/services/transaction/at/changes.js';
+import { changedByOthers, planRepairs, type Change } from '../../../../src/services/transaction/at/changes.js';
 import type { TrackedTable } from '../../../../src/services/transaction/at/dialect.js';
 
 const table = {} as TrackedTable;
@@ -38,7 +38,7 @@ it.each([
   ['-ab', 'b', ['delete new 1']],
   ['-a', null, []],
 ])('a row with history %s and current value %s needs the repairs %j', (history, now, repairs) => {
-  expect(repairsOf(table, changesOf(history, now)).map(({ kind, at, seqs }) => `${kind} ${at} ${seqs.join()}`)).toEqual(
-    repairs,
-  );
+  expect(
+    planRepairs(table, changesOf(history, now)).map(({ kind, at, seqs }) => `${kind} ${at} ${seqs.join()}`),
+  ).toEqual(repairs);
 });

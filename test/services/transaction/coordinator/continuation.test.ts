@@ -20,7 +20,7 @@ async function restartOf(records: StepRecord[]): Promise<unknown> {
   const history = { run: { number: 3, received: ['old', 'recent'] } };
   const ledger = { id: 't', token: 7, history, requireState, read: async () => records } as unknown as SagaLedger;
   const saga = { name: 'order', options: { version: 2 } } as AnySaga;
-  const next = { input: '{}', taken: new Set([slotName('paid', 1)]) };
+  const next = { input: '{}', consumedEvents: new Set([slotName('paid', 1)]) };
   await continueAsNew({ restart } as unknown as TransactionStore, ledger, saga, next);
   return restart.mock.lastCall;
 }

@@ -13,7 +13,7 @@ function setup({ hasTransactionsOption = true, isWorker = true, methods = {} } =
   const settings = { store, report, clock, keepMs: 9000, leaseMs: 300, hasTransactionsOption };
   const housekeeping = new Housekeeping(settings as unknown as CoordinatorSettings, sagas);
   /** Polls at a time since opening, and returns the missing sagas. */
-  const poll = (ms: number) => housekeeping.runIfDue(OPENED_AT + ms).then(() => housekeeping.missing);
+  const poll = (ms: number) => housekeeping.runIfDue(OPENED_AT + ms).then(() => housekeeping.missingSagas);
   return { store, report, poll };
 }
 

@@ -1,7 +1,7 @@
 import { beforeEach, expect, it, vi } from 'vitest';
 import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { FinalError, saga, type AnySaga, type SagaOptions, type Step } from '../../../../src/entries/transaction.js';
-import { decisionOf } from '../../../../src/services/transaction/decision.js';
+import { readDecision } from '../../../../src/services/transaction/decision.js';
 import { catchWarnings } from '../../../support/warnings.js';
 import { dyingStore, Scene } from './scene.js';
 
@@ -85,9 +85,9 @@ it('a stalled coordinator reports its expired lease, then reclaims and finishes 
   expect([render.mock.calls.length, scene.problems]).toEqual([2, [expect.stringContaining('was not renewed')]]);
 });
 
-it('`decisionOf` returns `abort` for a failed step of a committed transaction', async () => {
+it('`readDecision` returns `abort` for a failed step of a committed transaction', async () => {
   await outcomeOf((step) => step('wallet', failTemporarily, { maxAttempts: 1 }).catch(() => step('card', () => 1)));
-  const decisions = ['wallet', 'card'].map((branch) => decisionOf(scene.store, 't1', branch));
+  const decisions = ['wallet', 'card'].map((branch) => readDecision(scene.store, 't1', branch));
   expect(await Promise.all(decisions)).toEqual(['abort', 'commit']);
 });
 
@@ -97,11 +97,11 @@ it('a coordinator warns when a step result contains a Map', async () => {
   expect(warnings).toMatchObject([{ message: expect.stringContaining('prices has a Map') as string }]);
 });
 
-it('`decisionOf` returns `open` for a step that is still running after the pivot', async () => {
+it('`readDecision` returns `open` for a step that is still running after the pivot', async () => {
   const kind = saga('test', (step) => step('pay', () => 1, { pivot: true }).then(() => step('ship', never)));
   await scene.open([kind]).start(kind, 't1');
   await scene.clock.run(100);
-  const decisions = ['pay', 'ship'].map((branch) => decisionOf(scene.store, 't1', branch));
+  const decisions = ['pay', 'ship'].map((branch) => readDecision(scene.store, 't1', branch));
   expect(await Promise.all(decisions)).toEqual(['commit', 'open']);
 });
 

@@ -12,7 +12,7 @@ import {
 } from '../../../../src/services/transaction/coordinator/ledger.js';
 import { checkCoordinatorOptions } from '../../../../src/services/transaction/coordinator/options.js';
 import { SagaRun } from '../../../../src/services/transaction/coordinator/run.js';
-import { decisionOf } from '../../../../src/services/transaction/decision.js';
+import { readDecision } from '../../../../src/services/transaction/decision.js';
 import type { TransactionHistory } from '../../../../src/services/transaction/store/store.js';
 import { scriptedDatabase, type SqlResponses } from '../scripted-database.js';
 import { dyingStore, Scene } from './scene.js';
@@ -256,9 +256,12 @@ describe('a resumed run', () => {
   it.each([
     ['committing', 'open'],
     ['committed', 'commit'],
-  ] as const)('when the transaction is %s, `decisionOf` returns %s for an unfinished step', async (state, decision) => {
-    expect(await decisionOf({ get: async () => resumed(begun, { state }) }, 't', 'pay')).toBe(decision);
-  });
+  ] as const)(
+    'when the transaction is %s, `readDecision` returns %s for an unfinished step',
+    async (state, decision) => {
+      expect(await readDecision({ get: async () => resumed(begun, { state }) }, 't', 'pay')).toBe(decision);
+    },
+  );
 
   it('needs attention if an operator aborted after the last step, which has no undo', async () => {
     const history = resumed(

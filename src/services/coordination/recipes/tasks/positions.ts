@@ -46,7 +46,7 @@ export class PositionAllocator {
   /** Takes the first free position at or after a time. */
   take(requestedDue: number): TaskPosition {
     let [due, rank] = [requestedDue, 0];
-    for (let taken = this.#takenAt(due); taken > rank; taken = this.#takenAt(due)) {
+    for (let taken = this.#takenCountAt(due); taken > rank; taken = this.#takenCountAt(due)) {
       due += Math.floor(taken / TASKS_PER_MS);
       rank = taken % TASKS_PER_MS;
     }
@@ -58,11 +58,12 @@ export class PositionAllocator {
   /** Frees an unused position, unless a later one has been taken. */
   release(requestedDue: number, { due, rank }: TaskPosition): void {
     const isLast =
-      this.#takenAt(due) === rank + 1 && this.#takenAt(requestedDue) === (due - requestedDue) * TASKS_PER_MS + rank + 1;
+      this.#takenCountAt(due) === rank + 1 &&
+      this.#takenCountAt(requestedDue) === (due - requestedDue) * TASKS_PER_MS + rank + 1;
     if (isLast) this.#markTaken(requestedDue, due, rank);
   }
 
-  #takenAt(ms: number): number {
+  #takenCountAt(ms: number): number {
     return this.#takenCounts.get(ms) ?? 0;
   }
 

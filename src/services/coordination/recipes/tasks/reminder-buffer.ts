@@ -27,10 +27,10 @@ export class ReminderBuffer {
   /** How many reminders were taken since the last read. */
   #takenCount = 0;
   /** The keys of reminders that yielded no work since the last read. */
-  #missed = new Set<string>();
+  #missedKeys = new Set<string>();
   /** The keys of the maintenance reminders handled since the last read, and in the round before. */
-  #handled = new Set<string>();
-  #handledBefore = new Set<string>();
+  #handledKeys = new Set<string>();
+  #previousHandledKeys = new Set<string>();
   /** The earliest due time of the tasks that were added since the last read, as reported to `onTaskAdded`. */
   #earliestAdded = Infinity;
 
@@ -56,10 +56,10 @@ export class ReminderBuffer {
     // This reminder yielded no task last time but still exists, so the worker that claimed the task has not deleted it.
     // Treat it as a maintenance reminder, so that it gets cleaned up.
     const demoteIfMissed = (reminder: Reminder): Reminder =>
-      this.#missed.has(reminder.key) ? { ...reminder, isStart: false } : reminder;
+      this.#missedKeys.has(reminder.key) ? { ...reminder, isStart: false } : reminder;
     this.#dueReminders = listed.filter(({ due }) => due <= now).map(demoteIfMissed);
-    this.#missed = new Set();
-    [this.#handledBefore, this.#handled] = [this.#handled, new Set()];
+    this.#missedKeys = new Set();
+    [this.#previousHandledKeys, this.#handledKeys] = [this.#handledKeys, new Set()];
     this.#takenCount = 0;
     return Math.max((listed[0]?.due ?? Infinity) - now, 0);
   }
@@ -92,7 +92,7 @@ export class ReminderBuffer {
 
   /** Records that a reminder yielded no work. */
   markMissed({ key }: Reminder): void {
-    this.#missed.add(key);
+    this.#missedKeys.add(key);
   }
 
   /**
@@ -100,8 +100,8 @@ export class ReminderBuffer {
    * too, as happens when its task keeps changing.
    */
   markHandled({ key }: Reminder): boolean {
-    this.#handled.add(key);
-    return !this.#handledBefore.has(key);
+    this.#handledKeys.add(key);
+    return !this.#previousHandledKeys.has(key);
   }
 
   /** Records the due time of a new task, which may precede the buffered reminders. */

@@ -62,20 +62,20 @@ export class TaskTable {
   readonly owner: JsonOwner;
   readonly #report: Report;
   readonly #prefix: string;
-  readonly #wall: () => number;
+  readonly #wallTime: () => number;
 
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, name: string, report: Report, log = logOf(store)) {
     this.store = store;
     this.owner = { what: `the tasks ${name}`, log };
     this.#report = report;
-    this.#wall = wallForDueTimes(store.clock);
+    this.#wallTime = wallForDueTimes(store.clock);
     this.#prefix = `tasks/${checkName(name)}/`;
   }
 
   /** The wall-clock time that due times are compared with, in whole milliseconds. */
   now(): number {
-    return Math.max(Math.floor(this.#wall()), 0);
+    return Math.max(Math.floor(this.#wallTime()), 0);
   }
 
   /**
@@ -175,8 +175,8 @@ export class TaskTable {
    */
   async #deleteUnusedReminder(reminder: Reminder, signal: AbortSignal): Promise<void> {
     const task = await this.readFor(reminder, signal);
-    const isUseless = task === null || (task.record.state === 'waiting' && task.record.due !== reminder.due);
-    if (isUseless) await this.deleteReminder(reminder, task, signal);
+    const isObsolete = task === null || (task.record.state === 'waiting' && task.record.due !== reminder.due);
+    if (isObsolete) await this.deleteReminder(reminder, task, signal);
   }
 
   /**

@@ -6,7 +6,7 @@ import type { Session } from '../../session.js';
 import type { Guard } from '../../store.js';
 import { retryCall } from '../../waits.js';
 import type { Fenced } from '../fence.js';
-import { originOf } from '../grant.js';
+import { tokenIssuerOf } from '../grant.js';
 import { toJson } from '../json.js';
 import type { TaskRecord } from './record.js';
 import { partId, type TaskRules } from './rules.js';
@@ -82,29 +82,29 @@ export class RunningTask implements Task {
   readonly #table: TaskTable;
   readonly #rules: TaskRules;
   readonly #worker: WorkerIdentity;
-  readonly #lost = new AbortController();
+  readonly #lossController = new AbortController();
   readonly #input: unknown;
-  #stored: StoredTask;
+  #storedTask: StoredTask;
   /** Serializes checkpoint writes. */
-  #writing: Promise<unknown> = Promise.resolve();
+  #lastWrite: Promise<unknown> = Promise.resolve();
 
   constructor(table: TaskTable, rules: TaskRules, claimed: StoredTask, worker: WorkerIdentity, stop: AbortSignal) {
     this.#table = table;
     this.#rules = rules;
     this.#worker = worker;
-    this.#stored = claimed;
+    this.#storedTask = claimed;
     this.token = claimed.revision;
     // The handler gets copies, because it may change them, and the record is written back.
     const { input, checkpoint } = JSON.parse(JSON.stringify(claimed.record)) as TaskRecord;
     this.#input = input;
     this.lastCheckpoint = checkpoint;
     const controller = new AbortController();
-    this.end = linkAbort(controller, [stop, worker.session.signal, this.#lost.signal]);
+    this.end = linkAbort(controller, [stop, worker.session.signal, this.#lossController.signal]);
     this.signal = controller.signal;
   }
 
   get id(): string {
-    return this.#stored.record.id;
+    return this.#storedTask.record.id;
   }
 
   get input(): unknown {
@@ -112,47 +112,47 @@ export class RunningTask implements Task {
   }
 
   get attempt(): number {
-    return this.#stored.record.attempts;
+    return this.#storedTask.record.attempts;
   }
 
   /** Returns the fields that a `Fence` checks. */
   toJSON(): Fenced {
-    return { ...originOf(this.#table.store), token: String(this.token) };
+    return { ...tokenIssuerOf(this.#table.store), token: String(this.token) };
   }
 
   /** Tells the handler to stop. */
   abort(reason: unknown): void {
-    this.#lost.abort(reason);
+    this.#lossController.abort(reason);
   }
 
   /** Waits for pending checkpoints, and returns the task as last written. */
   async settled(): Promise<StoredTask> {
-    await this.#writing;
-    return this.#stored;
+    await this.#lastWrite;
+    return this.#storedTask;
   }
 
   async checkpoint(value: unknown): Promise<void> {
     // Copy the value now, because the handler may change it before the write starts.
     const checkpoint: unknown = JSON.parse(toJson('checkpoint', value, this.#table.owner));
-    const writing = this.#writing.then(() => this.#write(checkpoint));
-    this.#writing = writing.catch(() => {});
+    const writing = this.#lastWrite.then(() => this.#write(checkpoint));
+    this.#lastWrite = writing.catch(() => {});
     await writing;
   }
 
   async #write(checkpoint: unknown): Promise<void> {
     const { session, guard } = this.#worker;
-    this.#lost.signal.throwIfAborted();
+    this.#lossController.signal.throwIfAborted();
     session.requireValid();
-    const record = { ...this.#stored.record, checkpoint };
-    const written = await this.#table.update(this.#stored, record, session.signal, guard);
-    this.#stored = written ?? this.#throwLost();
+    const record = { ...this.#storedTask.record, checkpoint };
+    const written = await this.#table.update(this.#storedTask, record, session.signal, guard);
+    this.#storedTask = written ?? this.#throwLost();
     this.lastCheckpoint = JSON.parse(JSON.stringify(checkpoint));
-    this.#lost.signal.throwIfAborted();
+    this.#lossController.signal.throwIfAborted();
   }
 
   #throwLost(): never {
-    this.#lost.abort(notHeldError({ key: `task ${this.id}`, token: this.token }));
-    throw this.#lost.signal.reason;
+    this.#lossController.abort(notHeldError({ key: `task ${this.id}`, token: this.token }));
+    throw this.#lossController.signal.reason;
   }
 
   /**
@@ -160,7 +160,7 @@ export class RunningTask implements Task {
    * distinguishes tasks that reuse an id.
    */
   async #requireHeld(): Promise<void> {
-    const { run, worker, attempts } = this.#stored.record;
+    const { run, worker, attempts } = this.#storedTask.record;
     const found = (await this.#read(this.id))?.record;
     if (found === undefined || found.run !== run || found.worker !== worker || found.attempts !== attempts)
       this.#throwLost();
@@ -174,7 +174,7 @@ export class RunningTask implements Task {
   async split(partInputs: Iterable<unknown>): Promise<void> {
     const inputs = checkList('inputs', partInputs, 'inputs of parts');
     checkNumber('inputs.length', inputs.length, { min: 0, max: MAX_PARTS });
-    if (this.#stored.record.parts !== undefined) {
+    if (this.#storedTask.record.parts !== undefined) {
       throw new QuorateError(
         'already-split',
         `the task ${this.id} is already split; call gather() for the results of its parts`,
@@ -195,7 +195,7 @@ export class RunningTask implements Task {
 
   #partOf(input: unknown, part: number, due: number): TaskRecord {
     toJson(`inputs[${part}]`, input, this.#table.owner);
-    const { id, run } = this.#stored.record;
+    const { id, run } = this.#storedTask.record;
     return { id: partId(id, part), state: 'waiting', due, input, attempts: 0, parent: { id, part, run } };
   }
 
@@ -222,7 +222,7 @@ export class RunningTask implements Task {
   }
 
   async gather(): Promise<readonly PromiseSettledResult<never>[] | null> {
-    const { record } = this.#stored;
+    const { record } = this.#storedTask;
     const { parts } = record;
     if (parts === undefined) return null;
     const results: PromiseSettledResult<never>[] = [];

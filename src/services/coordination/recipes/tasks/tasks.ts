@@ -6,7 +6,7 @@ import { systemRandom } from '../../../../base/core/system.js';
 import { checkSignal, deferred, holdProcessUntil } from '../../../../base/waiting/index.js';
 import { outsideTrace } from '../../../../io/requests/traced.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
-import { logOf, randomOf, reporterOf } from '../../background.js';
+import { logOf, randomOf, createStoreReporter } from '../../background.js';
 import { requireFencing } from '../../checks.js';
 import type { CoordinationStore, ListOptions } from '../../store.js';
 import { retryCall, signalOf } from '../../waits.js';
@@ -140,12 +140,12 @@ export class Tasks<Input = unknown, Result = unknown> {
       name: `the handler of the tasks ${name}`,
       warnOnce: createWarnOnce({ log: options.log ?? logOf(store) }),
     };
-    this.#report = reporterOf(store, options, 'a task worker had an error and continues');
+    this.#report = createStoreReporter(store, options, 'a task worker had an error and continues');
     this.#table = new TaskTable(store, name, this.#report, options.log);
     const fieldsOf = ({ id, attempt }: TaskFailure): Record<string, unknown> => ({ task: id, attempt });
     // Separate reporters, so that throttling of retry warnings never suppresses the final failure.
     const [reportRetry, reportFinal] = ['failed, and is run again', 'was given up'].map((outcome) =>
-      reporterOf(store, options, `a task of ${JSON.stringify(name)} ${outcome}`, fieldsOf),
+      createStoreReporter(store, options, `a task of ${JSON.stringify(name)} ${outcome}`, fieldsOf),
     );
     const report = (error: unknown, task: TaskFailure): void =>
       (task.isGivenUp ? reportFinal : reportRetry)!(error, task);

@@ -64,7 +64,7 @@ export class TaskWorker {
   /** Woken when one of this worker's tasks ends. */
   readonly #slotFreed: WakeablePause;
   /** The in-flight claims and tasks. */
-  readonly #pending = new Set<Promise<void>>();
+  readonly #inFlight = new Set<Promise<void>>();
   #draining: Promise<unknown> | undefined;
   #freeSlots: number;
   /** The number of consecutive reads that found due reminders but made no progress. */
@@ -112,14 +112,14 @@ export class TaskWorker {
   /** Takes no more tasks, and gives the running ones time to end. */
   #drain(): Promise<unknown> {
     const ended = async (): Promise<void> => {
-      while (this.#pending.size > 0) await Promise.allSettled(this.#pending);
+      while (this.#inFlight.size > 0) await Promise.allSettled(this.#inFlight);
     };
     return (this.#draining ??= waitAtMost({ clock: this.#options.table.store.clock, timeoutMs: DRAIN_MS }, ended()));
   }
 
   #track(work: Promise<void>): Promise<void> {
-    this.#pending.add(work);
-    return work.finally(() => this.#pending.delete(work));
+    this.#inFlight.add(work);
+    return work.finally(() => this.#inFlight.delete(work));
   }
 
   /** Watches for wake-ups from processes that add tasks. */

@@ -10,8 +10,8 @@ import { qualifierIn } from '../../../../io/sql/locate.js';
 import { registerPool } from '../../../../io/sql/pools.js';
 import type { Connections } from '../../../../io/sql/table-access.js';
 import { COMMON_KEYS, type AppEngine } from '../../../../services/app/app.js';
-import { closerOf } from '../../../../services/app/closer.js';
-import { tablesOf } from '../../../../services/app/node/location.js';
+import { createEngineCloser } from '../../../../services/app/closer.js';
+import { appTableNames } from '../../../../services/app/node/location.js';
 import type { AppOptions } from '../../../../services/app/node/options.js';
 import { sqlStoreOn } from '../../../../services/coordination/sql/sql-store.js';
 import { LINK_KEYS } from '../../../../services/engine-client/link.js';
@@ -54,7 +54,7 @@ export function connectProcess(session: SharedSession, owner: SimulatedProcess, 
  * running time.
  */
 function wakeOnTableChanges(engine: AppEngine, subscribe: (table: string, wake: () => void) => Cancel): void {
-  const [jobs, streams, tables] = [engine.jobs.engine, engine.streams.engine, tablesOf()];
+  const [jobs, streams, tables] = [engine.jobs.engine, engine.streams.engine, appTableNames()];
   const [watchQueue, watchStream] = [jobs.watch.bind(jobs), streams.watch.bind(streams)];
   const combineCancels =
     (...cancels: Cancel[]) =>
@@ -77,7 +77,7 @@ function wakeOnTableChanges(engine: AppEngine, subscribe: (table: string, wake: 
 /** Creates the same parts as `openOnDatabase`, but synchronously, as `client()` requires. Their tables exist already. */
 function createEngine(connections: Connections, settings: AppOptions): AppEngine {
   const { database, listen, schema } = connections;
-  const [tables, qualifier] = [tablesOf(), qualifierIn(database.dialect, schema)];
+  const [tables, qualifier] = [appTableNames(), qualifierIn(database.dialect, schema)];
   const linkOptions = pickOptions(settings, LINK_KEYS);
   const storeOptions = pickOptions(settings, `${COMMON_KEYS} callTimeoutMs pollMs`);
   const routes = { calls: database, renewals: database, listen };
@@ -88,5 +88,5 @@ function createEngine(connections: Connections, settings: AppOptions): AppEngine
     transactions: new TransactionTable(database, { table: qualifier + tables.transactions }, routes),
     rateLimiter: (name, rule) => new SqlRateLimiter({ ...rule, name, database, table: qualifier + tables.limits }),
   };
-  return { ...parts, database, close: closerOf(parts) };
+  return { ...parts, database, close: createEngineCloser(parts) };
 }

@@ -6,7 +6,7 @@ import type { Cancel } from '../../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { Database } from '../../../../io/sql/database.js';
 import { loadPg } from '../../../../services/app/node/databases.js';
-import { locationIn } from '../../../../services/app/node/location.js';
+import { parseDatabaseLocation } from '../../../../services/app/node/location.js';
 import { openOnDatabase } from '../../../../services/app/node/sql.js';
 import type { AppWorld } from '../world.js';
 import { selectText, type Backend } from './backend.js';
@@ -70,7 +70,7 @@ export class DatabaseFixture {
       // Do not wait for a turn of the event loop: the global timers may still be simulated by a test app that was left
       // open.
       database.needsOwnTurn = false;
-      await (await openOnDatabase(locationIn(database, undefined), {})).close();
+      await (await openOnDatabase(parseDatabaseLocation(database, undefined), {})).close();
       if (backend.dialect === 'postgres') [this.#schema] = selectText(backend, 'SELECT current_schema()').flat();
       this.#exploration = exploration;
     }

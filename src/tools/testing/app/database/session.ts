@@ -9,7 +9,7 @@ import { ClosedError, QuorateError } from '../../../../base/core/errors.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
 import type { Listen } from '../../../../io/sql/listen.js';
 import { qualifierIn } from '../../../../io/sql/locate.js';
-import { tablesOf } from '../../../../services/app/node/location.js';
+import { appTableNames } from '../../../../services/app/node/location.js';
 import { RUNNING } from '../../../../services/jobs/sql/tables.js';
 import type { SimulatedProcess } from '../process.js';
 import type { AppWorld } from '../world.js';
@@ -171,7 +171,7 @@ export class SharedSession {
     const ms = Math.round(clock.now() - protocolClock.now()) - this.#creditedMs;
     if (ms <= 0) return;
     this.#creditedMs += ms;
-    const { store, streams, jobs, transactions } = tablesOf();
+    const { store, streams, jobs, transactions } = appTableNames();
     for (const change of [
       `${store}_sessions SET ends_at = ends_at + ${ms}`,
       `${streams}_sessions SET ends_at = ends_at + ${ms}`,
