@@ -160,7 +160,7 @@ describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted Post
       },
     );
 
-    it("ignores other clients' pool settings", async () => {
+    it('ignores URL parameters that configure the pools of other drivers', async () => {
       await firstRow(urlWith('pool_mode=session&pool_max_conns=5&default_query_exec_mode=exec'));
     });
 

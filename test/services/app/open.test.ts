@@ -170,7 +170,7 @@ it.each<[string, AppOptions, boolean]>([
   ['far.invalid:3', { secret: SECRET }, true],
   ['far.invalid:3', { tls: { ca: 'PEM' } }, true],
   ['far.invalid:3', { tls: { ca: 'PEM', clientCertificates: false } }, false],
-])('`requireProtection` accepts a member at %s with the options %j: %s', (c, options, isProtected) => {
+])('`requireProtection` checks a member at %s with the options %j (accepted: %s)', (c, options, isProtected) => {
   const check = expect(() => requireProtection({ a: '127.0.0.1:1', b: 'localhost:2', c }, options));
   (isProtected ? check.not : check).toThrow();
 });

@@ -9,7 +9,7 @@ it.each([
   ...['sslmode=require', 'sslrootcert=f', 'sslcert=f', 'sslkey=f', 'sslnegotiation=direct'].map((query) => [query, '']),
   ...['true', '1', '0', 'no-verify'].map((value) => [`ssl=${value}`, '']),
   ...['prefer', 'require', 'verify-ca', 'verify-full', 'no-verify'].map((mode) => ['useSSL=true', mode]),
-])('%s with PGSSLMODE=%s is left to `pg`', (query, mode) => {
+])('the URL parameter %s with PGSSLMODE=%s is passed to `pg` unchanged', (query, mode) => {
   vi.stubEnv('PGSSLMODE', mode);
   const url = `postgres://db/shop?${query}`;
   expect(readPgTls(url, null)).toEqual({ url, ssl: undefined });
@@ -20,7 +20,7 @@ it.each([
   ['useSSL=true', null, false],
   ['sslmode=disable&tls=true', null, true],
   ['sslmode=disable', {}, true],
-])('%s with the TLS option %j is translated for `pg`', (query, tls, rejectUnauthorized) => {
+])('the URL parameter %s with the TLS option %j is translated for `pg`', (query, tls, rejectUnauthorized) => {
   vi.stubEnv('PGSSLMODE', undefined).stubEnv('PGSSL', undefined);
   const url = 'postgres://db/shop';
   expect(readPgTls(`${url}?${query}`, tls)).toMatchObject({ url, ssl: { rejectUnauthorized } });

@@ -129,7 +129,7 @@ it.each(['inTransaction', 'isTransaction'])("a call waits while the user's handl
 });
 
 it.each([{}, { open: false, inTransaction: true }, { isOpen: false, open() {}, isTransaction: true }])(
-  'a call does not wait for the handle %j',
+  "a call does not wait if the user's handle has no open transaction: %j",
   async (driver) => {
     expect((await reserveOn(driver)(0)).outcome).toBe('reserved');
   },

@@ -14,7 +14,7 @@ it.each([
   ['an untrusted certificate', false, unavailable('self-signed certificate')],
   ['a server without TLS', false, unavailable('The server does not support SSL connections')],
   ['a programming error', false, new TypeError('not a function')],
-])('a starting app retries after %s: %s', async (_, retries, error) => {
+])('a starting app decides whether to reconnect after %s (retries: %s)', async (_, retries, error) => {
   const clock = new VirtualClock();
   const result = waitForServer({ clock }, vi.fn(async () => 'opened').mockRejectedValueOnce(error));
   const ended = vi.fn();

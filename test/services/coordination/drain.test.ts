@@ -66,7 +66,7 @@ it.each<[string, (store: Store) => Promise<unknown>]>([
   ['tryLock', (store) => new Mutex(store, 'b').tryLock()],
   ['acquire', (store) => new Semaphore(store, 'b', 1).acquire()],
   ['tryAcquire', (store) => new Semaphore(store, 'b', 1).tryAcquire()],
-])('while a store closes, `%s` succeeds only inside a running holder', async (_, take) => {
+])('while a store closes, `%s` succeeds only inside a callback that already holds a lock', async (_, take) => {
   const { clock, store } = setup();
   const inside = new Mutex(store, 'a').run(() =>
     new Promise<void>((resolve) => clock.after(1000, resolve)).then(() => take(store)),

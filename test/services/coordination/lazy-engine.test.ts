@@ -11,7 +11,7 @@ const cacheOf = (value: unknown) => ({
 });
 
 it.each(['before', 'after'])(
-  'a lazy store whose engine is created %s connecting opens in an outage, and recovers',
+  'a lazy store opens during an outage, and recovers (engine created %s connecting)',
   async (when) => {
     const engine = new MemoryEngine(new VirtualClock());
     const { name, caps, clock } = engine;

@@ -69,7 +69,7 @@ it('does not count postponements as failures', async () => {
   expect(await queue.health()).not.toHaveProperty('failing');
 });
 
-it('reports a backlog beside a failing job', async () => {
+it('reports both `failing` and `backlog` for a queue that has both problems', async () => {
   const { queue, add, runSeconds } = await openQueue();
   await add(1, 1000);
   await runSeconds(75);

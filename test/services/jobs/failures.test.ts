@@ -34,7 +34,7 @@ function setup() {
   return { dead, reads, count, fail: finishWith('{}'), cancel: finishWith(CANCELLED_OUTCOME) };
 }
 
-it('there is no failure count until a job has been cancelled', async () => {
+it('`FailureCounter.count` returns undefined until a job has been cancelled', async () => {
   const { fail, cancel, count, reads } = setup();
   fail(0, 3);
   expect([await count(), reads.pages]).toEqual([undefined, 1]);
@@ -51,7 +51,7 @@ it('a failed job no longer counts once it is retried, even if it is then cancell
   expect(await count()).toBe(148);
 });
 
-it('the scan pauses at 1000 failures, and continues when they are retried', async () => {
+it('the scan for failed jobs pauses at 1000 failures, and continues when those jobs are retried', async () => {
   const { fail, cancel, count, dead, reads } = setup();
   fail(0, 1500);
   cancel(1500);
@@ -60,7 +60,7 @@ it('the scan pauses at 1000 failures, and continues when they are retried', asyn
   expect(await count()).toBe(600);
 });
 
-it('a scan of more than ten pages continues in the next count, which also finds new failures', async () => {
+it('a scan of more than ten pages continues in the next `count` call, which also finds new failures', async () => {
   const { fail, cancel, count } = setup();
   fail(0, 3);
   cancel(10, 9200);
@@ -69,14 +69,14 @@ it('a scan of more than ten pages continues in the next count, which also finds 
   expect(await count()).toBe(153);
 });
 
-it('a count reads one page if no job has finished since the last', async () => {
+it('`count` reads only one page if no job has finished since the previous call', async () => {
   const { cancel, count, reads } = setup();
   cancel(0, 300);
   await count();
   expect([await count(), reads.pages]).toEqual([0, 1]);
 });
 
-it('a count finds a failure that was committed late, without rereading the whole list', async () => {
+it('`count` finds a failure that was committed late, without rereading the whole list', async () => {
   const { fail, cancel, count, reads } = setup();
   cancel(0, 2000);
   cancel(20_000, 200);

@@ -292,7 +292,7 @@ describe('diagnosing waiting jobs', () => {
     expect(await after(5)).toMatchObject({ unattendedMs: 0 });
   });
 
-  it('`whyWaiting` does not blame the key for a postponed job that is first in its key', async () => {
+  it('`whyWaiting` does not report a blocked key for a postponed job that is first in its key', async () => {
     const { queue, clock, add } = open();
     await add('abc', 'k');
     queue.work(() => queue.pause().then(() => Promise.reject(new RetryLaterError({ delayMs: 10 }))));
@@ -374,14 +374,17 @@ it.each([
   [{ maxAgeMs: 0 }, 0, true],
   [{ maxAgeMs: 50 }, 50, false],
   [{ maxAgeMs: 50 }, 51, true],
-])('with `keep.done` %j, an id is reusable %i ms after its job completes: %s', async (done, ms, isNew) => {
-  const { clock, add, start, end } = open({ keep: { done } });
-  await add('a');
-  await start();
-  await end('a', 'done');
-  await clock.run(ms);
-  expect(await add('a')).toEqual([{ id: 'a', isNew }]);
-});
+])(
+  'with `keep.done` %j, adding an id again %i ms after its job completed returns `isNew: %s`',
+  async (done, ms, isNew) => {
+    const { clock, add, start, end } = open({ keep: { done } });
+    await add('a');
+    await start();
+    await end('a', 'done');
+    await clock.run(ms);
+    expect(await add('a')).toEqual([{ id: 'a', isNew }]);
+  },
+);
 
 it('`add` returns the ids of all descendants only if the parent is new', async () => {
   const { jobs, queue } = open();
@@ -469,7 +472,7 @@ it('`maxDelayMs` rejects with `not-supported` if the engine would ignore it', as
   });
 });
 
-it('`whyWaiting` blames the key for a job behind more than 1,000 jobs of that key', async () => {
+it('`whyWaiting` reports a blocked key for a job behind more than 1,000 jobs of that key', async () => {
   const { queue, start } = open();
   await queue.addMany(range(1003).map((input) => ({ id: `${input}`, input, key: 'k' })));
   await start();
@@ -638,14 +641,14 @@ describe('`health` reports no starved job', () => {
   });
 });
 
-it('`whyWaiting` blames the key only for the second queued job while the key has a free slot', async () => {
+it('`whyWaiting` reports a blocked key only for the second queued job while the key has a free slot', async () => {
   const { queue, add, start } = open({ limits: { keyConcurrency: 2 } });
   await add('abc', 'k');
   await start();
   expect(await queue.whyWaiting((await queue.list('waiting')).jobs)).toEqual(['worker', 'key']);
 });
 
-it('`whyWaiting` does not blame the key for a postponed job ahead of more than 1,000 jobs', async () => {
+it('`whyWaiting` does not report a blocked key for a postponed job ahead of more than 1,000 jobs', async () => {
   const { queue, engine, clock, add, start } = open();
   await add('a', 'k');
   await start();

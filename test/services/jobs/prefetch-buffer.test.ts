@@ -27,7 +27,7 @@ it('a prefetched job starts if a slot frees up within 200 ms of its claim, and i
   expect([log, buffer.limit]).toEqual([{ started: [0, 1, 2], dismissed: [3, 4] }, 0]);
 });
 
-it('the limit is the number of jobs that start in 100 ms, by their average duration', async () => {
+it('the prefetch limit is the number of jobs that can start in 100 ms, given their average duration', async () => {
   const { clock, buffer, runs } = await setup();
   await clock.run(9);
   buffer.leave(runs[0]!);
@@ -40,14 +40,14 @@ it('the limit is the number of jobs that start in 100 ms, by their average durat
 it.each([
   [0, [2, 3, 4]],
   [1, []],
-])('a claim response with %i jobs and no due time dismisses the prefetched jobs %j', async (jobs, dismissed) => {
+])('a claim response with %i jobs and no due time releases the prefetched jobs %j', async (jobs, dismissed) => {
   const { clock, log, respond } = await setup();
   respond(jobs, null);
   await clock.run(1);
   expect(log).toEqual({ started: [0, 1], dismissed });
 });
 
-it('an abort dismisses a prefetched job, but does not free the slot of a running job', async () => {
+it('an abort releases a prefetched job, but does not free the slot of a running job', async () => {
   const { clock, buffer, runs, log } = await setup();
   for (const index of [0, 3]) runs[index]!.onAbort?.();
   buffer.leave(runs[3]!);
@@ -65,7 +65,7 @@ it('a job that is already aborted leaves the free slot to the next job', async (
 it.each([
   [10, 60],
   [1000, 2],
-])('after a claim of 5 s, jobs of %i ms have a limit of %i', async (ms, limit) => {
+])('after a claim that took 5 s, jobs that take %i ms give a prefetch limit of %i', async (ms, limit) => {
   const { clock, buffer, runs } = await setup();
   buffer.onClaimed({ jobs: [], nextInMs: 1 }, 5000);
   await clock.run(ms - 1);
@@ -73,7 +73,7 @@ it.each([
   expect(buffer.limit).toBe(limit);
 });
 
-it('an overdue job that keeps its key order starts only after the next claim response', async () => {
+it('a keyed job that has waited in the buffer too long starts only after the next claim response', async () => {
   const [clock, requestClaim] = [new VirtualClock(), vi.fn()];
   const buffer = new PrefetchBuffer(clock, 1, { requestClaim });
   const runs = [0, 1].map(() => ({ stored: { key: 'k' } }) as JobRun);
@@ -88,7 +88,7 @@ it('an overdue job that keeps its key order starts only after the next claim res
   expect(await Promise.all(entries)).toEqual([true, true]);
 });
 
-it('a job that is claimed later is also dismissed after 200 ms', async () => {
+it('a job that is prefetched later is also released after waiting 200 ms', async () => {
   const { clock, buffer } = await setup();
   await clock.run(1000);
   void buffer.enter({} as JobRun);

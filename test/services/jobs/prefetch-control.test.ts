@@ -106,7 +106,7 @@ describe('under a `keyConcurrency` above 1,', () => {
     return { world, started, remote };
   }
 
-  it('only prefetched jobs with a key stay behind a slow job, and no later job overtakes them', async () => {
+  it('only prefetched jobs with a key keep waiting behind a slow job, and no later job overtakes them', async () => {
     const { world, started, remote } = await setUpKey();
     expect(await world.end(remote.counts(), 1)).toMatchObject({ running: 4, waiting: 2 });
     await world.run(20_000);
@@ -123,7 +123,7 @@ describe('under a `keyConcurrency` above 1,', () => {
   });
 });
 
-describe('`clear` beside a job that another process has claimed', () => {
+describe('`clear` while another process has claimed a job', () => {
   async function startClear(outcome: string) {
     const world = new World();
     const { engine } = memoryJobs({ clock: world.clock });
@@ -136,7 +136,7 @@ describe('`clear` beside a job that another process has claimed', () => {
     return { world, engine, queue, id, cleared };
   }
 
-  it('ends after a second if the job keeps running', async () => {
+  it('resolves after a second if the job keeps running', async () => {
     const { world, cleared } = await startClear('{}');
     await world.run(1000);
     expect(await Promise.race([cleared, Promise.resolve('pending')])).toBe(0);
@@ -145,7 +145,7 @@ describe('`clear` beside a job that another process has claimed', () => {
   it.each([
     ['with a new due time', '{}', false],
     ['after an earlier postponement', '{"putOffUntil":null}', true],
-  ])('removes the job if it returns %s, and keeps a newer job', async (_, outcome, keepsRunAt) => {
+  ])('removes the job if it is requeued %s, and keeps a newer job', async (_, outcome, keepsRunAt) => {
     const { world, engine, queue, id, cleared } = await startClear(outcome);
     await world.end(queue.add(2), 1);
     await engine.settle('q', [{ id, claim: 'c', type: 'retry', delayMs: 0, isUncounted: true, keepsRunAt }]);

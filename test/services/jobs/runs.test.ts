@@ -260,7 +260,7 @@ it.each([
   expect(await queue.get('a')).toMatchObject({ result: ms });
 });
 
-it('a job with a key is due at once if its handler obeys the abort of a closing worker', async () => {
+it('a job with a key is due again at once if its handler stops when the closing worker aborts it', async () => {
   const world = new EmbeddedWorld();
   const queue = world.open().queue('q');
   await queue.addMany(SAME_KEY_JOBS);

@@ -234,10 +234,13 @@ describe('an asynchronous backup', () => {
 it.each([
   ['an earlier epoch', 1, { term: 2, index: 6 }],
   ['its own epoch', 2, { term: 1, index: 1 }],
-])('a restarted primary with a marker from %s (%i) has acknowledged up to %j', (_, notedIn, expected) => {
-  const state = aheadOfBackup().state('a');
-  state.acknowledged = null;
-  acknowledgedMarker.set(state, { term: 1, index: 1, notedIn });
-  restoreAcknowledged(state, 'a');
-  expect(state.acknowledged).toEqual(expected);
-});
+])(
+  'a restarted primary whose acknowledgement marker is from %s (epoch %i) restores the position %j',
+  (_, notedIn, expected) => {
+    const state = aheadOfBackup().state('a');
+    state.acknowledged = null;
+    acknowledgedMarker.set(state, { term: 1, index: 1, notedIn });
+    restoreAcknowledged(state, 'a');
+    expect(state.acknowledged).toEqual(expected);
+  },
+);

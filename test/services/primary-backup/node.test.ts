@@ -276,7 +276,7 @@ describe('ready() on a restarted backup', () => {
   it.each([
     [200, 200],
     [Infinity, 400],
-  ])('resolves with timeoutMs %d after %d ms if the in-sync set cannot change', async (timeoutMs, ms) => {
+  ])('with `timeoutMs: %d`, resolves after %d ms if the in-sync set cannot change', async (timeoutMs, ms) => {
     const { scene, cluster } = await withBackupOut();
     scene.link('a').fault = 'refused';
     const { node } = await cluster.start('b');

@@ -313,7 +313,7 @@ describe('failover with k of n', () => {
     return cluster;
   }
 
-  it('needs n - k + 1 members', () => {
+  it('needs n - k + 1 running members to promote a backup', () => {
     const cluster = Cluster.withPrimary('abcd', { acks: 1 });
     cluster.stop('a', 'b');
     expect(cluster.promote('c')).toBe('tooFew');

@@ -160,12 +160,15 @@ it.each([
 it.each([
   ['', '0-1-1'],
   ['0-1-1', ''],
-])('a primary at "%s" and a replica at "%s" may belong to the same cluster', async (primary, replica) => {
-  const { topology, see } = mariadbTopology();
-  await see('a', 'writable', primary);
-  await see('b', 'read-only', replica);
-  expect(topology.problemOf(topology.servers.get('b')!)).toBeUndefined();
-});
+])(
+  'a primary with the GTID position "%s" and a replica with "%s" are not treated as different clusters',
+  async (primary, replica) => {
+    const { topology, see } = mariadbTopology();
+    await see('a', 'writable', primary);
+    await see('b', 'read-only', replica);
+    expect(topology.problemOf(topology.servers.get('b')!)).toBeUndefined();
+  },
+);
 
 it('the router throws `session-lost` only after polling every reachable server', async () => {
   const { topology, see } = mariadbTopology();

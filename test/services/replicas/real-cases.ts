@@ -22,7 +22,7 @@ export function testReads(cluster: RealCluster): void {
     expect(await router.read(find(await writeNote(router)))).toEqual({ server: 'a', isThere: true });
   });
 
-  it('reads stale rows without a token, and falls back to the primary with one', async () => {
+  it('reads stale rows without a session token, and falls back to the primary when given a token', async () => {
     const router = await cluster.open();
     await untilRoles(router, { b: 'replica', c: 'replica' });
     await cluster.holdBack('b', 'c');

@@ -51,7 +51,7 @@ it('the backoff doubles for a shard whose attempts take minutes to fail', () => 
 it.each([
   ['runs release 0.4.0', {}],
   ['waits too', { version: 2, waits: true }],
-])('the plan gives a waiting member a full share if the other member %s', (_, other) => {
+])('the plan gives a member in its join delay a full share of shards if the other member %s', (_, other) => {
   const members = [
     { term: 'a', prefers: { ...prefers, ...other } },
     { term: 'b', prefers: { ...prefers, version: 2, waits: true } },
@@ -62,7 +62,7 @@ it.each([
 it.each([
   ['of release 0.4.0 that shares only its id', { id: 'a', prefers }],
   ['that also has no address', { id: 'b', prefers: { ...prefers, version: 2 } }],
-])('a joining process keeps the key of a member %s', async (_, member) => {
+])('a joining process does not evict a member %s', async (_, member) => {
   const world = new World();
   const store = world.open();
   await store.put('shards/rooms/members/t', JSON.stringify({ ...member, address: null, term: 't' }));
@@ -87,7 +87,7 @@ it.each([
   },
 );
 
-it('a process that frees the shards of its lost session leaves those that another process has just taken', async () => {
+it('a process that releases the shards of its lost session skips shards that another process has just taken', async () => {
   const world = new World();
   const [client, key] = [world.client(), 'shards/rooms/owners/0'];
   const store = world.open({

@@ -43,7 +43,7 @@ describe.each(['in memory', 'in the log of a member', 'in the snapshot of a memb
     expect(await append(batch)).toMatchObject({ added: 0 });
   });
 
-  it('drops a late repeat of a record whose id another key had used', async () => {
+  it('drops a late duplicate of a record whose id another key had used', async () => {
     const { append, wait } = await setUp();
     const batch = [sale('a', 'bob'), sale('b', 'bob')];
     await append(sale('a'), { expected: 0 });
@@ -52,7 +52,7 @@ describe.each(['in memory', 'in the log of a member', 'in the snapshot of a memb
     for (const expected of [0, 2]) expect(await append(batch, { expected })).toMatchObject({ added: 0, version: 2 });
   });
 
-  it('refuses a late repeat for an erased key, and stores it in a recreated stream', async () => {
+  it('rejects a late duplicate for an erased key, but stores it in a recreated stream', async () => {
     const { world, stream, append, wait } = await setUp();
     await append(sale('a'));
     await world.run(stream().erase('ann'));
@@ -73,7 +73,7 @@ describe.each(['in memory', 'in the log of a member', 'in the snapshot of a memb
   });
 });
 
-describe('given ids of trimmed records on SQL', () => {
+describe('caller-supplied ids of trimmed records on SQL', () => {
   function setUp(options: StreamOptions = {}) {
     const { clock } = new World([]);
     const database = sqliteAt(clock);

@@ -80,11 +80,14 @@ it('a derived id has a fixed format, so that all releases recognize a retry', as
   expect(keys.get('bob')).toEqual(['t:b51b1f0c60b4afdda99ecdad185bbff8']);
 });
 
-it.each(['a', 'e', 'defgh', 'aeh'])('the stored ids %s are duplicates on any page of their key', async (ids) => {
-  const { send, write } = setup();
-  write(appendOf('ann', 'abcdefghij'));
-  expect(await send(appendOf('ann', ids, 10))).toMatchObject([{ added: 0 }]);
-});
+it.each(['a', 'e', 'defgh', 'aeh'])(
+  'the stored ids "%s" (one per letter) are detected as duplicates on any page of the key\'s history',
+  async (ids) => {
+    const { send, write } = setup();
+    write(appendOf('ann', 'abcdefghij'));
+    expect(await send(appendOf('ann', ids, 10))).toMatchObject([{ added: 0 }]);
+  },
+);
 
 it('an append that repeats some ids of its own key stores the other records', async () => {
   const { send, write } = setup();
@@ -92,7 +95,7 @@ it('an append that repeats some ids of its own key stores the other records', as
   expect(await send(appendOf('ann', 'axy', 5))).toMatchObject([{ added: 2, version: 7 }]);
 });
 
-it("a retry is a duplicate after the other key's id is forgotten, but a stale append is a conflict", async () => {
+it('a retry is still a duplicate after the colliding id has expired, but a stale append is a conflict', async () => {
   const { send, versions } = setup();
   await send(appendOf('ann', 't'), appendOf('bob', 't'));
   versions.delete('t');

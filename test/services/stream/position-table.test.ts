@@ -24,7 +24,7 @@ it.each([
   [{ offset: 9, isCopy: true, seek: { id: 's', offset: 2 } }, 2],
   [{ offset: 9, isCopy: true, seek: { id: 's', offset: 8 } }, 7],
   [{ offset: 5, seek: { id: 's', offset: 2 } }, 5],
-])('a new row with the assignment %j starts at %i', async (assignment, offset) => {
+])('a new position row for the assignment %j starts at offset %i', async (assignment, offset) => {
   expect(await open().claim(CLAIM, { ...NEW, ...assignment }, first)).toMatchObject({ offset, death: null });
 });
 
@@ -88,7 +88,7 @@ async function openInSchema() {
 it.each([
   ['s/old/1', 'positions'],
   ['s/ol/0', 'app.positions'],
-])('only a group with positions in the default schema stays there: %s uses %s', async (row, name) => {
+])('a group uses the default schema only if it already has positions there (row %s, table %s)', async (row, name) => {
   const table = await openInSchema();
   await table.prepare(row);
   expect(table.name).toBe(name);

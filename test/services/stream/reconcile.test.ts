@@ -55,7 +55,7 @@ describe('taking over partition 2, whose database position is 5', () => {
     expect(steps.join(', ')).toBe(expected);
   });
 
-  it('for a replay loads the guards of all partitions, and resets none', async () => {
+  it('loads the replay guards of all partitions for a dead-letter replay, and resets no guard', async () => {
     const { steps, done } = setup({ offset: null }, 9);
     await done;
     expect(steps).toEqual(['current', 'load all']);
@@ -118,14 +118,17 @@ describe('a restore watch', () => {
     [1001, [3, 4], [3, 4, Infinity]],
     [1001, [3, null], [5, 5, 5]],
     [1001, [], [5, 5, 5]],
-  ])('with a read of %i ms and the local offsets %j reports %o', async (readMs, local, expected) => {
-    const [{ watch, table, clock }, read] = [setup(...local), deferred<Map<number, number>>()];
-    table.read.mockReturnValue(read.promise);
-    const applied = watch.applied(info);
-    await clock.run(readMs);
-    read.resolve(offsetsOf(5, 5, 5));
-    expect(await applied).toEqual(offsetsOf(...expected));
-  });
+  ])(
+    'if reading the database takes %i ms and the local offsets are %j, reports the applied offsets %o',
+    async (readMs, local, expected) => {
+      const [{ watch, table, clock }, read] = [setup(...local), deferred<Map<number, number>>()];
+      table.read.mockReturnValue(read.promise);
+      const applied = watch.applied(info);
+      await clock.run(readMs);
+      read.resolve(offsetsOf(5, 5, 5));
+      expect(await applied).toEqual(offsetsOf(...expected));
+    },
+  );
 
   it('polls through failures until its signal aborts', async () => {
     const { watch, table, stored, clock, controller, signal } = setup();
@@ -151,7 +154,7 @@ describe('a restore watch', () => {
     ]);
   });
 
-  it('guards a replay only after a restore, and from offset 0 in a partition without a row', async () => {
+  it('adds replay guards only after a restore, using offset 0 for a partition without a stored position', async () => {
     const [{ watch, table, log, signal }, error] = [setup(), new Error('down')];
     const add = vi.spyOn(guard, 'add').mockRejectedValue(error);
     await watch.beforeReplay(log, info, signal);

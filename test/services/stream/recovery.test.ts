@@ -206,7 +206,7 @@ describe('a consumer database that was restored or wiped', () => {
       expect(rows()).toEqual(range(6));
     });
 
-    it('repeats only the records that a seek asks for', async () => {
+    it("after a seek, redelivers only the records from the seek's offset on", async () => {
       const { world, start, caughtUp, seek, rows } = await restored();
       const consumer = start();
       await caughtUp();
@@ -325,7 +325,7 @@ describe('a record that crashes its process', () => {
     [2, 29_999, 8, 3],
     [2, 30_000, 8, undefined],
   ])(
-    'after %i crashes, %i ms of uptime and %i of 9 records, the crash count is %s',
+    'after %i crashes, %i ms of uptime and %i of 9 records handled, the stored crash count is %s',
     async (before, ms, offset, after) => {
       const metadata = { crashes: before, strikes: { 7: 1, 9: 1 } };
       const { clock, crashes, begin } = open(metadata);

@@ -47,7 +47,7 @@ describe('a group whose database changes', () => {
   });
 });
 
-it('does not apply the retention limits of a release whose layout differs', async () => {
+it('opening a stream with a different layout does not change its retention limits', async () => {
   const world = new World();
   const stream = world.open().stream('s', { partitions: 2, maxAgeMs: 1e9 });
   await world.end(stream.status());

@@ -270,7 +270,7 @@ it.each([2, undefined])(
   },
 );
 
-it('a requested replay that a paused seek has prevented runs when the group resumes', async () => {
+it('a replay that is blocked by a seek on a paused group runs when the group resumes', async () => {
   const { world, group, start, replay, wait, bad, letters, seen } = await setUp({ hasDatabase: true });
   await start({ maxAttempts: 1 }, 2000);
   await world.end(group.pause().then(() => group.seek('start')));

@@ -8,11 +8,14 @@ const run = { transaction: 't', branch: 'b', operation: 'run' };
 it.each([
   ['first', 'COMMIT'],
   ['empty', 'ROLLBACK'],
-] as const)('`tryEnterFence`, told to keep the verdict %s, ends a first call with %s', async (keeps, end) => {
-  const { database, sent } = scriptedDatabase('postgres', { INSERT: [{}] });
-  expect(await tryEnterFence(new BranchFence(database), run, [keeps])).toBe('first');
-  expect(sent).toEqual(['BEGIN', 'SET LOCAL lock_timeout = 100', expect.stringMatching(/^INSERT/), end]);
-});
+] as const)(
+  'when only the verdict `%s` is to be committed, `tryEnterFence` ends a first call with %s',
+  async (keeps, end) => {
+    const { database, sent } = scriptedDatabase('postgres', { INSERT: [{}] });
+    expect(await tryEnterFence(new BranchFence(database), run, [keeps])).toBe('first');
+    expect(sent).toEqual(['BEGIN', 'SET LOCAL lock_timeout = 100', expect.stringMatching(/^INSERT/), end]);
+  },
+);
 
 it("`tryEnterFence` returns null for a locked row, and restores the connection's lock timeout", async () => {
   const { database, sent } = scriptedDatabase('mysql', { INSERT: driverError(1205) });

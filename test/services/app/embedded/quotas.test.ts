@@ -56,14 +56,14 @@ describe('the saga quota', () => {
     expect(withSteps('open', 'old', 'new')).toEqual(['open', 'new']);
   });
 
-  it('recognizes a repeated id even when it is full', () => {
+  it('recognizes a duplicate saga id even when the quota is full', () => {
     const { create } = openSagas();
     create('a', 'x'.repeat(10_000));
     expect(() => create('b')).toThrow(FULL);
     expect(create('a')).toBe(false);
   });
 
-  it('gives a new version of a saga no reserve of its own', () => {
+  it('does not give a new version of a saga its own share of the reserved space', () => {
     const { create } = openSagas();
     create('a', 'x'.repeat(10_000));
     expect(() => create('b', '', 'order~v2')).toThrow(FULL);
@@ -208,7 +208,7 @@ describe('the rate limit quota', () => {
     expect(charge('b')).toEqual([0]);
   });
 
-  it('gives no extra tokens to an expired bucket that one sweep does not reach', () => {
+  it('gives no extra tokens to an expired bucket that the cleanup has not deleted yet', () => {
     const { clock, charge } = openLimits(1000);
     charge('a', { count: 510 });
     clock.advance(5000);
@@ -273,7 +273,7 @@ it('the usage estimate for more than 200 sagas of version 0.3 samples both old a
   expect(estimated! / exact!).toBeCloseTo(1, 1);
 });
 
-it('rate limit keys that contain slashes get no reserve of their own', () => {
+it("a rate limit key that contains slashes counts towards its limiter's quota", () => {
   const { run } = open(limitsState(10_000));
   const charge = (key: string) => run('charge', [{ key, cost: 1e6, times: 1 }], 1e9);
   charge('api/'.padEnd(9800, 'x'));

@@ -39,17 +39,20 @@ it.each([3, 300])('%i jobs completed by version 0.3 do not count as used capacit
   expect(usage()).toMatchObject({ used: 301 });
 });
 
-it.each([3, 300])('usage is the same whichever version has finished or deleted %i sagas', (count) => {
-  const { update: oldUpdate, clean: oldClean } = transactionState.commands;
-  const usageAfter = (update: string, clean?: string) => {
-    const { run, usage } = open(sagasState(2 ** 30), { oldUpdate, oldClean });
-    for (let id = 100; id <= 100 + count; id++) {
-      run('create', { id: `${id}`, name: 'order', input: 'x'.repeat(500), dueInMs: 1e6 });
-      if (id > 100) run(update, `${id}`, 1, { state: 'committed', steps: [{ name: 'pay', value: '{}' }] });
-    }
-    if (clean !== undefined) run(clean, 0, 2);
-    return usage();
-  };
-  expect(usageAfter('oldUpdate')).toEqual(usageAfter('update'));
-  expect(usageAfter('update', 'oldClean')).toEqual(usageAfter('update', 'clean'));
-});
+it.each([3, 300])(
+  'the usage of %i sagas is the same whether the old or the new commands finished and deleted them',
+  (count) => {
+    const { update: oldUpdate, clean: oldClean } = transactionState.commands;
+    const usageAfter = (update: string, clean?: string) => {
+      const { run, usage } = open(sagasState(2 ** 30), { oldUpdate, oldClean });
+      for (let id = 100; id <= 100 + count; id++) {
+        run('create', { id: `${id}`, name: 'order', input: 'x'.repeat(500), dueInMs: 1e6 });
+        if (id > 100) run(update, `${id}`, 1, { state: 'committed', steps: [{ name: 'pay', value: '{}' }] });
+      }
+      if (clean !== undefined) run(clean, 0, 2);
+      return usage();
+    };
+    expect(usageAfter('oldUpdate')).toEqual(usageAfter('update'));
+    expect(usageAfter('update', 'oldClean')).toEqual(usageAfter('update', 'clean'));
+  },
+);

@@ -42,12 +42,15 @@ describe('the state of an embedded store', () => {
     ['<', '3', true],
     ['>', '1', false],
     ['>', '0', true],
-  ])('applies a comparison to every row in a range: [1, 2] %s %s is %s', (is, than, succeeded) => {
-    const log = new StateLog(storeState);
-    log.all(['put', 'a1', '1'], ['put', 'a2', '2']);
-    const compare = [{ from: 'a', to: 'b', what: 'value', is, than }];
-    expect(log.call('transact', { compare, success: [], failure: [] })).toMatchObject({ succeeded });
-  });
+  ])(
+    'applies a comparison to every row in a range (values 1 and 2, operator %s, operand %s, result %s)',
+    (is, than, succeeded) => {
+      const log = new StateLog(storeState);
+      log.all(['put', 'a1', '1'], ['put', 'a2', '2']);
+      const compare = [{ from: 'a', to: 'b', what: 'value', is, than }];
+      expect(log.call('transact', { compare, success: [], failure: [] })).toMatchObject({ succeeded });
+    },
+  );
 
   it('deletes a key on revocation only if its latest write used the revoked lease', () => {
     const log = new StateLog(storeState);

@@ -112,7 +112,7 @@ describe('large watch responses', () => {
   it.each([
     ['for live events', 0],
     ['for historical events', 1],
-  ])('are sent to one stream per event loop turn, %s', async (_, start) => {
+  ])('are sent to only one stream per event loop turn (%s)', async (_, start) => {
     const { open, together, feed } = await setUpWatches();
     const turns: (() => void)[] = [];
     const clients = [open(), open(), open()];

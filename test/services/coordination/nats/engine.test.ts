@@ -104,7 +104,7 @@ describe('a bucket', () => {
     { discard_new_per_subject: true },
     { discard: 'old', max_bytes: 1000 },
     { discard: 'old', max_msgs: 1000 },
-  ])('is refused with %j', async (settings) => {
+  ])('is rejected if its stream has the unsupported settings %j', async (settings) => {
     const { nats } = await open();
     Object.assign(nats.stream().config, settings);
     await expect(onFakeNats(nats)).rejects.toMatchObject({ code: 'not-supported' });
@@ -226,7 +226,7 @@ it.each([
   [{ deny_delete: true }, true, ['a', 'c']],
   [{ deny_delete: true, deny_purge: true }, 'store-full', ['a', 'b', 'c']],
   [{ max_msgs_per_subject: 5 }, 'store-full', ['a', 'b', 'c']],
-])('deleting from a full bucket with %j results in %s', async (config, result, keys) => {
+])('deleting from a full bucket with the settings %j has the result %s', async (config, result, keys) => {
   const { nats, store } = await open();
   Object.assign(nats.stream().config, config);
   for (const key of ['a', 'b', 'c']) await store.put(key, '');

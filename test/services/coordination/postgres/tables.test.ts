@@ -21,7 +21,7 @@ it.each([
   [{}, []],
   [{ is_there: false }, ['creation']],
   [{ may_upgrade: true }, ['upgrade']],
-])('`prepare` on tables with %j runs the steps %j', async (fields, steps) => {
+])('when the catalog reports %j, `prepare` runs the migration steps %j', async (fields, steps) => {
   const { query } = await open(() => fields);
   expect(query.mock.calls.flatMap(([text]) => /^DO \$(\w+)/.exec(text)?.[1] ?? [])).toEqual(steps);
 });
@@ -71,7 +71,7 @@ it.each([
   [null, { comment: 'quorate store b' }, 0],
   [null, { is_there: false }, 1],
 ])(
-  'when tables with the comment %s are changed to %j, `prepare` reports data loss %i times',
+  "if the store's id comment was %s and the catalog then reports %j, `prepare` reports data loss %i times",
   async (comment, later, losses) => {
     let fields: object = { comment };
     const { tables, report } = await open(() => fields);

@@ -53,7 +53,7 @@ describe.each<[string, Take]>([
     ['a', true],
     ['b', false],
   ])(
-    'after a call by owner a times out, a waiting call by owner %s reuses its queue entry: %s',
+    'a waiting call takes over the queue entry of a timed-out call only if both have the same owner (owner %s: %s)',
     async (owner, isPassed) => {
       const owners = new Owners();
       const store = owners.open();
@@ -68,7 +68,7 @@ describe.each<[string, Take]>([
     },
   );
 
-  it('reports the loss of an inherited ticket to its holder', async () => {
+  it('notifies a holder that loses a queue entry which it took over from a timed-out call', async () => {
     const owners = new Owners();
     const [store, onError] = [owners.open(), vi.fn()];
     const held = await take(owners.open());

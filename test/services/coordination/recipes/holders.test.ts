@@ -30,7 +30,7 @@ it('draining ends when the last lock callback has returned or thrown', async () 
 it.each([
   [1500, 2500],
   [0, 2000],
-])('draining with the deadline %i stops waiting for a callback at %i', async (deadline, endedAt) => {
+])('draining with its deadline at %i ms stops waiting for a callback at %i ms', async (deadline, endedAt) => {
   const { hold, until, drain } = setup();
   void hold(() => until(9000));
   expect(await drain(deadline)).toBe(endedAt);
@@ -57,7 +57,7 @@ it('no lock callback starts after draining, even if none was running', async () 
   await expect(hold(() => {})).rejects.toMatchObject({ code: 'closed' });
 });
 
-it('code that outlives its lock callback takes no lock while draining', async () => {
+it('async work that outlives its lock callback cannot take a lock while draining', async () => {
   const { hold, until, drain } = setup();
   void hold(() => until(3000));
   const { late } = await hold(() => ({ late: Promise.allSettled([until(2000).then(() => hold(() => {}))]) }));
@@ -65,7 +65,7 @@ it('code that outlives its lock callback takes no lock while draining', async ()
   expect(await late).toMatchObject([{ reason: { code: 'closed' } }]);
 });
 
-it('`exemptCaller` exempts all enclosing callbacks from draining, and no other', async () => {
+it("`exemptCaller` exempts the caller's enclosing lock callbacks from draining, but no other callbacks", async () => {
   const { holders, hold, until, drain } = setup();
   void hold(() => until(1200));
   void hold(() => hold(() => (holders.exemptCaller(), until(9000))));

@@ -46,7 +46,7 @@ describe('node numbers', () => {
     expect(() => lost.requireHeld()).toThrow();
   });
 
-  it('are taken once when the answer to a request is lost', async () => {
+  it('are taken only once when the response to a request is lost', async () => {
     const owners = new Owners();
     const store = owners.openLosingAnswer();
     const { number, token } = await owners.settled(new NodeNumbers(store, 'shop').take());

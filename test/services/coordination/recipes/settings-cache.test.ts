@@ -21,14 +21,14 @@ it('settings that were loaded from the cache are not written back to it', async 
   expect(save).not.toHaveBeenCalled();
 });
 
-it('an outage does not undo the settings that the process has set', async () => {
+it('during an outage, `get` returns the settings that this process last set', async () => {
   const { settings, cut } = open({});
   await settings.set('new');
   cut();
   expect((await settings.get()).value).toBe('new');
 });
 
-it('an outage does not undo settings that could not be cached', async () => {
+it('during an outage, `get` returns the latest settings even if they could not be cached', async () => {
   const { owners, settings, writer, cut } = open({ save: () => Promise.reject(new Error('the disk is full')) });
   await writer.set('new');
   await settings.get();
@@ -53,7 +53,7 @@ it('a slow load of the cache does not replace settings that arrive meanwhile', a
   expect((await slow).value).toBe('new');
 });
 
-it('an outage uses what another process has saved in a shared cache', async () => {
+it('during an outage, `get` returns the settings that another process saved in a shared cache', async () => {
   const { owners, settings, writer, cut } = open({ load: () => OLD.replace('old', 'shared') });
   await writer.set('own');
   await settings.get();

@@ -54,7 +54,7 @@ it('a value whose `toJSON` hides its content is stored in its input form', async
   expect((await setAndRead(z.object({ salt, key }), { key: 'k' })).stored).toMatchObject({ key: 'k' });
 });
 
-it('a generated default is not stored if readers would convert it again', async () => {
+it('a generated default is not stored if `check` would transform it again on reading', async () => {
   const delay = salt.transform((count) => count * 1000);
   expect((await setAndRead(z.object({ delay }), {})).stored).toEqual({});
 });
@@ -77,7 +77,7 @@ it('a date that `check` shifts is shifted only once', async () => {
   expect((await setAndRead(z.object({ until }), { until: 0 })).read).toEqual({ until: new Date(1000) });
 });
 
-it('of two generated defaults, only the one that readers leave unchanged is stored', async () => {
+it('of two generated defaults, only the default that `check` leaves unchanged on reading is stored', async () => {
   const delay = salt.transform((count) => count * 1000);
   expect((await setAndRead(z.object({ salt, delay }), {})).stored).toEqual({ salt: expect.any(Number) });
 });

@@ -22,7 +22,7 @@ it('invalid settings from a newer release are reported once, and the last valid 
   await expect(open().get()).rejects.toThrow('unknown mode');
 });
 
-it('settings that a process has stored count as its last valid ones', async () => {
+it('`get` falls back to the settings that this process last stored if newer settings are invalid', async () => {
   const store = memoryStore();
   const check = (value: unknown): unknown => {
     if (value === 'auto') throw new Error('unknown mode');
@@ -46,7 +46,7 @@ it('`set` warns when it replaces settings that `get` has skipped', async () => {
   expect(log).toHaveBeenCalledOnce();
 });
 
-it('settings that a process has only read count as its last valid ones', async () => {
+it('`get` falls back to the settings that this process last read if newer settings are invalid', async () => {
   const store = memoryStore();
   const writer = new Settings(store, 'shop', { initial: 0 });
   const check = (value: unknown) => 'x'.repeat(value as number).length; // throws for a negative number

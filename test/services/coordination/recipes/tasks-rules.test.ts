@@ -43,14 +43,14 @@ describe.each([
     return { ...queue, part: await queue.write('a/8', { state: 'done', parent: { id: 'a', part: 8, run } }) };
   }
 
-  it(`is kept while the parent task is pending: ${belongs}`, async () => {
+  it(`is ${belongs ? 'kept' : 'deleted'} while the parent task is pending`, async () => {
     const { table, rules, part } = await split();
     await rules.handleReminder(table.reminderOf(part.record), signal);
     expect(await table.has('a/8', signal)).toBe(belongs);
     expect((await table.reminders(9)).map(({ due }) => due)).toEqual(belongs ? [500, 7000] : [7000]);
   });
 
-  it(`is removed with the parent task, even if earlier subtasks are missing: ${belongs}`, async () => {
+  it(`is ${belongs ? 'removed' : 'kept'} when a parent task that lacks earlier subtasks is removed`, async () => {
     const { table, rules } = await split();
     await rules.remove('a', signal);
     expect(await table.has('a/8', signal)).toBe(!belongs);

@@ -76,16 +76,19 @@ it.each([
 it.each([
   [2, ['2'], false],
   [3, [], true],
-])('when %i of 3 writers abort during a shared transaction, it stores %j', async (count, stored, isAborted) => {
-  const { engine, contents, transactions } = open();
-  const callers = [0, 1, 2].map(() => new AbortController());
-  transactions.mockImplementationOnce((signal, work) => {
-    for (const caller of callers.slice(0, count)) caller.abort();
-    return engine.access.transaction(signal, work);
-  });
-  await outcomesOf(callers.map(({ signal }, at) => engine.put(`${at}`, '', {}, signal)));
-  expect([await contents(), transactions.mock.calls[0]![0]!.aborted]).toEqual([stored, isAborted]);
-});
+])(
+  'when %i of 3 writers abort during a shared transaction, the transaction stores the keys %j',
+  async (count, stored, isAborted) => {
+    const { engine, contents, transactions } = open();
+    const callers = [0, 1, 2].map(() => new AbortController());
+    transactions.mockImplementationOnce((signal, work) => {
+      for (const caller of callers.slice(0, count)) caller.abort();
+      return engine.access.transaction(signal, work);
+    });
+    await outcomesOf(callers.map(({ signal }, at) => engine.put(`${at}`, '', {}, signal)));
+    expect([await contents(), transactions.mock.calls[0]![0]!.aborted]).toEqual([stored, isAborted]);
+  },
+);
 
 it('a failed transaction rejects all its writes, but does not affect later writes', async () => {
   const { engine, transactions } = open();

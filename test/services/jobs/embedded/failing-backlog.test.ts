@@ -32,7 +32,7 @@ it("a queue keeps its results while another queue's failing jobs fill the quota"
   expect(await world.end(reports.result((await reports.add(1)).id))).toHaveLength(2000);
 });
 
-it('another queue gets its reserve if only the middle of a backlog has failed', async () => {
+it('another queue can use the reserved space if only jobs in the middle of a backlog have failed', async () => {
   const world = new World();
   const jobs = memoryJobs({ clock: world.clock, maxBytes: 250_000, onError() {}, log() {} });
   onTestFinished(() => world.end(jobs.close()));
@@ -79,7 +79,7 @@ it('the checkpoints of small queues count against the reserve', async () => {
   await expect(jobs.queue('mails').add(1)).rejects.toMatchObject(FULL);
 });
 
-it('the reserve stays bounded if the first jobs of a backlog are its smallest', async () => {
+it('the reserved space is still limited if the first jobs of a backlog are much smaller than the rest', async () => {
   const { jobs, fail } = open('outcome');
   await fail(
     'imports',

@@ -27,7 +27,7 @@ function stateWith(...cancelled: number[]): ReadableState {
   } as unknown as ReadableState;
 }
 
-it('the history counters are copied while they match the totals of the queue', () => {
+it("`historyOf` returns a copy of the stored counters if they match the queue's totals", () => {
   const copy = historyOf(stateWith(), stats);
   expect(copy).toEqual(history);
   expect(copy).not.toBe(history);
@@ -48,7 +48,7 @@ it.each([
   [0, [0, 0, 0]],
   [1999, [undefined, 1999, 1999]],
   [2000, [undefined, undefined, 2000]],
-])('the search for a cancelled job passes %i failed jobs, at most 1000 per call', (failed, found) => {
+])('the search for a cancelled job skips %i failed jobs, at most 1000 per call', (failed, found) => {
   const [state, cursor] = [stateWith(failed, 2400), { ...stats, dead: 2500 }];
   expect(Array.from({ length: 3 }, () => oldestCancelled(state, 'q', cursor)?.number)).toEqual(found);
 });

@@ -90,7 +90,7 @@ it.each([
   [{ maxAgeMs: 9000, maxCount: 9 }, 1],
   [{ maxAgeMs: 250, maxCount: 9 }, 0.25],
   [{ maxAgeMs: 9000, maxCount: 3 }, 0.75],
-])('with `keep.done` %j, the usage includes a share of %d of the cancelled jobs', async (keepDone, share) => {
+])('with `keep.done` %j, the fraction of cancelled jobs that counts as used is %d', async (keepDone, share) => {
   const { clock, used, finish } = setUp();
   for (const id of 'abcd') await finish(id, 'cancelled', { keepDone });
   clock.advance(1000);
@@ -106,7 +106,7 @@ it('the usage includes waiting jobs after a done job is removed', async () => {
 });
 
 describe('the reserve for small queues', () => {
-  it('is closed to a replacement that enlarges a job of a large queue', async () => {
+  it('cannot be used by a replacement that enlarges a job of a large queue', async () => {
     const { engine } = setUp(32_000);
     const put = (length: number) =>
       engine.upsert('q', [{ ...newJob(`${length}`, { key: 'k', input: 'x'.repeat(length) }), ifWaiting: 'replace' }]);
@@ -114,13 +114,13 @@ describe('the reserve for small queues', () => {
     await expect(put(31_800)).rejects.toMatchObject(FULL);
   });
 
-  it('is closed to a queue that is large only by its number of jobs', async () => {
+  it('cannot be used by a queue that has many small jobs', async () => {
     const { engine } = setUp(1000 * (JOB_BYTES + 3));
     await engine.add(newJobs(1000, (at) => ({ id: `${1000 + at}` })));
     await expect(engine.add([newJob('z')])).rejects.toMatchObject(FULL);
   });
 
-  it('is closed to a batch that also adds to a large queue', async () => {
+  it('cannot be used by a batch that also adds to a large queue', async () => {
     const { engine } = setUp(320_000);
     await engine.add([newJob('a', { input: 'x'.repeat(319_600) })]);
     await expect(engine.add([newJob('b', { queue: 'small' }), newJob('b')])).rejects.toMatchObject(FULL);
@@ -142,7 +142,7 @@ describe('the reserve for small queues', () => {
 });
 
 it.each([3, 300])(
-  'the usage excludes %i done and cancelled jobs each that version 0.3 did not measure',
+  'the usage excludes %i done jobs and as many cancelled jobs whose sizes version 0.3 did not record',
   async (count) => {
     const { engine, store, clock } = open();
     await engine.add(newJobs(2 * count + 1, (at) => ({ id: `${1000 + at}` })));

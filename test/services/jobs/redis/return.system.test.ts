@@ -6,9 +6,14 @@ import { isInstalled } from '../../../support/servers/installed.js';
 import { startRedis } from '../../../support/servers/redis.js';
 import { expectReturnsKeepPlace } from '../return-case.js';
 
-it.runIf(isInstalled('redis'))('Redis keeps the place of a job that is returned with `keepsRunAt`', async () => {
-  const server = await startRedis();
-  onTestFinished(() => server.stop());
-  await using jobs = await connectRedisJobs({ url: `redis://127.0.0.1:${server.port}`, log: () => {} });
-  await expectReturnsKeepPlace(new JobFixture(jobs.engine, jobs.engine, 'q', { clock: systemClock, timeoutMs: 5000 }));
-});
+it.runIf(isInstalled('redis'))(
+  'on Redis, a job that is requeued with `keepsRunAt` keeps its position in the queue',
+  async () => {
+    const server = await startRedis();
+    onTestFinished(() => server.stop());
+    await using jobs = await connectRedisJobs({ url: `redis://127.0.0.1:${server.port}`, log: () => {} });
+    await expectReturnsKeepPlace(
+      new JobFixture(jobs.engine, jobs.engine, 'q', { clock: systemClock, timeoutMs: 5000 }),
+    );
+  },
+);

@@ -30,7 +30,7 @@ it('a process rewrites its own stored schedule definition only to clear `contest
   expect([step(original), step({ ...original, contestedAt: START })]).toEqual([undefined, original]);
 });
 
-it('a different definition is challenged, and replaced after two minutes without a defense', () => {
+it('a different stored definition is marked as contested, and replaced if no process confirms it within two minutes', () => {
   const { step } = setup(foreign);
   expect(step(foreign)).toEqual(challenged);
   expect([step(challenged, 500), step(challenged, DEFENSE_MS - 1)]).toEqual([undefined, undefined]);
@@ -45,31 +45,37 @@ it('`isOpen` becomes false once another process clears `contestedAt` on the stor
   expect(contest.isOpen).toBe(false);
 });
 
-it.each(['failure', 'new challenge'])('the wait for a defense restarts after a %s', (event) => {
-  const { contest, step } = setup(foreign);
-  step(challenged);
-  if (event === 'failure') contest.reset();
-  const record = event === 'failure' ? challenged : { ...foreign, contestedAt: START + 1 };
-  expect(step(record, DEFENSE_MS)).toBeUndefined();
-  expect(step(record, DEFENSE_MS)?.definition).toEqual(own);
-});
+it.each(['failure', 'new challenge'])(
+  'the wait for another process to confirm the stored definition restarts after a %s',
+  (event) => {
+    const { contest, step } = setup(foreign);
+    step(challenged);
+    if (event === 'failure') contest.reset();
+    const record = event === 'failure' ? challenged : { ...foreign, contestedAt: START + 1 };
+    expect(step(record, DEFENSE_MS)).toBeUndefined();
+    expect(step(record, DEFENSE_MS)?.definition).toEqual(own);
+  },
+);
 
-it.each([{ version: 1 }, { runBy: 'workers' }] as const)('a definition with %j is not challenged', (changes) => {
-  const record = replacedWith(changes);
-  expect(setup(record).step(record)).toBeUndefined();
-});
+it.each([{ version: 1 }, { runBy: 'workers' }] as const)(
+  'a stored definition with %j is never marked as contested',
+  (changes) => {
+    const record = replacedWith(changes);
+    expect(setup(record).step(record)).toBeUndefined();
+  },
+);
 
 it.each([
   ['created', { since: START, replaced: [] }],
   ['last replaced', { since: 0, replaced: [0, 1, START].map((at) => [7, at] as const) }],
-])('a definition that release 0.3.0 may have stored is challenged only a day after it was %s', (_, changes) => {
+])('a definition that release 0.3.0 may have stored is not contested until a day after it was %s', (_, changes) => {
   const record = { ...original, definition: foreign.definition, ...changes };
   const { step } = setup(record);
   expect(step(record, REMEMBER_MS - 1)).toBeUndefined();
   expect(step(record, 1)?.contestedAt).toBe(START + REMEMBER_MS);
 });
 
-it('a definition that was stored after the process started is replaced only if it was once defended', () => {
+it('a definition stored after this process started is replaced only if another process has ever confirmed it', () => {
   const { contest, step } = setup(original);
   contest.begin(foreign);
   step({ ...replacedWith({ maxBacklog: 6 }), contestedAt: START - 1 });

@@ -561,7 +561,7 @@ it.each([
   expect(slots).toEqual(expected);
 });
 
-it('a process that redefines its schedule defends the new definition against an older replica', async () => {
+it('a process that redefines its schedule keeps an older replica from reverting the new definition', async () => {
   const { replica, info, clock, errors } = world();
   const queue = replica();
   for (const each of [replica(), queue]) await each.schedule('s', { cron: '@yearly', input: 'old' });
@@ -571,7 +571,7 @@ it('a process that redefines its schedule defends the new definition against an 
   expect([(await info()).definition!.input, errors]).toEqual(['new', []]);
 });
 
-it('an outage does not count toward the time in which a definition must be defended', async () => {
+it('an outage does not count toward the time limit for confirming a contested definition', async () => {
   const { replica, info, clock, engine } = world();
   for (const input of ['old', 'new']) await (await replica().schedule('s', { cron: '@yearly', input })).close();
   await replica().schedule('s', { cron: '@yearly', input: 'old' });

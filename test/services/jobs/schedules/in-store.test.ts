@@ -223,7 +223,7 @@ describe('races with writes to the schedule record', () => {
     return { schedule, handler, onError, finish };
   }
 
-  it.each([1, 2, 3, 4])('retries write %i after a conflicting write, and runs the slot once', async (write) => {
+  it.each([1, 2, 3, 4])('retries write number %i after a conflicting write, and runs the slot once', async (write) => {
     const { handler, onError, finish } = await open(write, async (other) =>
       other.put('schedules/s', (await other.get('schedules/s'))?.text ?? ''),
     );
@@ -232,11 +232,14 @@ describe('races with writes to the schedule record', () => {
     expect(onError).not.toHaveBeenCalled();
   });
 
-  it.each([2, 3])('write %i does not undo a concurrent removal, and nothing runs', async (write) => {
-    const { handler, finish } = await open(write, (other) => other.delete('schedules/s'));
-    expect(await finish()).toBeNull();
-    expect(handler).not.toHaveBeenCalled();
-  });
+  it.each([2, 3])(
+    'write number %i does not recreate a concurrently removed schedule, and nothing runs',
+    async (write) => {
+      const { handler, finish } = await open(write, (other) => other.delete('schedules/s'));
+      expect(await finish()).toBeNull();
+      expect(handler).not.toHaveBeenCalled();
+    },
+  );
 
   it('closing just before a run starts prevents the run, without using an attempt', async () => {
     const { schedule, handler, finish } = await open(3, async (): Promise<void> => void schedule.close());
@@ -253,9 +256,12 @@ it('`openSchedule` rejects `runBy: "workers"`', async () => {
 it.each([
   ['wait', 5000],
   ['allow', 3000],
-] as const)('with `overlap: %s` and `maxStuckMs: 2000`, the slot after a stuck run is %i', async (overlap, next) => {
-  const { owners, replica, slots } = world({ everyMs: 1000, overlap, maxBacklog: 1 }, 60_000);
-  await replica({ timeoutMs: 100, maxStuckMs: 2000 });
-  await owners.run(next + 500, 50);
-  expect(slots()).toEqual([1000, next]);
-});
+] as const)(
+  'with `overlap: %s` and `maxStuckMs: 2000`, the next run after a stuck run is the slot at %i ms',
+  async (overlap, next) => {
+    const { owners, replica, slots } = world({ everyMs: 1000, overlap, maxBacklog: 1 }, 60_000);
+    await replica({ timeoutMs: 100, maxStuckMs: 2000 });
+    await owners.run(next + 500, 50);
+    expect(slots()).toEqual([1000, next]);
+  },
+);

@@ -134,7 +134,7 @@ describe('a claim in PostgreSQL', () => {
     [['transaction'], 2],
     [['keys', null], 1],
     [['keys', 'transaction'], 2],
-  ])('handles replies with the `need` values %j in %i transactions', async (needs, count) => {
+  ])('when its statements request the fallbacks %j, runs %i transactions', async (needs, count) => {
     const left = [...needs];
     const { engine, transaction, sent } = open('postgres', [/AS answer/, () => answerOf({ need: left.shift() })]);
     expect(await engine.claim('q', claimOf('c'))).toEqual({ jobs: [], nextInMs: null });

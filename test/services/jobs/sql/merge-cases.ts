@@ -34,11 +34,14 @@ export function testMerges(here: { readonly database: Database }): void {
   it.each([
     ['replace', 3],
     ['keep', 1],
-  ] as const)('runs one job for three commits with `%s`', async (ifWaiting, expected) => {
-    const { commit, drain } = await openQueue(here.database);
-    for (const input of [1, 2, 3]) await commit(input, { key: 'k', ifWaiting });
-    expect(await drain()).toEqual([expected]);
-  });
+  ] as const)(
+    'runs only one job when three transactions add jobs with `ifWaiting: %s`',
+    async (ifWaiting, expected) => {
+      const { commit, drain } = await openQueue(here.database);
+      for (const input of [1, 2, 3]) await commit(input, { key: 'k', ifWaiting });
+      expect(await drain()).toEqual([expected]);
+    },
+  );
 
   it("keeps the waiting job's id, and counts `maxDelayMs` from its first add", async () => {
     const { queue, commit } = await openQueue(here.database, 2);
@@ -60,7 +63,7 @@ export function testMerges(here: { readonly database: Database }): void {
     expect(await drain()).toEqual([1, 3, 4]);
   });
 
-  it('adds the job behind a running one', async () => {
+  it('adds the job if the earlier job of its key is already running', async () => {
     const { engine, queue, commit } = await openQueue(here.database);
     await commit(1);
     await engine.claim(queue.name, claimOf('c'));

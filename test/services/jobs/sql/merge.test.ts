@@ -14,7 +14,7 @@ it('a job that reuses the id of a removed, unmerged job is not merged', async ()
   expect(await drain()).toEqual([1, 3]);
 });
 
-it('a job is not merged after an upsert of release 0.4.0 has overwritten its rule', async () => {
+it('a job is not merged after an upsert by release 0.4.0 has overwritten its `ifWaiting` rule', async () => {
   const database = sqliteDatabase(new Sqlite(':memory:'));
   const { commit, drain } = await openQueue(database);
   await commit(1);

@@ -22,7 +22,10 @@ it('a query is prepared again only after a table has grown into another size cla
   expect(sent.every(hasPrepareMark)).toBe(true);
 });
 
-it.each(['011', '201', '110'])('plans are discarded once when the size classes go from 111 to %s', async (classes) => {
-  const sent = await statementsFor('111', classes, classes);
-  expect(sent.map((text) => text === 'DISCARD PLANS')).toEqual([false, false, true, false]);
-});
+it.each(['011', '201', '110'])(
+  "cached query plans are discarded once when the three tables' size classes change from 111 to %s",
+  async (classes) => {
+    const sent = await statementsFor('111', classes, classes);
+    expect(sent.map((text) => text === 'DISCARD PLANS')).toEqual([false, false, true, false]);
+  },
+);

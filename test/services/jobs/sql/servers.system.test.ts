@@ -19,7 +19,7 @@ onEachServer('the SQL job engine', (here) => {
     return jobs;
   });
 
-  it('keeps the place of a job that is returned with `keepsRunAt`', async () => {
+  it('keeps the queue position of a job that is requeued with `keepsRunAt`', async () => {
     await expectReturnsKeepPlace(await jobFixtureOn(here.database));
   });
 

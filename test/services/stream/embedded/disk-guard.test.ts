@@ -69,13 +69,16 @@ it.each([
   [501, ['stored', 'stream-full']],
   [2000, ['stored', 'stream-full']],
   [2001, ['stream-full', 'stream-full']],
-])('if a disk has filled up since a measurement %i ms ago, the next appends are %j', async (ageMs, results) => {
-  const { spare, append, clock } = setup();
-  await append();
-  spare.b = 0;
-  clock.advance(ageMs);
-  expect([await append(), await clock.run(0).then(() => append())]).toEqual(results);
-});
+])(
+  'if a disk has filled up since it was measured %i ms ago, the next two appends have the results %j',
+  async (ageMs, results) => {
+    const { spare, append, clock } = setup();
+    await append();
+    spare.b = 0;
+    clock.advance(ageMs);
+    expect([await append(), await clock.run(0).then(() => append())]).toEqual(results);
+  },
+);
 
 it('concurrent appends share one measurement, which has a timeout', async () => {
   const { append, ask } = setup();
@@ -96,7 +99,7 @@ it.each([
   ['is slow', 'stream-full'],
   ['refuses to measure', 'stored'],
   ['is down', 'stored'],
-])('if a full member %s, the result of an append is %s', async (fault, result) => {
+])('if a member with a full disk %s, the result of an append is %s', async (fault, result) => {
   const { spare, append, ask, reachable } = setup();
   spare.b = APPEND_BYTES - 1;
   await append();
@@ -111,7 +114,7 @@ it.each([
   [9.9, 3.75, false],
   [-15.9, 3.8, true],
   [-16, 3.8, false],
-])('with %d MB beyond the reserve and a log of %d MB, compaction is due: %s', (spareMb, logMb, isDue) => {
+])('with %d MB free beyond the reserve and a log of %d MB, `shouldCompact` returns %s', (spareMb, logMb, isDue) => {
   const { spare, sizes, guard } = setup();
   [spare.a, sizes.log] = [spareMb * MB, logMb * MB];
   expect(guard.shouldCompact()).toBe(isDue);

@@ -39,7 +39,7 @@ it('a leader drops a duplicate that arrives just over two minutes after the stil
   expect(await Promise.all([original, repeat])).toMatchObject([{ added: 1 }, { added: 0 }]);
 });
 
-it('an append with a given id to a deleted stream fails with `stream-deleted`', async () => {
+it('an append with a caller-supplied id to a deleted stream fails with `stream-deleted`', async () => {
   const { engine, info } = await bareMember();
   await engine.delete(info);
   await expect(append(engine, info, [given('a')])).rejects.toMatchObject({ code: 'stream-deleted' });

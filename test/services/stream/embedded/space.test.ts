@@ -56,7 +56,7 @@ it.each([
   expect(node.snapshot).toHaveBeenCalledOnce();
 });
 
-it('bytes that a snapshot has already freed do not hasten the next snapshot', async () => {
+it('bytes that a snapshot has already freed do not trigger another snapshot', async () => {
   const { append, engine, info, machine, clock, node } = await bareMember();
   machine.sizes.snapshot = 300_000;
   for (const [partition, bytes] of [400_000, 1].entries()) {
@@ -76,7 +76,7 @@ it('a required snapshot is not postponed, even if it is large and frees little s
   expect(node.snapshot).toHaveBeenCalledOnce();
 });
 
-it('a batch that follows a small, old segment does not get a file for each record', async () => {
+it('a batch appended after a small, old segment does not create one segment file per record', async () => {
   const { append, engine, info, stamp, machine } = await bareMember({ maxAgeMs: 800_000 });
   await append(1);
   stamp.time += 200_000;
@@ -104,7 +104,7 @@ it('appends count toward the size of the log, but not toward the growth of the s
   expect(machine.sizes.growth).toBe(0);
 });
 
-it('a snapshot records its size, and keeps only the growth since it began', async () => {
+it('a snapshot records its size, and resets the size counters to what was added while it was taken', async () => {
   const { machine } = await bareMember();
   machine.sizes.growth = 500;
   const expected = { snapshot: 0, log: 0, growth: 0 };

@@ -161,7 +161,7 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     expect(await server.call('KEYS', `${META}:ids:*`)).toEqual([]);
   });
 
-  it('drops a late repeat only if its id, key and data match', async () => {
+  it('drops a late duplicate only if its id, key and data match', async () => {
     const { server, stream } = await start({ versioned: true });
     const sale = (id: string) => ({ id, key: 'k', data: 1 });
     await stream.append([sale('a'), sale('b'), sale('c')]);

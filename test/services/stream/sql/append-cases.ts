@@ -110,7 +110,7 @@ export function appendCases(fixture: DatabaseFixture): void {
     expect(await dataOf(stream)).toEqual([]);
   });
 
-  it('drops a late repeat of a trimmed record for a week, if its id, key and data match', async () => {
+  it('drops a late duplicate of a trimmed record for a week, if its id, key and data match', async () => {
     const { database } = fixture;
     const stream = await streamOn(database);
     const { id } = await stream.status();

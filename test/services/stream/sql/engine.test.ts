@@ -284,7 +284,7 @@ describe('SQL statements for PostgreSQL and MySQL', () => {
       ['55P03', 1],
       ['23502', 1],
       ['08006', 0],
-    ])('falls back after error %s to %i transaction(s)', async (code, count) => {
+    ])('after the SQL error %s, falls back to %i transaction(s)', async (code, count) => {
       const { database, session } = answering(driverError(code));
       const engine = engineOn(database);
       vi.spyOn(engine.access, 'autocommit').mockImplementation((_, work) => work(session));

@@ -74,13 +74,16 @@ it.each([
   [false, driverError(1142), 'fulfilled', 1],
   [false, driverError(1205), 'rejected', 0],
   [false, new QuorateError('table-in-use', 'busy'), 'rejected', 0],
-])('with strict: %s, a branch whose install fails with %s is %s', async (isStrict, error, status, warnings) => {
-  const { outdated, installer, run } = start(isStrict);
-  outdated.add('y');
-  installer.update.mockRejectedValue(error);
-  expect(await Promise.allSettled([run()])).toMatchObject([{ status }]);
-  expect(installer.warnInexact).toHaveBeenCalledTimes(warnings);
-});
+])(
+  "with `strict: %s`, if installing the triggers fails with %s, the branch's promise is %s",
+  async (isStrict, error, status, warnings) => {
+    const { outdated, installer, run } = start(isStrict);
+    outdated.add('y');
+    installer.update.mockRejectedValue(error);
+    expect(await Promise.allSettled([run()])).toMatchObject([{ status }]);
+    expect(installer.warnInexact).toHaveBeenCalledTimes(warnings);
+  },
+);
 
 it.each([
   ["too long for 'old_c'", 2, 0],
@@ -137,7 +140,7 @@ it.each([
   [true, '1', 'fulfilled', 1],
   [false, '2', 'fulfilled', 1],
 ])(
-  'with strict: %s and a new cascade, undoing a key change from 1 to %s is %s',
+  'with `strict: %s` and a new cascade, the promise for undoing a key change from 1 to %s is %s',
   async (isStrict, key, status, warnings) => {
     const { cascading, installer, run, undo } = start(isStrict);
     await run();

@@ -251,17 +251,20 @@ describe('installing AT on a table', () => {
     [false, 'SELECT 1', []],
     [true, 'SELECT 1', [x]],
     [false, 'ALTER TABLE x ADD w int', [x]],
-  ])('review finds the outdated tables (lost triggers: %s) after %s', async (isLost, migration, outdated) => {
-    const { sqlite, database, at } = open();
-    await at.install('x');
-    sqlite.exec(migration);
-    const installer = new Installer(
-      database,
-      { ...dialect, name: 'postgres', isUnrecorded: async () => isLost },
-      { strict: true },
-    );
-    expect(await database.connection((query) => installer.review(query, x))).toEqual({ outdated, warnings: [] });
-  });
+  ])(
+    '`review` finds the outdated tables (triggers lost: %s) after the statement "%s"',
+    async (isLost, migration, outdated) => {
+      const { sqlite, database, at } = open();
+      await at.install('x');
+      sqlite.exec(migration);
+      const installer = new Installer(
+        database,
+        { ...dialect, name: 'postgres', isUnrecorded: async () => isLost },
+        { strict: true },
+      );
+      expect(await database.connection((query) => installer.review(query, x))).toEqual({ outdated, warnings: [] });
+    },
+  );
 
   it('warns of a dropped column whose values an open branch needs', async () => {
     const { sqlite, at, log } = await openWithBranch('DELETE FROM x');

@@ -303,12 +303,15 @@ it('a three-phase participant that is polled before the vote request arrives ref
   expect(participant.receive('c', 'prepare')).toEqual(['c: standing aborted']);
 });
 
-it.each([twoPhaseCommit(), threePhaseCommit()])('a coordinator of $name waits for a pending attempt', (protocol) => {
-  const coordinator = machineOf(protocol, 'c');
-  coordinator.command('commit');
-  for (const id of participants)
-    expect(coordinator.receive(id, 'vote', { vote: 'no', outcome: 'pending' })).toEqual([]);
-});
+it.each([twoPhaseCommit(), threePhaseCommit()])(
+  'a coordinator of $name does not abort when participants report that an earlier attempt is still pending',
+  (protocol) => {
+    const coordinator = machineOf(protocol, 'c');
+    coordinator.command('commit');
+    for (const id of participants)
+      expect(coordinator.receive(id, 'vote', { vote: 'no', outcome: 'pending' })).toEqual([]);
+  },
+);
 
 describe('with several attempts in two-phase commit', () => {
   it('a coordinator aborts if no participant knows of a commit', () => {

@@ -3,7 +3,7 @@ import { budget, seedsFor } from '../../../support/budget.js';
 import { CONFIGURATIONS, OutcomeSimulation, type Configuration } from './outcome-simulation.js';
 
 it.each(Object.keys(CONFIGURATIONS) as Configuration[])(
-  'every answer of %s matches the data, with faults and retries on any node',
+  'every outcome that %s reports matches the committed data, despite faults and retries on any node',
   async (configuration) => {
     for (const seed of seedsFor(2, 250)) {
       const { committed, violations } = await new OutcomeSimulation(configuration, seed).run();

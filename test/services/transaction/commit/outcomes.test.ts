@@ -75,7 +75,7 @@ it('two-phase commit aborts at the timeout if all participants are still prepari
   expect(await cluster.within(5600, c.commit('u', participants))).toBe('aborted');
 });
 
-it("the outcomes of other nodes' transactions are bounded, and do not evict a node's own", () => {
+it("a node remembers a limited number of other nodes' outcomes, which never evict its own", () => {
   const outcomes = {};
   recordOutcome(outcomes, 'own', 'committed');
   for (let n = 0; n < 20_000; n++) recordWitnessed(outcomes, `t${n}`, 'committed');

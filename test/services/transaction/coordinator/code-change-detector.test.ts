@@ -30,11 +30,11 @@ it.each([
   expect(refusals({ x1: 'a1', x2: 'b1' }, chain)).toEqual([isRefused]);
 });
 
-it('a moved step is accepted until its name is used again', () => {
+it('a step that has moved in the code is accepted until the saga calls another step of the same name', () => {
   expect(refusals({ x1: 'a1' }, 'b1 x1', 'y1 y2', 'a1 x2')).toEqual([false, false, true]);
 });
 
-it('an uncalled step is a problem only if it blocks the saga at its current age and phase', () => {
+it('a recorded wait that the code skips is a problem only if that wait is currently blocking the saga', () => {
   const isBlocking = (label: string, ageMs: number, isDeciding: boolean) =>
     label === 'wait' && ageMs === 7 && isDeciding;
   const detector = new CodeChangeDetector({ history: { isBlocking }, ageMs: 7 } as unknown as SagaLedger);

@@ -11,7 +11,7 @@ import type { Registration } from '../../../../src/services/transaction/coordina
 const sagaOf = (version: number) => ({ name: 'order', options: { version } }) as AnySaga;
 const definition = sagaOf(2);
 
-it('a listed saga keeps its first start time, and adopts only a definition of the same version', () => {
+it('a saga in the `transactions` option keeps its first start time, and is redefined only by the same version', () => {
   const registration: Registration = { definition, listedAt: 0 };
   const reloaded = sagaOf(2);
   for (const [index, saga] of [reloaded, sagaOf(1), sagaOf(3)].entries())
@@ -20,7 +20,7 @@ it('a listed saga keeps its first start time, and adopts only a definition of th
   expect(registration.definition).toBe(reloaded);
 });
 
-it('starting a saga that is not listed changes no definition', () => {
+it('starting a saga that is not in the `transactions` option changes no registered definition', () => {
   const registration = { definition };
   for (const target of [undefined, registration]) recordSagaStart(target, sagaOf(2), 7);
   expect(registration.definition).toBe(definition);

@@ -24,7 +24,7 @@ describe('the compensation of a failed step', () => {
   it.each([
     ['fails', fail],
     ['hangs', () => new Promise(() => {})],
-  ])('blocks only a step of the same name while it %s', async (_, undo) => {
+  ])('blocks only a later step of the same name while the compensation %s', async (_, undo) => {
     for (const [name, log] of [
       ['reserve', []],
       ['fallback', ['second']],
@@ -140,7 +140,7 @@ describe('a slow compensation of a failed step', () => {
 });
 
 describe('the compensation of a timed-out step', () => {
-  it('runs once, after the failure is stored and before a step with a compensation', async () => {
+  it('runs once, after the failure is stored and before the next step that has a compensation', async () => {
     const undo = async () => {
       const { steps } = (await scene.store.get('t'))!;
       scene.log.push(steps.some(({ name }) => name === 'reserve') ? 'undo' : 'undo too early');

@@ -25,7 +25,7 @@ async function restartOf(records: StepRecord[]): Promise<unknown> {
   return restart.mock.lastCall;
 }
 
-it('the next run gets unread events in consecutive slots, the keys of read events, and no timeouts', async () => {
+it('`continueAsNew` carries over unread events and the deduplication keys of read events, but no timeouts', async () => {
   const previous = [record('pay', {}), ...queue('paid', 'a', 'b', null, 'c'), ...queue('sent', null, 'd')];
   const steps = [
     ...queue('paid', 'b', 'c'),

@@ -527,7 +527,7 @@ it('a failing undo of a timed-out step does not block a step of another name', a
   expect(scene.log).toEqual(['invoice']);
 });
 
-it('a step that succeeds within its timeout is not undone by a repeat or a sleep', async () => {
+it('a step that succeeds within its timeout is not undone when the saga repeats the step or sleeps', async () => {
   await start(async (step) => {
     for (const seat of 'ab')
       await step('reserve', scene.logAction(seat), { timeoutMs: 500, undo: scene.logAction('undo') });
@@ -594,7 +594,7 @@ it('a step that times out during an attempt fails with an unknown outcome', asyn
   expect(scene.log).toEqual(['unknown']);
 });
 
-it('a saga that is stored but not released to workers starts when its lease ends', async () => {
+it('a saga whose starter fails to release its claim runs on a worker when the lease ends', async () => {
   const kind = saga('test', () => null);
   vi.spyOn(scene.store, 'update').mockImplementationOnce(failTemporarily);
   await scene.open([], SLOW).start(kind, 't');
@@ -622,7 +622,7 @@ it('`continueAsNew` forgets only the oldest event id beyond 1000', async () => {
   expect(scene.log).toEqual(['new', '0']);
 });
 
-it('only the first attempt of a step with a timeout counts as a first call', async () => {
+it('only the first attempt of a step with a timeout is marked as having no earlier call (`firstCalls`)', async () => {
   const isFirst: boolean[] = [];
   await start((step) =>
     step('pay', (context) => isFirst.push(firstCalls.has(context)) === 1 && failTemporarily(), { timeoutMs: HOUR }),
@@ -673,7 +673,7 @@ it('a step whose attempts all had no effect times out with the outcome `failed`'
   expect(scene.log).toEqual(['failed']);
 });
 
-it('the timeout of a step is stored before the step is undone for a repeat', async () => {
+it("a step's timeout error is stored before the step is undone and run again", async () => {
   const undo = async () => scene.log.push(...(await scene.store.get('t'))!.steps.map(({ name }) => name));
   await start(async (step) => {
     for (const run of [delay(DAY), delay(0)]) await step('pay', run, { timeoutMs: 500, undo }).catch(() => {});
@@ -743,7 +743,7 @@ it('an early undo is not repeated while the saga function keeps throwing after t
   expect(scene.log).toEqual(['undo']);
 });
 
-it('a rejected pivot aborts a later run of a saga without needing attention', async () => {
+it('a pivot that is rejected after `continueAsNew` aborts the saga without needing attention', async () => {
   const refuse = () => new Response(null, { status: 402 });
   await start((step, round) => (round < 2 ? step.continueAsNew(round + 1) : step('pay', refuse, { pivot: true })));
   expect([(await advance(1000)).state, scene.problems]).toEqual(['aborted', []]);

@@ -16,7 +16,7 @@ async function deploy(definition: AnySaga, minutes: number) {
   return (await scene.store.get('t'))!.state;
 }
 
-describe('a release that throws', () => {
+describe('a new release whose saga function throws', () => {
   const release = (version: number, where?: string, error?: Error) =>
     saga(
       's',
@@ -33,14 +33,17 @@ describe('a release that throws', () => {
     [1, 'before', new Error('bug')],
     [2, 'before', new TypeError('bug')],
     [2, 'after', new TypeError('bug')],
-  ])('pauses an open saga until the rollback (version %i, %s the sleep)', async (version, where, error) => {
-    await deploy(release(1), 1);
-    expect(await deploy(release(version, where, error), 3)).toBe('open');
-    expect(scene.problems).not.toEqual([]);
-    expect([await deploy(release(1), 2), scene.log]).toEqual(['committed', []]);
-  });
+  ])(
+    'pauses an open saga until the release is rolled back (version %i, throws %s the sleep)',
+    async (version, where, error) => {
+      await deploy(release(1), 1);
+      expect(await deploy(release(version, where, error), 3)).toBe('open');
+      expect(scene.problems).not.toEqual([]);
+      expect([await deploy(release(1), 2), scene.log]).toEqual(['committed', []]);
+    },
+  );
 
-  it('aborts with an error of its business logic after the replay', async () => {
+  it('aborts an open saga if it throws a business error after the replay', async () => {
     await deploy(release(1), 1);
     expect(await deploy(release(2, 'after', new Error('declined')), 3)).toBe('aborted');
   });
@@ -75,7 +78,7 @@ describe('the timeout of an open saga', () => {
     expect(await deploy(release(2, 10), 7)).toBe('aborted');
   });
 
-  it('is that of the process that started it', async () => {
+  it('is taken from the process that started the saga', async () => {
     await scene.open([]).start(release(1, 10), 't', 1);
     expect(await deploy(release(2, 3), 7)).toBe('committed');
   });

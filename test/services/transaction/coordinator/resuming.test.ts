@@ -105,7 +105,7 @@ it('`readDecision` returns `open` for a step that is still running after the piv
   expect(await Promise.all(decisions)).toEqual(['commit', 'open']);
 });
 
-it('a listed saga is not rerun at startup when its only attempt of a step throws a TypeError', async () => {
+it("a saga in the `transactions` option is not rerun at startup if a step's only attempt throws a TypeError", async () => {
   const pay = vi.fn(() => Promise.reject(new TypeError('receipt is undefined')));
   const kind = saga('test', (step) => step('pay', pay, { maxAttempts: 1, undo() {} }));
   await scene.open([]).start(kind, 't1');

@@ -316,7 +316,7 @@ it.each([
   await scene.settle(coordinator.close());
 });
 
-it('each default backoff limit of a saga adapts to the other limit', () => {
+it('the default `firstPauseMs` and `maxPauseMs` adapt when only the other option is set', () => {
   expect(saga('a', () => {}, { maxPauseMs: 20 }).options.firstPauseMs).toBe(20);
   expect(saga('a', () => {}, { firstPauseMs: 90_000 }).options.maxPauseMs).toBe(90_000);
 });

@@ -56,7 +56,7 @@ describe('select', () => {
     expect(await scene.settle(web.result('t'))).toEqual([null, { name: 'b', value: 1, ageMs: 2000 }]);
   });
 
-  it('separates events at untilAgeMs, even if no worker ran then', async () => {
+  it('takes only the events sent before `untilAgeMs`, even if no worker was running at that time', async () => {
     const auction = saga('auction', async (step) => {
       const bids = [];
       for (let bid; (bid = await step.select({ events: ['bid'], untilAgeMs: MINUTE }));) bids.push(bid.value);

@@ -19,11 +19,11 @@ async function secondsBetweenAttempts(isListed: boolean, ageMs: number, options:
   return (times[1]! - times[0]!) / 1000;
 }
 
-it("a listed saga makes a step's last attempt five minutes after the coordinator opened", async () => {
+it("a saga in the `transactions` option makes a step's last attempt five minutes after the coordinator opened", async () => {
   expect(await secondsBetweenAttempts(true, 60_000)).toBeCloseTo(300, -1);
 });
 
-it("a listed saga makes a step's last attempt halfway to the saga's timeout", async () => {
+it("a saga in the `transactions` option makes a step's last attempt halfway to the saga's timeout", async () => {
   expect(await secondsBetweenAttempts(true, 60_000, { timeoutMs: 100_000 })).toBeCloseTo(20, -1);
 });
 

@@ -142,7 +142,7 @@ it.each([
   ['an array', 'a b c', 'b c a'],
   ['an array', 'First Second Third', 'a b c'],
   ['an array', 'Same Same Third', 'Same Same Third'],
-])('errors listed by %s keep their classes when the names %s become %s', (form, ...builds) => {
+])('errors declared with %s keep their classes when the class names change from "%s" to "%s"', (form, ...builds) => {
   const [before, after] = builds.map((names) => {
     const all = names.split(' ').map(errorClassNamed);
     return { all, known: codecFor(form === 'keys' ? { x: all[0]!, y: all[1]! } : all.slice(0, 2)) };

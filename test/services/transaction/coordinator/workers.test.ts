@@ -80,7 +80,7 @@ describe('a saga listed in the `transactions` option', () => {
     expect(await resume(rest)).toBe('paid');
   });
 
-  it('aborts without delay when fetch has used up its attempts', async () => {
+  it('aborts without delay when a step has used up its attempts on "fetch failed" errors', async () => {
     const rest: Rest = (step) => step('pay', () => fail(new TypeError('fetch failed')), { maxAttempts: 2 });
     await expect(resume(rest, 4000)).rejects.toThrow('was aborted');
   });
@@ -192,7 +192,7 @@ it('a `start` that the store rejects frees its slot', async () => {
   expect(await scene.settle(sagas.run(returning('done'), 'o2'), 5000)).toBe('done');
 });
 
-it('a listed saga that throws at startup before a recorded step is retried, whatever the error', async () => {
+it('a saga in the `transactions` option is retried if it throws any error at startup before a recorded step', async () => {
   const scene = new Scene();
   let isReady = true;
   const order = saga('order', async (step) => {
@@ -210,7 +210,7 @@ it('a listed saga that throws at startup before a recorded step is retried, what
   expect(await scene.settle(scene.open([order]).result('o1'), 60_000)).toBe('done');
 });
 
-it('a listed saga that throws its own error at startup aborts at once if no run got further', async () => {
+it('a saga in the `transactions` option aborts at once if it throws at startup and no earlier run got further', async () => {
   const scene = new Scene();
   const order = saga('order', () => fail(new Error('empty cart')));
   await scene.open([]).start(order, 'o1');

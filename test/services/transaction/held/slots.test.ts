@@ -85,7 +85,7 @@ it('a transaction with a slot in another pool overtakes earlier requests', async
   expect(await statesAfter(1, b, c)).toEqual(['waiting', 'granted']);
 });
 
-it('a chain of waits fails no request until it becomes a cycle, and then only the newest', async () => {
+it('a chain of waiting requests fails only when it becomes a deadlock, and only the newest request fails', async () => {
   const [{ take, statesAfter }, x, y, z] = [setup(), poolOf(1), poolOf(1), poolOf(1)];
   const [, , c] = [take(x, 'a'), take(y, 'b'), take(z, 'c')];
   const chain = [take(y, 'a'), take(z, 'b')];

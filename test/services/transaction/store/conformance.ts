@@ -397,7 +397,7 @@ export function storeConformance(
       ['stuck', { problem: 'down' }, 'cba'],
       ['aborted', { state: 'aborted' }, 'abc'],
     ] as const)(
-      'pages through the %s transactions in order, also where times are equal',
+      'pages through the %s transactions in order, even if their timestamps are equal',
       async (filter, change, order) => {
         await store.create({ id: `${id}-x`, name, input: '', state: 'committing', dueInMs: 0 });
         for (const letter of 'cba') {

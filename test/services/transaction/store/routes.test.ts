@@ -8,7 +8,7 @@ onSqlite('a TransactionTable with separate pools', (fixture) => {
     ['renew', 'renewals', (table) => table.renew('owner', ['a'], 1000)],
     ['create', 'calls', (table) => table.create({ id: 'a', name: 'order', input: '', dueInMs: 0 })],
     ['updateUnforced', 'calls', (table) => table.updateUnforced('a', 1, { dueInMs: 0 })],
-  ])('runs `%s` only on the pool for %s', async (_, expected, call) => {
+  ])('runs `%s` only on the `%s` connection pool', async (_, expected, call) => {
     await new TransactionTable(fixture.database).createTables();
     const used = new Set<string>();
     const pool = (name: string) => {

@@ -198,7 +198,7 @@ onDatabases(ALL_SERVERS, 'an XA branch', (here) => {
     await credit.cancel(long);
   });
 
-  it("lists and commits a branch whose name is too long only with a saga's counter", async () => {
+  it("lists and commits a branch whose name exceeds the length limit only because of a saga's counter suffix", async () => {
     const started = await start();
     const bytes = (here.database.dialect === 'mysql' ? 63 : 189 - started.transaction.length) - coordinator.id.length;
     const context = { ...started, branch: `${'ééé'.padEnd(bytes - 15, 'x')} ~1000000.12` };
