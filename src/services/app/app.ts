@@ -19,7 +19,7 @@ import type { TransactionStore } from '../transaction/store/store.js';
 /** The options of an app that do not depend on its engine. All parts report to `onError` and `log`. */
 export interface AppSettings extends ReportOptions {
   /**
-   * Sagas to run from the moment the app opens. Not on Redis. Prefer `app.sagas.work`, since these may resume before
+   * Sagas to run as soon as the app opens. Not on Redis. Prefer `app.sagas.work`, since these may resume before
    * the program has set up what they use. A saga that fails on an uninitialized variable is retried and reported, for
    * the first five minutes.
    *

@@ -12,7 +12,7 @@ export interface AttemptResult {
 
 /** Returns the job to its queue, without using up an attempt. */
 export const REQUEUED: AttemptResult = { nextState: { type: 'retry', delayMs: 0, isUncounted: true } };
-/** Returns a prefetched job to its former place in the queue. */
+/** Returns a prefetched job to its former position in the queue. */
 export const RETURNED: AttemptResult = {
   nextState: { type: 'retry', delayMs: 0, isUncounted: true, keepsRunAt: true },
 };

@@ -305,7 +305,7 @@ export interface JobEngine {
    * 1. If the queue has the job's id, nothing changes.
    * 2. Otherwise, if the last unstarted job of its key has neither a parent nor children, that job represents it.
    *    With `keep` it stays unchanged. With `replace` it takes the new input, meta, priority and due time, and loses
-   *    any checkpoint. It keeps its id and its place in the key. This does not count toward `maxJobs`.
+   *    any checkpoint. It keeps its id and its position in the key. This does not count toward `maxJobs`.
    * 3. Otherwise the job is added, as by `add`. So it goes behind a job that runs or waits for a retry.
    *
    * A call may have a key several times. Concurrent calls for one key add only one job.

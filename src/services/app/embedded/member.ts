@@ -205,7 +205,7 @@ class Replicas<State extends AnyState> {
     return (this.#stopping ??= this.#host!.stop());
   }
 
-  /** Closes what a failed start has opened. */
+  /** Closes the resources that a failed start has opened. */
   async abandon(): Promise<void> {
     await this.#host?.close();
     await this.#streamsHost.close();

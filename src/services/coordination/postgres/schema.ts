@@ -46,7 +46,7 @@ END $upgrade$`;
 
 /**
  * Returns SQL that gives the `store` table a replica identity and a random id. Logical replication needs the replica
- * identity, or updates of the table fail. The id, kept in the table comment, tells this store from a recreated one.
+ * identity, or updates of the table fail. The id, kept in the table comment, changes if the store is recreated.
  * Unlike the server's own id, it survives dumps and upgrades.
  */
 function identitySql(schema: string): string {

@@ -56,7 +56,7 @@ export async function list(
 /** The stages that {@link browse} reads for each state. The jobs that start next come first. */
 const BROWSED_STAGES = { waiting: [READY, DELAYED, PARENT, HELD, BEHIND], delayed: [DELAYED], running: [RUNNING] };
 
-/** Lists a page of unfinished jobs along the index `order`. The cursor is the last job's place in that index. */
+/** Lists a page of unfinished jobs along the index `order`. The cursor is the last job's position in that index. */
 export async function browse(
   session: JobSession,
   queue: string,

@@ -161,7 +161,7 @@ export class TransactionOperator {
 
   /**
    * Marks a decided transaction as ended, without further attempts. Call it after you have done the remaining work by
-   * hand. A saga that is stuck in `continueAsNew` goes on with its next run instead.
+   * hand. A saga that is stuck in `continueAsNew` continues with its next run instead.
    *
    * @throws QuorateError with code `unknown-transaction` if no transaction has this id, or `undecided` if the
    * transaction is still open
