@@ -131,6 +131,6 @@ function percentDecode(text: string, source: UrlSource): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    throw source.error(`${source.name} has an invalid percent-encoding; write a literal % as %25`);
+    throw source.error(`${source.name} has an invalid percent-encoding; for a literal %, write it as %25`);
   }
 }
