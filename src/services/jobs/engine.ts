@@ -150,7 +150,7 @@ export interface Claimed {
   readonly nextInMs: number | null;
 }
 
-/** A worker's report on a job. Omitted strings keep their values. `keepsRunAt` asks to keep its queue position. */
+/** A worker's report on a job. An omitted `progress`, `checkpoint` or `outcome` keeps its stored value. */
 export type Settlement = {
   readonly id: string;
   /** The id of the claim that gave it the job. */
@@ -162,6 +162,7 @@ export type Settlement = {
   readonly isUncounted?: boolean;
 } & (
   | { readonly type: 'renew'; readonly ttlMs: number }
+  /** With `keepsRunAt`, the job should keep its position in the queue. */
   | { readonly type: 'retry'; readonly delayMs: number; readonly keepsRunAt?: boolean }
   | { readonly type: 'done' | 'dead' }
 );

@@ -300,7 +300,7 @@ class Subscription {
         await inbox.run({ consumer, id: message.id, traceparent }, async (query) => {
           hasReachedHandler = true;
           await this.#runner.run(runOptions, () => handler({ ...message, attempt }, { query, signal }));
-          signal.throwIfAborted(); // the handler may have returned early
+          signal.throwIfAborted(); // an aborted handler may have returned early, so do not commit
         });
         return this.#settle(() => this.#session.channel.ack(delivery));
       } catch (error) {
