@@ -29,11 +29,11 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
   sentCount = 0;
   readonly #giveUpAfterMs: number;
   readonly #onStep: () => void;
-  #listed: readonly NodeId[] = [];
+  #listedMembers: readonly NodeId[] = [];
   /** When each unlisted peer last had a value in transit. */
-  readonly #unlisted = new Map<NodeId, number>();
+  readonly #unlistedLastSeenAt = new Map<NodeId, number>();
   /** Unlisted processes whose values were dropped, because they had not yet appeared in any peer's version vector. */
-  readonly #ignored = new Set<NodeId>();
+  readonly #ignoredSenders = new Set<NodeId>();
   /**
    * The starting sequence number from the handshake of each unlisted process. It is saved because the process may have
    * exited by the time it is admitted, and then cannot repeat its handshake.
@@ -60,11 +60,11 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
   }
 
   override step(input: Input<BroadcastMessage, GroupCommand>, now: number): void {
-    for (const [id, activeAt] of this.#unlisted) {
+    for (const [id, activeAt] of this.#unlistedLastSeenAt) {
       // Expire an idle unlisted peer only after two timeouts, because waiting for its handshake and then for a missing
       // value can each take `giveUpAfterMs`.
       if (now - activeAt <= 2 * this.#giveUpAfterMs) continue;
-      this.#unlisted.delete(id);
+      this.#unlistedLastSeenAt.delete(id);
       this.#applyMembers(now);
     }
     super.step(input as Input<BroadcastMessage, BroadcastCommand>, now);
@@ -81,10 +81,10 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
       return;
     }
     // Acknowledge a removed member's values now. It may need that to close, and its later requests will be ignored.
-    for (const id of this.#listed) if (!command.members.includes(id)) this.#reportSeen(id, false);
-    for (const id of this.#listed) if (this.#hasValuesInTransit(id)) this.#unlisted.set(id, now);
-    this.#listed = command.members;
-    for (const id of this.#listed) this.#unlisted.delete(id);
+    for (const id of this.#listedMembers) if (!command.members.includes(id)) this.#reportSeen(id, false);
+    for (const id of this.#listedMembers) if (this.#hasValuesInTransit(id)) this.#unlistedLastSeenAt.set(id, now);
+    this.#listedMembers = command.members;
+    for (const id of this.#listedMembers) this.#unlistedLastSeenAt.delete(id);
     this.#applyMembers(now);
   }
 
@@ -94,7 +94,7 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
     if (hasNewValues && (from in seen || from in this.#vectorAtStart)) this.#admit(from, now);
     const peer = peers[from];
     if (peer === undefined) {
-      if (hasNewValues) evictOldest(this.#ignored.add(from), MAX_UNLISTED);
+      if (hasNewValues) evictOldest(this.#ignoredSenders.add(from), MAX_UNLISTED);
       if (message.type === 'seen' && message.knows === null)
         evictOldest(this.#savedHandshakes.set(from, message.first), MAX_UNLISTED);
       return;
@@ -139,7 +139,7 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
       const atStart = this.#vectorAtStart[sender];
       // This sender predates this member and has sent it no values, so it may have exited. Do not wait for its
       // handshake; start from its position in `#vectorAtStart`.
-      if (atStart !== undefined && !(sender in peers) && !this.#ignored.has(sender)) seen[sender] ??= atStart;
+      if (atStart !== undefined && !(sender in peers) && !this.#ignoredSenders.has(sender)) seen[sender] ??= atStart;
       const isAdmitted = after[sender]! > (seen[sender] ?? 0) && this.#admit(sender, now);
       if (isAdmitted) this.#startDelivery(sender, after[sender]!, now);
     }
@@ -164,14 +164,14 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
   /** Makes an unlisted process a peer, or extends its time as a peer. Returns whether it is new. */
   #admit(id: NodeId, now: number): boolean {
     const state = this.state();
-    const isNew = id !== state.id && state.peers[id] === undefined && this.#unlisted.size < MAX_UNLISTED;
-    if (isNew || this.#unlisted.has(id)) this.#unlisted.set(id, now);
+    const isNew = id !== state.id && state.peers[id] === undefined && this.#unlistedLastSeenAt.size < MAX_UNLISTED;
+    if (isNew || this.#unlistedLastSeenAt.has(id)) this.#unlistedLastSeenAt.set(id, now);
     if (isNew) this.#applyMembers(now);
     return isNew;
   }
 
   readonly #applyMembers = (now: number): void => {
-    super.onCommand({ type: 'members', members: [...this.#listed, ...this.#unlisted.keys()] }, now);
+    super.onCommand({ type: 'members', members: [...this.#listedMembers, ...this.#unlistedLastSeenAt.keys()] }, now);
   };
 }
 

@@ -234,17 +234,17 @@ export class CausalBroadcastMachine extends BaseMachine<
     const { offered = 0, start, run } = peer;
     if (first <= offered) return;
     peer.offered = first;
-    if (start === undefined) return this.#beginAt(sender, first);
+    if (start === undefined) return this.#skipTo(sender, first);
     delete peer.start;
     const skipped = seen[sender] === undefined ? 0 : start.after + 1 - first;
     if (skipped > 0) this.output({ type: 'lost', sender, count: skipped });
-    // The recorded start is from before the sender's restart. Setting `seen` makes `#beginAt` emit `resumed`.
+    // The recorded start is from before the sender's restart. Setting `seen` makes `#skipTo` emit `resumed`.
     if (start.after < run!) seen[sender] ??= start.after;
-    this.#beginAt(sender, Math.min(first, Math.max(start.after, run!) + 1));
+    this.#skipTo(sender, Math.min(first, Math.max(start.after, run!) + 1));
   }
 
   /** Skips the values of a sender before `first`. */
-  #beginAt(sender: NodeId, first: number): void {
+  #skipTo(sender: NodeId, first: number): void {
     const { seen } = this.state();
     const last = seen[sender];
     if (last !== undefined && first <= last + 1) return;

@@ -29,7 +29,7 @@ export async function recoverOwnLog<Header>(protocol: LogProtocol, options: Reco
   try {
     await recoverLog({ ...options, replay });
   } catch (error) {
-    const found = await writerOf(journal, group).catch(() => undefined); // the original error is more useful
+    const found = await detectProtocol(journal, group).catch(() => undefined); // the original error is more useful
     throw found === undefined || found === protocol ? error : otherProtocolError(group, found, protocol);
   }
   if (isBlank && group === protocol.toLowerCase()) await rejectOtherProtocols(options, protocol);
@@ -37,7 +37,7 @@ export async function recoverOwnLog<Header>(protocol: LogProtocol, options: Reco
 
 /** The error for a group of a journal that another protocol wrote. */
 export function otherProtocolError(group: string, found: LogProtocol, expected: LogProtocol): QuorateError {
-  const message = `${writtenBy(group, found, expected)}, or give this node an empty journal`;
+  const message = `${describeProtocolMismatch(group, found, expected)}, or give this node an empty journal`;
   return areRaftAndPaxos(found, expected) ? new MalformedError(message) : new QuorateError('journal-mismatch', message);
 }
 
@@ -54,10 +54,10 @@ async function rejectOtherProtocols(
     const group = other.toLowerCase();
     if (other === expected) continue;
     const mayShare = areRaftAndPaxos(other, expected);
-    const writer = writerOf(journal, group);
+    const writer = detectProtocol(journal, group);
     if ((await (mayShare ? writer.catch(() => undefined) : writer)) !== other) continue;
     const remedy = 'give this node an empty journal, or choose another option group to keep a second log in this one';
-    const message = `${writtenBy(group, other, expected)}, ${remedy}`;
+    const message = `${describeProtocolMismatch(group, other, expected)}, ${remedy}`;
     if (!mayShare) throw new QuorateError('journal-mismatch', message);
     warn(options, 'journal-mismatch', `this node starts with an empty log: ${message}`);
   }
@@ -71,7 +71,7 @@ function areRaftAndPaxos(...protocols: readonly LogProtocol[]): boolean {
   return protocols.includes('Raft') && protocols.includes('Multi-Paxos');
 }
 
-function writtenBy(group: string, found: LogProtocol, expected: LogProtocol): string {
+function describeProtocolMismatch(group: string, found: LogProtocol, expected: LogProtocol): string {
   return `the group ${group} of the journal was written by ${found}, not by ${expected}; open it with a node of ${found}`;
 }
 
@@ -79,10 +79,10 @@ function writtenBy(group: string, found: LogProtocol, expected: LogProtocol): st
  * Detects which protocol wrote a group, from the records without an index. Every log has such records, and their first
  * bytes differ between the protocols.
  */
-async function writerOf(journal: Journal, group: string): Promise<LogProtocol | undefined> {
+async function detectProtocol(journal: Journal, group: string): Promise<LogProtocol | undefined> {
   for await (const item of journal.replay({ group })) {
     if (item.type !== 'record' || item.record.group !== group || item.record.index > 0) continue;
-    const writer = writerOfRecord(item.record.data);
+    const writer = protocolOfRecord(item.record.data);
     if (writer !== undefined) return writer;
   }
   return undefined;
@@ -93,7 +93,7 @@ async function writerOf(journal: Journal, group: string): Promise<LogProtocol | 
  * has the protocol in its upper four bits and the kind in its lower four (0, 4 or 5 for metadata). Multi-Paxos writes
  * MessagePack maps, which start at 0x80. See `record-codec.ts` in `leader-log` and in `multi-paxos`.
  */
-function writerOfRecord(data: Uint8Array): LogProtocol | undefined {
+function protocolOfRecord(data: Uint8Array): LogProtocol | undefined {
   const [first = 0] = data;
   if (first < 0x80) return data.length > 9 && [0, 4, 5].includes(first % 16) ? PROTOCOLS[first >> 4] : undefined;
   try {

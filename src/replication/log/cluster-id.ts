@@ -46,21 +46,21 @@ export interface ClusterIdOptions {
 export class ClusterId {
   readonly #options: ClusterIdOptions;
   readonly #ownProposal: ClusterStamp;
-  #durable: ClusterStamp;
+  #durableStamp: ClusterStamp;
   /** The newest stamp, whose write may be pending. */
-  #latest: ClusterStamp;
+  #latestStamp: ClusterStamp;
   /** Leaders: the last stamp of each follower. */
   readonly #followerStamps = new Map<NodeId, { readonly leaderTerm: number; readonly stamp: ClusterStamp }>();
 
   constructor(options: ClusterIdOptions) {
     this.#options = options;
     this.#ownProposal = -Number.parseInt(options.identity.slice(0, HEX_DIGITS), 16);
-    this.#durable = this.#latest = stampOf(options.state);
+    this.#durableStamp = this.#latestStamp = stampOf(options.state);
   }
 
   /** The id, once it is final and durable here. */
   get final(): number | undefined {
-    return this.#durable > 0 ? this.#durable : undefined;
+    return this.#durableStamp > 0 ? this.#durableStamp : undefined;
   }
 
   /**
@@ -73,18 +73,18 @@ export class ClusterId {
 
   /** The stamp on this member's messages. */
   get stamp(): ClusterStamp {
-    return this.#durable === 0 && this.#options.leaderTerm() > 0 ? this.#ownProposal : this.#durable;
+    return this.#durableStamp === 0 && this.#options.leaderTerm() > 0 ? this.#ownProposal : this.#durableStamp;
   }
 
   /** Whether this member belongs to the cluster with this id, though it may not know yet that the id is final. */
   matches(id: number): boolean {
-    return Math.abs(this.#latest) === id;
+    return Math.abs(this.#latestStamp) === id;
   }
 
   /** Stores a stamp, such as the leader's. A final id is never replaced. */
   adopt(stamp: ClusterStamp): void {
-    if (this.#latest > 0 || stamp === this.#latest) return;
-    this.#latest = stamp;
+    if (this.#latestStamp > 0 || stamp === this.#latestStamp) return;
+    this.#latestStamp = stamp;
     this.#options.save(clusterIdMarker.encode({ stamp }));
   }
 
@@ -99,7 +99,7 @@ export class ClusterId {
   /** Leaders: makes the proposal final if all other members have stored it. */
   tryFinalize(): void {
     const term = this.#options.leaderTerm();
-    if (this.#latest > 0 || term === 0) return;
+    if (this.#latestStamp > 0 || term === 0) return;
     const { stamp } = this;
     const answers = this.#options.others().map((id) => this.#followerStamps.get(id));
     if (answers.every((answer) => answer?.leaderTerm === term && answer.stamp === stamp)) this.adopt(-stamp);
@@ -107,10 +107,10 @@ export class ClusterId {
 
   /** Watches an append of the machine's writes, to learn when a stamp is durable. Returns the same promise. */
   watch(append: Promise<void>): Promise<void> {
-    if (this.#durable > 0) return append;
+    if (this.#durableStamp > 0) return append;
     const stamp = stampOf(this.#options.state);
     append.then(
-      () => (this.#durable = this.final ?? stamp),
+      () => (this.#durableStamp = this.final ?? stamp),
       () => {}, // the caller handles the error
     );
     return append;

@@ -27,7 +27,7 @@ export function serveOwnCluster(requests: Requests, node: object): void {
 }
 
 /** Like {@link serveOwnCluster}, for a channel on which the member also calls the other members. */
-export function keepInCluster(requests: Requests, node: object): void {
+export function restrictToOwnCluster(requests: Requests, node: object): void {
   const id = internalsOf(node).clusterId;
   if (id === undefined || !isInstance(requests, ChannelRequests)) return;
   serveOwnCluster(requests, node);
@@ -49,7 +49,7 @@ export class ClientCluster implements CalledCluster {
   report: Report | undefined;
   readonly #members: ReadonlySet<NodeId>;
   readonly #clock: Clock;
-  #expected: number | undefined;
+  #expectedId: number | undefined;
   #candidate: { readonly id: number; readonly since: number; readonly members: Set<NodeId> } | undefined;
 
   constructor(members: ReadonlySet<NodeId>, clock: Clock) {
@@ -58,22 +58,22 @@ export class ClientCluster implements CalledCluster {
   }
 
   expectedId(to: NodeId): number | undefined {
-    return this.#members.has(to) ? this.#expected : undefined;
+    return this.#members.has(to) ? this.#expectedId : undefined;
   }
 
   /** Records the cluster id that a member reported in a response. */
   onClusterId(from: NodeId, actualId: number): void {
     if (!this.#members.has(from)) return;
-    this.#expected ??= actualId;
-    if (actualId === this.#expected) return void this.#candidate?.members.delete(from);
+    this.#expectedId ??= actualId;
+    if (actualId === this.#expectedId) return void this.#candidate?.members.delete(from);
     if (actualId !== this.#candidate?.id) {
       this.#candidate = { id: actualId, since: this.#clock.now(), members: new Set() };
-      this.report?.(new QuorateError('wrong-cluster', mismatchMessage(from, actualId, this.#expected)));
+      this.report?.(new QuorateError('wrong-cluster', mismatchMessage(from, actualId, this.#expectedId)));
     }
     const { since, members } = this.#candidate;
     members.add(from);
     if (this.#members.size === 1 && this.#clock.now() - since < SINGLE_MEMBER_DELAY_MS) return;
-    if ([...this.#members].every((id) => members.has(id))) this.#expected = actualId;
+    if ([...this.#members].every((id) => members.has(id))) this.#expectedId = actualId;
   }
 }
 

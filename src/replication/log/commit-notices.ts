@@ -13,7 +13,7 @@ const MAX_DELAY_MS = 2;
  * The leader counts as busy, and starts to delay notices, once this many consecutive notices were made redundant by an
  * append within `MAX_DELAY_MS`.
  */
-const BUSY_AFTER = 16;
+const BUSY_AFTER_NOTICES = 16;
 
 /**
  * How a message carries the commit index: a `notice` carries nothing else and needs no reply; an `append` piggybacks
@@ -44,7 +44,7 @@ export interface CommitNoticesOptions<Message> {
  */
 export class CommitNotices<Message> {
   readonly #options: CommitNoticesOptions<Message>;
-  readonly #delayed = new Map<NodeId, Message>();
+  readonly #delayedNotices = new Map<NodeId, Message>();
   /** The time of the first notice since the last append; `null` if there is no such notice. */
   #noticeAt: number | null = null;
   #supersededCount = 0;
@@ -69,7 +69,7 @@ export class CommitNotices<Message> {
   flush(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = null;
-    for (const to of this.#delayed.keys()) this.#release(to);
+    for (const to of this.#delayedNotices.keys()) this.#release(to);
   }
 
   #delayNotice(to: NodeId, message: Message): boolean {
@@ -77,21 +77,21 @@ export class CommitNotices<Message> {
     const now = clock.now();
     this.#resetIfIdle(now);
     this.#noticeAt ??= now;
-    if (this.#supersededCount < BUSY_AFTER) {
-      this.#delayed.delete(to);
+    if (this.#supersededCount < BUSY_AFTER_NOTICES) {
+      this.#delayedNotices.delete(to);
       return false;
     }
-    if (this.#delayed.size === 0) {
+    if (this.#delayedNotices.size === 0) {
       this.#delayedSince = now;
       soon(clock, this.#flushIfClockPaused);
     }
-    this.#delayed.set(to, message);
+    this.#delayedNotices.set(to, message);
     this.#cancelTimer ??= clock.after(MAX_DELAY_MS, this.#onTimer);
     return true;
   }
 
   #supersede(to: NodeId): void {
-    this.#delayed.delete(to);
+    this.#delayedNotices.delete(to);
     if (this.#noticeAt === null) return;
     this.#supersededCount++;
     this.#resetIfIdle(this.#options.clock.now());
@@ -103,9 +103,9 @@ export class CommitNotices<Message> {
   }
 
   #release(to: NodeId): void {
-    const notice = this.#delayed.get(to);
+    const notice = this.#delayedNotices.get(to);
     if (notice === undefined) return;
-    this.#delayed.delete(to);
+    this.#delayedNotices.delete(to);
     this.#options.send(to, notice);
   }
 
@@ -120,7 +120,7 @@ export class CommitNotices<Message> {
   readonly #onTimer = (): void => {
     const { clock } = this.#options;
     const leftMs = this.#delayedSince + MAX_DELAY_MS - clock.now();
-    if (this.#delayed.size > 0 && leftMs > 0) this.#cancelTimer = clock.after(leftMs, this.#onTimer);
+    if (this.#delayedNotices.size > 0 && leftMs > 0) this.#cancelTimer = clock.after(leftMs, this.#onTimer);
     else this.flush();
   };
 }

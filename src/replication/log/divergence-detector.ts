@@ -67,7 +67,7 @@ interface ReadMessage {
  */
 export class DivergenceDetector<Message> {
   readonly #options: DivergenceDetectorOptions<Message>;
-  readonly #acked = new Map<NodeId, AckedPosition>();
+  readonly #ackedPositions = new Map<NodeId, AckedPosition>();
   readonly #problems = new Map<NodeId, MemberProblem>();
   /**
    * The oldest pending ReadIndex request, and the commit index when it was sent. A correct reply cannot have a lower
@@ -89,7 +89,7 @@ export class DivergenceDetector<Message> {
 
   /** Forgets all members except `ids`, because a member that is added again starts with an empty log. */
   keep(ids: readonly NodeId[]): void {
-    for (const map of [this.#acked, this.#problems]) {
+    for (const map of [this.#ackedPositions, this.#problems]) {
       for (const id of map.keys()) if (!ids.includes(id)) map.delete(id);
     }
   }
@@ -123,10 +123,10 @@ export class DivergenceDetector<Message> {
 
   #checkFollower(from: NodeId, message: Message, term: number): void {
     const { divergenceChecks: checks, state, isMember } = this.#options;
-    const acked = this.#acked.get(from);
+    const acked = this.#ackedPositions.get(from);
     const index = checks.confirms(message);
     if (acked?.leaderTerm !== term) {
-      if (index > 0 && isMember(from)) this.#acked.set(from, { leaderTerm: term, index, round: state.round });
+      if (index > 0 && isMember(from)) this.#ackedPositions.set(from, { leaderTerm: term, index, round: state.round });
     } else if (index > acked.index) {
       acked.index = index;
       acked.round = state.round;

@@ -68,7 +68,7 @@ export function oversizedError(bytes: number): QuorateError {
 }
 
 /** The node lost track of a proposal. Code `proposal-lost`, outcome `unknown`. */
-export function lostError(): QuorateError {
+export function proposalLostError(): QuorateError {
   return unknownOutcomeError('the proposal', 'read the state machine to find out');
 }
 
@@ -84,7 +84,7 @@ function unknownOutcomeError(subject: string, advice: string): QuorateError {
 
 /** Another membership change is in progress. Code `change-in-progress`. */
 export function changeInProgressError(): QuorateError {
-  return new QuorateError('change-in-progress', 'another change of members is under way; wait until it ends');
+  return new QuorateError('change-in-progress', 'another membership change is in progress; wait until it ends');
 }
 
 /** A membership change would leave no majority of voters that are known to be alive. Code `no-live-majority`. */

@@ -77,7 +77,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly divergenceDetector: DivergenceDetector<Message>;
   readonly messageLimits: MessageLimits;
   /** The manager that changes the members automatically, if any. */
-  steward: MembershipManager | null = null;
+  membershipManager: MembershipManager | null = null;
   #leader: NodeId | null = null;
   #leaderChanges = 0;
   readonly #roundTrips: RoundTrips<Message>;
@@ -376,7 +376,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const signal = checkSignal(options.signal);
     const { transport, clock, diagnostics, electionTimeoutMs } = this.#options;
     // A successful read is not enough, because a removed member can still read for a while.
-    const isMember = (): boolean => diagnostics(electionTimeoutMs).isMember && this.steward?.hasRole() !== false;
+    const isMember = (): boolean =>
+      diagnostics(electionTimeoutMs).isMember && this.membershipManager?.hasRole() !== false;
     const controller = new AbortController();
     const giveUp = (): void => controller.abort();
     const unwatch = watchTimeout({ clock, timeoutMs, signal }, giveUp, giveUp);
@@ -424,7 +425,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     if (this.driver.failed !== null) return [failureProblem(id, this.driver.failed)];
     if (this.driver.over !== null) return [];
     const problems = this.#problemWatch.find(this.driver.diskSilentMs);
-    const explained = this.steward?.explain(problems) ?? problems;
+    const explained = this.membershipManager?.explain(problems) ?? problems;
     const added = internalsOf(this.#options.events).findProblems?.() ?? [];
     return [...this.#clusterGate.problems, ...explained, ...this.divergenceDetector.problems, ...added];
   }

@@ -52,7 +52,7 @@ export class ProblemWatch {
   readonly #node: WatchedNode;
   readonly #report: Report;
   /** The position of each lagging follower, and the number of checks in which it responded but made no progress. */
-  #lagging = new Map<NodeId, FollowerPosition & { readonly checks: number }>();
+  #laggingFollowers = new Map<NodeId, FollowerPosition & { readonly checks: number }>();
   #checkedAt = -Infinity;
   /** The leader's latest snapshots, newest first, each with the responsive followers that needed it. */
   #snapshots: { readonly index: number; readonly neededBy: Set<NodeId> }[] = [];
@@ -69,14 +69,14 @@ export class ProblemWatch {
     this.#checkedAt = clock.now();
     const { behind = [], silent } = diagnostics(electionTimeoutMs);
     this.#trackSnapshots(behind.filter(({ id, needsSnapshot }) => needsSnapshot === true && !silent.includes(id)));
-    const before = this.#lagging;
-    this.#lagging = new Map();
+    const before = this.#laggingFollowers;
+    this.#laggingFollowers = new Map();
     for (const position of behind) {
       const { id } = position;
       const previous = before.get(id);
       const isResponsive = !silent.includes(id);
       const checks = previous && isSamePosition(previous, position) ? previous.checks + Number(isResponsive) : 0;
-      this.#lagging.set(id, { ...position, checks });
+      this.#laggingFollowers.set(id, { ...position, checks });
       if (!isResponsive || checks !== STUCK_CHECKS) continue;
       const { message, remedy } = stuckProblem(position);
       this.#report(new QuorateError('unavailable', `${message}; ${remedy}`));
@@ -103,7 +103,7 @@ export class ProblemWatch {
     const { transport, machine, currentMembers, stalledWriteMs, electionTimeoutMs } = this.#node;
     const diagnostics = this.#node.diagnostics(electionTimeoutMs);
     const stuck = (diagnostics.behind ?? []).flatMap((position) => {
-      const previous = this.#lagging.get(position.id);
+      const previous = this.#laggingFollowers.get(position.id);
       if (previous && isSamePosition(previous, position) && previous.checks >= STUCK_CHECKS) return position;
       return this.#isOutpaced(position) ? { ...position, isOutpaced: true } : [];
     });

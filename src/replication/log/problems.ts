@@ -128,7 +128,7 @@ export type ProtocolDiagnostics = Pick<
 /** The problems of this node and of the whole cluster, then those of other members. Empty when all is well. */
 export function findProblems(diagnostics: NodeDiagnostics): MemberProblem[] {
   const { id, members, isMember, diskSilentMs } = diagnostics;
-  if (!isMember) return [notAMember(id, members), ...packetProblems(diagnostics)];
+  if (!isMember) return [notAMemberProblem(id, members), ...packetProblems(diagnostics)];
   const problems: MemberProblem[] = [];
   if (diskSilentMs > 0) {
     const message = `the disk of ${id} has finished no write for ${Math.round(diskSilentMs)} ms`;
@@ -155,7 +155,7 @@ function packetProblems({ id, state, transport }: NodeDiagnostics): MemberProble
     .map((problem) => ({ member: id, ...problem, isRunning: true }));
 }
 
-function notAMember(id: NodeId, members: readonly Member[]): MemberProblem {
+function notAMemberProblem(id: NodeId, members: readonly Member[]): MemberProblem {
   const detail = members.length === 0 ? `${id} knows no members and waits to be added` : `${id} is not a member`;
   const add = `add it with changeMembers on the leader, or with "quorate cluster add ${id}=HOST:PORT"`;
   const remedy =

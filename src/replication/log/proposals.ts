@@ -5,7 +5,7 @@ import { Histogram } from '../../base/core/histogram.js';
 import { inMicrotask } from '../../base/core/microtask.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../io/requests/open-calls.js';
-import { lostError, replacedError } from './log-errors.js';
+import { proposalLostError, replacedError } from './log-errors.js';
 import { LATENCY_BUCKETS_SECONDS } from './round-trips.js';
 
 /** Receives the position of a proposal's entry, which is not committed yet. @internal */
@@ -125,7 +125,7 @@ export class Proposals<Result> {
     batch?.forEach((proposal, i) => {
       // An earlier proposal may still wait at this index, although its entry was overwritten here. Reject it with an
       // unknown outcome, because another server may have a copy and still commit it.
-      this.#waiting.take(index + i)?.reject(lostError());
+      this.#waiting.take(index + i)?.reject(proposalLostError());
       proposal.term = term;
       this.#waiting.add(index + i, proposal);
       proposal.onAppended?.(index + i, term);
@@ -162,7 +162,7 @@ export class Proposals<Result> {
 
   /** Reports that a snapshot replaced the log up to `index`. The outcome of proposals up to that index is unknown. */
   overtaken(index: number): void {
-    this.#waiting.rejectAll(lostError(), (waiting) => waiting <= index);
+    this.#waiting.rejectAll(proposalLostError(), (waiting) => waiting <= index);
   }
 
   /** Rejects all pending proposals. `reason` must have the outcome `unknown`. */

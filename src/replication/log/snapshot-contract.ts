@@ -57,7 +57,7 @@ const STUB_REMEDY =
  *
  * @throws QuorateError with code `state-machine`, and any error of `snapshot`
  */
-export function snapshotOf(machine: AnyStateMachine, warnOnce: WarnOnce): Chunks {
+export function takeSnapshot(machine: AnyStateMachine, warnOnce: WarnOnce): Chunks {
   if (machine.snapshot === undefined)
     throw new QuorateError('state-machine', 'the state machine cannot take a snapshot; add snapshot and restore to it');
   const chunks = toChunks(machine.snapshot(), warnOnce);
@@ -65,16 +65,16 @@ export function snapshotOf(machine: AnyStateMachine, warnOnce: WarnOnce): Chunks
 }
 
 /**
- * Like {@link snapshotOf}, for a snapshot that will replace the log. Fails if the snapshot has data but `restore` is a
- * stub.
+ * Like {@link takeSnapshot}, for a snapshot that will replace the log. Fails if the snapshot has data but `restore` is
+ * a stub.
  */
 export function snapshotToStore(machine: AnyStateMachine, warnOnce: WarnOnce): Chunks {
   const { snapshot, restore } = innermost(machine);
   const hasStub = snapshot && restore && ignoresArgument(restore) && !returnsPlaceholder(snapshot);
-  if (!hasStub) return snapshotOf(machine, warnOnce);
+  if (!hasStub) return takeSnapshot(machine, warnOnce);
   const info = wrappers.get(machine);
   return info === undefined
-    ? requireEmpty(snapshotOf(machine, warnOnce))
+    ? requireEmpty(takeSnapshot(machine, warnOnce))
     : info.wrap(snapshotToStore(info.inner, warnOnce));
 }
 
@@ -98,7 +98,7 @@ function toChunks(returned: unknown, warnOnce: WarnOnce): Chunks {
   );
 }
 
-const MUST_YIELD = 'snapshot is a generator, so it must yield all its data: what it returns is not stored';
+const MUST_YIELD_MESSAGE = 'snapshot is a generator, so it must yield all its data: what it returns is not stored';
 
 /**
  * Wraps a `snapshot` generator to catch the mistake of using `return` instead of `yield`. Throws if the generator
@@ -110,8 +110,8 @@ function requireYielded(generator: Chunks, warnOnce: WarnOnce): Chunks {
   function check(step: IteratorResult<Uint8Array, unknown>): IteratorResult<Uint8Array> {
     hasYielded ||= step.done !== true;
     if (step.done !== true || !holdsData(step.value)) return step;
-    if (!hasYielded) throw new QuorateError('state-machine', MUST_YIELD);
-    warnOnce(MUST_YIELD, 'state-machine', () => MUST_YIELD);
+    if (!hasYielded) throw new QuorateError('state-machine', MUST_YIELD_MESSAGE);
+    warnOnce(MUST_YIELD_MESSAGE, 'state-machine', () => MUST_YIELD_MESSAGE);
     return step;
   }
   const iterator = {

@@ -112,7 +112,7 @@ export class SnapshotTaking {
   #snapshot: LocalSnapshot | null = null;
   #isInstalling = false;
   /** The bytes of commands applied since the last snapshot began. */
-  #bytesSince = 0;
+  #bytesSinceSnapshot = 0;
   /** The index of the last snapshot stored since the node started. The machine's `snapshotIndex` lags behind it. */
   #durableIndex = 0;
   /**
@@ -139,7 +139,7 @@ export class SnapshotTaking {
 
   /** Reports the size of newly applied commands, in bytes, and takes a snapshot if one is due. */
   applied(bytes: number): void {
-    this.#bytesSince += bytes;
+    this.#bytesSinceSnapshot += bytes;
     if (this.#pending === null && this.#isDue()) this.#schedule();
     // Throttle the snapshot in progress, but only until the log is halfway to the next snapshot. From then on it runs
     // at full speed, so that the log stays within its limits.
@@ -150,14 +150,15 @@ export class SnapshotTaking {
   #hasReachedThreshold(share: number): boolean {
     const { snapshotEveryEntries, snapshotEveryBytes } = this.#options;
     return (
-      isDue(this.#entriesSince(), share * snapshotEveryEntries) || isDue(this.#bytesSince, share * snapshotEveryBytes)
+      isDue(this.#entriesSince(), share * snapshotEveryEntries) ||
+      isDue(this.#bytesSinceSnapshot, share * snapshotEveryBytes)
     );
   }
 
   /** Whether the log has reached this member's staggered snapshot threshold; see `MAX_STAGGER`. */
   #isLogLong(): boolean {
     if (!this.#hasReachedThreshold(1 - MAX_STAGGER)) return false;
-    const isLarge = this.#entriesSince() >= MIN_STAGGERED_ENTRIES || this.#bytesSince >= MIN_STAGGERED_BYTES;
+    const isLarge = this.#entriesSince() >= MIN_STAGGERED_ENTRIES || this.#bytesSinceSnapshot >= MIN_STAGGERED_BYTES;
     return this.#hasReachedThreshold(isLarge ? 1 - MAX_STAGGER * (this.#options.memberRank?.() ?? 0) : 1);
   }
 
@@ -168,7 +169,7 @@ export class SnapshotTaking {
   #isDue(): boolean {
     const { snapshotEveryEntries, snapshotEveryBytes, maxTrailingEntries } = this.#options;
     const entries = this.#entriesSince();
-    const bytes = this.#bytesSince;
+    const bytes = this.#bytesSinceSnapshot;
 
     if (entries === 0 || !(this.#isLogLong() || this.#wantedKeepFrom() > this.#keepFrom)) return false;
     if (!hasSnapshots(this.#options.stateMachine)) return false;
@@ -211,10 +212,10 @@ export class SnapshotTaking {
     const index = this.#options.appliedIndex();
     if (index <= this.#latestIndex()) return this.#settle(this.#latestIndex());
     const entries = this.#entriesSince();
-    if (entries > 0) this.#avgEntryBytes = this.#bytesSince / entries;
+    if (entries > 0) this.#avgEntryBytes = this.#bytesSinceSnapshot / entries;
     this.#keepFrom = this.#wantedKeepFrom();
     this.#lastAttemptIndex = index;
-    this.#bytesSince = 0;
+    this.#bytesSinceSnapshot = 0;
     try {
       this.#snapshot = new LocalSnapshot(index, snapshotToStore(stateMachine, this.#warnOnce), {
         clock,
@@ -324,7 +325,7 @@ export class SnapshotTaking {
   /** Reports that another node's snapshot was installed. A snapshot in progress is abandoned, since it is older. */
   installed(index: number): void {
     this.last = { index, bytes: null, at: this.#options.clock.now() };
-    this.#bytesSince = 0;
+    this.#bytesSinceSnapshot = 0;
     this.#settle(index);
   }
 

@@ -81,7 +81,7 @@ export class Broadcasts {
   readonly #unsentQueries: PendingQuery[] = [];
   readonly #queriesByTime = new Map<number, PendingQuery>();
   /** The number of local events that have not reached the machine's queue yet. */
-  #unqueued = 0;
+  #unqueuedCount = 0;
 
   constructor(
     machine: Pick<MembershipMachine, 'size' | 'self' | 'takesEvent' | 'members'>,
@@ -111,9 +111,9 @@ export class Broadcasts {
         value,
         `at most ${MAX_EVENT_BYTES} bytes including the event name, but has ${bytes}`,
       );
-    if (!this.#machine.takesEvent(this.#unqueued)) throw new OverloadedError('the broadcast queue', MAX_EVENTS);
+    if (!this.#machine.takesEvent(this.#unqueuedCount)) throw new OverloadedError('the broadcast queue', MAX_EVENTS);
     this.#command({ type: 'tell', name, body, relays });
-    this.#unqueued++;
+    this.#unqueuedCount++;
   }
 
   async query(name: string, value: unknown, options: QueryOptions): Promise<QueryResult> {
@@ -149,7 +149,7 @@ export class Broadcasts {
    */
   async receive(event: GroupEvent, isOwn: boolean): Promise<Broadcast | null> {
     const { name, origin: from, relays, time } = event;
-    if (isOwn) this.#unqueued--;
+    if (isOwn) this.#unqueuedCount--;
     const pending = isOwn && relays !== null ? this.#unsentQueries.shift() : undefined;
     if (pending?.isAbandoned === false) this.#queriesByTime.set(time, pending);
     if (relays === null) return { name, value: this.#codec.decode(event.body), from };

@@ -103,7 +103,7 @@ export class Exchange {
     const { members, size } = this.#group;
     if (theirs === undefined) return this.#send(to, false, [...this.#self, ...members.members()]);
     const buckets = bucketCountFor(size, this.#payloadBytes);
-    const ours = this.#digestLike(theirs);
+    const ours = this.#digestOfSameSize(theirs);
     const differing = members.differing(theirs, ours) ?? [];
     this.#send(
       to,
@@ -121,7 +121,7 @@ export class Exchange {
   onResponse(from: NodeId, { members, digest }: Sync, queuedUpdates: number, now: number): boolean {
     this.#joining = false;
     if (digest === undefined) return false;
-    const differing = this.#group.members.differing(digest, this.#digestLike(digest));
+    const differing = this.#group.members.differing(digest, this.#digestOfSameSize(digest));
     // Schedule the next sync early: a difference or a large gossip backlog suggests that the group has not converged
     // yet.
     if (differing !== null || members.length > 1 || queuedUpdates > LARGE_BACKLOG)
@@ -145,7 +145,7 @@ export class Exchange {
   }
 
   /** The local digest, with the same number of buckets as `theirs`. */
-  #digestLike(theirs: Uint8Array): Uint8Array {
+  #digestOfSameSize(theirs: Uint8Array): Uint8Array {
     return this.#digest(theirs.length / BYTES_PER_BUCKET);
   }
 

@@ -33,30 +33,30 @@ export class GroupEvents {
   readonly #group: Group;
   readonly #gossip: Dissemination;
   /** Delivered events by key, in order of arrival. */
-  readonly #seen = new LinkedMap<string, SeenEvent>();
+  readonly #seenEvents = new LinkedMap<string, SeenEvent>();
   /**
-   * For each sending process (`run`), the highest logical time evicted from `#seen`; its events up to that time count
-   * as duplicates. Least recently updated first. A single global cutoff would drop new events of a restarted or
+   * For each sending process (`run`), the highest logical time evicted from `#seenEvents`; its events up to that time
+   * count as duplicates. Least recently updated first. A single global cutoff would drop new events of a restarted or
    * partitioned member, whose logical clock lags behind.
    */
-  readonly #forgotten = new LinkedMap<string, ForgottenEvents>();
+  readonly #evictedByRun = new LinkedMap<string, ForgottenEvents>();
   /**
-   * The fallback cutoff for processes without an entry in `#forgotten`: their events up to this logical time count as
-   * duplicates.
+   * The fallback cutoff for processes without an entry in `#evictedByRun`: their events up to this logical time count
+   * as duplicates.
    */
-  #forgottenTime: number;
+  #evictedTime: number;
 
   constructor(group: Group, gossip: Dissemination, state: MembershipState) {
     this.#group = group;
     this.#gossip = gossip;
-    this.#forgottenTime = state.forgottenTime;
-    for (const events of state.forgottenRuns) this.#forgotten.set(events.run, events);
-    for (const event of state.seen) this.#seen.set(event.key, event);
+    this.#evictedTime = state.forgottenTime;
+    for (const events of state.forgottenRuns) this.#evictedByRun.set(events.run, events);
+    for (const event of state.seen) this.#seenEvents.set(event.key, event);
   }
 
   state(): Pick<MembershipState, 'seen' | 'forgottenRuns' | 'forgottenTime'> {
-    const [seen, forgottenRuns] = [[...this.#seen.values()], [...this.#forgotten.values()]];
-    return { seen, forgottenRuns, forgottenTime: this.#forgottenTime };
+    const [seen, forgottenRuns] = [[...this.#seenEvents.values()], [...this.#evictedByRun.values()]];
+    return { seen, forgottenRuns, forgottenTime: this.#evictedTime };
   }
 
   /** Sends an event to all members, including this member. */
@@ -69,11 +69,11 @@ export class GroupEvents {
   /** Delivers and gossips an event, unless it is a duplicate. */
   learn(event: GroupEvent, now: number, isOwn = false): void {
     const key = eventKey(event);
-    const forgotten = this.#forgotten.get(event.run)?.time ?? this.#forgottenTime;
-    if (event.time <= forgotten || this.#seen.has(key)) return;
+    const forgotten = this.#evictedByRun.get(event.run)?.time ?? this.#evictedTime;
+    if (event.time <= forgotten || this.#seenEvents.has(key)) return;
     this.#group.time = Math.max(this.#group.time, event.time);
-    this.#seen.set(key, { key, run: event.run, time: event.time });
-    if (this.#seen.size > MAX_SEEN) this.#evictOldest();
+    this.#seenEvents.set(key, { key, run: event.run, time: event.time });
+    if (this.#seenEvents.size > MAX_SEEN) this.#evictOldest();
     this.#gossip.enqueueEvent(event, now);
     this.#group.output({ type: 'event', event, isOwn });
   }
@@ -99,13 +99,13 @@ export class GroupEvents {
   }
 
   #evictOldest(): void {
-    const { key, run, time } = this.#seen.first!;
-    this.#seen.delete(key);
-    const before = this.#forgotten.get(run)?.time ?? 0;
-    this.#forgotten.set(run, { run, time: Math.max(before, time) });
-    if (this.#forgotten.size <= MAX_RUNS) return;
-    const oldest = this.#forgotten.first!;
-    this.#forgotten.delete(oldest.run);
-    this.#forgottenTime = Math.max(this.#forgottenTime, oldest.time);
+    const { key, run, time } = this.#seenEvents.first!;
+    this.#seenEvents.delete(key);
+    const before = this.#evictedByRun.get(run)?.time ?? 0;
+    this.#evictedByRun.set(run, { run, time: Math.max(before, time) });
+    if (this.#evictedByRun.size <= MAX_RUNS) return;
+    const oldest = this.#evictedByRun.first!;
+    this.#evictedByRun.delete(oldest.run);
+    this.#evictedTime = Math.max(this.#evictedTime, oldest.time);
   }
 }

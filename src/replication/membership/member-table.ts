@@ -57,7 +57,7 @@ export class MemberTable {
   readonly #indexes = Object.create(null) as Record<NodeId, number>;
   #cursor: number;
   readonly #suspects = new Map<NodeId, Suspect>();
-  readonly #gone = new LinkedMap<NodeId, GoneMember>();
+  readonly #goneMembers = new LinkedMap<NodeId, GoneMember>();
   readonly #deadlines = new EventQueue<Suspect>();
   /** The digest of the live members. Built on first use, then updated incrementally. */
   #digest: Digest | null = null;
@@ -67,7 +67,7 @@ export class MemberTable {
     for (const { update, suspicion, goneAt } of members) {
       const { name } = update.member;
       if (goneAt === Infinity) this.#addLive(update.member);
-      else this.#gone.set(name, { update, goneAt });
+      else this.#goneMembers.set(name, { update, goneAt });
       if (suspicion !== null)
         this.#addSuspect({ update, suspicion, deadline: timers[`suspect ${name}`]!, isStale: false });
     }
@@ -75,7 +75,7 @@ export class MemberTable {
   }
 
   get size(): number {
-    return this.#liveMembers.length + this.#gone.size;
+    return this.#liveMembers.length + this.#goneMembers.size;
   }
 
   /** How many others are alive or suspected. */
@@ -85,12 +85,12 @@ export class MemberTable {
 
   /** How many others have failed or left. */
   get goneCount(): number {
-    return this.#gone.size;
+    return this.#goneMembers.size;
   }
 
   get(name: NodeId): Member | undefined {
     const index = this.#indexes[name];
-    return index === undefined ? this.#gone.get(name)?.update.member : this.#liveMembers[index];
+    return index === undefined ? this.#goneMembers.get(name)?.update.member : this.#liveMembers[index];
   }
 
   latestUpdate(name: NodeId): MemberUpdate | undefined {
@@ -100,7 +100,7 @@ export class MemberTable {
 
   /** The latest update about a member that is suspected, has failed or has left. */
   accusation(name: NodeId): MemberUpdate | undefined {
-    return (this.#suspects.get(name) ?? this.#gone.get(name))?.update;
+    return (this.#suspects.get(name) ?? this.#goneMembers.get(name))?.update;
   }
 
   suspicion(name: NodeId): Suspicion | null {
@@ -115,7 +115,7 @@ export class MemberTable {
 
   /** The members that failed or left, oldest first. */
   *goneMembers(): Generator<Member, void> {
-    for (const { update } of this.#gone.values()) yield update.member;
+    for (const { update } of this.#goneMembers.values()) yield update.member;
   }
 
   /** The digest of the live members and `self`. O(n) on the first call. */
@@ -140,7 +140,7 @@ export class MemberTable {
   /** Extends all suspicion deadlines by `ms`, the time for which this process was paused. */
   extendDeadlines(ms: number): void {
     for (const { update, suspicion } of Array.from(this.#suspects.values())) {
-      this.#addSuspect(suspectOf(update, { ...suspicion, since: suspicion.since + ms }));
+      this.#addSuspect(createSuspect(update, { ...suspicion, since: suspicion.since + ms }));
     }
   }
 
@@ -166,13 +166,13 @@ export class MemberTable {
 
   /** The member that failed or left longest ago. */
   get oldestGone(): { readonly name: NodeId; readonly goneAt: number } | null {
-    const { first } = this.#gone;
+    const { first } = this.#goneMembers;
     return first === undefined ? null : { name: first.update.member.name, goneAt: first.goneAt };
   }
 
   /** Adds a live member that is not in the table yet. */
   add(update: MemberUpdate, suspicion: Suspicion | null): void {
-    if (suspicion !== null) this.#addSuspect(suspectOf(update, suspicion));
+    if (suspicion !== null) this.#addSuspect(createSuspect(update, suspicion));
     this.#addLive(update.member);
   }
 
@@ -180,16 +180,16 @@ export class MemberTable {
   set(update: MemberUpdate, suspicion: Suspicion | null, now: number): void {
     const { member } = update;
     const { name } = member;
-    if (suspicion !== null) this.#addSuspect(suspectOf(update, suspicion));
+    if (suspicion !== null) this.#addSuspect(createSuspect(update, suspicion));
     else this.#clearSuspicion(name);
     const index = this.#indexes[name];
     if (!isLive(member)) {
-      const known = this.#gone.get(name);
-      if (known === undefined) this.#gone.set(name, { update, goneAt: now });
+      const known = this.#goneMembers.get(name);
+      if (known === undefined) this.#goneMembers.set(name, { update, goneAt: now });
       else known.update = update;
       if (index !== undefined) this.#removeLive(name, index);
     } else if (index === undefined) {
-      this.#gone.delete(name);
+      this.#goneMembers.delete(name);
       this.#addLive(member);
     } else {
       const known = this.#liveMembers[index]!;
@@ -204,7 +204,7 @@ export class MemberTable {
     const index = this.#indexes[name];
     if (index !== undefined) this.#removeLive(name, index);
     this.#clearSuspicion(name);
-    this.#gone.delete(name);
+    this.#goneMembers.delete(name);
   }
 
   /** The next member to probe; `undefined` if no other member is alive. */
@@ -233,7 +233,7 @@ export class MemberTable {
   }
 
   state(): { members: KnownMember[]; cursor: number; timers: Record<string, number> } {
-    const gone = Array.from(this.#gone.values(), (known) => ({ ...known, suspicion: null }));
+    const gone = Array.from(this.#goneMembers.values(), (known) => ({ ...known, suspicion: null }));
     const timers: Record<string, number> = {};
     const living = this.#liveMembers.map((member): KnownMember => {
       const suspect = this.#suspects.get(member.name);
@@ -289,6 +289,6 @@ export class MemberTable {
   }
 }
 
-function suspectOf(update: MemberUpdate, suspicion: Suspicion): Suspect {
+function createSuspect(update: MemberUpdate, suspicion: Suspicion): Suspect {
   return { update, suspicion, deadline: deadlineOf(suspicion), isStale: false };
 }

@@ -5,7 +5,7 @@ import type { Dissemination } from './dissemination.js';
 import type { Group } from './group.js';
 import { hasValidStartTime, isLive, sameDetails, supersedes, withState, type Member } from './member.js';
 import type { MemberUpdate } from './messages.js';
-import { suspicionOf, suspicionTimes, type Suspicion } from './suspicion.js';
+import { createSuspicion, suspicionTimes, type Suspicion } from './suspicion.js';
 
 /**
  * When a member's name moves to a process at a new address, the old process may still run and must be notified. Each
@@ -78,7 +78,7 @@ export class MemberUpdates {
     const accuser = this.#group.self.name;
     if (member.state === 'suspect') return this.#confirm(member, accuser, now);
     const suspect = withState(member, 'suspect');
-    this.#put({ member: suspect, accuser }, now);
+    this.#storeAndGossip({ member: suspect, accuser }, now);
     this.#group.output({ type: 'suspected', member: suspect });
   }
 
@@ -88,7 +88,7 @@ export class MemberUpdates {
     if (members.nextDeadline <= now) {
       for (const member of members.takeExpired(now)) {
         const failed = withState(member, 'failed');
-        this.#put({ member: failed, accuser: null }, now);
+        this.#storeAndGossip({ member: failed, accuser: null }, now);
         this.#group.output({ type: 'failed', member: failed });
       }
     }
@@ -137,8 +137,8 @@ export class MemberUpdates {
     const hasMoved = member.run !== known.run && known.state === 'alive' && member.address !== known.address;
     if (hasMoved && nextRandom(random) * members.liveCount < MOVE_NOTIFIERS)
       this.#group.send(known.name, { type: 'gossip', updates: [update], events: [] });
-    this.#put(update, now);
-    for (const type of changesOf(known, member)) this.#group.output({ type, member });
+    this.#storeAndGossip(update, now);
+    for (const type of eventsForChange(known, member)) this.#group.output({ type, member });
   }
 
   /** Records an independent confirmation of a suspicion. */
@@ -147,12 +147,12 @@ export class MemberUpdates {
     if (suspicion === null || suspicion.accusers.length > suspicion.confirmations) return;
     if (suspicion.accusers.includes(accuser)) return;
     const update = { member, accuser };
-    this.#group.members.set(update, suspicionOf(suspicion, suspicion.since, [...suspicion.accusers, accuser]), now);
+    this.#group.members.set(update, createSuspicion(suspicion, suspicion.since, [...suspicion.accusers, accuser]), now);
     this.#gossip.enqueue(update, now);
   }
 
   /** Stores an update and gossips it. */
-  #put(update: MemberUpdate, now: number): void {
+  #storeAndGossip(update: MemberUpdate, now: number): void {
     this.#group.members.set(update, this.#newSuspicion(update, now), now);
     this.#gossip.enqueue(update, now);
   }
@@ -160,13 +160,13 @@ export class MemberUpdates {
   /** The new suspicion for a `suspect` update; `null` for other updates. */
   #newSuspicion({ member, accuser }: MemberUpdate, now: number): Suspicion | null {
     const { size, options } = this.#group;
-    return member.state === 'suspect' ? suspicionOf(suspicionTimes(size, options), now, [accuser!]) : null;
+    return member.state === 'suspect' ? createSuspicion(suspicionTimes(size, options), now, [accuser!]) : null;
   }
 }
 
 /** The events to emit when a member's record changes. */
-function changesOf(before: Member, after: Member): MemberChange['type'][] {
-  const change = changeOfState(before, after);
+function eventsForChange(before: Member, after: Member): MemberChange['type'][] {
+  const change = eventForStateChange(before, after);
   // One update can change both the state and the address or metadata.
   const isSameRun = before.run === after.run && before.state !== 'left' && isLive(after);
   const isUpdated = isSameRun && !sameDetails(before, after);
@@ -174,7 +174,7 @@ function changesOf(before: Member, after: Member): MemberChange['type'][] {
   return isUpdated ? [change, 'updated'] : [change];
 }
 
-function changeOfState(before: Member, after: Member): MemberChange['type'] | null {
+function eventForStateChange(before: Member, after: Member): MemberChange['type'] | null {
   if (after.state === 'left') return before.state === 'left' ? null : 'left';
   if (after.state === 'failed') return isLive(before) ? 'failed' : null;
   if (before.state === 'left') return 'joined';

@@ -139,12 +139,12 @@ export class Membership extends Emitter<MembershipEvents> {
   /** The process that held this member's name in the last conflict. */
   #nameHolder: Member | null = null;
   #metadata: OwnMetadata;
-  #malformed = 0;
-  #dropped = 0;
+  #malformedCount = 0;
+  #droppedCount = 0;
   #isClosed = false;
-  readonly #ended = new AbortController();
+  readonly #endController = new AbortController();
   #hasLeft = false;
-  #failed: QuorateError | null = null;
+  #failure: QuorateError | null = null;
 
   /**
    * @throws InvalidOptionError naming the option, the value and what is allowed
@@ -214,7 +214,7 @@ export class Membership extends Emitter<MembershipEvents> {
 
   /** Aborts with a {@link ClosedError} when the membership is closed or has failed. @internal */
   get ended(): AbortSignal {
-    return this.#ended.signal;
+    return this.#endController.signal;
   }
 
   /** Whether `leave` was called, with no `join` after it. @internal */
@@ -314,7 +314,7 @@ export class Membership extends Emitter<MembershipEvents> {
 
   /** Returns this member's status and counters. */
   status(): MembershipStatus {
-    const [failed, malformed, dropped] = [this.#failed, this.#malformed, this.#dropped];
+    const [failed, malformed, dropped] = [this.#failure, this.#malformedCount, this.#droppedCount];
     const { self, slowness, waiting } = this.#machine;
     const queuedNews = waiting.updates + waiting.events;
     return { self, failed, ...this.#machine.counters(), malformed, dropped, slowness, queuedNews };
@@ -377,24 +377,24 @@ export class Membership extends Emitter<MembershipEvents> {
     this.#broadcasts.close();
     for (const { reject } of this.#joinWaiters) reject(reason);
     this.#leaving?.resolve();
-    this.#ended.abort(new ClosedError('this Membership'));
+    this.#endController.abort(new ClosedError('this Membership'));
   }
 
   #fail(cause: unknown): void {
     const message = `membership has failed: ${reasonOf(cause)}; fix the cause and create a new Membership`;
     const error = new QuorateError('membership-failed', message, { cause });
-    this.#failed = error;
+    this.#failure = error;
     this.#end(error);
     this.#emitError(error);
   }
 
   #send(to: NodeId, message: MembershipMessage): void {
-    if (!this.#channel.send(to, packMessage(message))) this.#dropped++;
+    if (!this.#channel.send(to, packMessage(message))) this.#droppedCount++;
   }
 
   #receive(from: NodeId, value: unknown): void {
     const message = parseMessage(value);
-    if (message === undefined) this.#malformed++;
+    if (message === undefined) this.#malformedCount++;
     else this.#driver.input({ type: 'message', from, message });
   }
 
@@ -458,7 +458,7 @@ export class Membership extends Emitter<MembershipEvents> {
 
   /** Handles an `error` event that has no listener. @internal */
   unheard(error: unknown): void {
-    if (error === this.#failed && !this.#hasOnError) throw error;
+    if (error === this.#failure && !this.#hasOnError) throw error;
     this.#report(error);
   }
 

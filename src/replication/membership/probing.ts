@@ -68,7 +68,7 @@ export class Probing {
    * The pings sent on behalf of other members, by sequence number. All have the same timeout, so insertion order is
    * deadline order.
    */
-  readonly #relayed = new LinkedMap<number, RelayedPing>();
+  readonly #relayedPings = new LinkedMap<number, RelayedPing>();
 
   /** @param accuse - called when a probed member did not answer */
   constructor(
@@ -86,11 +86,11 @@ export class Probing {
     this.#nextAt = state.timers['probe']!;
     this.#indirectPingAt = state.timers['help']!;
     this.#probe = probe;
-    for (const ping of relayed) this.#relayed.set(ping.sequence, ping);
+    for (const ping of relayed) this.#relayedPings.set(ping.sequence, ping);
   }
 
   get wakeAt(): number {
-    return Math.min(this.#nextAt, this.#indirectPingAt, this.#relayed.first?.nackAt ?? Infinity);
+    return Math.min(this.#nextAt, this.#indirectPingAt, this.#relayedPings.first?.nackAt ?? Infinity);
   }
 
   get timers(): { readonly probe: number; readonly help: number } {
@@ -107,7 +107,7 @@ export class Probing {
       sequence: this.#sequence,
       slowness: this.#slowness,
       probe: this.#probe,
-      relayed: [...this.#relayed.values()],
+      relayed: [...this.#relayedPings.values()],
     };
   }
 
@@ -125,23 +125,27 @@ export class Probing {
 
   /** Runs the timers that are due. Call it after all received messages have been processed. */
   runDueTimers(now: number): void {
-    for (let ping = this.#relayed.first; ping !== undefined && ping.nackAt <= now; ping = this.#relayed.first) {
-      this.#relayed.delete(ping.sequence);
+    for (
+      let ping = this.#relayedPings.first;
+      ping !== undefined && ping.nackAt <= now;
+      ping = this.#relayedPings.first
+    ) {
+      this.#relayedPings.delete(ping.sequence);
       this.#group.send(ping.from, { type: 'nack', sequence: ping.theirs });
     }
     if (this.#nextAt <= now) {
       this.#finishProbe(now);
       this.#startProbe(now);
     } else if (this.#indirectPingAt <= now) {
-      this.#askHelpers();
+      this.#sendPingRequests();
     }
   }
 
   /** Handles the ack of a probe or of a relayed ping. */
   ack(from: NodeId, { sequence, coordinate }: Ack, now: number): void {
-    const relayed = this.#relayed.get(sequence);
+    const relayed = this.#relayedPings.get(sequence);
     if (relayed?.target === from) {
-      this.#relayed.delete(sequence);
+      this.#relayedPings.delete(sequence);
       const ack = { type: 'ack', sequence: relayed.theirs, coordinate: null } as const;
       return this.#group.send(relayed.from, { ...ack, ...this.#gossip.takePiggyback(relayed.from) });
     }
@@ -163,10 +167,10 @@ export class Probing {
 
   /** Pings a target on behalf of another member. */
   relayPing(from: NodeId, { sequence: requesterSequence, target, run }: PingRequest, now: number): void {
-    if (this.#relayed.size >= MAX_RELAYED) return;
+    if (this.#relayedPings.size >= MAX_RELAYED) return;
     const sequence = ++this.#sequence;
     const nackAt = now + NACK_FRACTION * this.#group.options.probeTimeoutMs;
-    this.#relayed.set(sequence, { sequence, target, from, theirs: requesterSequence, nackAt });
+    this.#relayedPings.set(sequence, { sequence, target, from, theirs: requesterSequence, nackAt });
     this.#ping(target, run, sequence);
   }
 
@@ -200,7 +204,7 @@ export class Probing {
     this.#ping(name, run, sequence);
   }
 
-  #askHelpers(): void {
+  #sendPingRequests(): void {
     this.#indirectPingAt = Infinity;
     const probe = this.#probe!;
     const { members, random } = this.#group;

@@ -48,7 +48,7 @@ export function suspicionMs({ minMs, maxMs, confirmations }: SuspicionTimes, con
 }
 
 /** Creates a suspicion. Copying field by field is faster than a spread. */
-export function suspicionOf(times: SuspicionTimes, since: number, accusers: readonly NodeId[]): Suspicion {
+export function createSuspicion(times: SuspicionTimes, since: number, accusers: readonly NodeId[]): Suspicion {
   return { minMs: times.minMs, maxMs: times.maxMs, confirmations: times.confirmations, since, accusers };
 }
 

@@ -98,11 +98,11 @@ export class MergeStore {
   /**
    * Seen events of runs that are being garbage-collected ("retired"; see `retired.ts`). They are not in the context.
    */
-  #retired: CausalContext = emptyContext();
+  #retiredEvents: CausalContext = emptyContext();
   readonly #root: StoreNode = { key: '', parent: null, children: null, entries: NO_ENTRIES };
   readonly #byActor = new Map<NodeId, Map<number, Entry>>();
   /** The local changes since the last {@link MergeStore.takeDelta}. */
-  #pending = { context: emptyContext(), entries: new Set<Entry>() };
+  #pendingChanges = { context: emptyContext(), entries: new Set<Entry>() };
   /**
    * The runs that were garbage-collected since this store was created. Remembered because session
    * tokens may still refer to them.
@@ -141,12 +141,12 @@ export class MergeStore {
 
   /** Whether this replica has seen events of a run, and has not forgotten them. */
   isKnown(actor: NodeId): boolean {
-    return newestCount(this.#context, actor) > 0 || newestCount(this.#retired, actor) > 0;
+    return newestCount(this.#context, actor) > 0 || newestCount(this.#retiredEvents, actor) > 0;
   }
 
   /** Whether a run was garbage-collected, or is being collected. */
   isForgotten(actor: NodeId): boolean {
-    return this.forgotten.has(actor) || actor in this.#retired.vector;
+    return this.forgotten.has(actor) || actor in this.#retiredEvents.vector;
   }
 
   /** Writes the marker that tells other replicas that this run will make no further changes. */
@@ -163,7 +163,7 @@ export class MergeStore {
   /** The events of a set that this replica has not seen. */
   lackingOf(context: CausalContext): CausalContext {
     const lacking = without(context, this.#context);
-    return this.retirements.length === 0 ? lacking : without(lacking, this.#retired);
+    return this.retirements.length === 0 ? lacking : without(lacking, this.#retiredEvents);
   }
 
   /** Sets the only listener, and calls its `added` for all existing entries. */
@@ -187,11 +187,11 @@ export class MergeStore {
   /** Writes a value and removes the `replaced` entries. Returns the sequence number of the write. */
   write(actor: NodeId, path: Path, value: Uint8Array, replaced: readonly Entry[]): number {
     const count = newestCount(this.#context, actor) + 1;
-    const isFirst = isEmpty(this.#pending.context);
-    addDots(this.#pending.context, actor, count); // first, so that the removals below do not call `written` early
+    const isFirst = isEmpty(this.#pendingChanges.context);
+    addDots(this.#pendingChanges.context, actor, count); // first, so that the removals below do not call `written` early
     for (const entry of replaced.slice()) this.#remove(entry);
     addDots(this.#context, actor, count);
-    this.#pending.entries.add(this.#add(path, { actor, count, value }));
+    this.#pendingChanges.entries.add(this.#add(path, { actor, count, value }));
     this.#encodedContext = undefined;
     if (isFirst) this.#listener?.written();
     return count;
@@ -245,16 +245,16 @@ export class MergeStore {
 
   #recordChange(actor: NodeId, first: number, last = first): void {
     this.#encodedContext = undefined;
-    const isFirst = isEmpty(this.#pending.context);
-    addDots(this.#pending.context, actor, first, last);
+    const isFirst = isEmpty(this.#pendingChanges.context);
+    addDots(this.#pendingChanges.context, actor, first, last);
     if (isFirst) this.#listener?.written();
   }
 
   /** Returns the local changes since the last call; `null` if there are none. */
   takeDelta(): Delta | null {
-    const { context, entries } = this.#pending;
+    const { context, entries } = this.#pendingChanges;
     if (isEmpty(context)) return null;
-    this.#pending = { context: emptyContext(), entries: new Set() };
+    this.#pendingChanges = { context: emptyContext(), entries: new Set() };
     return { context, entries: sortEntries(Array.from(entries, toDeltaEntry)) };
   }
 
@@ -293,17 +293,17 @@ export class MergeStore {
   }
 
   #hasSeen({ actor, count }: DeltaEntry): boolean {
-    return hasDot(this.#context, actor, count) || hasDot(this.#retired, actor, count);
+    return hasDot(this.#context, actor, count) || hasDot(this.#retiredEvents, actor, count);
   }
 
   /** Recomputes the retired events, and drops their remaining entries, which other replicas have removed. */
   #updateRetired(): void {
-    const before = this.#retired.vector;
-    this.#retired = { vector: { ...retiredRuns(this.retirements) }, beyond: {} };
-    for (const entry of Array.from(this.#entriesOf(this.#retired))) this.#drop(entry);
-    this.#context = without(this.#context, this.#retired);
+    const before = this.#retiredEvents.vector;
+    this.#retiredEvents = { vector: { ...retiredRuns(this.retirements) }, beyond: {} };
+    for (const entry of Array.from(this.#entriesOf(this.#retiredEvents))) this.#drop(entry);
+    this.#context = without(this.#context, this.#retiredEvents);
     this.#encodedContext = undefined;
-    for (const run in before) if (!(run in this.#retired.vector)) this.forget(run);
+    for (const run in before) if (!(run in this.#retiredEvents.vector)) this.forget(run);
   }
 
   /** Records that all replicas have forgotten a run. Evicts the oldest such run at the limit. */
@@ -321,7 +321,7 @@ export class MergeStore {
   removedOf(context: CausalContext): CausalContext {
     const present = emptyContext();
     for (const [actor, first, last] of eventRangesOf(context)) {
-      for (const { count } of this.#ascending(actor, first, last)) addDots(present, actor, count);
+      for (const { count } of this.#entriesInOrder(actor, first, last)) addDots(present, actor, count);
     }
     return without(context, present);
   }
@@ -345,11 +345,11 @@ export class MergeStore {
     const included = emptyContext();
     const entries: DeltaEntry[] = [];
     let bytes = 0;
-    for (const [actor, first, last] of retirementsLast(eventRangesOf(seen))) {
+    for (const [actor, first, last] of sortRetirementsLast(eventRangesOf(seen))) {
       bytes += RANGE_BYTES + (newestCount(included, actor) === 0 ? 2 * actor.length : 0);
       if (bytes > maxBytes && !isEmpty(included)) break;
       let end = last;
-      for (const entry of this.#ascending(actor, first, last)) {
+      for (const entry of this.#entriesInOrder(actor, first, last)) {
         const next = toDeltaEntry(entry);
         bytes += bytesOf(next);
         if (bytes > maxBytes && entries.length > 0) {
@@ -368,7 +368,7 @@ export class MergeStore {
    * Yields the entries of an event range in order. Lazy, unless the range is sparse, in which case they are sorted
    * first.
    */
-  *#ascending(actor: NodeId, first: number, last: number): Generator<Entry, void, undefined> {
+  *#entriesInOrder(actor: NodeId, first: number, last: number): Generator<Entry, void, undefined> {
     const entries = this.#byActor.get(actor);
     if (entries === undefined) return;
     if (last - first > 64 * entries.size) {
@@ -428,7 +428,7 @@ export class MergeStore {
     const entries = this.#byActor.get(entry.actor)!;
     entries.delete(entry.count);
     if (entries.size === 0) this.#byActor.delete(entry.actor);
-    this.#pending.entries.delete(entry);
+    this.#pendingChanges.entries.delete(entry);
     this.#size--;
     let { place: node } = entry;
     if (node.entries.length === 1) node.entries = NO_ENTRIES;
@@ -447,7 +447,7 @@ export class MergeStore {
  * Sorts the retirement counter last, so that a peer that has it also has all other events. See
  * {@link neededRetirements}.
  */
-function retirementsLast<EventRange extends readonly [NodeId, ...unknown[]]>(
+function sortRetirementsLast<EventRange extends readonly [NodeId, ...unknown[]]>(
   ranges: Iterable<EventRange>,
 ): EventRange[] {
   const isCount = ([actor]: EventRange): number => Number(actor === RETIREMENTS);

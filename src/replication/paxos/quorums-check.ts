@@ -10,7 +10,7 @@ import type { MemberListCheckOptions, OptionCheck } from '../../io/driver/member
 type Checksums = readonly [voters: string, quorums: string];
 
 /** Computes checksums that do not depend on the order of the voters or of the quorums' parts. */
-export function checksumsOf(voters: readonly NodeId[], { phase1, phase2 }: FlexibleSystem): Checksums {
+export function computeChecksums(voters: readonly NodeId[], { phase1, phase2 }: FlexibleSystem): Checksums {
   return [checksumOf([...voters].sort().join()), checksumOf(canonicalString(phase1) + canonicalString(phase2))];
 }
 

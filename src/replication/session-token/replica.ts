@@ -127,7 +127,7 @@ export class SessionReplica {
   /** One callback per waiting call, which checks whether the replica has caught up. */
   readonly #waiting = new Set<() => void>();
   readonly #stopListening: () => void;
-  #scheduled = false;
+  #isCheckScheduled = false;
   #closed = false;
 
   /** @throws InvalidOptionError */
@@ -277,10 +277,10 @@ export class SessionReplica {
    * position, because a log calls its listeners before it advances its applied index.
    */
   #scheduleCheck(): void {
-    if (this.#scheduled || this.#waiting.size === 0) return;
-    this.#scheduled = true;
+    if (this.#isCheckScheduled || this.#waiting.size === 0) return;
+    this.#isCheckScheduled = true;
     inMicrotask(() => {
-      this.#scheduled = false;
+      this.#isCheckScheduled = false;
       this.#checkAll();
     });
   }

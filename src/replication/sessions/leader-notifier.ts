@@ -41,9 +41,9 @@ export class LeaderNotifier {
   readonly #maxWaiting: number;
   #waiting = 0;
   /** Resolves with `true` when the leader changes, and with `false` when the polls time out. */
-  #change: Deferred<boolean> | null = null;
+  #leaderChange: Deferred<boolean> | null = null;
   #cancelTimer: Cancel = () => {};
-  #read: Promise<void> | null = null;
+  #pendingRead: Promise<void> | null = null;
 
   /**
    * Creates the notifier of one member.
@@ -66,17 +66,17 @@ export class LeaderNotifier {
         if (!(await this.#waitForChange(signal))) return { leader: null };
         continue;
       }
-      await (this.#read ??= this.#log.read().finally(() => (this.#read = null)));
+      await (this.#pendingRead ??= this.#log.read().finally(() => (this.#pendingRead = null)));
       if (this.#log.status().leader === leader) return { leader };
     }
   }
 
   async #waitForChange(signal: AbortSignal | undefined): Promise<boolean> {
     if (this.#waiting >= this.#maxWaiting) throw new OverloadedError('pending leader lookups', this.#maxWaiting);
-    if (this.#change === null) this.#cancelTimer = this.#clock.after(LEADER_POLL_MS, () => this.#release(false));
+    if (this.#leaderChange === null) this.#cancelTimer = this.#clock.after(LEADER_POLL_MS, () => this.#release(false));
     this.#waiting++;
     try {
-      return await unlessAborted((this.#change ??= deferred<boolean>()).promise, signal);
+      return await unlessAborted((this.#leaderChange ??= deferred<boolean>()).promise, signal);
     } finally {
       if (--this.#waiting === 0) this.#release(false);
     }
@@ -89,7 +89,7 @@ export class LeaderNotifier {
 
   #release(hasChanged: boolean): void {
     this.#cancelTimer();
-    this.#change?.resolve(hasChanged);
-    this.#change = null;
+    this.#leaderChange?.resolve(hasChanged);
+    this.#leaderChange = null;
   }
 }

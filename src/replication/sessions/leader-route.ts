@@ -226,7 +226,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   }
 
   /**
-   * Returns a signal that aborts when failed requests may now succeed: a leader was found, or a member has connected.
+   * Returns the retry signal. It aborts when failed requests may now succeed: a leader was found, or a member has
+   * connected.
    */
   readonly news = (): AbortSignal => (this.#retryController ??= new AbortController()).signal;
 

@@ -76,7 +76,7 @@ export class LeaderSearch {
   readonly #clock: Clock;
   readonly #closeController = new AbortController();
   /** The members that are being polled. */
-  readonly #polling = new Set<NodeId>();
+  readonly #polledMembers = new Set<NodeId>();
   /**
    * The number of timer checks so far. Each request is tagged with the value at its start, and counts as late if it is
    * still pending two checks later.
@@ -105,7 +105,7 @@ export class LeaderSearch {
     this.#route = route;
     this.#requests = requests;
     this.#clock = requests.clock;
-    requests.onPeerUp.add((id) => this.#polling.has(id) || (this.#isLate && void this.#pollLoop(id)));
+    requests.onPeerUp.add((id) => this.#polledMembers.has(id) || (this.#isLate && void this.#pollLoop(id)));
     requests.onClose.add(() => {
       this.#closeController.abort();
       this.#cancelCheck?.();
@@ -169,13 +169,13 @@ export class LeaderSearch {
   }
 
   #pollAll(): void {
-    for (const id of this.#route.members()) if (!this.#polling.has(id)) void this.#pollLoop(id);
+    for (const id of this.#route.members()) if (!this.#polledMembers.has(id)) void this.#pollLoop(id);
   }
 
   async #pollLoop(id: NodeId): Promise<void> {
     const route = this.#route;
     const backoff = { ...BACKOFF, clock: this.#clock, signal: this.#closeController.signal };
-    this.#polling.add(id);
+    this.#polledMembers.add(id);
     let knownLeader: NodeId | null = null;
     for (let failures = 0; this.#isNeeded && !route.isConfirmed(id) && route.members().includes(id);) {
       const retrySignal = route.retrySignal();
@@ -200,7 +200,7 @@ export class LeaderSearch {
           );
       }
     }
-    this.#polling.delete(id);
+    this.#polledMembers.delete(id);
   }
 
   /** Reports the leader to the route. Returns whether the responding member is the leader itself. */

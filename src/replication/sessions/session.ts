@@ -233,7 +233,7 @@ class ClientSession<Result> implements Session<Result> {
   /** The lowest unanswered sequence number. */
   #lowest = 1;
   /** Commands that were not applied because the session had expired. They are sent first once it is reopened. */
-  readonly #postponed = new Set<PendingCommand<Result>>();
+  readonly #awaitingReopen = new Set<PendingCommand<Result>>();
   /** The queued commands, in call order. */
   readonly #waiting = new LinkedMap<PendingCommand<Result>, PendingCommand<Result>>();
   readonly #owner: CallOwner<PendingCommand<Result>, Result>;
@@ -298,7 +298,7 @@ class ClientSession<Result> implements Session<Result> {
   }
 
   status(): SessionStatus {
-    const waiting = this.#waiting.size + this.#postponed.size;
+    const waiting = this.#waiting.size + this.#awaitingReopen.size;
     return { outstanding: this.#outstanding.size, waiting, expired: this.#expired };
   }
 
@@ -376,7 +376,7 @@ class ClientSession<Result> implements Session<Result> {
     if (isExpired || isQuorateError(error, 'already-answered')) this.#expire();
     if (!isExpired || error.outcome === 'unknown' || !this.#canReopen) return this.#reject(call, error);
     this.#removeOutstanding(call);
-    this.#postponed.add(call);
+    this.#awaitingReopen.add(call);
     this.#reopenIfNeeded();
   }
 
@@ -392,7 +392,7 @@ class ClientSession<Result> implements Session<Result> {
     call.attempts.cancel();
     if (!this.#removeOutstanding(call)) {
       this.#waiting.delete(call);
-      this.#postponed.delete(call);
+      this.#awaitingReopen.delete(call);
     }
     this.#sendQueued();
   }
@@ -416,7 +416,7 @@ class ClientSession<Result> implements Session<Result> {
 
   /** Reopens the session for commands that were certainly not applied, once no command is in flight. */
   #reopenIfNeeded(): void {
-    const isNeeded = this.#waiting.size + this.#postponed.size > 0 && this.#closing === null;
+    const isNeeded = this.#waiting.size + this.#awaitingReopen.size > 0 && this.#closing === null;
     if (!isNeeded) this.#opening?.abort();
     if (!isNeeded) this.#opening = null;
     else if (this.#opening === null && this.#outstanding.size === 0)
@@ -430,8 +430,8 @@ class ClientSession<Result> implements Session<Result> {
       if (this.#opening !== opening) return;
       this.#opening = null;
       this.#adopt(opened);
-      const postponed = [...this.#postponed].sort((a, b) => a.sequence - b.sequence);
-      this.#postponed.clear();
+      const postponed = [...this.#awaitingReopen].sort((a, b) => a.sequence - b.sequence);
+      this.#awaitingReopen.clear();
       for (const call of postponed) this.#begin(call);
       this.#sendQueued();
     } catch (error) {
@@ -442,7 +442,7 @@ class ClientSession<Result> implements Session<Result> {
   }
 
   #rejectWaiting(toReason: () => unknown): void {
-    const waiting = [...this.#postponed, ...this.#waiting.values()];
+    const waiting = [...this.#awaitingReopen, ...this.#waiting.values()];
     // Dequeue all first, or rejecting one call would send the next.
     for (const call of waiting) this.#waiting.delete(call);
     for (const call of waiting) this.#reject(call, toReason());

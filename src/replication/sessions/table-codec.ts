@@ -23,7 +23,7 @@ import { newSession, SessionTable, type SessionState } from './table.js';
  * (`aheadMs`).
  */
 const MAGIC = Uint8Array.of(0x51, 0x53, 0x45, 0x53);
-const NOT_KEPT = 0;
+const RESULT_NOT_CACHED = 0;
 const NOTHING_RETURNED = 1;
 const LENGTH_OFFSET = 2;
 const MAX_ID_BYTES = 128;
@@ -57,7 +57,7 @@ function clockCounts({ usedAtMs, aheadMs, furthestMs }: ClientClock): number[] {
 
 function encodeResult(aboveLowest: number, bytes: Uint8Array | null): Uint8Array {
   if (bytes === NO_RESULT) return packCounts([aboveLowest, NOTHING_RETURNED]);
-  if (bytes === null) return packCounts([aboveLowest, NOT_KEPT]);
+  if (bytes === null) return packCounts([aboveLowest, RESULT_NOT_CACHED]);
   return packCounts([aboveLowest, bytes.length + LENGTH_OFFSET], bytes);
 }
 
@@ -114,7 +114,7 @@ async function readClock(reader: SnapshotReader, usedAtMs: number): Promise<Clie
 
 async function readResult(reader: SnapshotReader): Promise<Uint8Array | null> {
   const length = await reader.count('the length of a result', MAX_RESULT_BYTES + LENGTH_OFFSET);
-  if (length === NOT_KEPT) return null;
+  if (length === RESULT_NOT_CACHED) return null;
   if (length === NOTHING_RETURNED) return NO_RESULT;
   return reader.bytes('a result', length - LENGTH_OFFSET);
 }

@@ -8,7 +8,7 @@ import type { Codec } from '../../base/core/codec.js';
 import { checkOptionKeys } from '../../base/core/options.js';
 import { warnOnce } from '../../base/core/report.js';
 import { checkStateMachine } from '../../io/driver/check-methods.js';
-import { iteratorOf, registerWrapper, restoreWhole, snapshotOf, type Chunks } from '../log/snapshot-contract.js';
+import { iteratorOf, registerWrapper, restoreWhole, takeSnapshot, type Chunks } from '../log/snapshot-contract.js';
 import {
   applyTo,
   runCheckCommand,
@@ -146,7 +146,7 @@ const DONE: SessionAnswer<never> = { type: 'done' };
 /** The answer to commands that return nothing, as most do. */
 const VOID_ANSWER = { type: 'result', result: undefined as never } as const;
 
-function answerOf<Result>(result: Result): SessionAnswer<Result> {
+function toResultAnswer<Result>(result: Result): SessionAnswer<Result> {
   return result === undefined ? VOID_ANSWER : { type: 'result', result };
 }
 
@@ -154,7 +154,7 @@ function answerOf<Result>(result: Result): SessionAnswer<Result> {
 export class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #machine: AnyStateMachine<Result>;
   readonly #codec: Codec;
-  readonly #startOf: (data: Uint8Array) => number;
+  readonly #commandOffset: (data: Uint8Array) => number;
   readonly #isSmall: (result: Result) => boolean;
   readonly #minResultBytes: SessionTraits<Result>['minResultBytes'];
   readonly #warnsOfMalformed: boolean;
@@ -166,7 +166,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   constructor(machine: AnyStateMachine<Result>, codec: Codec, traits: SessionTraits<Result>) {
     this.#machine = machine;
     this.#codec = codec;
-    this.#startOf = traits.startOf ?? (() => 0);
+    this.#commandOffset = traits.startOf ?? (() => 0);
     this.#isSmall = traits.isSmall;
     this.#minResultBytes = traits.minResultBytes;
     this.#warnsOfMalformed = traits.warnsOfMalformed ?? false;
@@ -215,7 +215,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   }
 
   checkCommand(data: Uint8Array): void {
-    const command = parseSessionCommand(data, this.#startOf(data));
+    const command = parseSessionCommand(data, this.#commandOffset(data));
     if (command?.type === 'rules') requireKnownRules(command.rules); // unknown rules would stop all members
     const payload = command !== null && 'payload' in command ? command.payload : null;
     if (payload !== null) runCheckCommand(this.#machine, payload, this.#warnOnce);
@@ -228,11 +228,11 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   }
 
   snapshot(): AsyncIterable<Uint8Array> {
-    return this.#withTable(snapshotOf(this.#machine, this.#warnOnce));
+    return this.#withTable(takeSnapshot(this.#machine, this.#warnOnce));
   }
 
   #withTable(chunks: Chunks): AsyncIterable<Uint8Array> {
-    return chain(encodeTable(this.#table), chunks);
+    return concatChunks(encodeTable(this.#table), chunks);
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
@@ -252,7 +252,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
 
   #decide(batch: Batch<Result>, { index, data }: CommittedCommand): SessionAnswer<Result> | number {
     const table = this.#table;
-    const command = parseSessionCommand(data, this.#startOf(data));
+    const command = parseSessionCommand(data, this.#commandOffset(data));
     switch (command?.type) {
       case 'command':
         return this.#deduplicate(batch, index, command);
@@ -308,16 +308,16 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
 
   /** Caches a result, and returns the answer. */
   #cacheResult(cached: CachedResult | null, result: Result): SessionAnswer<Result> {
-    if (cached === null) return answerOf(result);
+    if (cached === null) return toResultAnswer(result);
     const { maxResultBytes } = cached;
     if (result !== undefined && maxResultBytes >= SMALL_BYTES && this.#isSmall(result)) {
       cached.setValue(result);
-      return answerOf(result);
+      return toResultAnswer(result);
     }
     const minBytes = this.#minResultBytes?.(result, maxResultBytes);
     const bytes = (minBytes ?? 0) > maxResultBytes ? null : this.#encode(result, maxResultBytes);
     cached.setBytes(bytes);
-    return bytes === null && minBytes === undefined ? refused('result-not-kept') : answerOf(result);
+    return bytes === null && minBytes === undefined ? refused('result-not-kept') : toResultAnswer(result);
   }
 
   /**
@@ -364,7 +364,7 @@ function refused(code: SessionRefusal): SessionAnswer<never> {
   return { type: 'refused', code };
 }
 
-async function* chain(first: Iterable<Uint8Array>, rest: Chunks): AsyncGenerator<Uint8Array> {
+async function* concatChunks(first: Iterable<Uint8Array>, rest: Chunks): AsyncGenerator<Uint8Array> {
   let isAbandoned = true;
   try {
     yield* first;

@@ -23,7 +23,7 @@ export type CallResult = undefined | { readonly value: unknown } | { readonly er
 export type CommandAnswer = SessionAnswer<CallResult>;
 
 /** Converts an error thrown by a state function into plain data for the caller. */
-export function refusalOf(thrown: unknown): Refusal {
+export function toRefusal(thrown: unknown): Refusal {
   const [code, message = thrown, details] = ['code', 'message', 'details'].map((name) => fieldOf(thrown, name));
   const refusal = {
     code: typeof code === 'string' && code !== '' ? code : 'rejected',
@@ -61,7 +61,7 @@ export function toError({ code, message, details }: Refusal, outcome: Outcome = 
 }
 
 /** Unwraps the value of a call. @throws RequestError when the function threw */
-export function valueOf(result: CallResult | null): unknown {
+export function unwrapResult(result: CallResult | null): unknown {
   if (result === undefined || result === null) return undefined;
   if ('error' in result) throw toError(result.error);
   return result.value;

@@ -22,7 +22,7 @@ import { CALL, withAttempts, type AttemptOptions, type Attempts } from '../sessi
 import { isWorthRepeating } from '../sessions/retrying-call.js';
 import type { AskOptions, LeaderRoute } from '../sessions/leader-route.js';
 import { openSession, type Session } from '../sessions/session.js';
-import { valueOf, type CallResult } from './call-result.js';
+import { unwrapResult, type CallResult } from './call-result.js';
 import { prefixOfPart } from './combine.js';
 import { CommandRequests } from './command-requests.js';
 import { encodeCall, type StateCall } from './command.js';
@@ -179,7 +179,7 @@ export class Caller {
 
   readonly #onResult = (result: CallResult): unknown => {
     this.#onSettled();
-    return valueOf(result);
+    return unwrapResult(result);
   };
 
   #onSettled(): void {
@@ -207,7 +207,7 @@ export class Caller {
       this.#session = null;
     }
     if (error.outcome === 'unknown') throw error;
-    return this.#openAndPropose(payload, options).then(valueOf);
+    return this.#openAndPropose(payload, options).then(unwrapResult);
   }
 
   /** Opens the session eagerly. If that fails, the first command tries again. */
@@ -259,7 +259,7 @@ export class Caller {
     } catch (error) {
       throw isQuorateError(error) && error !== signal?.reason ? withCallerStack(error) : error;
     }
-    return valueOf(result as CallResult | null);
+    return unwrapResult(result as CallResult | null);
   }
 
   /**

@@ -7,7 +7,7 @@ import { warnOnce } from '../../base/core/report.js';
 import type { Collection } from './collections/collection.js';
 import type { Range, StateKey } from './collections/keys.js';
 import { CopyOnRead, type ValueOwner } from './copy-on-read.js';
-import { copyOf, hasBytes } from './seal.js';
+import { copySealed, hasBytes } from './seal.js';
 import type { WriteGuard } from './write-guard.js';
 
 /**
@@ -36,8 +36,8 @@ export class ChangeLog {
   /** Set while the query of a watch runs. */
   reads: ReadTracker | null = null;
   /**
-   * Whether byte arrays are passed to commands without copying. Set while replaying logged calls, which may modify
-   * stored bytes in place and must behave as they originally did.
+   * Set while a command runs from a log of calls, where every member runs it, and it must behave as in older versions.
+   * In particular, byte arrays are then passed without copying, because such a command may modify them in place.
    */
   sharesBytes = false;
   /**
@@ -163,7 +163,7 @@ export class ChangeLog {
   }
 
   #copyBytes<V extends object>(value: V, owner: ValueOwner | undefined, position: unknown): V {
-    if (!this.#isOpen || owner === undefined) return copyOf(value);
+    if (!this.#isOpen || owner === undefined) return copySealed(value);
     return (this.#byteCopies ??= new CopyOnRead()).read(value, owner, position);
   }
 

@@ -56,7 +56,7 @@ export class ClockCheck {
    * clock alone.
    */
   #hasAgreed = false;
-  #confirming: Promise<void> | null = null;
+  #pendingConfirmation: Promise<void> | null = null;
 
   constructor(options: ClockCheckOptions) {
     const { clock, time } = (this.#options = options);
@@ -85,8 +85,8 @@ export class ClockCheck {
    * never compared with other members, returns a promise for that comparison. Returns `null` if no wait is needed.
    */
   confirm(): Promise<void> | null {
-    if (this.#hasAgreed || this.#options.time.aheadMs >= -JUMP_MS) return this.#confirming;
-    return (this.#confirming ??= this.#askUntilAgreed().finally(() => (this.#confirming = null)));
+    if (this.#hasAgreed || this.#options.time.aheadMs >= -JUMP_MS) return this.#pendingConfirmation;
+    return (this.#pendingConfirmation ??= this.#askUntilAgreed().finally(() => (this.#pendingConfirmation = null)));
   }
 
   async #askUntilAgreed(): Promise<void> {

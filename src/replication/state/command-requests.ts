@@ -17,7 +17,7 @@ const UNBATCHED_MS = 10_000;
 
 /** Batches concurrent commands into one request, which becomes one log entry. */
 export class CommandRequests implements Proposer<CallResult> {
-  /** Returns the route's signal that a failed command is worth retrying, for example after an election. */
+  /** Returns the route's retry signal, which aborts when a failed command may now succeed, as after an election. */
   readonly news: Proposer['news'];
   /**
    * Asks the session to pass its call to `propose`, so that a late answer to an earlier attempt can settle the call.

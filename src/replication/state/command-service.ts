@@ -53,7 +53,7 @@ export class CommandService {
   gate: Gate | null = null;
   readonly #options: CommandServiceOptions;
   readonly #batcher: Batcher<CommandAnswer>;
-  #switching: Promise<void> | null = null;
+  #pendingSwitch: Promise<void> | null = null;
 
   constructor(options: CommandServiceOptions) {
     const { log } = (this.#options = options);
@@ -89,7 +89,7 @@ export class CommandService {
 
   /** Switches the log to updates. The log refuses if a member has since announced that it needs calls. */
   switchToUpdates(): Promise<void> {
-    return (this.#switching ??= this.#runSwitch().finally(() => (this.#switching = null)));
+    return (this.#pendingSwitch ??= this.#runSwitch().finally(() => (this.#pendingSwitch = null)));
   }
 
   async #runSwitch(): Promise<void> {

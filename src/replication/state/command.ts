@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
 import { copyBytes } from '../../base/core/bytes.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { refusalOf, type Refusal } from './call-result.js';
+import { toRefusal, type Refusal } from './call-result.js';
 import { readValue, skipValue, writeValue } from './values.js';
 
 /** A call of a state function, as it is sent and logged. */
@@ -89,6 +89,6 @@ export function readCall(data: Uint8Array): StateCall | { readonly error: Refusa
     return decodeCall(data);
   } catch (error) {
     if (!isQuorateError(error, 'malformed')) throw error;
-    return { error: refusalOf(error) };
+    return { error: toRefusal(error) };
   }
 }

@@ -35,7 +35,7 @@ export class StateContents {
     this.speculation = new Speculation(this.store.changes);
   }
 
-  /** The current position in the log of updates; `null` while the log holds calls. */
+  /** The position in the sequence of replicated updates; `null` while the log replicates calls instead. */
   get chain(): UpdateChain | null {
     return this.#chain;
   }
@@ -67,7 +67,7 @@ export class StateContents {
   /** A snapshot of the committed state. */
   snapshot(): Iterable<Uint8Array> {
     const { time, number, chain } = this;
-    const { all: programs, allFacts: facts, batches } = this.programs;
+    const { all: programs, allVersionInfo: facts, batches } = this.programs;
     this.speculation.hide();
     const head = { time, programs, facts, ...(batches !== undefined && { batches, number }) };
     return encodeSnapshot(chain === null ? head : { ...head, number, chain: { ...chain } }, this.store.collections);

@@ -4,7 +4,7 @@
  */
 import { equalBytes, isBytes } from '../../base/core/bytes.js';
 import { copyForStorage } from './collections/stored-value.js';
-import { copyOf } from './seal.js';
+import { copySealed } from './seal.js';
 
 /**
  * A collection whose byte values are copied on read. A position (`place`) is a map key, or a sequence number in a
@@ -34,8 +34,8 @@ export class CopyOnRead {
   read<V extends object>(stored: V, owner: ValueOwner, position: unknown): V {
     if (!this.#copies.has(stored)) {
       // Copy a tuple key, which the command may mutate.
-      const stablePosition = Array.isArray(position) ? copyOf(position) : position;
-      this.#copies.set(stored, { owner, position: stablePosition, copy: copyOf(stored) });
+      const stablePosition = Array.isArray(position) ? copySealed(position) : position;
+      this.#copies.set(stored, { owner, position: stablePosition, copy: copySealed(stored) });
     }
     return this.#copies.get(stored)!.copy as V;
   }

@@ -89,7 +89,7 @@ export class Housekeeping {
     const { programs, chain: updateChain } = machine.contents;
     const proposalOf = (call: StateCall) => () => propose(plainCommand(encodeCall(call)));
     if (failure !== null || !Object.hasOwn(addresses, id)) return null; // a failed or removed member proposes nothing
-    if (!versions.isAnnounced) return proposalOf(announcement(id, versions.commands, versions.facts));
+    if (!versions.isAnnounced) return proposalOf(announcement(id, versions.commands, versions.versionInfo));
     if (updateChain === null && programs.areReadyForBatches(Object.keys(addresses)))
       return proposalOf({ name: BATCHES, args: [] });
     if (leader !== id) return null;

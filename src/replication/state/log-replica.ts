@@ -10,11 +10,11 @@ import { WakeablePause, holdProcessUntil, withTimeout } from '../../base/waiting
 import { closeAfterDrain } from '../../base/waiting/work.js';
 import { isPromise } from '../../base/core/callback-results.js';
 import type { ChannelRequests, Requests } from '../../io/requests/request.js';
-import { keepInCluster } from '../log/cluster-requests.js';
+import { restrictToOwnCluster } from '../log/cluster-requests.js';
 import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../log/ready.js';
 import { LeaderNotifier } from '../sessions/leader-notifier.js';
 import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
-import { valueOf, type CallResult } from './call-result.js';
+import { unwrapResult, type CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
 import type { CapacityMonitor } from './capacity.js';
 import { createPartClients, type CheckedSettings, type WithParts } from './client.js';
@@ -42,7 +42,7 @@ export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal
   /** Requests on the node's transport, for calling other members and serving clients. */
   readonly requests: ChannelRequests;
   /** Closes the resources that the replica owns, after the replica has closed. */
-  readonly closeOthers: () => Promise<void>;
+  readonly closeResources: () => Promise<void>;
   readonly serveBackup?: ServeBackup;
   /** Whether this replica shares a consensus node that another replica owns. See `SharedMachine`. */
   readonly isGuest?: boolean;
@@ -184,7 +184,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
       (...args: readonly unknown[]) => {
         const refusal = this.#maintenance.versions.refusal();
         if (refusal !== null) throw refusal;
-        return valueOf(this.#parts.machine.query({ name, args }));
+        return unwrapResult(this.#parts.machine.query({ name, args }));
       };
     const names = Object.keys(this.#settings.state.queries as object);
     return Object.freeze(Object.fromEntries(names.map((name) => [name, query(name)]))) as LocalQueries<State>;
@@ -199,7 +199,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   }
 
   #serve(requests: Requests, isInternal: boolean): void {
-    keepInCluster(requests, this.node);
+    restrictToOwnCluster(requests, this.node);
     requests.serve((body, context) => this.#service.answer(body, isInternal, context));
     this.#servers.push(requests);
   }
@@ -235,7 +235,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   }
 
   async applied<Value>(call: () => Value | Promise<Value>): Promise<Value> {
-    const countRemoteRequests = (): number => this.#route.sentToOthers + this.#maintenance.dispatcher.delegated;
+    const countRemoteRequests = (): number => this.#route.sentToOthers + this.#maintenance.dispatcher.delegatedCount;
     const countBefore = countRemoteRequests();
     const result = call();
     if (!isPromise(result)) return result;
@@ -280,9 +280,9 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     const pause = new WakeablePause(clock);
     const stop = this.onApplied(() => pause.wake());
     try {
-      while (versions.isSettling) {
+      while (versions.isMismatchTemporary) {
         const leftMs = begunAt + timeoutMs - clock.now();
-        if (leftMs <= 0) throw new NotReadyError(`${this.transport.id} is not ready`, [versions.difference]);
+        if (leftMs <= 0) throw new NotReadyError(`${this.transport.id} is not ready`, [versions.mismatchProblem]);
         await holdProcessUntil(clock, pause.wait(Math.min(leftMs, READY_POLL_MS), signal));
         await this.node.ready(options); // it throws when the member is closed, or the signal aborts
       }
@@ -324,7 +324,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     await this.#caller.close();
     await Promise.all(this.#servers.map((requests) => requests.close()));
     this.#watchHub.close();
-    await this.#parts.closeOthers();
+    await this.#parts.closeResources();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -4,7 +4,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { createWarnOnce, type LogOptions } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
 import { soon } from '../../base/waiting/index.js';
-import { lostError } from '../log/log-errors.js';
+import { proposalLostError } from '../log/log-errors.js';
 import type { CommittedCommand, StateMachine } from '../log/state-machine.js';
 import { requireKnownRules } from '../sessions/rules.js';
 import { parseSessionCommand } from '../sessions/session-command.js';
@@ -129,7 +129,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
       restore: async (chunks) => {
         const contents = this.#newContents();
         await contents.restore(chunks, () => new Promise((resolve) => soon(this.#clock, resolve)));
-        this.contents.speculation.drop(lostError());
+        this.contents.speculation.drop(proposalLostError());
         this.contents = contents;
       },
     };
@@ -263,7 +263,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
   query(call: StateCall, reads: QueryReads | null = null): CallResult {
     const { store } = this.contents;
     if (!store.hasQuery(call.name)) throw unknownFunction(call.name);
-    this.contents.showCommitted(store.readBy(call.name));
+    this.contents.showCommitted(store.collectionsReadBy(call.name));
     const outer = store.changes.reads;
     store.changes.reads = reads ?? outer;
     const result = store.query(call, new LazyQueryContext(this, reads));

@@ -62,9 +62,9 @@ export class ReplicaMaintenance {
   readonly #stopPolling: Cancel | undefined;
   readonly #comparison: EffectComparison | undefined;
   /** The announcements, log format and data version that `applied` saw last, so that it can detect a change. */
-  #seen: readonly unknown[] = [];
+  #lastObserved: readonly unknown[] = [];
   /** The problems that were already reported. */
-  readonly #reported = new Set<string>();
+  readonly #reportedProblems = new Set<string>();
 
   constructor(
     settings: CheckedSettings,
@@ -172,10 +172,10 @@ export class ReplicaMaintenance {
   /** Call it after entries are applied. */
   applied(): void {
     const { programs, chain } = this.#parts.machine.contents;
-    const [seen, current] = [this.#seen, [programs, programs.announcements, chain, chain?.version]];
+    const [seen, current] = [this.#lastObserved, [programs, programs.announcementCount, chain, chain?.version]];
     this.dispatcher.applied();
     if (current.every((value, at) => value === seen[at])) return;
-    this.#seen = current;
+    this.#lastObserved = current;
     inMicrotask(() => this.#programsChanged());
   }
 
@@ -203,9 +203,10 @@ export class ReplicaMaintenance {
 
   #reportProblems(): void {
     const { versions } = this;
-    const isNew = (text: string): boolean => !this.#reported.has(text) && this.#reported.add(text).has(text);
+    const isNew = (text: string): boolean =>
+      !this.#reportedProblems.has(text) && this.#reportedProblems.add(text).has(text);
     for (const { reason, message, remedy } of [...versions.problems, ...this.#logKind.problems]) {
-      const code = reason === 'state-differs' ? 'not-deterministic' : versions.differenceCode;
+      const code = reason === 'state-differs' ? 'not-deterministic' : versions.mismatchCode;
       if (isNew(message)) this.#report(new QuorateError(code, `${message}; ${remedy}`));
     }
     if (versions.data !== versions.program) return;

@@ -46,9 +46,9 @@ const MAX_MEMBERS = 256;
 export function announcement(
   member: NodeId,
   commands: readonly string[] | null,
-  facts?: ProgramVersionInfo,
+  versionInfo?: ProgramVersionInfo,
 ): StateCall {
-  return { name: ANNOUNCEMENT, args: facts === undefined ? [member, commands] : [member, commands, facts] };
+  return { name: ANNOUNCEMENT, args: versionInfo === undefined ? [member, commands] : [member, commands, versionInfo] };
 }
 
 /**
@@ -63,17 +63,17 @@ export class Programs {
   readonly #versionInfo: Map<NodeId, ProgramVersionInfo>;
   #batches: boolean | undefined;
   /** Counts the announcements that were applied here. */
-  announcements = 0;
+  announcementCount = 0;
 
   /** @param batches - see {@link Programs.batches}; `false` for a new log */
   constructor(
     all: Readonly<Record<NodeId, readonly string[]>>,
     batches: boolean | undefined,
-    facts: Readonly<Record<NodeId, ProgramVersionInfo>> = {},
+    versionInfo: Readonly<Record<NodeId, ProgramVersionInfo>> = {},
   ) {
     for (const [member, commands] of Object.entries(all)) this.#commands.set(member, new Set(commands));
     this.#batches = batches;
-    this.#versionInfo = new Map(Object.entries(facts));
+    this.#versionInfo = new Map(Object.entries(versionInfo));
   }
 
   /**
@@ -95,9 +95,9 @@ export class Programs {
   }
 
   /** Applies an {@link announcement}. Ignores invalid arguments. */
-  announce({ args: [member, commands, facts] }: StateCall): void {
+  announce({ args: [member, commands, versionInfo] }: StateCall): void {
     if (typeof member !== 'string') return;
-    this.announcements++;
+    this.announcementCount++;
     this.#available.clear();
     this.#versionInfo.delete(member);
     if (commands === null) this.#commands.delete(member);
@@ -105,7 +105,7 @@ export class Programs {
     if (this.#batches === false && !commands.includes(BATCHES)) this.#batches = undefined;
     if (this.#commands.size >= MAX_MEMBERS && !this.#commands.has(member)) return;
     this.#commands.set(member, new Set(commands));
-    if (isVersionInfo(facts)) this.#versionInfo.set(member, facts);
+    if (isVersionInfo(versionInfo)) this.#versionInfo.set(member, versionInfo);
   }
 
   /** Returns an error naming a member whose program lacks this command; `null` if all members have it. */
@@ -120,7 +120,12 @@ export class Programs {
     return null;
   }
 
-  /** The members that have announced something. */
+  /** Whether every member that has announced its commands has this one. */
+  allSupport(name: string): boolean {
+    return this.refusalOf(name) === null;
+  }
+
+  /** The members that have announced their commands. */
   get members(): NodeId[] {
     return [...this.#commands.keys()];
   }
@@ -132,7 +137,7 @@ export class Programs {
   }
 
   /** Whether a member has announced its commands, and `name` is not among them. */
-  lacks(member: NodeId, name: string): boolean {
+  isKnownToLack(member: NodeId, name: string): boolean {
     return this.#commands.get(member)?.has(name) === false;
   }
 
@@ -142,7 +147,7 @@ export class Programs {
   }
 
   /** The version information of all members, as plain data for a snapshot. */
-  get allFacts(): Record<NodeId, ProgramVersionInfo> {
+  get allVersionInfo(): Record<NodeId, ProgramVersionInfo> {
     return Object.fromEntries(this.#versionInfo);
   }
 

@@ -14,7 +14,7 @@ import { RaftNode } from '../raft/node.js';
 import type { SessionAnswer } from '../sessions/answer.js';
 import type { AskOptions } from '../sessions/leader-route.js';
 import type { SessionMachineStatus } from '../sessions/with-sessions.js';
-import { valueOf, type CallResult } from './call-result.js';
+import { unwrapResult, type CallResult } from './call-result.js';
 import type { CallSettings } from './caller.js';
 import { CapacityMonitor, type Capacity, type Usage } from './capacity.js';
 import { checkClientSettings, CLIENT_KEYS, type ClientSettings } from './client.js';
@@ -237,7 +237,7 @@ export async function openReplicaOn<State extends AnyState, Node extends Replica
 export async function openLogReplica<State extends AnyState, Node extends ReplicaNode>(
   options: LogReplicaOptions<State>,
   openNode: (parts: NodeParts) => Promise<Node>,
-  owned: Pick<ReplicaParts<Node>, 'closeOthers' | 'serveBackup' | 'isGuest'> = { closeOthers: async () => {} },
+  owned: Pick<ReplicaParts<Node>, 'closeResources' | 'serveBackup' | 'isGuest'> = { closeResources: async () => {} },
 ): Promise<Replica<State, Node>> {
   const settings = checkClientSettings(options);
   const { transport, journal, onWarning } = options;
@@ -251,7 +251,7 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
   const revertTo = checkRevertTo(options);
   const capacity = new CapacityMonitor(transport.id, clock, reporting);
   for (const name of usageQueries(settings.state))
-    capacity.add(() => valueOf(machine.query({ name, args: [] })) as Usage);
+    capacity.add(() => unwrapResult(machine.query({ name, args: [] })) as Usage);
   // Until the node is open, requests are refused, so that clients try another member.
   const requests = openStateRequests(transport, group, { clock, ...reporting });
   try {

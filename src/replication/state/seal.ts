@@ -17,7 +17,9 @@ const MAX_LOSSLESS_KEY_LENGTH = 50;
 /**
  * Sealed objects that contain byte arrays. `null` until the first such object, so that most programs skip the lookup.
  */
-const withBytes = /* @__PURE__ */ shared<{ objects: WeakSet<object> | null }>('sealedWithBytes', { objects: null });
+const sealedWithBytes = /* @__PURE__ */ shared<{ objects: WeakSet<object> | null }>('sealedWithBytes', {
+  objects: null,
+});
 /**
  * Counts the byte arrays copied so far. `seal` compares it before and after a copy to learn whether the value has any.
  */
@@ -33,17 +35,19 @@ let byteArrayCount = 0;
 export function seal<V>(value: V): V {
   const before = byteArrayCount;
   const sealed = sealPart(value, '', MAX_DEPTH) as V;
-  if (byteArrayCount !== before && !isBytes(sealed)) (withBytes.objects ??= new WeakSet()).add(sealed as object);
+  if (byteArrayCount !== before && !isBytes(sealed)) (sealedWithBytes.objects ??= new WeakSet()).add(sealed as object);
   return sealed;
 }
 
 /** Whether a sealed value has bytes, which cannot be frozen. */
 export function hasBytes(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && (isBytes(value) || withBytes.objects?.has(value) === true);
+  return (
+    typeof value === 'object' && value !== null && (isBytes(value) || sealedWithBytes.objects?.has(value) === true)
+  );
 }
 
 /** Copies a sealed value, including its byte arrays. */
-export function copyOf<V>(value: V): V {
+export function copySealed<V>(value: V): V {
   return sealPart(value, '', MAX_DEPTH) as V;
 }
 

@@ -138,7 +138,10 @@ export class StateService {
     const { peers, versions } = this.#options;
     const answer = this.ask(read, signal, isInternal && peers.all.includes(from));
     if (read === READ)
-      return answer.then((): ReadAnswer => ({ rounds: this.#rounds.countsOf(from), wanted: versions.facts.wanted }));
+      return answer.then((): ReadAnswer => ({
+        rounds: this.#rounds.countsOf(from),
+        wanted: versions.versionInfo.wanted,
+      }));
     return 'round' in read ? this.#rounds.track(from, read.round, answer) : answer;
   }
 
@@ -179,11 +182,11 @@ export class StateService {
 
   /**
    * Whether a query is user-defined, and so must wait for overdue timers. A built-in query is recognized by the prefix
-   * of its name, or by its declared list of collections (`readBy`), which users cannot declare.
+   * of its name, or by its declared list of collections (`collectionsReadBy`), which users cannot declare.
    */
   #isUserQuery(read: QueryRequest | WatchRequest): boolean {
     const name = nameOfCall(callOf(read));
-    return !belongsToPart(name) && this.#options.machine.contents.store.readBy(name) === undefined;
+    return !belongsToPart(name) && this.#options.machine.contents.store.collectionsReadBy(name) === undefined;
   }
 
   #forward(

@@ -5,7 +5,7 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import { StateScheduler } from './scheduler.js';
-import { fieldOf, isRefused, refusalOf, requireSync, type CallResult } from './call-result.js';
+import { fieldOf, isRefused, toRefusal, requireSync, type CallResult } from './call-result.js';
 import { ChangeLog } from './change-log.js';
 import type { Collection, CollectionKind } from './collections/collection.js';
 import { counter } from './collections/counter.js';
@@ -45,11 +45,11 @@ export class Store {
   readonly changes = new ChangeLog();
   readonly context = new StateContext();
   readonly scheduler: StateScheduler;
-  /** Whether the changes of all its collections can be replicated. */
+  /** Whether every collection has a `redo` method, which it needs to apply the updates that a primary replicates. */
   readonly canRedo: boolean;
   readonly #definition: AnyState;
   /** All collections, by kind and name. */
-  readonly #all = new Map<string, NamedCollection>();
+  readonly #collections = new Map<string, NamedCollection>();
   readonly #names = new Map<Collection, NamedCollection>();
   /** The collections that this program declares, by name. */
   readonly #declared: Readonly<Record<string, Collection>>;
@@ -106,7 +106,7 @@ export class Store {
 
   /** All collections: those of the program, of other releases, and of the library, whose names begin with `$`. */
   get collections(): NamedCollection[] {
-    return [...this.#all.values()];
+    return [...this.#collections.values()];
   }
 
   /**
@@ -115,7 +115,7 @@ export class Store {
    * @throws QuorateError with code `unknown-collection`
    */
   collection(name: string, kind: string): Collection {
-    const existing = this.#all.get(`${kind} ${name}`);
+    const existing = this.#collections.get(`${kind} ${name}`);
     if (existing !== undefined) return existing.collection;
     const builtIn = KINDS.map((make) => make()).find((candidate) => candidate.kind === kind);
     if (builtIn === undefined) throw unknownCollection(name, kind);
@@ -126,7 +126,7 @@ export class Store {
 
   /** Returns a collection that this program declares. @throws QuorateError with code `unknown-collection` */
   declared(name: string, kind: string): Collection {
-    const existing = this.#all.get(`${kind} ${name}`);
+    const existing = this.#collections.get(`${kind} ${name}`);
     if (existing === undefined || this.#undeclared.includes(existing)) throw unknownCollection(name, kind);
     return existing.collection;
   }
@@ -134,7 +134,7 @@ export class Store {
   #add(name: string, { kind, create }: CollectionKind): NamedCollection {
     const expiries = name.startsWith('$') ? undefined : this.scheduler.expiriesOf(name, kind);
     const named = { name, kind, collection: create(this.changes, expiries) };
-    this.#all.set(`${kind} ${name}`, named);
+    this.#collections.set(`${kind} ${name}`, named);
     this.#names.set(named.collection, named);
     return named;
   }
@@ -171,7 +171,7 @@ export class Store {
   }
 
   /** The collections that a query reads, if the definition lists them. */
-  readBy(query: string): Collection[] | undefined {
+  collectionsReadBy(query: string): Collection[] | undefined {
     return this.#queries.get(query)?.reads;
   }
 
@@ -204,7 +204,7 @@ export class Store {
     }) as CollectionOf;
     const migration = (state: object): void => {
       requireSync(name, this.#definition[name]?.(state as never, otherVersion, collectionOf));
-      this.#requireMoved(name);
+      this.#requireMigrated(name);
     };
     this.scheduler.keepsExpiries = true;
     const bound = { functions: { migration }, key: 'migration', state: this.#states.get(this.#definition)! };
@@ -222,7 +222,7 @@ export class Store {
   }
 
   /** Throws if a migration left data in a collection whose kind changes, since that would block all functions. */
-  #requireMoved(name: 'migrate' | 'revert'): void {
+  #requireMigrated(name: 'migrate' | 'revert'): void {
     for (const { name: sharedName, collection } of this.#undeclared) {
       if (!Object.hasOwn(this.#declared, sharedName) || isEmpty(collection)) continue;
       const left = name === 'migrate' ? collection : this.#declared[sharedName]!;
@@ -235,24 +235,24 @@ export class Store {
 
   #runCommand(command: BoundFunction, call: StateCall, index: number, time: number): CallResult {
     this.context.begin(index, time);
-    const result = this.changes.during(() => this.#resultOf(command, call), this.#guards.get(call.name));
+    const result = this.changes.during(() => this.#invoke(command, call), this.#guards.get(call.name));
     if (isRefused(result)) this.changes.takeBack();
     return result;
   }
 
   query(call: StateCall, context: QueryContext): CallResult {
-    return this.#resultOf(this.#queries.get(call.name)!, call, context);
+    return this.#invoke(this.#queries.get(call.name)!, call, context);
   }
 
   /** Calls a function, and returns its value or error as a result. @param context - set only for a query */
-  #resultOf({ functions, key, state }: BoundFunction, { name, args }: StateCall, context?: QueryContext): CallResult {
+  #invoke({ functions, key, state }: BoundFunction, { name, args }: StateCall, context?: QueryContext): CallResult {
     try {
       const value = functions[key]!(context === undefined ? state : { ...state, context }, ...args);
       requireSync(name, value);
       if (context === undefined && this.changes.writeBack()) warnOfMutatedBytes(name, this.changes.warnOnce);
       return value === undefined ? undefined : { value: seal(value) };
     } catch (error) {
-      const refusal = refusalOf(error);
+      const refusal = toRefusal(error);
       if (error instanceof TypeError || error instanceof ReferenceError) {
         this.#reportBug(name, `threw ${(fieldOf(error, 'stack') as string | undefined) ?? refusal.message}`, error);
       } else if (refusal.details === undefined && fieldOf(error, 'details') !== undefined) {

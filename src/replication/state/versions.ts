@@ -62,7 +62,7 @@ export class Versions {
   }
 
   /** The version information that this member announces. */
-  get facts(): ProgramVersionInfo {
+  get versionInfo(): ProgramVersionInfo {
     const { definition, machine, rollback, revertTo: wanted = this.program } = this.#options;
     const origin = machine.contents.chain?.origin ?? null;
     const reverts = definition.revert !== undefined && rollback?.isRefused !== true;
@@ -72,7 +72,7 @@ export class Versions {
   /** Whether this member's current announcement is in the log. */
   get isAnnounced(): boolean {
     const { id, machine } = this.#options;
-    const [announced, current] = [machine.programs.factsOf(id), this.facts];
+    const [announced, current] = [machine.programs.factsOf(id), this.versionInfo];
     const isSame = (name: string): boolean =>
       announced?.[name as keyof ProgramVersionInfo] === current[name as keyof ProgramVersionInfo];
     // Compare the version information only if the log replicates changes (`chain` is set). A log in which every member
@@ -130,7 +130,7 @@ export class Versions {
     const isOutvoted = kind.isOutvoted(id);
     if (!isOutvoted && (data === 0 || data === this.program)) return contents.store.kindConflict;
     const { message, remedy } = isOutvoted ? divergedProblem(id, 'most members') : this.#describeMismatch(data);
-    return new QuorateError(isOutvoted ? 'not-deterministic' : this.differenceCode, `${message}; ${remedy}`);
+    return new QuorateError(isOutvoted ? 'not-deterministic' : this.mismatchCode, `${message}; ${remedy}`);
   }
 
   /** Like {@link refusal}, for an encoded query. Queries of built-in parts run on data of any version. */
@@ -140,17 +140,17 @@ export class Versions {
   }
 
   /** The error code for a version mismatch between the program and the data. */
-  get differenceCode(): string {
+  get mismatchCode(): string {
     return this.#failedMember() === undefined ? 'version-differs' : 'migration-failed';
   }
 
   /** Describes the version mismatch between the program and the data. */
-  get difference(): MemberProblem {
+  get mismatchProblem(): MemberProblem {
     return { member: this.#options.id, reason: 'version-differs', ...this.#describeMismatch(this.data) };
   }
 
   /** Whether there is a version mismatch that may resolve without restarting any member. */
-  get isSettling(): boolean {
+  get isMismatchTemporary(): boolean {
     return this.#hasMismatch && this.#isChanging;
   }
 
@@ -186,7 +186,7 @@ export class Versions {
 
   get problems(): MemberProblem[] {
     const hasFailed = this.#failure !== null || (this.#hasMismatch && this.#failedMember() !== undefined);
-    return this.isStuck || hasFailed ? [this.difference] : [];
+    return this.isStuck || hasFailed ? [this.mismatchProblem] : [];
   }
 
   #describeMismatch(data: number): Pick<MemberProblem, 'message' | 'remedy'> {
@@ -218,8 +218,8 @@ export class Versions {
   }
 
   /**
-   * The majority's version: the highest version above `dataVersion` that most voters have reached, or else the lowest below it
-   * to which most have rolled back.
+   * The majority's version: the highest version above `dataVersion` that most voters have reached, or else the lowest
+   * below it to which most have rolled back.
    */
   #majorityVersion(dataVersion: number, counted = this.#options.peers.voters): number {
     const { peers } = this.#options;
@@ -245,7 +245,7 @@ export class Versions {
    */
   #versionInfoOf(member: NodeId, data: number): ProgramVersionInfo {
     const { id, machine } = this.#options;
-    if (member === id) return this.facts;
+    if (member === id) return this.versionInfo;
     return (
       machine.programs.factsOf(member) ?? { version: data, wanted: data, reverts: false, failure: null, origin: null }
     );

@@ -1,4 +1,4 @@
-import { clusterCallsOf, type ClusterCalls } from '../../replication/state/cluster/calls.js';
+import { pickClusterCalls, type ClusterCalls } from '../../replication/state/cluster/calls.js';
 import type { Replica } from '../../replication/state/replica.js';
 
 type OperatorView = ClusterCalls & Pick<Replica, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'>;
@@ -10,7 +10,7 @@ type OperatorView = ClusterCalls & Pick<Replica, 'node' | 'transport' | 'journal
 export function createOperatorView(replica: OperatorView): OperatorView {
   const { node, transport, journal } = replica;
   return {
-    ...clusterCallsOf(replica),
+    ...pickClusterCalls(replica),
     ...{ node, transport, journal },
     status: replica.status.bind(replica),
     ready: replica.ready.bind(replica),

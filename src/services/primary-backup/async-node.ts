@@ -7,11 +7,11 @@ import { pendingCheckpoint } from '../../io/driver/checkpoint.js';
 import { Emitter } from '../../io/driver/emitter.js';
 import { nodeFailedError, callListeners, emitFailure } from '../../io/driver/node-events.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import { lostError, tooLargeEntryError } from '../../replication/log/log-errors.js';
+import { proposalLostError, tooLargeEntryError } from '../../replication/log/log-errors.js';
 import { failureProblem } from '../../replication/log/problems.js';
 import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.js';
 import type { ChangeMembersOptions, MembershipRequest } from '../../replication/log/replicated-log.js';
-import { copiedChunks, hasSnapshots, restoreFrom, snapshotOf } from '../../replication/log/snapshot-contract.js';
+import { copiedChunks, hasSnapshots, restoreFrom, takeSnapshot } from '../../replication/log/snapshot-contract.js';
 import type { AnyStateMachine, StateMachine } from '../../replication/log/state-machine.js';
 import type { LostRange } from './messages.js';
 import { KEYS, resolveNodeOptions, type PrimaryBackupNodeOptions, type Settings } from './node-options.js';
@@ -89,7 +89,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
         'an object with snapshot and restore, which roll back lost commands',
       );
     const initialSnapshot: Uint8Array[] = [];
-    for await (const chunk of copiedChunks(snapshotOf(stateMachine, createWarnOnce(settings))))
+    for await (const chunk of copiedChunks(takeSnapshot(stateMachine, createWarnOnce(settings))))
       initialSnapshot.push(chunk);
     const node = new AsyncPrimaryBackupNode(nodeOptions, settings, initialSnapshot);
     await node.#start(settings);
@@ -213,7 +213,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     return await this.#call(
       options,
       (node) => node.propose(command, options),
-      () => Promise.reject(lostError()),
+      () => Promise.reject(proposalLostError()),
     );
   }
 

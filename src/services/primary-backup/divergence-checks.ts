@@ -1,7 +1,7 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { lastTerm } from '../../replication/consensus/leader-log/log.js';
 import { isReplication, type LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
-import { divergenceChecksOf } from '../../replication/consensus/leader-log/node/divergence-checks.js';
+import { createDivergenceChecks } from '../../replication/consensus/leader-log/node/divergence-checks.js';
 import type { DivergenceChecks } from '../../replication/log/divergence-detector.js';
 import type { PrimaryBackupState } from './state.js';
 
@@ -10,7 +10,7 @@ import type { PrimaryBackupState } from './state.js';
  * twice, and the entries of both primaries then match by index and term.
  */
 export function epochDivergenceChecks(state: PrimaryBackupState): DivergenceChecks<LeaderLogMessage> {
-  const base = divergenceChecksOf(state);
+  const base = createDivergenceChecks(state);
   return {
     ...base,
     contradicts: (message, from) =>

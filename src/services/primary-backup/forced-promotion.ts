@@ -2,7 +2,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { highestKnownCommit } from '../../replication/consensus/leader-log/commit-marker.js';
 import { lastTerm } from '../../replication/consensus/leader-log/log.js';
 import { isReplication, type LeaderLogMessage } from '../../replication/consensus/leader-log/messages.js';
-import { divergenceChecksOf } from '../../replication/consensus/leader-log/node/divergence-checks.js';
+import { createDivergenceChecks } from '../../replication/consensus/leader-log/node/divergence-checks.js';
 import type { PrimaryBackupState } from './state.js';
 
 /*
@@ -29,5 +29,5 @@ export function awaitsRecord(state: PrimaryBackupState, message: LeaderLogMessag
   if (highestKnownCommit(state) === state.commitIndex || hasFailed) return false;
   if (!isReplication(message)) return false;
   if (message.term <= (record?.epoch ?? 0)) return false;
-  return message.type === 'installSnapshot' || divergenceChecksOf(state).contradicts(message, from) > 0;
+  return message.type === 'installSnapshot' || createDivergenceChecks(state).contradicts(message, from) > 0;
 }

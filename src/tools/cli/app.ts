@@ -55,7 +55,7 @@ export async function openServerPart<Name extends PartName>(
   if (location.engine === 'embedded') return null;
   if (location.engine === 'redis' && name === 'transactions') throw sagasUnsupportedError();
   if (location.engine === 'sql' && app.name !== '--to') await requireApp(location, app);
-  return partOf(await openEngine(location, COMMAND_TIMEOUT), name);
+  return getPart(await openEngine(location, COMMAND_TIMEOUT), name);
 }
 
 /** Throws unless the app's tables exist. Otherwise opening a misspelt URL would create an empty app. */
@@ -86,9 +86,9 @@ export async function openMemberPart<Name extends PartName, Options extends Conn
 ): Promise<OpenPart<Name>> {
   const part: PartName = name;
   const { group } = await findGroup(options, part === 'transactions' ? 'state' : part, choice);
-  return group === GROUP ? partOf(await connectAppMembers(options), name) : connectStandalone({ ...options, group });
+  return group === GROUP ? getPart(await connectAppMembers(options), name) : connectStandalone({ ...options, group });
 }
 
-function partOf<Name extends PartName>(engine: AppEngine, name: Name): OpenPart<Name> {
+function getPart<Name extends PartName>(engine: AppEngine, name: Name): OpenPart<Name> {
   return Object.assign(engine[name]!, { [Symbol.asyncDispose]: () => engine.close() });
 }

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
-import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from './journal-keys.js';
+import { parseJournalKeys, KEY_OPTIONS, type JournalKeys } from './journal-keys.js';
 import { parseNumberOption, parseOptions, quoteArg, usageError } from './shell.js';
-import { appUrlOf, type AppUrl } from './store/choice.js';
+import { readAppUrl, type AppUrl } from './store/choice.js';
 
 /** A parsed `help`, `--version` or `journal` command. */
 export type Command =
@@ -63,7 +63,7 @@ export function parseCommand(args: readonly string[], environment: NodeJS.Proces
   if (verb !== 'restore' && (values['as-new-cluster'] ?? values.member) !== undefined) {
     throw usageError('--as-new-cluster and --member are only for journal restore');
   }
-  if (verb !== 'restore' && verb !== 'backup' && journalKeysOf(values) !== null) {
+  if (verb !== 'restore' && verb !== 'backup' && parseJournalKeys(values) !== null) {
     throw usageError('--key-file is only for journal restore and journal backup');
   }
   if (verb !== 'backup' && (values.every ?? values.keep) !== undefined) {
@@ -80,11 +80,11 @@ export function parseCommand(args: readonly string[], environment: NodeJS.Proces
     }
     case 'backup': {
       const [directory, target] = expectPaths(paths, 'DIRECTORY', 'TARGET');
-      return { type: 'backup', directory, target, json, acceptTruncated, schedule: backupScheduleOf(values) };
+      return { type: 'backup', directory, target, json, acceptTruncated, schedule: parseBackupSchedule(values) };
     }
     case 'restore': {
       const [backup, target] = expectPaths(paths, 'BACKUP', 'TARGET');
-      return { type: 'restore', backup, target, json, ...newClusterOf(values, environment) };
+      return { type: 'restore', backup, target, json, ...parseNewCluster(values, environment) };
     }
     default:
       throw usageError(
@@ -93,9 +93,9 @@ export function parseCommand(args: readonly string[], environment: NodeJS.Proces
   }
 }
 
-function backupScheduleOf(values: Values): BackupCommand['schedule'] {
+function parseBackupSchedule(values: Values): BackupCommand['schedule'] {
   const { every, keep } = values;
-  const keys = journalKeysOf(values);
+  const keys = parseJournalKeys(values);
   if (every !== undefined) {
     const everyMs = 1000 * parseNumberOption('--every', every, 1e8, 1);
     return { everyMs, keep: parseNumberOption('--keep', keep ?? '7', 1e6, 1), keys };
@@ -109,7 +109,7 @@ function expectPaths<N extends string[]>(paths: readonly string[], ...names: N):
   throw usageError(`${names.join(' and ')} must be given, found ${paths.map(quoteArg).join(' ') || 'nothing'}`);
 }
 
-function newClusterOf(
+function parseNewCluster(
   values: Values,
   environment: NodeJS.ProcessEnv,
 ): Pick<RestoreCommand, 'app' | 'cluster' | 'members' | 'keys'> {
@@ -118,8 +118,8 @@ function newClusterOf(
     const reason = 'a member that is reset to a backup would forget its votes and the writes that it acknowledged';
     throw usageError(`--as-new-cluster must name a new cluster: ${reason}`);
   }
-  const app = appUrlOf(environment);
-  if (member.length === 0 && app !== undefined) return { cluster, keys: journalKeysOf(values), members: {}, app };
+  const app = readAppUrl(environment);
+  if (member.length === 0 && app !== undefined) return { cluster, keys: parseJournalKeys(values), members: {}, app };
   if (member.length === 0) throw usageError('--member must name at least one member of the new cluster');
   const members = member.map((text): [string, string | null] => {
     const separator = text.indexOf('=');
@@ -127,14 +127,14 @@ function newClusterOf(
   });
   if (new Set(members.map(([id]) => id)).size < members.length) throw usageError('--member names one member twice');
   for (const [id, address] of members) {
-    if (address === null || canBeReached(address)) continue;
+    if (address === null || isDialable(address)) continue;
     throw usageError(`--member ${id}=${address} needs an address with a port, such as ${id}=10.0.0.1:4101`);
   }
-  return { cluster, keys: journalKeysOf(values), members: Object.fromEntries(members) };
+  return { cluster, keys: parseJournalKeys(values), members: Object.fromEntries(members) };
 }
 
 /** Returns `false` for an address that no transport can dial: a host with a missing or invalid port. */
-function canBeReached(address: string): boolean {
+function isDialable(address: string): boolean {
   if (address === '' || address === 'localhost' || isIP(address.replace(/^\[|\]$/g, '')) !== 0) return false;
   const port = /^(?:\[.*\]|[\w.-]+):(\d*)$/.exec(address)?.[1];
   return port === undefined || (Number(port) >= 1 && Number(port) <= 65_535);

@@ -4,9 +4,9 @@ import type { Database } from '../../io/sql/database.js';
 import { driverUrl, readStoreUrl } from '../../services/app/node/url.js';
 import type { ConnectStoreOptions } from '../../services/coordination/node/member.js';
 import { usageError, type parseOptions } from './shell.js';
-import { appUrlOf, STORE_OPTIONS, storeChoice, warnOfIgnoredUrl, type StoreChoice } from './store/choice.js';
-import { connectionOf, definedOnly } from './store/connect.js';
-import { COMMAND_TIMEOUT, openDatabase, requireTable, schemaWith } from './transactions/load.js';
+import { readAppUrl, STORE_OPTIONS, resolveStoreChoice, warnOfIgnoredUrl, type StoreChoice } from './store/choice.js';
+import { resolveConnection, definedOnly } from './store/connect.js';
+import { COMMAND_TIMEOUT, openDatabase, requireTable, findSchemaWithTable } from './transactions/load.js';
 
 /** The command-line options that select a job or stream engine. */
 export const ENGINE_OPTIONS = { ...STORE_OPTIONS, database: { type: 'string' }, prefix: { type: 'string' } } as const;
@@ -17,10 +17,10 @@ export type EngineLocation = { readonly database: string; readonly prefix: strin
 type Values = ReturnType<typeof parseOptions<typeof ENGINE_OPTIONS>>['values'];
 
 /** Determines the engine to use. Options take precedence over the environment. @throws UsageError */
-export function engineLocationOf(values: Values, environment: NodeJS.ProcessEnv): EngineLocation {
+export function resolveEngineLocation(values: Values, environment: NodeJS.ProcessEnv): EngineLocation {
   const options = (['member', 'database', 'store'] as const).filter((name) => values[name] !== undefined);
   const variables = ['QUORATE_MEMBERS', 'QUORATE_DATABASE', 'QUORATE_STORE'].filter((name) => environment[name]);
-  const [first = appUrlOf(environment)?.name, second] =
+  const [first = readAppUrl(environment)?.name, second] =
     options.length > 0 ? options.map((name) => `--${name}`) : variables;
   if (first === undefined)
     throw usageError(
@@ -32,7 +32,7 @@ export function engineLocationOf(values: Values, environment: NodeJS.ProcessEnv)
       throw usageError(
         '--prefix works only with --database; for other engines, add ?prefix= to --store or QUORATE_URL',
       );
-    return storeChoice(values, environment);
+    return resolveStoreChoice(values, environment);
   }
   if (values.cluster !== undefined) throw usageError('--cluster works only with --member');
   if (values.group !== undefined) throw usageError('--group works only with --member');
@@ -77,7 +77,7 @@ export async function withEngine<Client extends AsyncDisposable, Result>(
   try {
     const { prefix = engines.tables[0] } = location;
     const table = `${prefix}_${engines.tables[1]}`;
-    const schema = await schemaWith(pool, table);
+    const schema = await findSchemaWithTable(pool, table);
     await using client = engines.sql({ database: pool.database, prefix, ...COMMAND_TIMEOUT }, schema);
     const remedy = `name the prefix of your ${engines.noun} with --prefix, or run your program once to create the tables`;
     if (schema === undefined) await requireTable(pool.database, table, remedy);
@@ -89,7 +89,10 @@ export async function withEngine<Client extends AsyncDisposable, Result>(
 
 async function connect<Client>(choice: StoreChoice, { members, redis, other }: EngineOpeners<Client>): Promise<Client> {
   if (choice.url === null)
-    return members({ ...(await connectionOf(choice)), ...COMMAND_TIMEOUT, callTimeoutMs: CALL_TIMEOUT_MS }, choice);
+    return members(
+      { ...(await resolveConnection(choice)), ...COMMAND_TIMEOUT, callTimeoutMs: CALL_TIMEOUT_MS },
+      choice,
+    );
   if (!/^rediss?(\+sentinel|\+cluster)?:/.test(choice.url)) return other(choice.url, COMMAND_TIMEOUT);
   const url = await readStoreUrl(choice.url, ['prefix'], { name: '--store', error: usageError });
   return redis({

@@ -261,7 +261,7 @@ const TOPICS = new Map([
 ]);
 
 /** Returns the help for one command, or the full help. */
-export function helpOf(command = ''): string {
+export function helpText(command = ''): string {
   return (
     TOPICS.get(command) ?? [
       TITLE,

@@ -33,7 +33,7 @@ export async function afterBackupText({ directory, cluster }: JournalReport): Pr
   const keyFileHint = voters.length === 0 ? ' Add --key-file if it is encrypted.' : '';
   const steps =
     'stop all members, and create a new cluster from this backup. Members may get other names and addresses.';
-  return `\nIf the majority is lost for good, ${steps}${keyFileHint}\n\n${restore}`;
+  return `\nIf the majority is permanently lost, ${steps}${keyFileHint}\n\n${restore}`;
 }
 
 /** Suggests a new cluster name: `shop` becomes `shop-2`, and `shop-2` becomes `shop-3`. */

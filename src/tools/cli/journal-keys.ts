@@ -15,7 +15,10 @@ export interface JournalKeys {
 type Values = { readonly 'key-file'?: string | undefined; readonly 'accept-plain'?: boolean | undefined };
 
 /** Parses the key options. Returns `null` for an unencrypted journal. @throws UsageError */
-export function journalKeysOf({ 'key-file': file, 'accept-plain': acceptPlain = false }: Values): JournalKeys | null {
+export function parseJournalKeys({
+  'key-file': file,
+  'accept-plain': acceptPlain = false,
+}: Values): JournalKeys | null {
   if (file !== undefined) return { file, acceptPlain };
   if (acceptPlain) throw usageError('--accept-plain needs --key-file');
   return null;

@@ -77,7 +77,7 @@ async function restore(command: RestoreCommand, print: Print, fileLayer: FileLay
   const directories: string[] = [];
   try {
     for (const node of Object.keys(command.members)) {
-      const directory = join(target, directoryOf(node));
+      const directory = join(target, directoryNameFor(node));
       groups = await seedMemberJournal(backup, `${directory}.unfinished`, node, command, {
         encryption,
         layer: fileLayer,
@@ -123,7 +123,7 @@ async function seedMemberJournal(
 }
 
 /** Escapes a node id for use as a directory name. */
-function directoryOf(node: string): string {
+function directoryNameFor(node: string): string {
   return encodeURIComponent(node).replace(/^\.+$/, (dots) => '%2E'.repeat(dots.length));
 }
 

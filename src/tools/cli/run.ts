@@ -3,7 +3,7 @@ import { readTextFile } from '../../base/config/node/text-file.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import { parseCommand } from './arguments.js';
-import { helpOf } from './help.js';
+import { helpText } from './help.js';
 import { JOBS_OPTIONS, parseJobsCommand } from './jobs/arguments.js';
 import { runJobsCommand } from './jobs/run.js';
 import { runJournalCommand } from './journal.js';
@@ -41,7 +41,7 @@ export async function runCommand(args: readonly string[], rawStreams: Streams): 
     if (argv[0] === 'stream') return await runStreamCommand(parseStreamCommand(argv.slice(1), process.env), streams);
     if (isSuperviseCommand(argv)) return await runSuperviseCommand(parseSuperviseCommand(argv), streams);
     const command = parseCommand(args, process.env);
-    if (command.type === 'help') streams.out(helpOf(command.topic));
+    if (command.type === 'help') streams.out(helpText(command.topic));
     else if (command.type === 'version') streams.out(`${await version()}\n`);
     else await runJournalCommand(command, streams);
     return 0;
@@ -89,7 +89,7 @@ function reportFailure(error: unknown, json: boolean, { out, error: printError }
 async function runStoreCommand(command: StoreCommand, streams: Streams): Promise<number> {
   const { out, error } = streams;
   if (command.type === 'help') {
-    out(helpOf(command.topic));
+    out(helpText(command.topic));
     return 0;
   }
   if (command.type === 'start') {

@@ -6,7 +6,7 @@ export interface Grammar<Verb extends string> {
   /** The operands of each verb: a description, and their minimum and maximum count. The first verb is the default. */
   readonly verbs: Readonly<Record<Verb, readonly [takes: string, least: number, most: number]>>;
   /** The verbs that accept each option. Unlisted options are accepted by all verbs. */
-  readonly takenBy: Readonly<Record<string, readonly NoInfer<Verb>[] | undefined>>;
+  readonly verbsByOption: Readonly<Record<string, readonly NoInfer<Verb>[] | undefined>>;
   /** The verbs for troubleshooting, which a usage error lists separately. */
   readonly troubleshooting?: readonly string[];
 }
@@ -16,7 +16,7 @@ export function parseVerb<Verb extends string>(
   grammar: Grammar<Verb>,
   { values, positionals }: { readonly values: object; readonly positionals: readonly string[] },
 ): [verb: Verb, operands: string[]] {
-  const { command, verbs, takenBy: verbsByOption, troubleshooting } = grammar;
+  const { command, verbs, verbsByOption, troubleshooting } = grammar;
   const names = Object.keys(verbs);
   const [verbArg = names[0]!, ...operands] = positionals;
   if (!names.includes(verbArg)) {

@@ -10,11 +10,11 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { tryOrUndefined } from '../../base/core/callback-results.js';
 import { withTimeout } from '../../base/waiting/index.js';
 import type { Tokens } from '../../traffic/http/tokens.js';
-import { clusterViewOf, type ClusterView } from './cluster.js';
+import { buildClusterView, type ClusterView } from './cluster.js';
 import type { CommandRecord, Commands } from './commands.js';
 import { readEvents, SHARED_EVENTS, type EventLog, type MemberEvent } from './events.js';
 import { readLogStatus } from './log-status.js';
-import { failureOf, type NamedPart } from './parts.js';
+import { toErrorFields, type NamedPart } from './parts.js';
 import type { PartCommand } from './part.js';
 import type { PeerAnswer, PeerRequest, Peers } from './peers.js';
 import { toJson, type Json } from './to-json.js';
@@ -82,7 +82,7 @@ export class Api {
       return { status, body: JSON.stringify(json) };
     } catch (error) {
       const outcome = isQuorateError(error) ? error.outcome : 'unknown';
-      return { status: httpStatusOf(error), body: JSON.stringify({ outcome, error: failureOf(error) }) };
+      return { status: httpStatusOf(error), body: JSON.stringify({ outcome, error: toErrorFields(error) }) };
     }
   }
 
@@ -107,7 +107,7 @@ export class Api {
       const { views = {} } = this.#part(second!).require();
       return ok(await this.#views.read(views, third, { query, hasToken: user !== null }));
     }
-    if (first === 'status' && third === undefined) return ok(await this.#statusOf(this.#part(second!)));
+    if (first === 'status' && third === undefined) return ok(await this.#readStatus(this.#part(second!)));
     throw new QuorateError('not-found', `there is nothing at ${path}; see /cluster, /status, /events and /metrics`);
   }
 
@@ -152,7 +152,7 @@ export class Api {
    * @throws QuorateError
    */
   async #requireOwnId(member: NodeId): Promise<void> {
-    const statuses = Array.from(this.#deps.parts.values(), (part) => this.#statusOf(part).catch(() => null));
+    const statuses = Array.from(this.#deps.parts.values(), (part) => this.#readStatus(part).catch(() => null));
     const ids = (await Promise.all(statuses)).map((status) => (Object(status) as { readonly id?: Json }).id);
     if (ids.includes(member)) return;
     const problem = `no part here has the id ${member}, and this inspection cannot reach other members`;
@@ -168,7 +168,7 @@ export class Api {
   async #describe(part: NamedPart): Promise<Json> {
     try {
       const { kind, commands, verdict, details } = part.require();
-      const status = await this.#statusOf(part);
+      const status = await this.#readStatus(part);
       const partVerdict = verdict?.() ?? null;
       return {
         kind,
@@ -178,11 +178,11 @@ export class Api {
         ...(this.#deps.tokens.isConfigured && { commands: describeCommands(commands) }),
       };
     } catch (error) {
-      return { kind: part.part?.kind ?? 'other', error: failureOf(error) };
+      return { kind: part.part?.kind ?? 'other', error: toErrorFields(error) };
     }
   }
 
-  async #statusOf(part: NamedPart): Promise<Json> {
+  async #readStatus(part: NamedPart): Promise<Json> {
     const timeoutOptions = { clock: this.#deps.clock, timeoutMs: STATUS_TIMEOUT_MS, what: `status() of ${part.name}` };
     return toJson(await withTimeout(timeoutOptions, () => part.require().status()));
   }
@@ -205,7 +205,7 @@ export class Api {
       const localStatus = readLogStatus(status.parts, name);
       if (localStatus === null) return [];
       const answers = others.flatMap((answer) => readLogStatus(answer.parts, name) ?? []);
-      return [{ ...clusterViewOf(name, localStatus, answers), events: others.flatMap(({ events }) => events) }];
+      return [{ ...buildClusterView(name, localStatus, answers), events: others.flatMap(({ events }) => events) }];
     });
     return { clusters, status };
   }

@@ -66,7 +66,7 @@ function appsIn(inspected: Inspected): [name: string, app: App][] {
 }
 
 /** The metrics of the given apps, which are counted until the signal aborts; `null` if there is no app. */
-export function metricsOfApps(inspected: Inspected, options: InspectOptions, signal: AbortSignal): Metrics | null {
+export function createAppMetrics(inspected: Inspected, options: InspectOptions, signal: AbortSignal): Metrics | null {
   const apps = appsIn(inspected);
   if (apps.length === 0) return null;
   const metrics = new Metrics(pickOptions(options, 'onError log'));

@@ -111,7 +111,7 @@ export interface LogStatus {
 }
 
 /** How many more voters may fail before the majority is lost. */
-export function howManyMayFail(healthy: number, voters: number): number {
+export function majorityFaultTolerance(healthy: number, voters: number): number {
   return Math.max(healthy - (Math.floor(voters / 2) + 1), 0);
 }
 
@@ -121,14 +121,14 @@ export function howManyMayFail(healthy: number, voters: number): number {
  * @param ownStatus - the status of this member
  * @param others - the statuses of the peers that responded
  */
-export function clusterViewOf(part: string, ownStatus: LogStatus, others: readonly LogStatus[]): ClusterView {
+export function buildClusterView(part: string, ownStatus: LogStatus, others: readonly LogStatus[]): ClusterView {
   const all = [ownStatus, ...others];
   const observers = all.filter((status) => !isDetached(status));
   const leader = leaderOf(all);
   // Prefer the leader's view: it is in contact with every member, while a follower sees only the leader.
   const observer = observers.find(({ id }) => id === leader) ?? observers[0] ?? ownStatus;
   const ids = [...new Set([...Object.keys(observer.addresses), ...observer.voters, ...observer.learners])].sort();
-  const members = ids.map((id) => memberViewOf(id, leader, observer, all));
+  const members = ids.map((id) => buildMemberView(id, leader, observer, all));
   const healthy = members
     .filter(({ id, state }) => observer.voters.includes(id) && state === 'well')
     .map(({ id }) => id);
@@ -181,7 +181,7 @@ function faultToleranceOf(
   healthy: readonly NodeId[],
 ): number {
   if (quorums.length > 0) return Math.min(...quorums.map((system) => quorumFaultTolerance(system, healthy)));
-  if (inSync === undefined) return howManyMayFail(healthy.length, voters.length);
+  if (inSync === undefined) return majorityFaultTolerance(healthy.length, voters.length);
   const missing = members.filter(({ id, state }) => inSync.members.includes(id) && state !== 'well');
   return Math.max(inSync.mayFail - missing.length, 0);
 }
@@ -230,7 +230,12 @@ export function stopsMember({ reason, isRunning }: MemberProblem): boolean {
   return !isRunning && !clusterWideReasons.includes(reason) && !nonBlockingReasons.includes(reason);
 }
 
-function memberViewOf(id: NodeId, leader: NodeId | null, observer: LogStatus, all: readonly LogStatus[]): MemberView {
+function buildMemberView(
+  id: NodeId,
+  leader: NodeId | null,
+  observer: LogStatus,
+  all: readonly LogStatus[],
+): MemberView {
   const ownStatus = all.find((status) => status.id === id);
   const peer = observer.peers.get(id);
   const problems = [...(ownStatus?.problems ?? []), ...observer.problems];
@@ -258,7 +263,7 @@ function memberViewOf(id: NodeId, leader: NodeId | null, observer: LogStatus, al
 }
 
 /** The inputs of a verdict. `observer` is the member whose view of the cluster is used, preferably the leader. */
-interface Findings extends Pick<ClusterView, 'leader' | 'mayFail' | 'members'> {
+interface VerdictInputs extends Pick<ClusterView, 'leader' | 'mayFail' | 'members'> {
   readonly observer: LogStatus;
   readonly all: readonly LogStatus[];
   readonly store: StoreView | null;
@@ -266,7 +271,7 @@ interface Findings extends Pick<ClusterView, 'leader' | 'mayFail' | 'members'> {
   readonly healthy: readonly NodeId[];
 }
 
-function verdictOf({ all, leader, observer, healthy, mayFail, members, store }: Findings): Verdict {
+function verdictOf({ all, leader, observer, healthy, mayFail, members, store }: VerdictInputs): Verdict {
   const total = observer.voters.length;
   if (observer.inSync === undefined && !hasQuorum(observer, healthy)) {
     const are = healthy.length === 1 ? 'is' : 'are';

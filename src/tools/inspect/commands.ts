@@ -8,7 +8,7 @@ import {
 } from '../../base/core/errors.js';
 import { isPlain } from '../../base/core/is-plain.js';
 import type { EventLog } from './events.js';
-import { failureOf, type NamedPart } from './parts.js';
+import { toErrorFields, type NamedPart } from './parts.js';
 import type { CommandArguments, PartArgument, PartCommand } from './part.js';
 import { toJson, type Json } from './to-json.js';
 
@@ -94,7 +94,7 @@ async function execute(command: PartCommand, args: CommandArguments, signal: Abo
   } catch (error) {
     // An error from outside the library does not say whether the command took effect.
     const outcome = isQuorateError(error) ? error.outcome : 'unknown';
-    return { outcome, error: failureOf(error), result: null };
+    return { outcome, error: toErrorFields(error), result: null };
   }
 }
 

@@ -8,7 +8,7 @@ import type { EventStreams } from './event-streams.js';
 import type { EventLog } from './events.js';
 import type { InspectSettings } from './options.js';
 import { pageFile } from './page/files.js';
-import { failureOf } from './parts.js';
+import { toErrorFields } from './parts.js';
 import type { CheckResult, Probe, Probes } from './probes.js';
 
 /** The dependencies of the {@link Handler}. */
@@ -100,7 +100,7 @@ export class Handler {
     try {
       await api.authorize(headers.get('authorization'));
     } catch (error) {
-      return errorResponse(401, 'unauthorized', failureOf(error).message);
+      return errorResponse(401, 'unauthorized', toErrorFields(error).message);
     }
     const lastId = Number(headers.get('last-event-id')) || 0;
     if (headers.get('accept')?.includes('text/event-stream') !== true) {
@@ -123,7 +123,7 @@ export class Handler {
       const { status, body: json } = await this.#deps.api.answer(apiRequest);
       return respond(status, JSON_TYPE, json, status === 401 ? { 'www-authenticate': 'Bearer' } : {});
     } catch (error) {
-      const { code, message } = failureOf(error);
+      const { code, message } = toErrorFields(error);
       const { inspection, http = 400 } = meaningOf(error);
       return errorResponse(isQuorateError(error) ? (inspection ?? http) : 500, code, message);
     }

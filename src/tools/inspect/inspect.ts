@@ -2,7 +2,7 @@ import { callListeners } from '../../base/core/call-listener.js';
 import { reporter } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
 import { Api } from './api.js';
-import { metricsOfApps, expandApps, type Inspected } from './app.js';
+import { createAppMetrics, expandApps, type Inspected } from './app.js';
 import { Commands } from './commands.js';
 import { EventStreams } from './event-streams.js';
 import { EventLog } from './events.js';
@@ -45,7 +45,7 @@ export function inspectParts(parts: PartsOrEngines, inspected: Inspected, option
   const closed = new AbortController();
   const settings = {
     ...checkedOptions,
-    metrics: checkedOptions.metrics ?? metricsOfApps(inspected, options, closed.signal),
+    metrics: checkedOptions.metrics ?? createAppMetrics(inspected, options, closed.signal),
   };
   const { clock, tokens, onCommand } = settings;
   const reportOpenFailure = reporter<[part: string]>(

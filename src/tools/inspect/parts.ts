@@ -194,7 +194,7 @@ export function openParts(parts: PartsOrEngines, registry: Map<string, NamedPart
 }
 
 /** The error fields that are reported to clients. */
-export function failureOf(error: unknown): { readonly code: string; readonly message: string } {
+export function toErrorFields(error: unknown): { readonly code: string; readonly message: string } {
   const code = isQuorateError(error) ? error.code : 'error';
   return { code, message: reasonOf(error) };
 }

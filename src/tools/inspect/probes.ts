@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import { withTimeout } from '../../base/waiting/index.js';
-import { failureOf, type NamedPart } from './parts.js';
+import { toErrorFields, type NamedPart } from './parts.js';
 
 /**
  * The kind of a health probe. `livez` fails if only a restart can help. `readyz` fails if this process should get no
@@ -50,7 +50,7 @@ export class Probes {
           await check(part);
           return { part: part.name, problem: null };
         } catch (error) {
-          return { part: part.name, problem: failureOf(error).message };
+          return { part: part.name, problem: toErrorFields(error).message };
         }
       }),
     );

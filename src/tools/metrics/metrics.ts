@@ -83,7 +83,7 @@ export class Metrics {
   constructor(options: MetricsOptions = {}) {
     const { labels = {}, maxSeries = 10_000 } = checkOptions('options', options);
     checkOptionKeys('Metrics', options, 'labels maxSeries onError log');
-    checkRecord('labels', labels, 'an object with a text for each name');
+    checkRecord('labels', labels, 'an object with a string for each name');
     checkLabels(Object.keys(labels));
     this.#labels = { ...labels };
     this.#maxSeries = checkNumber('maxSeries', maxSeries, { min: 1 });
@@ -100,7 +100,7 @@ export class Metrics {
    * series
    */
   add<Source>(collector: Collector<Source>, labels: Labels = {}): () => void {
-    checkRecord('labels', labels, 'an object with a text for each name');
+    checkRecord('labels', labels, 'an object with a string for each name');
     const sortedLabels = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1));
     const key = sortedLabels.map((label) => label.join('=')).join(', ');
     const entry: RegisteredCollector = { collector: collector as Collector, labels: { ...this.#labels, ...labels } };

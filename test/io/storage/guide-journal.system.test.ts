@@ -6,7 +6,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { Journal } from '../../../src/base/core/journal.js';
 import { MemoryNetwork } from '../../../src/io/transport/memory.js';
 import { RaftNode } from '../../../src/replication/raft/node.js';
-import { entries, entry, replayed, chunksOf } from '../../../src/tools/testing/conformance/journal-fixture.js';
+import { entries, entry, replayAll, chunksOf } from '../../../src/tools/testing/conformance/journal-fixture.js';
 import { journalCases } from '../../../src/tools/testing/conformance/journal.js';
 import { counter } from '../../tooling/counter.js';
 
@@ -62,7 +62,7 @@ describe('the example journal in the storage guide', () => {
     const journal = await open();
     await journal.append([...entries('g', 1, 5), entry('g', 2, 'new')]);
     await journal.checkpoint('g', chunksOf('state'), { keepFrom: 3, carry: [] });
-    expect(await replayed(await open())).toEqual(['g=state']);
+    expect(await replayAll(await open())).toEqual(['g=state']);
   });
 
   it("reopens a log whose first entry has an index above the checkpoint's `keepFrom`", async () => {
@@ -71,7 +71,7 @@ describe('the example journal in the storage guide', () => {
     await journal.checkpoint('g', chunksOf('old'), { keepFrom: Infinity, carry: [] });
     await journal.append([entry('g', 50)]);
     await journal.checkpoint('g', chunksOf('new'), { keepFrom: 3, carry: [] });
-    expect(await replayed(await open())).toEqual(['g=new', 'g50:g50']);
+    expect(await replayAll(await open())).toEqual(['g=new', 'g50:g50']);
   });
 
   it('neither writes nor reads after a failed write', async () => {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { divergenceChecksOf } from '../../../src/replication/consensus/leader-log/node/divergence-checks.js';
+import { createDivergenceChecks } from '../../../src/replication/consensus/leader-log/node/divergence-checks.js';
 
 /** A snapshot up to 4 in term 2, entries 5 and 6 in term 3, and 7 to 9 in term 5. Committed up to 7. */
-const checks = divergenceChecksOf({
+const checks = createDivergenceChecks({
   role: 'follower',
   currentTerm: 5,
   commitIndex: 7,

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { initialState } from '../../../src/entries/raft.js';
 import { DivergenceDetector } from '../../../src/replication/log/divergence-detector.js';
-import { divergenceChecksOf } from '../../../src/replication/consensus/leader-log/node/divergence-checks.js';
+import { createDivergenceChecks } from '../../../src/replication/consensus/leader-log/node/divergence-checks.js';
 import { replaySnapshot } from '../../../src/replication/consensus/leader-log/state.js';
 import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.js';
 import { Server } from '../raft/script.js';
@@ -11,7 +11,7 @@ it('a leader ignores stale replies when deciding whether to report `journal-reve
   replaySnapshot(state, { index: 9, term: 2, configuration: configurationOf([]) });
   Object.assign(state, { role: 'leader', round: 5 });
   const ignore = (): void => {};
-  const evidence = divergenceChecksOf(state);
+  const evidence = createDivergenceChecks(state);
   const witness = new DivergenceDetector({
     divergenceChecks: evidence,
     state,
@@ -74,7 +74,8 @@ it.each([
     const { state } = new Server('a', { log: [1, 2, 2, 2], committed: 3 });
     const entries = terms.slice(1).map((term) => ({ term }));
     const message = { type: 'appendEntries', prevLogIndex, prevLogTerm: terms[0], entries };
-    const contradicted = (term: number) => divergenceChecksOf(state).contradicts({ ...message, term } as never, 'b');
+    const contradicted = (term: number) =>
+      createDivergenceChecks(state).contradicts({ ...message, term } as never, 'b');
     expect([contradicted(3), contradicted(1)]).toEqual([index, 0]); // a former leader proves nothing
   },
 );

@@ -478,8 +478,8 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a node that waits to be added hides why it drops packets',
     suite: 'test/replication/log/problems.test.ts',
     file: 'replication/log/problems.ts',
-    find: '[notAMember(id, members), ...packetProblems(diagnostics)]',
-    replace: '[notAMember(id, members)]',
+    find: '[notAMemberProblem(id, members), ...packetProblems(diagnostics)]',
+    replace: '[notAMemberProblem(id, members)]',
   },
   {
     name: 'packets of another cluster make a working one look unhealthy',
@@ -506,8 +506,8 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a client moves to the cluster that answered last',
     suite: 'test/replication/log/cluster-id.system.test.ts',
     file: 'replication/log/cluster-requests.ts',
-    find: 'expected ??= actualId',
-    replace: 'expected = actualId',
+    find: 'expectedId ??= actualId',
+    replace: 'expectedId = actualId',
   },
   {
     name: 'a client follows one of its members to another cluster',

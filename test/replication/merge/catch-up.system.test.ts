@@ -4,7 +4,7 @@ import { seededRandom } from '../../../src/entries/core.js';
 import { MergeState, set } from '../../../src/entries/merge.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MAX_EARLY_BYTES, MAX_EARLY_DELTAS } from '../../../src/replication/merge/replica/early-deltas.js';
-import { recordsOf, replayInto } from '../../../src/replication/merge/replica/records.js';
+import { encodeRecords, replayInto } from '../../../src/replication/merge/replica/records.js';
 import { MAX_REMOVALS, Removals } from '../../../src/replication/merge/replica/removals.js';
 import { IncomingTransfers, OutgoingTransfers } from '../../../src/replication/merge/replica/transfers.js';
 import { budget } from '../../support/budget.js';
@@ -131,7 +131,7 @@ describe('a transfer', () => {
       const { store, data } = newState(id);
       for (let i = 0; i < 100; i++) data.tags.add(first + i);
       const { delta, rest } = store.pieceOf(copyContext(store.context), 1000);
-      return recordsOf([delta, store.deltaOf(rest)]);
+      return encodeRecords([delta, store.deltaOf(rest)]);
     };
     const { store, data } = newState('c');
     const replay = replayInto(store);
@@ -143,7 +143,7 @@ describe('a transfer', () => {
     const { store } = begin().state;
     const { delta, rest } = store.pieceOf(copyContext(store.context), 1000);
     const older = newState('b');
-    for (const record of recordsOf([delta, store.deltaOf(rest)])) older.merge(record);
+    for (const record of encodeRecords([delta, store.deltaOf(rest)])) older.merge(record);
     expect(older.data.tags.size).toBe(100);
   });
 });

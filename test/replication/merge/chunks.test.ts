@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { isEmpty } from '../../../src/replication/merge/events.js';
-import { recordsOf, replayInto } from '../../../src/replication/merge/replica/records.js';
+import { encodeRecords, replayInto } from '../../../src/replication/merge/replica/records.js';
 import { MAX_REMOVALS, Removals } from '../../../src/replication/merge/replica/removals.js';
 import { MergeStore } from '../../../src/replication/merge/store.js';
 
@@ -36,7 +36,7 @@ it.each([
 it('a replayed transfer becomes visible only with its last record', () => {
   const copy = new MergeStore();
   const replay = replayInto(copy);
-  const sizes = recordsOf(chunksOf(storeWith([1, 500]), 1)).map((record) => (replay(record), copy.size));
+  const sizes = encodeRecords(chunksOf(storeWith([1, 500]), 1)).map((record) => (replay(record), copy.size));
   expect(sizes).toEqual([0, 0, 0, 0, 0, 6]);
 });
 

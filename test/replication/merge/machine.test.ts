@@ -6,7 +6,7 @@ import { beginComparison } from '../../../src/replication/merge/ranges/compare.j
 import { RangeSet } from '../../../src/replication/merge/ranges/range-set.js';
 import { initialMergeState, MergeMachine, type MergeCommand } from '../../../src/replication/merge/replica/machine.js';
 import type { MergeMessage } from '../../../src/replication/merge/replica/messages.js';
-import { isFreshRecord, recordsOf } from '../../../src/replication/merge/replica/records.js';
+import { isFreshRecord, encodeRecords } from '../../../src/replication/merge/replica/records.js';
 import { MergeStore } from '../../../src/replication/merge/store.js';
 
 const run = 'b~00000001';
@@ -101,6 +101,10 @@ it('the question numbers received from peers are cleared only if the member list
 });
 
 it('`isFreshRecord` returns undefined for the records of a multi-part change, and a boolean otherwise', () => {
-  const records = [recordsOf([delta], true), recordsOf([delta]), recordsOf([delta, delta, delta], true)].flat();
+  const records = [
+    encodeRecords([delta], true),
+    encodeRecords([delta]),
+    encodeRecords([delta, delta, delta], true),
+  ].flat();
   expect(records.map(isFreshRecord)).toEqual([true, false, undefined, undefined, undefined]);
 });

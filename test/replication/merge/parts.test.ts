@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { encodeDelta } from '../../../src/replication/merge/delta-codec.js';
-import { recordsOf, replayInto } from '../../../src/replication/merge/replica/records.js';
+import { encodeRecords, replayInto } from '../../../src/replication/merge/replica/records.js';
 import { IncomingTransfers } from '../../../src/replication/merge/replica/transfers.js';
 import { MergeStore, type Delta } from '../../../src/replication/merge/store.js';
 
@@ -14,8 +14,8 @@ it.each([[['c']], [['c', 'd']]])(
   'journal replay skips a transfer truncated by a crash, but applies the later transfer %j',
   (later) => {
     const store = new MergeStore();
-    const torn = recordsOf(['a', 'b'].map(deltaOf)).slice(0, 1);
-    [...torn, ...recordsOf(later.map(deltaOf))].forEach(replayInto(store));
+    const torn = encodeRecords(['a', 'b'].map(deltaOf)).slice(0, 1);
+    [...torn, ...encodeRecords(later.map(deltaOf))].forEach(replayInto(store));
     expect(['a', 'b', 'c', 'd'].filter((actor) => store.isKnown(actor))).toEqual(later);
   },
 );

@@ -2,7 +2,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import v8 from 'node:v8';
 import { afterEach, expect, it, vi } from 'vitest';
 import { CapacityMonitor } from '../../../src/replication/state/capacity.js';
-import { oldSpaceOf, usableHeapBytes, watchHeap } from '../../../src/replication/state/node/heap.js';
+import { oldSpaceBytes, usableHeapBytes, watchHeap } from '../../../src/replication/state/node/heap.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 
 const MIB = 1024 ** 2;
@@ -19,7 +19,7 @@ it.each([
   [400, '', 4096, 400],
   [400, '--max-old-space-size=64 --max-old-space-size=96 --max_old_space_size=128', 350, 128],
 ])('a heap of %i MiB with flags "%s" and worker limit %s has %i MiB of old space', (limit, flags, workerMb, old) => {
-  expect(oldSpaceOf({ limitBytes: limit * MIB, flags, workerMb })).toBe(old * MIB);
+  expect(oldSpaceBytes({ limitBytes: limit * MIB, flags, workerMb })).toBe(old * MIB);
 });
 
 it.each([

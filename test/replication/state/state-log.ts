@@ -4,7 +4,7 @@ import { plainCommand, resultOf, type SessionAnswer } from '../../../src/entries
 import type { AnyState } from '../../../src/entries/state.js';
 import { checkpointChunks } from '../../../src/io/driver/checkpoint.js';
 import { openSnapshot } from '../../../src/replication/log/snapshot-header.js';
-import { toError, valueOf, type CallResult } from '../../../src/replication/state/call-result.js';
+import { toError, unwrapResult, type CallResult } from '../../../src/replication/state/call-result.js';
 import { encodeCall } from '../../../src/replication/state/command.js';
 import { CollectionMachine, type StateMachineOptions } from '../../../src/replication/state/machine.js';
 import { announcement } from '../../../src/replication/state/programs.js';
@@ -33,7 +33,7 @@ export class StateLog {
   apply(commands: readonly CommittedCommand[]): unknown[] {
     return (this.machine.apply(commands) as readonly SessionAnswer<CallResult>[]).map((answer) => {
       const result = resultOf(answer);
-      return result !== undefined && 'error' in result ? toError(result.error) : valueOf(result);
+      return result !== undefined && 'error' in result ? toError(result.error) : unwrapResult(result);
     });
   }
 
@@ -50,7 +50,7 @@ export class StateLog {
   }
 
   query(name: string, ...args: readonly unknown[]): unknown {
-    return valueOf(this.machine.query({ name, args }));
+    return unwrapResult(this.machine.query({ name, args }));
   }
 
   /** Announces the commands of a member's release. */

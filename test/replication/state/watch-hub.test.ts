@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { defineState, orderedMap } from '../../../src/entries/state.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { valueOf } from '../../../src/replication/state/call-result.js';
+import { unwrapResult } from '../../../src/replication/state/call-result.js';
 import { encodeCall } from '../../../src/replication/state/command.js';
 import { WatchHub } from '../../../src/replication/state/watches/hub.js';
 import { StateLog } from './state-log.js';
@@ -27,7 +27,7 @@ function openHub() {
     const { digest } = await hub.answer({ $watch, digest: null });
     const watcher = { $watch, digest, next: 'waits' as unknown, end: new AbortController() };
     Promise.resolve(hub.answer(watcher, watcher.end.signal)).then(
-      ({ result }) => (watcher.next = valueOf(result)),
+      ({ result }) => (watcher.next = unwrapResult(result)),
       () => (watcher.next = 'ended'),
     );
     return watcher;

@@ -3,7 +3,7 @@ import type { JobEngine } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { sqlJobs } from '../../../src/entries/jobs/sql.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { idsOf, JobFixture, numbers } from '../../../src/tools/testing/conformance/job-fixture.js';
+import { idsOf, JobFixture, numberedIds } from '../../../src/tools/testing/conformance/job-fixture.js';
 import { sqliteAt } from './sql/fixtures.js';
 
 /** Three of these exceed the response size limit. */
@@ -25,13 +25,13 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
     idsOf((await fixture.claim(claim)).jobs).join('');
 
   it('stops adding jobs to a `list` or `claim` response once the size limit is exceeded', async () => {
-    await fixture.add(...numbers(3).map((id) => ({ id, input: LARGE })), '3', '4');
+    await fixture.add(...numberedIds(3).map((id) => ({ id, input: LARGE })), '3', '4');
     expect((await fixture.pages('waiting', 9)).map((page) => idsOf(page).join(''))).toEqual(['012', '34']);
     expect([await claimIds(), await claimIds()]).toEqual(['012', '34']);
   });
 
   it('paginates large child outcomes, and returns none for a missing parent', async () => {
-    await fixture.add({ id: 'p', children: { group: 'g', jobs: fixture.jobs(...numbers(4)) } });
+    await fixture.add({ id: 'p', children: { group: 'g', jobs: fixture.jobs(...numberedIds(4)) } });
     for (const job of await fixture.take(4))
       await fixture.settle(job, { type: 'done', outcome: job.id === '3' ? 'last' : LARGE });
     expect((await fixture.engine.childOutcomes('q', 'p', 0)).length).toBe(3);
@@ -41,7 +41,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
 
   it('claims only the free `concurrency` slots, even when keys allow more jobs', async () => {
     const limits = { concurrency: 3, keyConcurrency: 9 };
-    await fixture.add(...numbers(7).map((id) => ({ id, key: `${Number(id) % 2}` })));
+    await fixture.add(...numberedIds(7).map((id) => ({ id, key: `${Number(id) % 2}` })));
     await claimIds({ limits, maxJobs: 1 });
     expect(await claimIds({ limits })).toHaveLength(2);
   });
@@ -57,7 +57,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
   });
 
   it("unblocks a key's waiting jobs when `keyConcurrency` is raised", async () => {
-    await fixture.add(...numbers(4).map((id) => ({ id, key: 'k' })));
+    await fixture.add(...numberedIds(4).map((id) => ({ id, key: 'k' })));
     expect([await claimIds(), await claimIds(), await claimIds({ limits: { keyConcurrency: 3 } })]).toEqual([
       '0',
       '',
@@ -105,7 +105,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
   describe('after `keyConcurrency` is lowered', () => {
     /** Starts three jobs of each key, with leases of 5 ms. */
     async function startThree(...keys: string[]) {
-      await fixture.add(...keys.flatMap((key) => numbers(3).map((n) => ({ id: key + n, key }))));
+      await fixture.add(...keys.flatMap((key) => numberedIds(3).map((n) => ({ id: key + n, key }))));
       return fixture.take(3 * keys.length, { ttlMs: 5, limits: { keyConcurrency: 3 } });
     }
 

@@ -3,7 +3,12 @@ import type { Claim, JobEngine } from '../../../src/entries/jobs.js';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.js';
 import { sqlJobs } from '../../../src/entries/jobs/sql.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { idsOf, JobFixture, numbers, type ClaimedTestJob } from '../../../src/tools/testing/conformance/job-fixture.js';
+import {
+  idsOf,
+  JobFixture,
+  numberedIds,
+  type ClaimedTestJob,
+} from '../../../src/tools/testing/conformance/job-fixture.js';
 import { ModelEngine } from './model-engine.js';
 import { sqliteAt } from './sql/fixtures.js';
 
@@ -74,7 +79,7 @@ describe.each<[string, (clock: VirtualClock) => JobEngine]>([
   describe.each(['rate', 'keyRate'])('with a %s limit', (name) => {
     it('refills at sub-millisecond precision, and caps bursts at one window', async () => {
       const limits = { keyConcurrency: 99, [name]: { limit: 7, windowMs: 10 } };
-      await fixture.add(...numbers(40).map((id) => ({ id, key: 'k' })));
+      await fixture.add(...numberedIds(40).map((id) => ({ id, key: 'k' })));
       let started = 0;
       for (let ms = 0; ms <= 27; ms += 3, clock.advance(3)) {
         started += (await fixture.claim({ limits })).jobs.length;

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.js';
-import { engineLocationOf } from '../../../src/tools/cli/engines.js';
+import { resolveEngineLocation } from '../../../src/tools/cli/engines.js';
 import { findGroup } from '../../../src/tools/cli/store/groups.js';
 import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.js';
 import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
@@ -60,11 +60,11 @@ it('flags override QUORATE_URL silently, while variables like QUORATE_STORE do s
   onTestFinished(() => warning.mockRestore());
   const app = { QUORATE_URL: 'memory:' };
   for (const values of [{ store: 'x' }, { database: 'x' }, { member: ['a=x'] }])
-    expect(engineLocationOf(values, app)).not.toHaveProperty('app');
+    expect(resolveEngineLocation(values, app)).not.toHaveProperty('app');
   expect(parseTransactionCommand(['transactions', '--database', 'x'], app)).not.toHaveProperty('at.app');
   expect(warning).not.toHaveBeenCalled();
   for (const name of ['QUORATE_STORE', 'QUORATE_DATABASE', 'QUORATE_MEMBERS']) {
-    expect(engineLocationOf({}, { ...app, [name]: 'a=x' })).not.toHaveProperty('app');
+    expect(resolveEngineLocation({}, { ...app, [name]: 'a=x' })).not.toHaveProperty('app');
     expect(String(warning.mock.lastCall?.[0])).toContain(name);
   }
   expect(parseTransactionCommand(['transactions'], { ...app, QUORATE_DATABASE: 'x' })).not.toHaveProperty('at.app');

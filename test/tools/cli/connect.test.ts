@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { withEngine, type EngineLocation } from '../../../src/tools/cli/engines.js';
-import { natsOptions, urlOf } from '../../../src/tools/cli/store/connect.js';
+import { natsOptions, parseEngineUrl } from '../../../src/tools/cli/store/connect.js';
 import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 
 async function fileWith(text: string): Promise<string> {
@@ -74,5 +74,5 @@ it.each([
   ['a,b?token=t&replicas=3&tls=true', { token: 't', replicas: 3, tls: {} }],
   ['a,b?credentials=c&nkey=n', { credentials: 'c', nkey: 'n' }],
 ])('parses nats://%s as %j', async (address, options) => {
-  expect(natsOptions(await urlOf('nats', `nats://${address}`))).toEqual({ servers: ['a', 'b'], ...options });
+  expect(natsOptions(await parseEngineUrl('nats', `nats://${address}`))).toEqual({ servers: ['a', 'b'], ...options });
 });

@@ -3,7 +3,7 @@ import Sqlite from 'libsql';
 import { expect, it, vi } from 'vitest';
 import { withEngine } from '../../../src/tools/cli/engines.js';
 import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
-import { schemaWith } from '../../../src/tools/cli/transactions/load.js';
+import { findSchemaWithTable } from '../../../src/tools/cli/transactions/load.js';
 import { scriptedDatabase } from '../../services/transaction/scripted-database.js';
 
 it('`withEngine` requires the tables for the prefix, and always closes the engine', async () => {
@@ -31,8 +31,8 @@ it('`withEngine` requires the tables for the prefix, and always closes the engin
   expect(events).toEqual(['used', 'closed shop', 'closed usual']);
 });
 
-it('`schemaWith` ignores the schema of the URL if the table has its own schema', async () => {
+it('`findSchemaWithTable` ignores the schema of the URL if the table has its own schema', async () => {
   const { database, sent } = scriptedDatabase('postgres');
-  expect(await schemaWith({ database, schema: 'shop' } as never, 'other.jobs')).toBeUndefined();
+  expect(await findSchemaWithTable({ database, schema: 'shop' } as never, 'other.jobs')).toBeUndefined();
   expect(sent).toEqual([]);
 });

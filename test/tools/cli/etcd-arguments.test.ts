@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
-import { clusterCommand } from '../../../src/tools/cli/store/cluster-arguments.js';
+import { parseClusterCommand } from '../../../src/tools/cli/store/cluster-arguments.js';
 
-const start = (flags: string) => clusterCommand(`start --id a --directory d --member a=x:1 ${flags}`.split(' '), {});
+const start = (flags: string) =>
+  parseClusterCommand(`start --id a --directory d --member a=x:1 ${flags}`.split(' '), {});
 const TLS = '--etcd-port 1 --etcd-cert-file c --etcd-key-file k';
 
 it.each([

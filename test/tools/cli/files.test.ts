@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { secretOf } from '../../../src/tools/cli/store/connect.js';
+import { loadSecret } from '../../../src/tools/cli/store/connect.js';
 import { readConfig } from '../../../src/tools/cli/supervise/config.js';
 import { Agents } from '../supervisor/agents.js';
-import { secretFileOf } from '../../../src/tools/cli/store/choice.js';
+import { parseSecretFile } from '../../../src/tools/cli/store/choice.js';
 
 const agents = new Agents();
 
@@ -64,20 +64,20 @@ describe('the configuration of an agent', () => {
   });
 });
 
-describe('secretOf', () => {
+describe('loadSecret', () => {
   it.each(['utf8', 'utf16le'] as const)('decodes a %s file with a byte-order mark', async (encoding) => {
     const secretFile = fileWith(Buffer.from('\ufeffgrößer\r\n', encoding));
-    expect(await secretOf({ secretFile })).toEqual({ secret: 'größer' });
+    expect(await loadSecret({ secretFile })).toEqual({ secret: 'größer' });
   });
 
   it('accepts a file of arbitrary bytes', async () => {
-    expect(await secretOf({ secretFile: fileWith(Buffer.from([65, 0, 0xff, 13, 66])) })).toEqual({
+    expect(await loadSecret({ secretFile: fileWith(Buffer.from([65, 0, 0xff, 13, 66])) })).toEqual({
       secret: 'A\0\ufffd\rB',
     });
   });
 });
 
 it('a repeated `--secret-file` yields all secrets in order', async () => {
-  const secretFile = secretFileOf({ 'secret-file': [fileWith('new\n'), fileWith('old\n')] });
-  expect(await secretOf({ secretFile })).toEqual({ secret: ['new', 'old'] });
+  const secretFile = parseSecretFile({ 'secret-file': [fileWith('new\n'), fileWith('old\n')] });
+  expect(await loadSecret({ secretFile })).toEqual({ secret: ['new', 'old'] });
 });

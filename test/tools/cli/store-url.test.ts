@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { connectTo, urlOf } from '../../../src/tools/cli/store/connect.js';
+import { connectTo, parseEngineUrl } from '../../../src/tools/cli/store/connect.js';
 import { driverUrl, readStoreUrl } from '../../../src/services/app/node/url.js';
 import { temporaryDirectory } from '../../io/storage/temporary-journal.js';
 import { serve } from '../inspect/serve.js';
@@ -72,7 +72,7 @@ it.each([
 });
 
 it.each(['postgres', 'redis'])('%s leaves unknown parameters to its driver', async (scheme) => {
-  expect((await urlOf(scheme, `${scheme}://one?prefix=p&own=1`)).others).toEqual(['own=1']);
+  expect((await parseEngineUrl(scheme, `${scheme}://one?prefix=p&own=1`)).others).toEqual(['own=1']);
 });
 
 it.each([

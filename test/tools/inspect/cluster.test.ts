@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { and, choose, flexible, or, weighted } from '../../../src/entries/quorum.js';
-import { howManyMayFail, clusterViewOf, type LogStatus } from '../../../src/tools/inspect/cluster.js';
+import { majorityFaultTolerance, buildClusterView, type LogStatus } from '../../../src/tools/inspect/cluster.js';
 import { readLogStatus } from '../../../src/tools/inspect/log-status.js';
 
 it.each([
@@ -10,7 +10,7 @@ it.each([
   [2, 3, 0],
   [1, 3, 0],
 ])('with %i of %i voters healthy, %i more may fail', (well, voters, more) => {
-  expect(howManyMayFail(well, voters)).toBe(more);
+  expect(majorityFaultTolerance(well, voters)).toBe(more);
 });
 
 const members = ['a', 'b', 'c'];
@@ -28,14 +28,14 @@ const unreachable = (member: string): object => ({
 });
 
 it('reports a healthy cluster and how many members may fail', () => {
-  const view = clusterViewOf('log', memberStatus('a', 'b'), [memberStatus('b', 'b'), memberStatus('c', 'b')]);
+  const view = buildClusterView('log', memberStatus('a', 'b'), [memberStatus('b', 'b'), memberStatus('c', 'b')]);
   expect(view).toMatchObject({ level: 'well', leader: 'b', mayFail: 1 });
   expect(view.verdict).toBe('All is well, and 1 more member may fail.');
 });
 
 it("the cluster view warns about a member's clock skew but counts the member as healthy", () => {
   const problems = [{ member: 'c', reason: 'clock-differs', message: 'its clock is ahead', remedy: 'set it' }];
-  const view = clusterViewOf('log', memberStatus('a', 'a', { problems }), [
+  const view = buildClusterView('log', memberStatus('a', 'a', { problems }), [
     memberStatus('b', 'a'),
     memberStatus('c', 'a'),
   ]);
@@ -45,7 +45,7 @@ it("the cluster view warns about a member's clock skew but counts the member as 
 
 it('warns about corrupt records on a follower but counts it as healthy', () => {
   const problems = [{ member: 'c', reason: 'journal-corrupt', message: 'lost', remedy: 'trim', isRunning: true }];
-  const view = clusterViewOf('log', memberStatus('a', 'a'), [
+  const view = buildClusterView('log', memberStatus('a', 'a'), [
     memberStatus('b', 'a'),
     memberStatus('c', 'a', { problems }),
   ]);
@@ -54,7 +54,7 @@ it('warns about corrupt records on a follower but counts it as healthy', () => {
 
 it('counts a member as healthy if it keeps running despite a problem', () => {
   const problems = [{ member: 'c', reason: 'other-cluster', message: 'it drops packets', remedy: '', isRunning: true }];
-  const view = clusterViewOf('log', memberStatus('a', 'a'), [
+  const view = buildClusterView('log', memberStatus('a', 'a'), [
     memberStatus('b', 'a'),
     memberStatus('c', 'a', { problems }),
   ]);
@@ -63,7 +63,7 @@ it('counts a member as healthy if it keeps running despite a problem', () => {
 
 it('shows a stalled member as behind and excludes it from `mayFail`', () => {
   const problems = [{ member: 'c', reason: 'not-answering', message: 'it is stuck', remedy: '', isRunning: true }];
-  const view = clusterViewOf('log', memberStatus('a', 'a', { problems }), [
+  const view = buildClusterView('log', memberStatus('a', 'a', { problems }), [
     memberStatus('b', 'a'),
     memberStatus('c', 'a'),
   ]);
@@ -72,12 +72,12 @@ it('shows a stalled member as behind and excludes it from `mayFail`', () => {
 
 it('reports that a two-member cluster tolerates no failure', () => {
   const two = { members: ['a', 'b'], addresses: { a: 'a:1', b: 'b:1' } };
-  const view = clusterViewOf('log', memberStatus('a', 'a', two), [memberStatus('b', 'a', two)]);
+  const view = buildClusterView('log', memberStatus('a', 'a', two), [memberStatus('b', 'a', two)]);
   expect(view.verdict).toBe('All is well, but the cluster stops if one member fails.');
 });
 
 it("a follower's cluster view includes the members that the leader reports as unavailable", () => {
-  const view = clusterViewOf('log', memberStatus('a', 'b'), [memberStatus('b', 'b', unreachable('c'))]);
+  const view = buildClusterView('log', memberStatus('a', 'b'), [memberStatus('b', 'b', unreachable('c'))]);
   expect(view).toMatchObject({ level: 'warning', mayFail: 0 });
   expect(view.verdict).toBe('The cluster works without c, but stops if one more fails.');
   expect(view.members.find(({ id }) => id === 'c')).toMatchObject({
@@ -87,7 +87,7 @@ it("a follower's cluster view includes the members that the leader reports as un
 });
 
 it('reports the cluster as down when there is no leader', () => {
-  const view = clusterViewOf('log', memberStatus('a', null), [memberStatus('b', null), memberStatus('c', null)]);
+  const view = buildClusterView('log', memberStatus('a', null), [memberStatus('b', null), memberStatus('c', null)]);
   expect(view).toMatchObject({ level: 'down', leader: null, mayFail: 0 });
   expect(view.verdict).toBe('The cluster is down: there is no leader.');
 });
@@ -97,17 +97,17 @@ it('reports the cluster as down without a majority', () => {
     ...members.slice(1).map((member) => ({ member, message: 'away' })),
     { member: 'a', reason: 'no-majority' },
   ];
-  expect(clusterViewOf('log', memberStatus('a', null, { problems }), []).verdict).toBe(
+  expect(buildClusterView('log', memberStatus('a', null, { problems }), []).verdict).toBe(
     'The cluster is down: only 1 of 3 voting members is well.',
   );
 });
 
 it('picks the leader that most members report, unless that member denies being the leader', () => {
-  expect(clusterViewOf('log', memberStatus('a', 'a'), [memberStatus('b', 'c'), memberStatus('c', 'c')]).leader).toBe(
+  expect(buildClusterView('log', memberStatus('a', 'a'), [memberStatus('b', 'c'), memberStatus('c', 'c')]).leader).toBe(
     'c',
   );
   expect(
-    clusterViewOf('log', memberStatus('a', 'c'), [memberStatus('b', 'c'), memberStatus('c', null)]).leader,
+    buildClusterView('log', memberStatus('a', 'c'), [memberStatus('b', 'c'), memberStatus('c', null)]).leader,
   ).toBeNull();
 });
 
@@ -116,7 +116,7 @@ it('excludes a member that is receiving a snapshot from `mayFail`', () => {
     { id: 'a', lag: 0, flow: 'replicate' },
     { id: 'c', lag: 9000, flow: 'snapshot' },
   ];
-  const view = clusterViewOf('log', memberStatus('b', 'b', { peers }), [
+  const view = buildClusterView('log', memberStatus('b', 'b', { peers }), [
     memberStatus('a', 'b'),
     memberStatus('c', 'b'),
   ]);
@@ -129,7 +129,7 @@ it('excludes a member that is receiving a snapshot from `mayFail`', () => {
 });
 
 it('the cluster view shows a warning during a membership change', () => {
-  expect(clusterViewOf('log', memberStatus('a', 'a', { joint: true }), [])).toMatchObject({
+  expect(buildClusterView('log', memberStatus('a', 'a', { joint: true }), [])).toMatchObject({
     level: 'warning',
     mayFail: 0,
   });
@@ -150,7 +150,7 @@ it('sets `awaySince` to the earliest reported time, only while the member is una
   });
   const [first, later] = ['2026-01-01T10:00:00.000Z', '2026-01-01T11:00:00.000Z'];
   const sinceOf = (more: object): unknown =>
-    clusterViewOf('log', noting('a', first, {}), [noting('b', later, more)]).members[2]!.awaySince;
+    buildClusterView('log', noting('a', first, {}), [noting('b', later, more)]).members[2]!.awaySince;
   expect([sinceOf(unreachable('c')), sinceOf({})]).toEqual([first, undefined]);
 });
 
@@ -158,7 +158,7 @@ it.each([
   ['not-a-member', 'is not a member'],
   ['failed', 'has failed'],
 ])('counts no member as healthy when the only responding member reports %s', (reason, is) => {
-  const view = clusterViewOf('log', memberStatus('a', 'b', { problems: [{ member: 'a', reason }] }), []);
+  const view = buildClusterView('log', memberStatus('a', 'b', { problems: [{ member: 'a', reason }] }), []);
   expect(view).toMatchObject({ level: 'down', leader: null, mayFail: 0 });
   expect(view.verdict).toContain(`a ${is} and cannot see the cluster.`);
   expect(view.members.slice(1)).toMatchObject([
@@ -169,7 +169,7 @@ it.each([
 
 it("a removed member's cluster view uses the status reported by the remaining members", () => {
   const removed = memberStatus('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
-  const view = clusterViewOf('log', removed, [
+  const view = buildClusterView('log', removed, [
     memberStatus('a', null, unreachable('c')),
     memberStatus('b', null, unreachable('c')),
   ]);
@@ -183,7 +183,7 @@ it.each([
   [800, null, 'All is well, and 1 more member may fail.'],
 ])('warns when the store is at least 80 percent full (%i of %s bytes)', (bytes, maxBytes, verdict) => {
   const store = { keys: 3, bytes, maxBytes };
-  expect(clusterViewOf('log', memberStatus('a', 'b'), [{ ...memberStatus('b', 'b'), store }])).toMatchObject({
+  expect(buildClusterView('log', memberStatus('a', 'b'), [{ ...memberStatus('b', 'b'), store }])).toMatchObject({
     store,
     verdict,
   });
@@ -191,12 +191,12 @@ it.each([
 
 it('learners do not count towards how many members may fail', () => {
   const status = { id: 'a', leader: 'a', members: ['a', 'b', 'c'], learners: ['d'] };
-  expect(clusterViewOf('log', readLogStatus({ log: { status } }, 'log')!, []).mayFail).toBe(1);
+  expect(buildClusterView('log', readLogStatus({ log: { status } }, 'log')!, []).mayFail).toBe(1);
 });
 
 it('does not count half of the voters as a majority, even with a healthy learner', () => {
   const problems = ['c', 'd'].map((member) => ({ member, reason: 'not-listening' }));
-  const view = clusterViewOf(
+  const view = buildClusterView(
     'log',
     memberStatus('a', 'a', { members: [...members, 'd'], learners: ['e'], problems }),
     [],
@@ -209,16 +209,16 @@ it.each([
   ['c', 1],
 ])('with primary-backup members a and b in sync and member %s down, `mayFail` is %i', (gone, mayFail) => {
   const primary = { ...memberStatus('a', 'a', unreachable(gone)), inSync: { members: ['a', 'b'], mayFail: 1 } };
-  expect(clusterViewOf('log', primary, [])).toMatchObject({ level: 'warning', mayFail });
+  expect(buildClusterView('log', primary, [])).toMatchObject({ level: 'warning', mayFail });
 });
 
 it("a removed member's cluster view has the level `warning`, even if the cluster is healthy", () => {
   const removed = memberStatus('d', null, { problems: [{ member: 'd', reason: 'not-a-member' }] });
-  expect(clusterViewOf('log', removed, [memberStatus('a', 'a')]).level).toBe('warning');
+  expect(buildClusterView('log', removed, [memberStatus('a', 'a')]).level).toBe('warning');
 });
 
 it('requires no majority for primary-backup, and shows out-of-sync backups as behind', () => {
-  expect(clusterViewOf('log', memberStatus('a', 'a', { inSync: ['a'], mayFail: 0 }), [])).toMatchObject({
+  expect(buildClusterView('log', memberStatus('a', 'a', { inSync: ['a'], mayFail: 0 }), [])).toMatchObject({
     level: 'warning',
     members: [{ state: 'well' }, { state: 'behind' }, { state: 'behind' }],
   });
@@ -233,11 +233,13 @@ it.each([
     mayFail: 0,
     problems: [{ member, reason: 'unreachable' }],
   });
-  expect(clusterViewOf('log', primary, [])).toMatchObject({ mayFail: 0, verdict: expect.stringContaining(verdict) });
+  expect(buildClusterView('log', primary, [])).toMatchObject({ mayFail: 0, verdict: expect.stringContaining(verdict) });
 });
 
 it('excludes a member that is blocked by an oversized entry from `mayFail`', () => {
-  expect(clusterViewOf('log', memberStatus('a', 'a', { peers: [{ id: 'c', tooLargeIndex: 7 }] }), []).mayFail).toBe(0);
+  expect(buildClusterView('log', memberStatus('a', 'a', { peers: [{ id: 'c', tooLargeIndex: 7 }] }), []).mayFail).toBe(
+    0,
+  );
 });
 
 it("`readLogStatus` drops invalid timestamps and peers from a member's status", () => {
@@ -260,7 +262,7 @@ it.each([
 ])('derives cluster health from a flexible quorum of %s (case %#)', (_, phase2, missing, level, mayFail) => {
   const problems = Array.from(missing, (member) => ({ member, reason: 'not-listening' }));
   const own = memberStatus('a', 'a', { problems, quorums: flexible({ phase2 }) });
-  expect(clusterViewOf('log', own, [])).toMatchObject({ level, mayFail });
+  expect(buildClusterView('log', own, [])).toMatchObject({ level, mayFail });
 });
 
 it.each([
@@ -271,5 +273,5 @@ it.each([
     { member: 'c', remedy: 'trim', resource: 'disk', unit: 'bytes', used: 90, limit: 100, isNearlyFull },
   ];
   const others = [memberStatus('b', 'a'), memberStatus('c', 'a', { capacity })];
-  expect(clusterViewOf('log', memberStatus('a', 'a'), others)).toMatchObject({ level });
+  expect(buildClusterView('log', memberStatus('a', 'a'), others)).toMatchObject({ level });
 });

@@ -9,7 +9,7 @@ import {
   type AgentOptions,
   type ProgramStatus,
 } from '../../../src/entries/supervisor.js';
-import { processTreeOf } from '../../../src/tools/supervisor/run/processes.js';
+import { findProcessTree } from '../../../src/tools/supervisor/run/processes.js';
 
 /** Tracks agents and temporary folders, and cleans up the agents, their programs and the folders after each test. */
 export class Agents {
@@ -72,5 +72,5 @@ export function outputOf(run: string): string {
 export function countProcesses(run: string): number {
   const [boot = '', pid, ...fields] = readFileSync(join(run, 'process'), 'utf8').split(' ');
   const startTicks = fields[fields.indexOf('(sh)') + 20]!;
-  return processTreeOf({ boot, pid: Number(pid), startTicks }, `QUORATE_RUN=${run}`).length;
+  return findProcessTree({ boot, pid: Number(pid), startTicks }, `QUORATE_RUN=${run}`).length;
 }

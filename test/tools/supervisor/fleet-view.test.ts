@@ -4,7 +4,7 @@ import {
   membersOf,
   optionsIn,
   fallbackControllerOf,
-  statusOf,
+  toFleetStatus,
   withPlan,
   type FleetView,
   type HostProgram,
@@ -53,7 +53,7 @@ it.each<[string, Partial<HostProgram>, object]>([
 
 it('a planned program with no status is `missing`, and also `isAway` if its host is absent', () => {
   const view = viewWith({ name: 'other', version: '2' });
-  expect(statusOf(view).missing).toEqual(['c/web', 'b/db', 'c/db', 'c/mail']);
+  expect(toFleetStatus(view).missing).toEqual(['c/web', 'b/db', 'c/db', 'c/mail']);
   expect(membersOf(view).flatMap(({ name, isAway }) => (isAway ? name : []))).toEqual(['c/web', 'c/db', 'c/mail']);
 });
 

@@ -1,12 +1,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { isAlive, processIdOf, readProcess, signalAll } from '../../../src/tools/supervisor/run/processes.js';
+import { isAlive, readProcessId, readProcess, signalAll } from '../../../src/tools/supervisor/run/processes.js';
 
 describe('a process', () => {
   it('is alive until it exits', async () => {
     const child = spawn('sleep', ['1000']);
-    const id = processIdOf(child.pid!)!;
+    const id = readProcessId(child.pid!)!;
     expect(isAlive(id)).toBe(true);
     child.kill();
     await once(child, 'exit');
@@ -14,7 +14,7 @@ describe('a process', () => {
   });
 
   it('is not confused with a process that has the same pid but another start time or boot', () => {
-    const id = processIdOf(process.pid)!;
+    const id = readProcessId(process.pid)!;
     expect(isAlive(id)).toBe(true);
     expect(isAlive({ ...id, startTicks: '1' })).toBe(false);
     expect(isAlive({ ...id, boot: 'another start of the machine' })).toBe(false);
@@ -30,7 +30,7 @@ describe('a process', () => {
     process.kill(pid, 'SIGKILL');
     await expect.poll(() => readProcess(pid)?.state).toBe('Z');
     expect(process.kill(pid, 0)).toBe(true);
-    expect(isAlive(processIdOf(pid)!)).toBe(false);
+    expect(isAlive(readProcessId(pid)!)).toBe(false);
     parent.kill();
     await once(parent, 'exit');
   });

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import { parseStat, processTreeOf } from '../../../src/tools/supervisor/run/processes.js';
+import { parseStat, findProcessTree } from '../../../src/tools/supervisor/run/processes.js';
 
 /** A line of `/proc/PID/stat`. */
 function stat(name: string, state = 'S'): string {
@@ -19,14 +19,14 @@ describe('a line of /proc/PID/stat', () => {
   });
 });
 
-describe('processTreeOf', () => {
+describe('findProcessTree', () => {
   /** Higher than any real pid. The pids and group ids in the cases are offsets from this base. */
   const BASE = 10_000_000;
   const leader = { pid: 0, group: 0, ticks: 22, state: 'S', environment: '' };
   const child = { ...leader, pid: 1 };
   const marked = { ...leader, pid: 2, environment: 'A=1\0RUN=1\0' };
 
-  /** Returns the pids that `processTreeOf` finds in a mocked `/proc`. */
+  /** Returns the pids that `findProcessTree` finds in a mocked `/proc`. */
   function treePids(processes: readonly (typeof leader)[], boot = 'now'): number[] {
     const files = new Map<unknown, string>([['/proc/sys/kernel/random/boot_id', 'now\n']]);
     for (const { pid, group, ticks, state, environment } of processes) {
@@ -43,7 +43,7 @@ describe('processTreeOf', () => {
     });
     syncBuiltinESMExports();
     try {
-      return processTreeOf({ pid: BASE, startTicks: '22', boot }, 'RUN=1').map(({ pid }) => pid - BASE);
+      return findProcessTree({ pid: BASE, startTicks: '22', boot }, 'RUN=1').map(({ pid }) => pid - BASE);
     } finally {
       Object.assign(fs, { readdirSync, readFileSync });
       syncBuiltinESMExports();

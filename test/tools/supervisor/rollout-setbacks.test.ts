@@ -1,5 +1,10 @@
 import { expect, it } from 'vitest';
-import { checkRollout, judge, Rollout, type RolloutMember } from '../../../src/tools/supervisor/rollout/rollout.js';
+import {
+  checkRollout,
+  decideFromVerdicts,
+  Rollout,
+  type RolloutMember,
+} from '../../../src/tools/supervisor/rollout/rollout.js';
 
 const FROM = { a: '1', b: '2', c: '3' };
 const HEALTHY = { isReady: true, isLeader: false, isFinished: false, isAway: false, ends: 0, group: '' };
@@ -52,7 +57,7 @@ it('rolls each member back to its own previous version', () => {
 });
 
 it('good gate results do not cancel out an earlier bad result', () => {
-  expect(judge(['bad', 'good', 'good'])).toBe('back');
+  expect(decideFromVerdicts(['bad', 'good', 'good'])).toBe('back');
 });
 
 it.each([

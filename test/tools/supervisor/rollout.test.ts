@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import {
   checkRollout,
   batchSize,
-  judge,
+  decideFromVerdicts,
   failureTolerance,
   Rollout,
   type Measure,
@@ -21,7 +21,7 @@ describe("judging gate results with Argo Rollouts' limits", () => {
     ['', 'wait'],
   ])('the results "%s" give the verdict %s', (letters, verdict) => {
     const measures = letters === '' ? [] : letters.split(' ').map((letter) => LETTERS[letter]!);
-    expect(judge(measures)).toBe(verdict);
+    expect(decideFromVerdicts(measures)).toBe(verdict);
   });
 });
 

@@ -8,7 +8,7 @@ import { systemClock } from '../../../src/base/core/system.js';
 import { checkPrograms, type ProgramOptions } from '../../../src/tools/supervisor/agent/options.js';
 import { SupervisedProgram } from '../../../src/tools/supervisor/agent/supervised-program.js';
 import { resolveClaim, launch, NOT_CLAIMED } from '../../../src/tools/supervisor/run/launch.js';
-import { processTreeOf } from '../../../src/tools/supervisor/run/processes.js';
+import { findProcessTree } from '../../../src/tools/supervisor/run/processes.js';
 import { Agents, outputOf, shell } from './agents.js';
 
 const agents = new Agents();
@@ -81,12 +81,12 @@ describe('a supervised program', () => {
     expect(outputOf(directory)).toBe('OTHER\n');
   });
 
-  it('`processTreeOf` finds no processes when the recorded boot id differs', async () => {
+  it('`findProcessTree` finds no processes when the recorded boot id differs', async () => {
     const program = supervised({});
     await start(program);
     const id = program.run!.id!;
-    expect(processTreeOf(id, 'NO=mark')).toHaveLength(1);
-    expect(processTreeOf({ ...id, boot: 'another start of the machine' }, 'NO=mark')).toEqual([]);
+    expect(findProcessTree(id, 'NO=mark')).toHaveLength(1);
+    expect(findProcessTree({ ...id, boot: 'another start of the machine' }, 'NO=mark')).toEqual([]);
   });
 });
 

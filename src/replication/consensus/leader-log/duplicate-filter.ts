@@ -1,6 +1,6 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import type { RequestContext } from '../../../io/requests/serve.js';
-import { lostError } from '../../log/log-errors.js';
+import { proposalLostError } from '../../log/log-errors.js';
 
 /** The minimum number of recent proposals whose ids are tracked individually. */
 const DEDUP_WINDOW = 16_384;
@@ -10,12 +10,12 @@ const MAX_SENDERS = 4096;
 
 /** Refuses forwarded proposals that this server may have received before: a channel may redeliver a message. */
 export class DuplicateFilter {
-  /** The keys of recently received proposals. When full, this set replaces `#older`. */
-  #recent = new Set<string>();
-  #older = new Set<string>();
+  /** The keys of recently received proposals. When full, this set replaces `#olderKeys`. */
+  #recentKeys = new Set<string>();
+  #olderKeys = new Set<string>();
   /**
-   * For each sender, the highest request id received so far (`received`), moved to `#older` (`older`), and dropped from
-   * `#older` (`evicted`). An id up to `evicted` can no longer be checked, so it may be a duplicate.
+   * For each sender, the highest request id received so far (`received`), moved to `#olderKeys` (`older`), and dropped
+   * from `#olderKeys` (`evicted`). An id up to `evicted` can no longer be checked, so it may be a duplicate.
    */
   readonly #highestIds = new Map<string, { received: number; older: number; evicted: number }>();
   /** The first term that this server has led since it was opened. */
@@ -36,23 +36,23 @@ export class DuplicateFilter {
   accept({ from, run, id }: Pick<RequestContext, 'from' | 'run' | 'id'>, term?: number): void {
     const sender = `${from} ${run}`;
     const key = `${sender} ${id}`;
-    if (this.#recent.has(key) || this.#older.has(key)) {
+    if (this.#recentKeys.has(key) || this.#olderKeys.has(key)) {
       throw new QuorateError('proposal-lost', 'the network delivered this proposal twice', { outcome: 'unknown' });
     }
     const highest = this.#highestIds.get(sender) ?? { received: 0, older: 0, evicted: 0 };
     // Refuse the proposal if it cannot be checked: it was sent before this server restarted, or its id is so old that
     // an earlier copy would have been evicted.
-    if (term !== undefined && (term < this.#firstTerm || id <= highest.evicted)) throw lostError();
-    if (this.#recent.size === DEDUP_WINDOW) this.#rotate();
-    this.#recent.add(key);
+    if (term !== undefined && (term < this.#firstTerm || id <= highest.evicted)) throw proposalLostError();
+    if (this.#recentKeys.size === DEDUP_WINDOW) this.#rotate();
+    this.#recentKeys.add(key);
     highest.received = Math.max(highest.received, id);
     this.#highestIds.set(sender, highest);
     if (this.#highestIds.size > MAX_SENDERS) this.#highestIds.delete(this.#highestIds.keys().next().value!);
   }
 
   #rotate(): void {
-    this.#older = this.#recent;
-    this.#recent = new Set();
+    this.#olderKeys = this.#recentKeys;
+    this.#recentKeys = new Set();
     for (const highest of this.#highestIds.values()) {
       highest.evicted = highest.older;
       highest.older = highest.received;

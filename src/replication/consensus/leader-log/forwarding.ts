@@ -5,7 +5,7 @@ import { groupChannelName } from '../../../io/driver/group.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { openRequests, RequestError, type Requests } from '../../../io/requests/request.js';
 import type { RequestContext } from '../../../io/requests/serve.js';
-import { keepInCluster } from '../../log/cluster-requests.js';
+import { restrictToOwnCluster } from '../../log/cluster-requests.js';
 import { NotLeaderError } from '../../log/log-errors.js';
 import type { OnAppended } from '../../log/proposals.js';
 import { DuplicateFilter } from './duplicate-filter.js';
@@ -42,7 +42,7 @@ export class Forwarding {
   readonly #host: ForwardingHost;
   readonly #requests: Requests;
   readonly #timeoutMs: number;
-  readonly #blocked: BlockedCallers;
+  readonly #blockedCallers: BlockedCallers;
   /** The leader that refused a proposal as `overloaded`, until it accepts proposals again. */
   #overloadedLeader: NodeId | null = null;
   #longPolls = 0;
@@ -51,7 +51,7 @@ export class Forwarding {
   constructor(options: ResolvedNodeOptions<unknown>, blocked: BlockedCallers, host: ForwardingHost) {
     const { transport, group, clock, callTimeoutMs, onError, log } = options;
     this.#timeoutMs = callTimeoutMs;
-    this.#blocked = blocked;
+    this.#blockedCallers = blocked;
     this.#host = host;
     this.#requests = openRequests(withPositions(transport.channel(groupChannelName(group, 'forward'))), {
       clock,
@@ -86,7 +86,7 @@ export class Forwarding {
 
   /** Restricts forwarding to members of the same cluster as `node`. */
   bindTo(node: object): void {
-    keepInCluster(this.#requests, node);
+    restrictToOwnCluster(this.#requests, node);
   }
 
   /** Forwards a command to the leader, and resolves with the reply that the leader sends once it has applied it. */
@@ -106,13 +106,13 @@ export class Forwarding {
 
   /** Holds the local callers until the leader accepts proposals again. One request serves all callers. */
   async #awaitDrained(leader: NodeId): Promise<void> {
-    this.#blocked.refused();
+    this.#blockedCallers.refused();
     if (this.isOverloaded(leader)) return;
     this.#overloadedLeader = leader;
     // If the request fails, the callers are released anyway, and their retries show whether the leader has capacity.
     await this.#requests.request(leader, WAIT_FOR_CAPACITY, { timeoutMs: this.#timeoutMs }).catch(() => {});
     if (this.isOverloaded(leader)) this.#overloadedLeader = null;
-    this.#blocked.drained();
+    this.#blockedCallers.drained();
   }
 
   /** Stops sending and receiving forwarded proposals. */

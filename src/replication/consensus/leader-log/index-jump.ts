@@ -2,7 +2,7 @@ import type { Journal } from '../../../base/core/journal.js';
 import { createWarnOnce, type LogOptions } from '../../../base/core/report.js';
 import { applyError } from '../../log/log-errors.js';
 import { indexAfterRestore } from '../../log/restored-index.js';
-import { copiedChunks, snapshotOf } from '../../log/snapshot-contract.js';
+import { copiedChunks, takeSnapshot } from '../../log/snapshot-contract.js';
 import { applyTo, requireResults, type CommittedCommand, type StateMachine } from '../../log/state-machine.js';
 import { withHeader } from './checkpoints.js';
 import type { Identity, LeaderLogRecord } from './entry.js';
@@ -59,7 +59,7 @@ export async function jumpAfterRestore(state: LeaderLogState, options: JumpOptio
     }),
   ];
   const retainedRecords = encodeRecords(group, records, protocol);
-  const chunks = copiedChunks(snapshotOf(stateMachine, createWarnOnce(options)));
+  const chunks = copiedChunks(takeSnapshot(stateMachine, createWarnOnce(options)));
   await journal.checkpoint(group, withHeader(header, chunks), { keepFrom: Infinity, carry: retainedRecords });
   replaySnapshot(state, header);
   state.history = [];

@@ -34,7 +34,7 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
    * Whether `step` was called since the last `take`. If not, `take` can return at once, because the previous call
    * flushed all effects.
    */
-  #stepped = false;
+  #hasStepped = false;
   /** The role, term and leader that were last reported to the host. */
   #lastRole: LeaderLogOutput & { readonly type: 'role' };
   /** The term, vote and commit index at the start of the turn. */
@@ -64,21 +64,21 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
 
   /** Processes one input. */
   step(input: Input<Message, Command>, now: number): void {
-    if (!this.#stepped) {
+    if (!this.#hasStepped) {
       const { state } = this.#server;
       this.#term = state.currentTerm;
       this.#votedFor = state.votedFor;
       this.#commitIndex = state.commitIndex;
     }
-    this.#stepped = true;
+    this.#hasStepped = true;
     // The cast is safe: `RULES` delegates protocol-specific messages and commands to the protocol.
     dispatchInput(this.#server, RULES, input as Input<LeaderLogMessage, LeaderLogCommand>, now);
   }
 
   /** Returns the effects produced since the last call. */
   take(): Effects<Message, Output, LeaderLogRecord> {
-    if (!this.#stepped) return NOTHING;
-    this.#stepped = false;
+    if (!this.#hasStepped) return NOTHING;
+    this.#hasStepped = false;
     finishTurn(this.#server);
     this.#assertInvariants();
     this.#emitRoleChange();

@@ -121,7 +121,7 @@ class ClusterSeeder {
     const { header, rest } = await snapshotHeader
       .open(refuseEncryptedChunks(group, chunks))
       .catch((error: unknown) => Promise.reject(notRaftError(group, error)));
-    replaySnapshot(this.#stateOf(group), header);
+    replaySnapshot(this.#getOrCreateState(group), header);
     const content = withHeader({ ...header, configuration: this.#configuration }, rest);
     await this.#target.checkpoint(group, content, { keepFrom: Infinity, carry: [] });
   }
@@ -130,7 +130,7 @@ class ClusterSeeder {
     const { group } = record;
     const decoded = decode(record);
     this.#protocols.set(group, protocolOf(record));
-    replay(this.#stateOf(group), decoded);
+    replay(this.#getOrCreateState(group), decoded);
     const { type } = decoded;
     if (type === 'command' || type === 'noop') await this.#append(record);
     // Copy the cluster id, which is stored as an `introduced` record under a reserved key, so that connected clients
@@ -191,7 +191,7 @@ class ClusterSeeder {
     return encodeRecord(group, record, this.#protocols.get(group));
   }
 
-  #stateOf(group: string): LeaderLogState {
+  #getOrCreateState(group: string): LeaderLogState {
     const existing = this.#groups.get(group);
     if (existing !== undefined) return existing;
     const state = blankState(resolveLeaderLogOptions<LeaderLogOptions>({ id: this.#node }, {}));

@@ -109,11 +109,11 @@ export class NetworkPosition {
     const relativeError = Math.abs(estimate - roundTripMs) / roundTripMs;
     const share = ERROR_WEIGHT * weight;
     components[ERROR] = Math.min(MAX_ERROR, share * relativeError + (1 - share) * error);
-    this.#push(other, POSITION_WEIGHT * weight * (roundTripMs - estimate));
+    this.#moveAwayFrom(other, POSITION_WEIGHT * weight * (roundTripMs - estimate));
   }
 
   /** Moves `ms` away from another position, or towards it if `ms` is negative. */
-  #push(from: Coordinate, ms: number): void {
+  #moveAwayFrom(from: Coordinate, ms: number): void {
     const components = this.#components;
     const separation = euclideanDistance(components, from);
     if (separation > EPSILON) {

@@ -115,8 +115,8 @@ export class Comparisons {
       send(
         from,
         fetches
-          ? this.#deltas.messageOf(emptyContext(), missingAtPeer)
-          : this.#deltas.messageOf(missingAtPeer, store.context),
+          ? this.#deltas.createMessage(emptyContext(), missingAtPeer)
+          : this.#deltas.createMessage(missingAtPeer, store.context),
       );
     if (sizeOf(lacking) + sizeOf(missingAtPeer) <= MAX_LAG_EVENTS) this.answerRanges(from, ranges);
   }

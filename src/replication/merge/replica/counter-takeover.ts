@@ -9,15 +9,15 @@ import { isEmpty } from '../events.js';
 import { RETIREMENTS } from '../retired.js';
 import { replicaOf, type MergeShape } from '../state.js';
 import { CLAIMS, ENDED_RUNS, type Entry } from '../store.js';
-import { absorbShares, actorsCountedIn, markedActorOf, MAX_KEPT_TAKEN } from '../types/counter.js';
-import { Site, valueOf, type Replica } from '../types/type.js';
+import { absorbShares, actorsCountedIn, markedActorOf, MAX_ABSORBED_SHARES } from '../types/counter.js';
+import { Site, decodeValue, type Replica } from '../types/type.js';
 
 /** How many counters are rewritten in one change, which is one journal record. */
 const BATCH_SIZE = 2000;
 /** An upper bound on the bytes needed to list one run in a claim or a share, not counting the run's id. */
 const RUN_BYTES = 64;
 /** The maximum number of peers in an end marker. The shares of a run that had more peers are never absorbed. */
-const MAX_WITNESSES = 1000;
+const MAX_RECORDED_PEERS = 1000;
 
 /**
  * Absorbs the shares of a replica's ended runs into its current run. This needs confirmation from the peers, because
@@ -45,12 +45,12 @@ export class CounterTakeover {
   readonly inherited = new Set<NodeId>();
   readonly #requestEvents: (peer: NodeId) => void;
   /** The peers that have the awaited write, each with its events that this replica still lacked at that time. */
-  readonly #confirmed = new Map<NodeId, CausalContext>();
+  readonly #confirmedPeers = new Map<NodeId, CausalContext>();
   /** How many more times a peer that reports lacking the awaited write is asked again without a delay. */
   #quickRetries = 0;
   #peers: readonly NodeId[] = [];
   /** All peers that this run has listed; `null` if they are too many to record. */
-  #witnesses: Set<NodeId> | null = new Set();
+  #recordedPeers: Set<NodeId> | null = new Set();
   #claim: Entry | undefined;
   /** The number of this run's write that the peers must confirm, in step 2 or 4. */
   #awaitedWrite: number | undefined;
@@ -71,16 +71,17 @@ export class CounterTakeover {
 
   /** Writes this run's end marker. */
   end(): void {
-    new Site(this.#replica, ENDED_RUNS).write(this.#witnesses && [...this.#witnesses], []);
+    new Site(this.#replica, ENDED_RUNS).write(this.#recordedPeers && [...this.#recordedPeers], []);
   }
 
   /** Sets the current peers. Writes the claim once this run's witnesses include all witnesses of an ended run. */
   setPeers(peers: readonly NodeId[]): void {
     this.#peers = peers;
-    if (this.#witnesses === null || this.#areAllWitnesses(peers)) return;
-    for (const peer of peers) this.#witnesses.add(peer);
-    const bytes = JSON.stringify([...this.#witnesses]).length;
-    if (this.#witnesses.size > MAX_WITNESSES || bytes > this.#replica.maxValueBytes) this.#witnesses = null;
+    if (this.#recordedPeers === null || this.#areAllRecorded(peers)) return;
+    for (const peer of peers) this.#recordedPeers.add(peer);
+    const bytes = JSON.stringify([...this.#recordedPeers]).length;
+    if (this.#recordedPeers.size > MAX_RECORDED_PEERS || bytes > this.#replica.maxValueBytes)
+      this.#recordedPeers = null;
     if (this.#claim !== undefined) return;
     this.#writeClaim();
     this.#quickRetries = 4 * peers.length;
@@ -101,7 +102,7 @@ export class CounterTakeover {
     if (this.#awaitedWrite !== undefined && !this.#hasConfirmed(peer)) {
       if (hasDot(events, this.#replica.actor, this.#awaitedWrite)) {
         const lacking = this.#replica.store.lackingOf(events);
-        if (isCaughtUp || !isEmpty(lacking)) this.#confirmed.set(peer, lacking);
+        if (isCaughtUp || !isEmpty(lacking)) this.#confirmedPeers.set(peer, lacking);
       } else if (this.#quickRetries-- > 0) this.#requestEvents(peer);
     }
     this.advance();
@@ -113,31 +114,31 @@ export class CounterTakeover {
     if (claim === undefined) return;
     if (this.#countersToRewrite === undefined) {
       if (!this.#isConfirmed()) return;
-      const contested = new Set(this.#claims.entries.filter((other) => other !== claim).flatMap(claimedRuns));
+      const contested = new Set(this.#claimsSite.entries.filter((other) => other !== claim).flatMap(claimedRuns));
       for (const run of claimedRuns(claim)) if (!contested.has(run)) this.inherited.add(run);
       this.#countersToRewrite = this.#counters();
       this.#awaitedWrite = undefined;
     }
-    if (this.#countersToRewrite.length === 0) return this.#settle();
+    if (this.#countersToRewrite.length === 0) return this.#finishTakeover();
     for (const site of this.#countersToRewrite.splice(-BATCH_SIZE)) absorbShares(site, this.inherited);
-    if (this.#countersToRewrite.length > 0 || this.inherited.size <= MAX_KEPT_TAKEN) return;
-    this.#confirmed.clear();
+    if (this.#countersToRewrite.length > 0 || this.inherited.size <= MAX_ABSORBED_SHARES) return;
+    this.#confirmedPeers.clear();
     this.#awaitedWrite = newestCount(this.#replica.store.context, claim.actor);
   }
 
   /** Completes step 4, once all peers have confirmed the writes that absorbed the shares. */
-  #settle(): void {
+  #finishTakeover(): void {
     if (this.#awaitedWrite === undefined || !this.#isConfirmed()) return;
     this.#replica.settledCount = this.#awaitedWrite;
     this.#awaitedWrite = undefined;
   }
 
   #isConfirmed(): boolean {
-    return this.#witnesses !== null && [...this.#witnesses].every((peer) => this.#hasConfirmed(peer));
+    return this.#recordedPeers !== null && [...this.#recordedPeers].every((peer) => this.#hasConfirmed(peer));
   }
 
-  #areAllWitnesses(peers: unknown): boolean {
-    return Array.isArray(peers) && peers.every((peer: NodeId) => this.#witnesses?.has(peer));
+  #areAllRecorded(peers: unknown): boolean {
+    return Array.isArray(peers) && peers.every((peer: NodeId) => this.#recordedPeers?.has(peer));
   }
 
   /**
@@ -147,14 +148,14 @@ export class CounterTakeover {
   #claimableMarkers(): Entry[] {
     const { store, actor } = this.#replica;
     const runs = Object.keys(store.context.vector).filter((run) => run !== RETIREMENTS);
-    const hasListedWriters = this.#areAllWitnesses(runs.map(replicaOf).filter((id) => id !== replicaOf(actor)));
+    const hasListedWriters = this.#areAllRecorded(runs.map(replicaOf).filter((id) => id !== replicaOf(actor)));
     return new Site(this.#replica, ENDED_RUNS).entries
       .filter((marker) => replicaOf(marker.actor) === replicaOf(actor) && store.hasEnded(marker.actor))
-      .filter((marker) => (marker.value.length === 0 ? hasListedWriters : this.#areAllWitnesses(valueOf(marker))));
+      .filter((marker) => (marker.value.length === 0 ? hasListedWriters : this.#areAllRecorded(decodeValue(marker))));
   }
 
   #hasConfirmed(peer: NodeId): boolean {
-    const events = this.#confirmed.get(peer);
+    const events = this.#confirmedPeers.get(peer);
     return events !== undefined && isEmpty(this.#replica.store.lackingOf(events));
   }
 
@@ -169,18 +170,18 @@ export class CounterTakeover {
     const runs: NodeId[] = [];
     const replaced: Entry[] = [];
     for (const marker of markers) {
-      const claims = this.#claims.entries.filter((claim) => claim.actor === marker.actor);
+      const claims = this.#claimsSite.entries.filter((claim) => claim.actor === marker.actor);
       const markerRuns = [marker.actor, ...claims.flatMap(claimedRuns).filter((run) => referenced.has(run))];
       if ((runs.length + markerRuns.length) * (actor.length + RUN_BYTES) > maxValueBytes) continue;
       runs.push(...markerRuns);
       replaced.push(marker, ...claims);
     }
     if (!runs.some((run) => referenced.has(run))) return;
-    this.#awaitedWrite = this.#claims.write(runs, replaced);
+    this.#awaitedWrite = this.#claimsSite.write(runs, replaced);
     this.#claim = store.entryOf(actor, this.#awaitedWrite);
   }
 
-  get #claims(): Site {
+  get #claimsSite(): Site {
     return new Site(this.#replica, CLAIMS);
   }
 
@@ -196,6 +197,6 @@ function sitesBelow(site: Site, depth: number): Site[] {
 }
 
 function claimedRuns(claim: Entry): NodeId[] {
-  const runs = valueOf(claim);
+  const runs = decodeValue(claim);
   return Array.isArray(runs) ? runs.filter(isNodeId) : [];
 }

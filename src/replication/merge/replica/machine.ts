@@ -20,7 +20,7 @@ import type { MergeMessage, MergeStatement } from './messages.js';
 import { OutgoingDeltas } from './outgoing-deltas.js';
 import { decodePeerContext } from './peer-context.js';
 import type { MergeCommand, MergeMachineOptions, MergeMachineState, MergeNode, MergeOutput } from './protocol.js';
-import { recordsOf } from './records.js';
+import { encodeRecords } from './records.js';
 import { Removals } from './removals.js';
 import { OutgoingTransfers } from './transfers.js';
 
@@ -66,7 +66,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
    */
   #lastRetirements: number;
   /** Local changes made before the first peer list arrived; `null` afterwards. */
-  #unsent: CausalContext | null;
+  #unsentChanges: CausalContext | null;
 
   constructor(options: MergeMachineOptions, state: MergeMachineState) {
     super(state);
@@ -87,7 +87,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     this.#catchUp = new DeltaCatchUp(node, (deltas) => this.#merge(deltas));
     this.#comparisons = new Comparisons(node, this.#catchUp, this.#deltas);
     this.#lastRetirements = this.#retirements;
-    this.#unsent = state.peers.length === 0 ? emptyContext() : null;
+    this.#unsentChanges = state.peers.length === 0 ? emptyContext() : null;
   }
 
   /** A copy of the state, with the values. O(values): for tests and explorers. */
@@ -129,8 +129,8 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
       Object.assign(state, { retirements: {}, questions: {} });
       this.#catchUp.clearBuffered();
     }
-    if (this.#unsent !== null && !isEmpty(this.#unsent)) this.#deltas.publish(this.#unsent);
-    this.#unsent = null;
+    if (this.#unsentChanges !== null && !isEmpty(this.#unsentChanges)) this.#deltas.publish(this.#unsentChanges);
+    this.#unsentChanges = null;
     for (const peer of command.peers) if (!before.includes(peer)) this.#comparisons.begin(peer);
   }
 
@@ -250,10 +250,10 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   #publish(): void {
     const delta = this.#store.takeDelta();
     if (delta === null) return;
-    this.write(recordsOf([delta], this.#state.isFresh)[0]!);
+    this.write(encodeRecords([delta], this.#state.isFresh)[0]!);
     this.#endChange(delta.context);
-    if (this.#unsent === null) this.#deltas.publish(delta.context);
-    else mergeContext(this.#unsent, delta.context);
+    if (this.#unsentChanges === null) this.#deltas.publish(delta.context);
+    else mergeContext(this.#unsentChanges, delta.context);
   }
 
   /** Merges deltas as one change. Returns whether anything was new. */
@@ -270,7 +270,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
       mergeContext(events, delta.context);
     }
     if (!isChanged) return false;
-    for (const record of recordsOf(deltas, this.#state.isFresh)) this.write(record);
+    for (const record of encodeRecords(deltas, this.#state.isFresh)) this.write(record);
     this.output({ type: 'changed' });
     this.#endChange(events);
     return true;

@@ -24,11 +24,11 @@ export class OutgoingDeltas {
    * The sequence number of the last event that this process published, and the remote events that were merged since.
    * `state.run` is this process's actor id.
    */
-  #published: { readonly causes: CausalContext; readonly count: number };
+  #lastPublished: { readonly causes: CausalContext; readonly count: number };
 
   constructor(node: MergeNode) {
     this.#node = node;
-    this.#published = {
+    this.#lastPublished = {
       causes: copyContext(node.store.context),
       count: newestCount(node.store.context, node.state.run),
     };
@@ -36,26 +36,26 @@ export class OutgoingDeltas {
 
   /** Records merged remote events as dependencies of the next local change. */
   recordMerged(events: CausalContext): void {
-    mergeContext(this.#published.causes, events);
+    mergeContext(this.#lastPublished.causes, events);
   }
 
   /** Sends new local events to all peers. */
   publish(events: CausalContext): void {
-    const message = this.messageOf(events, this.#takeDependencies());
+    const message = this.createMessage(events, this.#takeDependencies());
     for (const peer of this.#node.state.peers) this.#node.send(peer, message);
   }
 
   /** Answers an `ask` with a delta for the requested events that this replica has seen. */
   answer(to: NodeId, events: CausalContext): void {
     const { context } = this.#node.store;
-    if (!isEmpty(intersection(events, context))) this.#node.send(to, this.messageOf(events, context));
+    if (!isEmpty(intersection(events, context))) this.#node.send(to, this.createMessage(events, context));
   }
 
   /**
    * Builds a delta message. If the events do not all fit, the message depends on the whole local context, so that the
    * peer fetches them.
    */
-  messageOf(events: CausalContext, dependencies: CausalContext): MergeStatement {
+  createMessage(events: CausalContext, dependencies: CausalContext): MergeStatement {
     const after = encodeContext(dependencies);
     const { delta, rest } = this.#node.store.pieceOf(events, this.#node.maxMessageBytes - after.length);
     if (isEmpty(rest)) return { type: 'delta', delta: encodeDelta(delta), rest: null, after };
@@ -70,7 +70,7 @@ export class OutgoingDeltas {
   #takeDependencies(): CausalContext {
     const { context } = this.#node.store;
     const { run } = this.#node.state;
-    const before = this.#published;
+    const before = this.#lastPublished;
     const after = intersection(before.causes, context);
     for (const actor of [run, RETIREMENTS]) {
       delete after.vector[actor];
@@ -78,7 +78,7 @@ export class OutgoingDeltas {
     }
     addDots(after, run, 1, before.count);
     const count = newestCount(context, run);
-    if (count > before.count) this.#published = { causes: emptyContext(), count };
+    if (count > before.count) this.#lastPublished = { causes: emptyContext(), count };
     return after;
   }
 }

@@ -27,7 +27,7 @@ export class Positions {
   readonly #forgottenRuns: ForgottenRuns;
   readonly #writeEvent: () => void;
   /** The version vector at the last empty write. Runs that have not advanced since are left out of tokens. */
-  #covered: VersionVector = {};
+  #coveredVector: VersionVector = {};
 
   constructor(store: MergeStore, group: string, forgottenRuns: ForgottenRuns, writeEvent: () => void) {
     this.#store = store;
@@ -70,12 +70,12 @@ export class Positions {
     let bytes = 0;
     for (const run in vector) {
       const index = vector[run]!;
-      if (index === this.#covered[run] && run !== RETIREMENTS) continue;
+      if (index === this.#coveredVector[run] && run !== RETIREMENTS) continue;
       positions[this.#prefix + run] = { epoch: 0, index };
       bytes += `${encodeURIComponent(this.#prefix + run)}=0.${index};`.length;
     }
     if (bytes <= MAX_TOKEN_BYTES || !canWrite) return positions;
-    this.#covered = { ...vector };
+    this.#coveredVector = { ...vector };
     this.#writeEvent();
     return this.#latestPositions(false);
   }

@@ -43,7 +43,7 @@ export class JoinLeaveTracker {
   /** The latest range of this incarnation's events that changed no value. */
   #housekeeping = { after: 0, upTo: 0 };
   /** The events that no remaining peer has confirmed yet; `null` until the replica closes. */
-  #unconfirmed: CausalContext | null = null;
+  #unconfirmedEvents: CausalContext | null = null;
 
   constructor(store: MergeStore, incarnation: NodeId, clock: Clock) {
     this.#store = store;
@@ -58,7 +58,7 @@ export class JoinLeaveTracker {
     // A replica that started without peers and is still empty keeps reporting `starting`. Otherwise a joining peer
     // would mistake the empty state for the group's values.
     if (this.#startedAlone && isEmpty(this.#store.context)) return 'starting';
-    return this.#unconfirmed === null ? undefined : 'closing';
+    return this.#unconfirmedEvents === null ? undefined : 'closing';
   }
 
   /** Whether a peer has confirmed all changes that the program made here. */
@@ -94,7 +94,8 @@ export class JoinLeaveTracker {
   /** Records that a peer has these events. @param isCaughtUp - whether this replica has all of the peer's events */
   onCompared(peer: NodeId, phase: MergePhase | undefined, events: CausalContext, isCaughtUp: boolean): void {
     this.#confirmedCount = Math.max(this.#confirmedCount, events.vector[this.#incarnation] ?? 0);
-    if (this.#unconfirmed !== null && phase !== 'closing') this.#unconfirmed = without(this.#unconfirmed, events);
+    if (this.#unconfirmedEvents !== null && phase !== 'closing')
+      this.#unconfirmedEvents = without(this.#unconfirmedEvents, events);
     if (isCaughtUp && phase === 'starting') this.#startingPeers.add(peer);
     else if (isCaughtUp) [this.#isReady, this.#startedAlone] = [true, false];
     this.#waits.wake();
@@ -128,9 +129,12 @@ export class JoinLeaveTracker {
 
   /** Waits for a peer to confirm all values. Returns `false` if it could not wait. */
   handOver(askPeers: () => void): Promise<boolean> {
-    this.#unconfirmed = copyContext(this.#store.context);
+    this.#unconfirmedEvents = copyContext(this.#store.context);
     const isAlone = (): boolean => (this.#peers ?? []).every((peer) => this.#unavailablePeers.has(peer));
-    return this.#waits.untilOrTimeout(() => isEmpty(this.#unconfirmed!) || (this.isShared && isAlone()), askPeers);
+    return this.#waits.untilOrTimeout(
+      () => isEmpty(this.#unconfirmedEvents!) || (this.isShared && isAlone()),
+      askPeers,
+    );
   }
 
   #checkReady(): boolean {

@@ -19,7 +19,7 @@ const LAST_PART = '\u0003';
 const FRESH = '\u0004';
 
 /** Encodes deltas that were merged together as journal records, one record for each delta. */
-export function recordsOf(deltas: readonly Delta[], isFresh = false): Uint8Array[] {
+export function encodeRecords(deltas: readonly Delta[], isFresh = false): Uint8Array[] {
   if (deltas.length === 1) return [encodeDelta(deltas[0]!, isFresh ? FRESH : undefined)];
   return deltas.map((delta, i) =>
     encodeDelta(delta, i === 0 ? FIRST_PART : i < deltas.length - 1 ? MIDDLE_PART : LAST_PART),
@@ -34,7 +34,7 @@ export function replayInto(store: MergeStore): (record: Uint8Array) => void {
   let parts: Delta[] = [];
   return (record) => {
     const delta = decodeDelta(record);
-    const marker = markerOf(record);
+    const marker = readMarker(record);
     if (marker !== MIDDLE_PART && marker !== LAST_PART) parts = [];
     parts.push(delta);
     if (marker !== FIRST_PART && marker !== MIDDLE_PART) for (const part of parts.splice(0)) store.merge(part);
@@ -43,12 +43,12 @@ export function replayInto(store: MergeStore): (record: Uint8Array) => void {
 
 /** Whether a fresh replica wrote a record; `undefined` for a part of a transfer, which does not record that. */
 export function isFreshRecord(record: Uint8Array): boolean | undefined {
-  const marker = markerOf(record);
+  const marker = readMarker(record);
   return [FIRST_PART, MIDDLE_PART, LAST_PART].includes(marker) ? undefined : marker === FRESH;
 }
 
 /** The first actor id in a record, which is its marker if it has one. */
-function markerOf(record: Uint8Array): string {
+function readMarker(record: Uint8Array): string {
   const reader = new ByteReader(record);
   reader.byte();
   reader.skipBlock();

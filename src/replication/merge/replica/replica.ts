@@ -49,7 +49,7 @@ import {
   unsharedError,
   clockWentBackError,
 } from './problems.js';
-import { isFreshRecord, recordsOf, replayInto } from './records.js';
+import { isFreshRecord, encodeRecords, replayInto } from './records.js';
 
 /** The events of a {@link MergeReplica}, with the arguments of their listeners. */
 export interface MergeReplicaEvents {
@@ -131,8 +131,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   #nextUnsentReportAt = -Infinity;
   #closed: Promise<void> | undefined;
   /** When each unlisted replica's current incarnation (`run`) was first seen, or last reported as a problem. */
-  readonly #unlisted = new Map<NodeId, { readonly run: NodeId | undefined; readonly since: number }>();
-  #malformed = 0;
+  readonly #unlistedPeers = new Map<NodeId, { readonly run: NodeId | undefined; readonly since: number }>();
+  #malformedCount = 0;
   #droppedTransfers = 0;
 
   /** @internal */
@@ -236,7 +236,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   #setPeers(peers: readonly NodeId[]): void {
     for (const id of this.#laggingPeers) if (!peers.includes(id)) this.#laggingPeers.delete(id);
-    for (const id of peers) this.#unlisted.delete(id);
+    for (const id of peers) this.#unlistedPeers.delete(id);
     this.#joinLeave.setPeers(peers);
     this.#forgottenRuns.setPeers(peers);
     this.#driver.command({ type: 'peers', peers });
@@ -275,7 +275,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       entries: this.#store.size,
       droppedTransfers: this.#droppedTransfers,
       ...status,
-      malformed: status.malformed + this.#malformed,
+      malformed: status.malformed + this.#malformedCount,
     };
   }
 
@@ -376,13 +376,13 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   #trackUnlisted(id: NodeId, run: NodeId | undefined): void {
     const now = this.#options.clock.now();
-    const known = this.#unlisted.get(id);
+    const known = this.#unlistedPeers.get(id);
     if (known !== undefined && known.run === run) {
       if (now - known.since < UNLISTED_MS) return;
       this.#report(unlistedError(id));
     }
-    if (this.#unlisted.size >= MAX_UNLISTED) this.#unlisted.clear();
-    this.#unlisted.set(id, { run, since: now });
+    if (this.#unlistedPeers.size >= MAX_UNLISTED) this.#unlistedPeers.clear();
+    this.#unlistedPeers.set(id, { run, since: now });
   }
 
   #report(problem: QuorateError): void {
@@ -394,7 +394,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   #deliver(output: MergeOutput): void {
     switch (output.type) {
       case 'malformed':
-        this.#malformed++;
+        this.#malformedCount++;
         return;
       case 'dropped':
         this.#droppedTransfers++;
@@ -443,7 +443,7 @@ function* snapshotRecords(store: MergeStore, state: MergeMachineState): Generato
   const snapshot = store.snapshotOf(store.context);
   for (let rest = snapshot.context; !isEmpty(rest);) {
     const chunk = snapshot.pieceOf(rest, CHECKPOINT_CHUNK_BYTES);
-    yield* recordsOf([chunk.delta], state.isFresh);
+    yield* encodeRecords([chunk.delta], state.isFresh);
     ({ rest } = chunk);
   }
 }

@@ -133,7 +133,7 @@ export class IncomingTransfers {
   readonly #maxBytes: number;
   readonly #byPeer = new Map<NodeId, IncomingTransfer>();
   /** The peers whose transfers were dropped, and how many rounds have ended since. */
-  readonly #paused = new Map<NodeId, number>();
+  readonly #pausedPeers = new Map<NodeId, number>();
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
@@ -170,13 +170,13 @@ export class IncomingTransfers {
     if (transfers.reduce((sum, [, { bytes }]) => sum + bytes, 0) <= this.#maxBytes) return undefined;
     const [peer] = transfers.reduce((largest, next) => (next[1].bytes > largest[1].bytes ? next : largest));
     this.#byPeer.delete(peer);
-    this.#paused.set(peer, 0);
+    this.#pausedPeers.set(peer, 0);
     return peer;
   }
 
   /** Whether a peer must not be asked for a transfer now. */
   isPaused(peer: NodeId): boolean {
-    return this.#paused.has(peer);
+    return this.#pausedPeers.has(peer);
   }
 
   /** The next part expected from a peer, if a transfer is in progress. */
@@ -187,9 +187,9 @@ export class IncomingTransfers {
 
   /** Called once per comparison round. Returns the peers whose transfers have stalled and need a retry. */
   tick(compareEveryMs: number): NodeId[] {
-    for (const [peer, rounds] of this.#paused) {
-      if (rounds * compareEveryMs >= DROPPED_BACKOFF_MS) this.#paused.delete(peer);
-      else this.#paused.set(peer, rounds + 1);
+    for (const [peer, rounds] of this.#pausedPeers) {
+      if (rounds * compareEveryMs >= DROPPED_BACKOFF_MS) this.#pausedPeers.delete(peer);
+      else this.#pausedPeers.set(peer, rounds + 1);
     }
     const stalled: NodeId[] = [];
     for (const [peer, received] of this.#byPeer) {

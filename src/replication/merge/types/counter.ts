@@ -4,7 +4,7 @@ import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkNumber } from '../../../base/core/options.js';
 import { isCount } from '../../../base/core/parsing.js';
 import type { Entry } from '../store.js';
-import { valueOf, type MergeType, type Site } from './type.js';
+import { decodeValue, type MergeType, type Site } from './type.js';
 
 /*
  * A CRDT counter whose value is the sum of per-replica subtotals, called shares. A share holds the sum of its owner's
@@ -97,11 +97,11 @@ export class MergedCounter {
  * A share's list of absorbed shares (`taken`) is written again with every addition. So a list longer than this is
  * dropped once no concurrent deletion can need it.
  */
-export const MAX_KEPT_TAKEN = 8;
+export const MAX_ABSORBED_SHARES = 8;
 
 function mustKeepAbsorbedList(site: Site, share: Share): boolean {
   const { taken } = share;
-  if (taken.length <= MAX_KEPT_TAKEN) return taken.length > 0;
+  if (taken.length <= MAX_ABSORBED_SHARES) return taken.length > 0;
   if (taken.some(([, , , at]) => at > (site.replica.settledCount ?? 0))) return true;
   const parts = new CounterParts(site.entries);
   return taken.some((other) => parts.isExcluded(other, share));
@@ -147,11 +147,11 @@ function entriesFromShareOf(actor: NodeId, entries: readonly Entry[]): readonly 
 }
 
 /** The MessagePack header of a three-item array. Every mark starts with it, so other entries need no decoding. */
-const THREE_ITEMS = 0x93;
+const THREE_ITEM_ARRAY_HEADER = 0x93;
 
 /** If the entry is a deletion mark, returns the actor whose share it removes; otherwise `undefined`. */
 export function markedActorOf(entry: Entry): NodeId | undefined {
-  const part = entry.value[0] === THREE_ITEMS ? parse(entry) : null;
+  const part = entry.value[0] === THREE_ITEM_ARRAY_HEADER ? parse(entry) : null;
   return part?.run === null ? part.owner : undefined;
 }
 
@@ -246,7 +246,7 @@ class CounterParts {
 
 /** Decodes a share, `[total, run, taken?, lastAdded?]`, or a mark, `[total, owner, count]`; otherwise `null`. */
 function parse(entry: Entry): CounterPart | null {
-  const parts = valueOf(entry);
+  const parts = decodeValue(entry);
   if (!Array.isArray(parts)) return null;
   const [total, run, last, added] = parts as unknown[];
   if (typeof total !== 'number' || !Number.isSafeInteger(total)) return null;

@@ -1,4 +1,4 @@
-import { plainType, valueOf, type MergeType, type Site } from './type.js';
+import { plainType, decodeValue, type MergeType, type Site } from './type.js';
 
 /** A register that keeps all concurrent writes, until a later write replaces them. */
 export class MergedMultiRegister<Value> {
@@ -13,7 +13,7 @@ export class MergedMultiRegister<Value> {
   /** Copies of the current values: one, or several after concurrent writes. The order is the same on all replicas. */
   get(): Value[] {
     const entries = [...this.#site.entries].sort((a, b) => (a.actor < b.actor ? -1 : 1));
-    return entries.map((entry) => valueOf(entry) as Value).filter((value) => value !== undefined);
+    return entries.map((entry) => decodeValue(entry) as Value).filter((value) => value !== undefined);
   }
 
   /**

@@ -1,7 +1,7 @@
 import { compareHybridTimestamps, isHybridTimestamp, type HybridTimestamp } from '../../../base/clock/hybrid.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Entry } from '../store.js';
-import { encodeWithPrefix, plainType, valueOf, type MergeType, type Site } from './type.js';
+import { encodeWithPrefix, plainType, decodeValue, type MergeType, type Site } from './type.js';
 
 /** A last-writer-wins register. Of two concurrent writes, the one with the later timestamp wins on all replicas. */
 export class MergedRegister<Value> {
@@ -76,7 +76,7 @@ function lastOfEachActor(entries: readonly Entry[]): Iterable<Entry> {
 }
 
 function parse(entry: Entry): RegisterWrite | undefined {
-  const parts = valueOf(entry);
+  const parts = decodeValue(entry);
   if (!Array.isArray(parts)) return undefined;
   const [ms, counter, value] = parts as unknown[];
   const stamp = { ms, counter };

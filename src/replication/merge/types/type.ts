@@ -134,7 +134,7 @@ export function encodeWithPrefix(numbers: readonly number[], value: unknown): Ui
 }
 
 /** Decodes an entry's value; `undefined` if it is not valid MessagePack. */
-export function valueOf({ value }: Pick<Entry, 'value'>): unknown {
+export function decodeValue({ value }: Pick<Entry, 'value'>): unknown {
   return tryOrUndefined(() => codec.decode(value));
 }
 

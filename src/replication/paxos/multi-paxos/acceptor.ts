@@ -44,7 +44,7 @@ export function handlePrepare(node: Node, from: NodeId, message: Prepare): void 
   if (node.quorums === null) return; // this node was never a member, or has lost its journal and its promises
   if (predatesJoin(node, Math.max(state.chosenIndex, message.from - 1))) return;
   if (wasRemoved(node, from, message)) return send(node, from, { type: 'truncated', ballot, snapshotIndex });
-  if (refuseLower(node, from, ballot)) return;
+  if (refuseLowerBallot(node, from, ballot)) return;
   const isHigher = compareBallots(ballot, state.promised) > 0;
   if (isHigher && from !== state.leader && leaderIsAlive(node)) return;
   if (message.from < firstIndex) return send(node, from, { type: 'truncated', ballot, snapshotIndex });
@@ -69,12 +69,12 @@ function outranks({ state }: Node, ballot: Ballot): boolean {
 }
 
 /**
- * Grants a pre-vote, unless this node is reporting its votes in an ongoing election (`state.reporting`). Otherwise two
- * candidates that cannot hear each other could interrupt each other's elections forever. A non-voter always grants the
- * pre-vote: its long election timeout would keep `state.reporting` set long after an election has failed.
+ * Grants a pre-vote, unless this node is reporting its votes in an ongoing election (`state.promisePaging`). Otherwise
+ * two candidates that cannot hear each other could interrupt each other's elections forever. A non-voter always grants
+ * the pre-vote: its long election timeout would keep `state.promisePaging` set long after an election has failed.
  */
 function answerPreVote(node: Node, to: NodeId, request: Prepare): void {
-  if (!node.state.reporting || !isVoter(node, node.options.id)) send(node, to, { ...request, preVote: 'granted' });
+  if (!node.state.promisePaging || !isVoter(node, node.options.id)) send(node, to, { ...request, preVote: 'granted' });
 }
 
 /**
@@ -161,7 +161,7 @@ export function handleCandidateLogRead(node: Node, entries: readonly LogEntry[])
 export function promise({ state, turn }: Node, ballot: Ballot): void {
   if (compareBallots(ballot, state.promised) <= 0) return;
   state.promised = ballot;
-  state.reporting = null;
+  state.promisePaging = null;
   turn.ballotsChanged = true;
 }
 
@@ -169,7 +169,7 @@ export function promise({ state, turn }: Node, ballot: Ballot): void {
  * Refuses a ballot below the promised ballot, and returns `true` in that case. The reply tells the proposer which
  * ballot to exceed.
  */
-function refuseLower(node: Node, from: NodeId, ballot: Ballot): boolean {
+function refuseLowerBallot(node: Node, from: NodeId, ballot: Ballot): boolean {
   const { promised } = node.state;
   if (promised === null || compareBallots(ballot, promised) >= 0) return false;
   send(node, from, { type: 'refused', ballot, promised });
@@ -200,12 +200,12 @@ function votesFrom({ state, options }: Node, from: number): { from: number; vote
 export function handleAccept(node: Node, from: NodeId, message: Accept): void {
   const { state } = node;
   const { ballot, entries, round } = message;
-  if (isStaleLeader(node, from, message) || refuseLower(node, from, ballot)) return;
+  if (isStaleLeader(node, from, message) || refuseLowerBallot(node, from, ballot)) return;
   promise(node, ballot);
   enterBallot(state, ballot);
   becomeFollower(node, from);
   state.leaderContact = node.now;
-  state.reporting = null;
+  state.promisePaging = null;
   state.measuredLag = null;
   resetElectionTimer(node);
   if (node.quorums === null && lastIndex(state.log) === 0) saveJoinPosition(node, message);

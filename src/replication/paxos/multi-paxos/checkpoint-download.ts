@@ -34,7 +34,7 @@ interface RequestedChunk extends Deferred<CheckpointPiece | null> {
 export class CheckpointDownload {
   readonly #options: DownloadOptions;
   /** The chunks that were requested and not yet returned by `read`, by offset. */
-  readonly #requested = new Map<number, RequestedChunk>();
+  readonly #requestedChunks = new Map<number, RequestedChunk>();
   /**
    * The offset of the next chunk to request. The sender chooses the chunk size, so this offset is a guess that assumes
    * that all chunks are as large as the last one.
@@ -53,15 +53,15 @@ export class CheckpointDownload {
   /** Returns the chunk at `offset`, or `null` if the member has no checkpoint. */
   async read(offset: number): Promise<CheckpointPiece | null> {
     const { window, clock } = this.#options;
-    if (!this.#requested.has(offset)) this.cancel();
-    if (this.#requested.size === 0 || this.#nextOffset <= offset) this.#requestAt(offset);
+    if (!this.#requestedChunks.has(offset)) this.cancel();
+    if (this.#requestedChunks.size === 0 || this.#nextOffset <= offset) this.#requestAt(offset);
     // If the chunk size changes, the read-ahead requests have the wrong offsets and are wasted. So read ahead by at
     // most the number of bytes that have arrived since the last size change.
     const end = Math.min(this.#totalBytes, offset + (offset - this.#sizeChangeOffset));
     while (this.#nextOffset < end && window.hasBulkRoom) this.#requestAt(this.#nextOffset);
     const chunk = await this.#awaitChunk(offset);
     window.acknowledge(offset + this.#chunkBytes, clock.now());
-    this.#requested.delete(offset);
+    this.#requestedChunks.delete(offset);
     const bytes = chunk?.data.length ?? 0;
     if (bytes !== this.#chunkBytes) this.#sizeChangeOffset = offset + bytes;
     this.#chunkBytes = bytes;
@@ -71,13 +71,13 @@ export class CheckpointDownload {
 
   /** Cancels all requests. */
   cancel(): void {
-    for (const { reject } of this.#requested.values()) reject(new ClosedError('the download of a checkpoint'));
-    this.#requested.clear();
+    for (const { reject } of this.#requestedChunks.values()) reject(new ClosedError('the download of a checkpoint'));
+    this.#requestedChunks.clear();
   }
 
   async #awaitChunk(offset: number): Promise<CheckpointPiece | null> {
     const { from, window, clock, electionTimeoutMs, leader } = this.#options;
-    const requested = this.#requested.get(offset)!;
+    const requested = this.#requestedChunks.get(offset)!;
     const start = clock.now();
     for (;;) {
       const timeoutMs = window.timeoutMs + electionTimeoutMs / 10;
@@ -96,8 +96,8 @@ export class CheckpointDownload {
     const { from, requests, window, clock, electionTimeoutMs } = this.#options;
     this.#nextOffset = offset + this.#chunkBytes;
     window.sent(offset, this.#nextOffset, this.#chunkBytes, clock.now());
-    if (!this.#requested.has(offset)) this.#requested.set(offset, newRequestedChunk());
-    const { resolve, reject, signal } = this.#requested.get(offset)!;
+    if (!this.#requestedChunks.has(offset)) this.#requestedChunks.set(offset, newRequestedChunk());
+    const { resolve, reject, signal } = this.#requestedChunks.get(offset)!;
     if (signal.aborted) return;
     requests
       .request(from, offset, { signal, timeoutMs: MAX_SILENT_TIMEOUTS * electionTimeoutMs })

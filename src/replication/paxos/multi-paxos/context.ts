@@ -54,7 +54,7 @@ export interface TurnState extends PendingEffects<MultiPaxosMessage, MultiPaxosO
    */
   ballotsChanged: boolean;
   /** An input of this turn may let the leader advance the chosen index or confirm reads. */
-  answered: boolean;
+  hasNewAcks: boolean;
   /** The leader sent entries in this turn, and is owed one reply for all of them. */
   accepted: boolean;
   /**
@@ -73,7 +73,7 @@ export interface CheckpointSource {
 
 /** Creates the initial {@link TurnState}, with no effects and no pending work. */
 export function newTurn(): TurnState {
-  return { ...NOTHING, ballotsChanged: false, answered: false, accepted: false, unstored: null, fetch: null };
+  return { ...NOTHING, ballotsChanged: false, hasNewAcks: false, accepted: false, unstored: null, fetch: null };
 }
 
 /** Writes a record; returns the number of the write. */
@@ -197,7 +197,7 @@ export function handleStored({ state, turn, now }: Node, upTo: number): void {
   if (state.ballotsWrite <= upTo) state.ballotsWrite = 0;
   while (state.unstored.length > 0 && state.unstored[0]!.write <= upTo) {
     state.unstored.shift();
-    turn.answered = true;
+    turn.hasNewAcks = true;
   }
   if (state.unstored.length > 0) state.unstored[0]!.at = now;
 }

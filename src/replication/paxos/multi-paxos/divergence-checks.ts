@@ -9,7 +9,7 @@ import { snapshotConflicts, extendHistory, termIn } from '../../consensus/histor
 import type { SenderChecks } from '../../log/cluster-gate.js';
 import type { DivergenceChecks } from '../../log/divergence-detector.js';
 import { compareBallots, type Ballot } from '../ballot.js';
-import { checksumsOf, quorumsCheck } from '../quorums-check.js';
+import { computeChecksums, quorumsCheck } from '../quorums-check.js';
 import { hasAlwaysLedAlone } from './admission.js';
 import type { SnapshotHeader } from './commands.js';
 import type { LogEntry, MultiPaxosRecord } from './entry.js';
@@ -26,7 +26,7 @@ function isCurrentReply({ role, ballot }: MultiPaxosState, message: MultiPaxosMe
  * The predicates with which `ClusterGate`, which keeps different clusters apart, classifies Multi-Paxos messages.
  * `provesLoss` detects a message which shows that this node has lost its journal.
  */
-export function senderChecksOf<Result>(
+export function createSenderChecks<Result>(
   state: MultiPaxosState,
   options: ResolvedNodeOptions<Result>,
 ): SenderChecks<MultiPaxosMessage> {
@@ -40,7 +40,7 @@ export function senderChecksOf<Result>(
       // Compare the members' `quorums` options only on phase 1 messages, since those precede any use of a quorum.
       if (type !== 'prepare' && type !== 'promised') return undefined;
       const voters = idsOf(currentMembership(state).data.voters);
-      return voters.length === 0 ? undefined : checksumsOf(voters, options.paxos.quorums(voters));
+      return voters.length === 0 ? undefined : computeChecksums(voters, options.paxos.quorums(voters));
     }),
   };
 }
@@ -50,7 +50,7 @@ export function senderChecksOf<Result>(
  * this node leads, or 0. `confirms` returns the index that a reply acknowledges, and `lacks` detects that a member has
  * lost acknowledged votes.
  */
-export function divergenceChecksOf(state: MultiPaxosState): DivergenceChecks<MultiPaxosMessage> {
+export function createDivergenceChecks(state: MultiPaxosState): DivergenceChecks<MultiPaxosMessage> {
   return {
     leaderTerm: () => (state.role === 'leader' ? state.ballot!.round : 0),
     committed: () => state.chosenIndex,

@@ -35,7 +35,7 @@ const PAGE_TIMEOUTS = 4;
 export function campaign(node: Node): void {
   resetElectionTimer(node);
   becomeFollower(node, null);
-  node.state.reporting = null;
+  node.state.promisePaging = null;
   if (predatesJoin(node, node.state.chosenIndex)) return;
   if (node.state.admitted && !node.state.installing && node.quorums !== null) prepare(node, ownsLastBallot(node));
 }

@@ -43,7 +43,7 @@ export class MultiPaxosMachine implements Machine<
    * Whether `step` was called since the last `take`. If not, `take` can return at once, because the previous call
    * flushed all effects.
    */
-  #stepped = false;
+  #hasStepped = false;
   #lastRole: MultiPaxosRole;
   #lastLeader: string | null;
   /** The promised ballot and the chosen index at the start of the turn. */
@@ -75,18 +75,18 @@ export class MultiPaxosMachine implements Machine<
 
   /** Processes one input. */
   step(input: Input<MultiPaxosMessage, MultiPaxosCommand>, now: number): void {
-    if (!this.#stepped) {
+    if (!this.#hasStepped) {
       this.#promised = this.#node.state.promised;
       this.#chosenIndex = this.#node.state.chosenIndex;
     }
-    this.#stepped = true;
+    this.#hasStepped = true;
     dispatchInput(this.#node, RULES, input, now);
   }
 
   /** Returns the effects produced since the last call. */
   take(): Effects<MultiPaxosMessage, MultiPaxosOutput, MultiPaxosRecord> {
-    if (!this.#stepped) return NOTHING;
-    this.#stepped = false;
+    if (!this.#hasStepped) return NOTHING;
+    this.#hasStepped = false;
     finishTurn(this.#node);
     this.#assertInvariants();
     this.#emitRoleChange();

@@ -29,11 +29,11 @@ import { MultiPaxosMachine } from './machine.js';
 import { canReach } from './membership.js';
 import type { MultiPaxosMessage } from './messages.js';
 import {
-  divergenceChecksOf,
+  createDivergenceChecks,
   recordApplied,
   findSnapshotConflict,
   LogSampler,
-  senderChecksOf,
+  createSenderChecks,
   takeCommitMarker,
 } from './divergence-checks.js';
 import { resolveNodeOptions, type MultiPaxosNodeOptions, type ResolvedNodeOptions } from './node-options.js';
@@ -141,8 +141,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       commitRoleOf: (message) => (message.type === 'accept' ? commitRoleOf(message) : null),
       takeCommitMarker: () => takeCommitMarker(state),
       applied: (entries) => recordApplied(state, entries),
-      divergenceChecks: divergenceChecksOf(state),
-      senders: senderChecksOf(state, options),
+      divergenceChecks: createDivergenceChecks(state),
+      senders: createSenderChecks(state, options),
       received: (from, message) => sampler.received(from, message),
       peerChanged: () => sampler.sendAgain(),
       currentMembers: () => membersOf(currentMembership(state).data),

@@ -1,6 +1,6 @@
 /**
  * In phase 1, an acceptor sends a candidate its earlier votes in pages, one per `promised` message, and tracks its
- * progress in `state.reporting`. This file limits that traffic. A large page is resent only with backoff, and a
+ * progress in `state.promisePaging`. This file limits that traffic. A large page is resent only with backoff, and a
  * candidate that is far behind is ignored, so that a more up-to-date member wins.
  */
 import type { NodeId } from '../../../base/core/node-id.js';
@@ -47,21 +47,21 @@ export function isFarBehind(node: Node, candidate: NodeId, { ballot, from }: Pre
  */
 export function recordPage(node: Node, candidate: NodeId, { ballot, from, votes, next }: Promised): void {
   const { state } = node;
-  const reporting = (state.reporting ??= { start: from, chosenBytes: 0, from: 0, bytes: 0, repeats: null });
-  if (from < reporting.from) return;
-  const isNew = from > reporting.from;
+  const paging = (state.promisePaging ??= { start: from, chosenBytes: 0, from: 0, bytes: 0, repeats: null });
+  if (from < paging.from) return;
+  const isNew = from > paging.from;
   let bytes = 0;
   for (const { entry } of votes) {
     bytes += entryBytes(entry);
-    if (isNew && entry.index <= state.chosenIndex) reporting.chosenBytes += entryBytes(entry);
+    if (isNew && entry.index <= state.chosenIndex) paging.chosenBytes += entryBytes(entry);
   }
-  reporting.from = from;
-  reporting.bytes = bytes;
-  if (isNew) reporting.repeats = null;
-  if (bytes > SMALL_PAGE_BYTES) reporting.repeats ??= 0;
+  paging.from = from;
+  paging.bytes = bytes;
+  if (isNew) paging.repeats = null;
+  if (bytes > SMALL_PAGE_BYTES) paging.repeats ??= 0;
   if (next === null || next > state.chosenIndex) return;
-  if (reporting.chosenBytes <= allowedLag(node, candidate, Boolean(state.measuredLag))) return;
-  state.measuredLag = { ballot, index: reporting.start, bytes: reporting.chosenBytes };
+  if (paging.chosenBytes <= allowedLag(node, candidate, Boolean(state.measuredLag))) return;
+  state.measuredLag = { ballot, index: paging.start, bytes: paging.chosenBytes };
   state.timers.election = node.now;
 }
 
@@ -70,10 +70,10 @@ export function recordPage(node: Node, candidate: NodeId, { ballot, from, votes,
  * repeat their request at every heartbeat interval, so the count measures time. A large page is resent after 1, 3, 7,
  * 15, ... waiting periods. A period is one to four election timeouts, depending on the size of the page.
  */
-export function isPageInFlight({ state: { reporting }, options }: Node, from: number): boolean {
-  if (!reporting || reporting.repeats === null || from > reporting.from) return false;
-  if (from < reporting.from) return true; // a stale request: a later page was already requested
-  const waitMs = options.electionTimeoutMs * Math.min(Math.ceil(reporting.bytes / BYTES_PER_TIMEOUT), 4);
-  const waits = ++reporting.repeats / Math.ceil(waitMs / options.heartbeatIntervalMs);
+export function isPageInFlight({ state: { promisePaging: paging }, options }: Node, from: number): boolean {
+  if (!paging || paging.repeats === null || from > paging.from) return false;
+  if (from < paging.from) return true; // a stale request: a later page was already requested
+  const waitMs = options.electionTimeoutMs * Math.min(Math.ceil(paging.bytes / BYTES_PER_TIMEOUT), 4);
+  const waits = ++paging.repeats / Math.ceil(waitMs / options.heartbeatIntervalMs);
   return !Number.isInteger(Math.log2(waits + 1));
 }

@@ -188,7 +188,7 @@ export function startRound(node: Node): void {
  */
 export function handleAccepted(node: Node, peer: PeerState, message: Accepted): void {
   const { round } = message;
-  node.turn.answered = true;
+  node.turn.hasNewAcks = true;
   // After a membership change, the member may know of chosen entries beyond this leader's last proposal.
   const acceptedIndex = Math.min(message.acceptedIndex, node.state.acceptedIndex);
   // A restarted member may have forgotten which entries are chosen, so the reply to a newer heartbeat may lower the

@@ -17,7 +17,7 @@ export const reads: ReadRules<Node> = /* @__PURE__ */ new ReadRules<Node>({
   startRound,
   leaseHolds,
   changed: ({ turn }) => {
-    turn.answered = true;
+    turn.hasNewAcks = true;
   },
   refuse,
   output,

@@ -149,8 +149,8 @@ export function runCommand(node: Node, command: MultiPaxosCommand): void {
  * may have changed.
  */
 export function peerChanged(node: Node, id: NodeId): void {
-  const { reporting, promised } = node.state;
-  if (reporting && promised?.proposer === id) reporting.repeats = null;
+  const { promisePaging, promised } = node.state;
+  if (promisePaging && promised?.proposer === id) promisePaging.repeats = null;
   delete node.state.limits?.[id];
   delete node.state.batchLimits?.[id];
   const peer = peerOf(node, id);
@@ -192,7 +192,7 @@ export function finishTurn(node: Node): void {
   const { state, turn } = node;
   if (state.role === 'leader') finishLeaderTurn(node);
   else sendAccepted(node);
-  turn.answered = false;
+  turn.hasNewAcks = false;
   turn.accepted = false;
   turn.unstored = null;
   if (state.asked.length > 0) reads.askLeader(node);
@@ -209,13 +209,13 @@ export function finishTurn(node: Node): void {
  * `reelectIfMembersChanged` runs, because a chosen membership change restarts phase 1.
  */
 function finishLeaderTurn(node: Node): void {
-  const { answered } = node.turn;
-  if (answered) advanceChosen(node);
+  const { hasNewAcks } = node.turn;
+  if (hasNewAcks) advanceChosen(node);
   advanceMembership(node);
   if (node.state.role !== 'leader') return;
   replicate(node);
   handleOversizedEntries(node);
   if (node.state.role !== 'leader') return;
   reelectIfMembersChanged(node);
-  if (answered && node.state.role === 'leader') reads.confirm(node);
+  if (hasNewAcks && node.state.role === 'leader') reads.confirm(node);
 }

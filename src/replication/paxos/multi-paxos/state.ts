@@ -53,7 +53,7 @@ export interface MultiPaxosState extends LogMachineState {
    *
    * @internal
    */
-  reporting?: {
+  promisePaging?: {
     /** The first log index that the candidate asked for. */
     readonly start: number;
     /** The bytes of chosen entries that were sent to the candidate. */
@@ -211,7 +211,7 @@ export function initialState(options: MultiPaxosOptions): MultiPaxosState {
     acceptedIndex: 0,
     heardOf: null,
     telling: null,
-    reporting: null,
+    promisePaging: null,
     measuredLag: null,
     preVotes: null,
     promises: [],

@@ -7,7 +7,7 @@ import { smallestLimit, type Context } from './context.js';
 import { contentOf, type Accepted } from './messages.js';
 import { ClientTable } from './once.js';
 import type { ResolvedRegisterOptions } from './options.js';
-import { copyOf, getOwn, sizeOf } from './value.js';
+import { deepCopy, getOwn, sizeOf } from './value.js';
 
 /** An operation on a register, requested by the host or by the node itself. @group Machine */
 export interface Change {
@@ -56,7 +56,7 @@ export function applyChanges(context: Context, current: Accepted, batch: readonl
     if (earlier !== null) return earlier;
     const result = enforceSizeLimit(applyChange(options, value, change), value, limit - clients.reservedBytes);
     value = result.value;
-    if (once !== null) clients.remember(once, result);
+    if (once !== null) clients.recordResult(once, result);
     return result;
   });
   if (value === current.value && !clients.isChanged) return { ...contentOf(current), results };
@@ -75,7 +75,7 @@ function applyChange(options: ResolvedRegisterOptions, value: unknown, { kind, n
   const change = getOwn(options.changes, name) as ((value: unknown, argument: unknown) => unknown) | undefined;
   if (change === undefined) return { value, failure: 'rejected', cause: `there is no change function ${name}` };
   try {
-    const next = change(copyOf(value, 'same-class'), copyOf(argument, 'same-class'));
+    const next = change(deepCopy(value, 'same-class'), deepCopy(argument, 'same-class'));
     const size = sizeOf(next);
     if (size === Infinity) {
       if (isPromise(next)) next.then(null, () => {}); // the caller gets the error below

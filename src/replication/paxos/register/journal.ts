@@ -73,7 +73,7 @@ export async function recoverRegisters(
  * Yields a fuzzy checkpoint: the state may change meanwhile, so each register is captured at the time of the call or
  * later. The journal keeps the records appended during the checkpoint. Replaying them never overwrites newer state.
  */
-export function checkpointOf(state: RegisterState, memberCheck?: MemberListCheck): AsyncGenerator<Uint8Array> {
+export function encodeCheckpoint(state: RegisterState, memberCheck?: MemberListCheck): AsyncGenerator<Uint8Array> {
   return recordChunks(encodedRecords(state, memberCheck));
 }
 

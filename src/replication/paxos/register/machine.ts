@@ -33,7 +33,7 @@ export class RegisterMachine implements Machine<
   RegisterState
 > {
   readonly #context: Context;
-  #stepped = false;
+  #hasStepped = false;
 
   /**
    * @param state - from `initialRegisterState`, brought up to date by `replayRegister`; or from another machine that
@@ -54,14 +54,14 @@ export class RegisterMachine implements Machine<
 
   /** Processes one input. */
   step(input: Input<RegisterMessage, RegisterCommand>, now: number): void {
-    this.#stepped = true;
+    this.#hasStepped = true;
     dispatchInput(this.#context, RULES, input, now);
   }
 
   /** Returns the effects produced since the last call. */
   take(): Effects<RegisterMessage, RegisterOutput, RegisterRecord> {
-    if (!this.#stepped) return NOTHING;
-    this.#stepped = false;
+    if (!this.#hasStepped) return NOTHING;
+    this.#hasStepped = false;
     const context = this.#context;
     finishTurn(context);
     const messages = takeMessages(context);

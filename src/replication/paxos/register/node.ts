@@ -15,10 +15,10 @@ import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../../i
 import { RecordCheckpoints } from '../../../io/driver/record-checkpoints.js';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
-import { checksumsOf, quorumsCheck } from '../quorums-check.js';
+import { computeChecksums, quorumsCheck } from '../quorums-check.js';
 import type { Once, RegisterCommand, RegisterOutput } from './commands.js';
 import { callError, type CallType } from './errors.js';
-import { checkpointOf, encodeRecords, recoverRegisters } from './journal.js';
+import { encodeCheckpoint, encodeRecords, recoverRegisters } from './journal.js';
 import { RegisterMachine } from './machine.js';
 import type { RegisterMessage } from './messages.js';
 import {
@@ -30,7 +30,7 @@ import {
 } from './options.js';
 import { isRegisterKey, parseRegisterMessage } from './parse.js';
 import type { RegisterRecord, RegisterState } from './state.js';
-import { copyOf, getOwn, sizeOf } from './value.js';
+import { deepCopy, getOwn, sizeOf } from './value.js';
 
 /** Options of a {@link RegisterNode}. */
 export interface RegisterNodeOptions<Changes extends ChangeFunctions = ChangeFunctions>
@@ -185,7 +185,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   ): Promise<RegisterNode<Changes>> {
     const resolved = resolveRegisterNodeOptions(options);
     const { journal, group, registers } = resolved;
-    const checksums = checksumsOf(registers.members, registers.quorums);
+    const checksums = computeChecksums(registers.members, registers.quorums);
     const memberCheck = new MemberListCheck(
       resolved,
       quorumsCheck(resolved, () => checksums),
@@ -207,7 +207,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
       journal,
       group,
       everyBytes: checkpointEveryBytes,
-      chunks: () => checkpointOf(state, memberCheck),
+      chunks: () => encodeCheckpoint(state, memberCheck),
       report: reporter(options, 'a checkpoint of the registers failed'),
     });
     this.#driver = new ChannelDriver({
@@ -266,7 +266,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     }
     if (sizeOf(argument) === Infinity) throw new InvalidOptionError('argument', argument, PLAIN_DATA_RULE);
     const once = checkOnce(options?.once);
-    const command = { type: 'change', key, name, argument: copyOf(argument), once } as const;
+    const command = { type: 'change', key, name, argument: deepCopy(argument), once } as const;
     return (await this.#call(command, options)) as ReturnType<Changes[Name]>;
   }
 
@@ -343,7 +343,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   #deliver(output: RegisterOutput): void {
     if (output.type === 'admitted') return callListeners(() => this.emit('admitted'));
     const call = this.#calls.take(output.id);
-    if (output.type === 'done') call?.resolve(copyOf(output.value));
+    if (output.type === 'done') call?.resolve(deepCopy(output.value));
     else call?.reject(callError(call.type, output, this.#options.registers, this.#state.limits));
   }
 

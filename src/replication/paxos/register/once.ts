@@ -70,7 +70,7 @@ export class ClientTable {
     return { value: this.#replies.get(client), failure: null, cause: null };
   }
 
-  remember({ client, sequence }: Once, { value, failure }: Result): void {
+  recordResult({ client, sequence }: Once, { value, failure }: Result): void {
     const failed = failure !== null;
     this.#sequences.delete(client);
     this.#sequences.set(client, failed ? -sequence : sequence);

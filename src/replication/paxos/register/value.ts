@@ -52,9 +52,9 @@ function utf8Length(text: string): number {
 }
 
 /** A deep copy of plain data. With `same-class`, a `Buffer` stays a `Buffer`. */
-export function copyOf(value: unknown, bytes: 'plain' | 'same-class' = 'plain'): unknown {
+export function deepCopy(value: unknown, bytes: 'plain' | 'same-class' = 'plain'): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (isBytes(value)) return bytes === 'plain' ? new Uint8Array(value) : Uint8Array.prototype.slice.call(value);
-  if (Array.isArray(value)) return value.map((item) => copyOf(item, bytes));
-  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, copyOf(item, bytes)]));
+  if (Array.isArray(value)) return value.map((item) => deepCopy(item, bytes));
+  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, deepCopy(item, bytes)]));
 }

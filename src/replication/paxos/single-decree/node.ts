@@ -22,7 +22,7 @@ import { replayGroup } from '../../../io/driver/replay-group.js';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
 import type { Ballot } from '../ballot.js';
-import { checksumsOf, quorumsCheck } from '../quorums-check.js';
+import { computeChecksums, quorumsCheck } from '../quorums-check.js';
 import { compactDecision } from './journal.js';
 import { createPaxos } from './machine.js';
 import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
@@ -150,7 +150,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     const resolved = resolveNodeOptions(options);
     const { journal, group, paxos, newCluster } = resolved;
     const state = initialPaxosState(paxos);
-    const checksums = checksumsOf(paxos.members, paxos.quorums);
+    const checksums = computeChecksums(paxos.members, paxos.quorums);
     const memberCheck = new MemberListCheck(
       resolved,
       quorumsCheck(resolved, () => checksums),

@@ -27,13 +27,13 @@ export class CallLog {
   readonly #parts: MachineParts;
   readonly #version: number;
   readonly #stamps = new Stamps();
-  readonly #checks: DeterminismCheck | undefined;
+  readonly #determinismCheck: DeterminismCheck | undefined;
   #hasSwitched = false;
 
   constructor(parts: MachineParts, version: number, warn: Warn | undefined) {
     this.#parts = parts;
     this.#version = version;
-    this.#checks = warn && new DeterminismCheck(warn, this.effects);
+    this.#determinismCheck = warn && new DeterminismCheck(warn, this.effects);
   }
 
   /**
@@ -115,7 +115,9 @@ export class CallLog {
     }
     this.hasRun = true;
     const result =
-      this.#checks === undefined ? store.run(call, index, time) : this.#checks.run(store, call, index, time);
+      this.#determinismCheck === undefined
+        ? store.run(call, index, time)
+        : this.#determinismCheck.run(store, call, index, time);
     const observer = this.#parts.observer();
     if (observer.isWatching) store.changes.visitLast(observer.changed);
     store.changes.keep();

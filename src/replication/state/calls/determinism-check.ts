@@ -39,10 +39,10 @@ export class DeterminismCheck {
     this.#checkCounts.set(name, checked + 1);
     // Clear the record of any use of `Date` or `Math.random` by an earlier command.
     takeUsedGlobal();
-    const first = effectOf(store, store.run(call, index, time));
+    const first = encodeEffect(store, store.run(call, index, time));
     store.changes.takeBack();
     const result = store.run(call, index, time);
-    const [usedGlobal, second] = [takeUsedGlobal(), effectOf(store, result)];
+    const [usedGlobal, second] = [takeUsedGlobal(), encodeEffect(store, result)];
     this.#effects.record(index, name, second);
     if (usedGlobal !== null) {
       const remedy = 'use context.time or context.random()';
@@ -65,7 +65,7 @@ export class DeterminismCheck {
 }
 
 /** Encodes the result and changes of the last command, using only data that survives a snapshot. */
-function effectOf(store: Store, result: CallResult): Uint8Array {
+function encodeEffect(store: Store, result: CallResult): Uint8Array {
   // Collections whose names start with `$` are internal.
   const collections = store.collections.filter(({ name }) => !name.startsWith('$')).map(({ collection }) => collection);
   return codec.encode([result ?? null, store.changes.effects(collections)]);

@@ -81,7 +81,7 @@ export function clusterCalls(operator: OperatorRoute): ClusterCalls {
 }
 
 /** Picks the administrative calls from a member or client, so that a wrapper can expose them. */
-export function clusterCallsOf({ clusterStatus, changeMembers, transferLeadership }: ClusterCalls): ClusterCalls {
+export function pickClusterCalls({ clusterStatus, changeMembers, transferLeadership }: ClusterCalls): ClusterCalls {
   return { clusterStatus, changeMembers, transferLeadership };
 }
 

@@ -6,7 +6,7 @@ import type { MembershipChange, MembershipRequest } from '../../log/replicated-l
 import { parseCapacity, type Capacity } from '../capacity.js';
 import type { Peers } from '../peers.js';
 import type { ReplicaNode } from '../replica.js';
-import { clusterStatusOf, type ClusterStatus, type LeaderStatus } from './status.js';
+import { toClusterStatus, type ClusterStatus, type LeaderStatus } from './status.js';
 
 /** An administrative request, usually sent to the leader. */
 export type ClusterRequest =
@@ -52,7 +52,7 @@ export async function handleClusterRequest(
   if (leader !== id) throw new NotLeaderError(leader);
   switch (request.$cluster) {
     case 'status':
-      return request.withCapacity === true ? statusWithCapacity(status(), peers) : clusterStatusOf(status());
+      return request.withCapacity === true ? statusWithCapacity(status(), peers) : toClusterStatus(status());
     case 'change':
       await node.changeMembers(request.change as MembershipChange, { force: request.force, signal });
       return null;
@@ -79,7 +79,7 @@ const CAPACITY_TIMEOUT_MS = 500;
 
 /** Adds the capacity of each member. Omits members that are down, or too old to report it. */
 async function statusWithCapacity(leaderStatus: LeaderStatus, peers: Peers): Promise<ClusterStatus> {
-  const status = clusterStatusOf(leaderStatus);
+  const status = toClusterStatus(leaderStatus);
   if (!leaderStatus.capacity?.length) return status;
   const ask = (member: NodeId): Promise<Capacity[]> =>
     peers.ask(member, { $cluster: 'capacity' }, { timeoutMs: CAPACITY_TIMEOUT_MS }).then(parseCapacity, () => []);

@@ -31,7 +31,7 @@ export type LeaderStatus = ReplicatedLogStatus & {
 };
 
 /** Derives the cluster status from the leader's status. */
-export function clusterStatusOf(status: LeaderStatus): ClusterStatus {
+export function toClusterStatus(status: LeaderStatus): ClusterStatus {
   const { id: leader, members: voters, addresses, peers = [], problems = [] } = status;
   const members = Object.entries(addresses).map(([id, address]): MemberStatus => {
     const { lag = 0, silentMs = 0 } = peers.find((peer) => peer.id === id) ?? {};

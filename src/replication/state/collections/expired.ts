@@ -35,7 +35,7 @@ export class ExpiredEntries {
    * The expired keys that the running command has set again, each with its sequence number. An iteration that began
    * before such a write still sees the old, expired entry, and uses the number to keep hiding it.
    */
-  readonly #replaced = new Map<Key, number>();
+  readonly #replacedKeys = new Map<Key, number>();
 
   constructor(map: ExpiringMap, cutoff: ExpirySlot) {
     this.#map = map;
@@ -64,7 +64,7 @@ export class ExpiredEntries {
   /** Records that the command sets a key. Returns whether that replaces an expired entry. */
   replace(key: StateKey): boolean {
     if (!this.has(key)) return false;
-    this.#replaced.set(identityOf(key), this.#replaced.size);
+    this.#replacedKeys.set(identityOf(key), this.#replacedKeys.size);
     return true;
   }
 
@@ -72,9 +72,9 @@ export class ExpiredEntries {
   omitFrom<K extends StateKey, V>(read: (skips: SkipsPage) => Iterable<[K, V]>, stored: number): Iterable<[K, V]> {
     // Every stored entry has expired, so skip all pages.
     if (this.#countBeforeCutoffTime === stored) return read(() => true);
-    const replacedBefore = this.#replaced.size;
+    const replacedBefore = this.#replacedKeys.size;
     const isExpired = (key: StateKey): boolean =>
-      this.has(key) || (this.#replaced.get(identityOf(key)) ?? -1) >= replacedBefore;
+      this.has(key) || (this.#replacedKeys.get(identityOf(key)) ?? -1) >= replacedBefore;
     const entries = read((page, keys) => {
       const cachedCutoff = expiredPages.get(page);
       if (cachedCutoff !== undefined && !isBefore(this.horizon, cachedCutoff)) return true;

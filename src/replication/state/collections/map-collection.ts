@@ -44,20 +44,20 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
 
   get size(): number {
     this.changes.reads?.all(this);
-    return this.count - (this.#expired?.size ?? 0);
+    return this.count - (this.#expiredEntries?.size ?? 0);
   }
 
   get(rawKey: K): V | undefined {
-    const key = this.#normalized(rawKey, normalizeKey(rawKey));
+    const key = this.#chooseNormalized(rawKey, normalizeKey(rawKey));
     return this.changes.lend(this.#lookUp(key), this, key);
   }
 
   has(key: K): boolean {
-    return this.#lookUp(this.#normalized(key, normalizeKey(key))) !== undefined;
+    return this.#lookUp(this.#chooseNormalized(key, normalizeKey(key))) !== undefined;
   }
 
   expiresAt(key: K): number | undefined {
-    return this.#expired?.has(key) === true ? undefined : this.expiries?.get(key);
+    return this.#expiredEntries?.has(key) === true ? undefined : this.expiries?.get(key);
   }
 
   set(key: K, value: V, expiry?: Expiry): void {
@@ -65,15 +65,15 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     const checked = checkStateKey(key);
     const copy = copyForStorage(value);
     // Drop the expired entry, so the key moves to the end.
-    if (this.#expired?.replace(checked) === true) this.discard(checked);
+    if (this.#expiredEntries?.replace(checked) === true) this.discard(checked);
     if (this.expiries?.set(checked, expiry) === false) this.discard(checked);
     else this.put(checked, copy);
   }
 
   delete(rawKey: K): boolean {
     this.changes.requireOpen();
-    const key = this.#normalized(rawKey, normalizeKey(rawKey));
-    return this.#expired?.has(key) !== true && this.discard(key);
+    const key = this.#chooseNormalized(rawKey, normalizeKey(rawKey));
+    return this.#expiredEntries?.has(key) !== true && this.discard(key);
   }
 
   /** Removes an entry and its expiry, even if it has expired. Returns whether the entry existed. */
@@ -82,7 +82,7 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     return this.remove(key);
   }
 
-  get #expired(): ExpiredEntries | undefined {
+  get #expiredEntries(): ExpiredEntries | undefined {
     return this.expiries?.expired?.();
   }
 
@@ -91,7 +91,7 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
    * member runs each command (`sharesBytes` is then set), it warns and uses the original: older versions do not
    * normalize, and all members must get the same result.
    */
-  #normalized<T>(original: T, stored: T): T {
+  #chooseNormalized<T>(original: T, stored: T): T {
     if (!this.changes.sharesBytes || Object.is(original, stored)) return stored;
     const problem = 'a command looks up a key with half a character, which matches no entry while the log holds calls';
     this.changes.warnOnce(problem, 'invalid-key', () => `${problem}; pass key.toWellFormed()`);
@@ -101,12 +101,12 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   #lookUp(key: K): V | undefined {
     this.changes.reads?.key(this, key);
     const value = this.find(key);
-    return value === undefined || this.#expired?.has(key) === true ? undefined : value;
+    return value === undefined || this.#expiredEntries?.has(key) === true ? undefined : value;
   }
 
   /**
-   * Validates a range bound. When every member runs each command, it only warns: older versions do not throw here, so
-   * throwing would make members diverge.
+   * Throws if a range bound cannot be ordered. In a log of calls (`sharesBytes` is then set), it only warns: members on
+   * older versions run the same command without throwing, so throwing here would make the members diverge.
    *
    * @throws QuorateError with code `invalid-key`
    */
@@ -117,11 +117,11 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
     this.changes.warnOnce('range', 'invalid-key', () => message);
   }
 
-  #visible(requested: Range<K> | undefined): Iterable<[K, V]> {
+  #unexpiredEntries(requested: Range<K> | undefined): Iterable<[K, V]> {
     this.#checkBound('from', requested?.from);
     this.#checkBound('to', requested?.to);
-    const range = this.#normalized(requested, normalizeRange(requested));
-    return this.#expired?.omitFrom((skips) => this.read(range, skips), this.count) ?? this.read(range);
+    const range = this.#chooseNormalized(requested, normalizeRange(requested));
+    return this.#expiredEntries?.omitFrom((skips) => this.read(range, skips), this.count) ?? this.read(range);
   }
 
   current(key: K): V | undefined {
@@ -142,11 +142,11 @@ export abstract class MapCollection<K extends StateKey, V> implements Collection
   }
 
   entries(range?: Range<K>): Iterable<[K, V]> {
-    return this.#forUserCode(this.#visible(range));
+    return this.#forUserCode(this.#unexpiredEntries(range));
   }
 
   *keys(range?: Range<K>): Generator<K> {
-    for (const [key] of this.#visible(range)) yield key;
+    for (const [key] of this.#unexpiredEntries(range)) yield key;
   }
 
   *values(range?: Range<K>): Generator<V> {

@@ -31,7 +31,7 @@ export function currentHeapSettings(): HeapSettings {
 }
 
 /** The size of the old generation, which holds long-lived data. */
-export function oldSpaceOf({ limitBytes, flags, workerMb }: HeapSettings): number {
+export function oldSpaceBytes({ limitBytes, flags, workerMb }: HeapSettings): number {
   const flag = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
   const configuredMb = flag === undefined ? workerMb : Number(flag);
   // When V8 picks the sizes, a small heap gets a smaller young generation.
@@ -41,7 +41,7 @@ export function oldSpaceOf({ limitBytes, flags, workerMb }: HeapSettings): numbe
 
 /** Three quarters of the heap. The garbage collector needs the rest. */
 export function usableHeapBytes(): number {
-  return Math.floor(0.75 * oldSpaceOf(currentHeapSettings()));
+  return Math.floor(0.75 * oldSpaceBytes(currentHeapSettings()));
 }
 
 /**

@@ -232,7 +232,7 @@ async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
       );
     const open = createNodeOpener({ ...options, cluster }, { set: podSet, openNode, opened });
     const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
-    const replica = await openLogReplica(settings, open, { closeOthers: closeAll, serveBackup: backups.serve });
+    const replica = await openLogReplica(settings, open, { closeResources: closeAll, serveBackup: backups.serve });
     opened.push(watchHeap(capacityOf(replica)));
     addDiskGauge(replica, directory);
     if (options.exitOnFailure === true)

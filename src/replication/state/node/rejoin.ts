@@ -31,7 +31,7 @@ export interface RejoiningMember {
  * How long the leader may take to notice that the previous process is gone, in milliseconds: twice the detection time
  * of TCP transports.
  */
-const GONE_WITHIN_MS = 10_000;
+const DOWN_DETECTION_MS = 10_000;
 
 const POLL_MS = 250;
 
@@ -96,7 +96,7 @@ async function waitUntilDown({ id, cluster, clock }: RejoiningMember): Promise<b
       )
     )
       return true;
-    if (waitedMs >= GONE_WITHIN_MS) {
+    if (waitedMs >= DOWN_DETECTION_MS) {
       const problem = `member ${id} is still running at ${former.address ?? 'an unknown address'}`;
       throw new QuorateError('member-running', `${problem}; stop it before another process rejoins as ${id}`);
     }

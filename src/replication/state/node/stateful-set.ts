@@ -98,7 +98,7 @@ export async function findPod(options: StatefulSetOptions, host = currentEnviron
       max: MAX_INITIAL_MEMBERS,
     }),
     removeAfterMs: checkNumber('statefulSet.removeAfterMs', options.removeAfterMs ?? 5000, { min: 1 }),
-    domain: await domainOf(options, name, host),
+    domain: await resolveDomain(options, name, host),
   };
   const members = Object.fromEntries(
     [...firstPods(set, set.initialMemberCount), id].map((pod) => [pod, addressOf(set, pod)]),
@@ -106,10 +106,10 @@ export async function findPod(options: StatefulSetOptions, host = currentEnviron
   return { set, id, members, listen: { host: POD_IP || '0.0.0.0', port: set.port } };
 }
 
-async function domainOf(options: StatefulSetOptions, name: string, host: PodEnvironment): Promise<string> {
+async function resolveDomain(options: StatefulSetOptions, name: string, host: PodEnvironment): Promise<string> {
   const { domain, service = name } = options;
   if (domain === undefined)
-    return `${checkLabel('service', service)}.${checkLabel('namespace', await namespaceOf(options, host))}.svc`;
+    return `${checkLabel('service', service)}.${checkLabel('namespace', await resolveNamespace(options, host))}.svc`;
   if (
     typeof domain === 'string' &&
     domain.length <= MAX_DOMAIN_LENGTH &&
@@ -119,7 +119,7 @@ async function domainOf(options: StatefulSetOptions, name: string, host: PodEnvi
   throw new InvalidOptionError('statefulSet.domain', domain, 'a DNS name such as app.shop.svc.cluster.local');
 }
 
-async function namespaceOf({ namespace }: StatefulSetOptions, host: PodEnvironment): Promise<string> {
+async function resolveNamespace({ namespace }: StatefulSetOptions, host: PodEnvironment): Promise<string> {
   const configured = namespace ?? (host.environment['POD_NAMESPACE'] || undefined);
   if (configured !== undefined) return configured;
   const text = await readTextFile(host.namespaceFile).catch(() => {

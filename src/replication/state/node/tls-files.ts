@@ -35,8 +35,8 @@ export class TlsReloader {
   readonly #files: TlsFiles;
   readonly #apply: (contents: Contents) => void;
   readonly #logging: LogOptions;
-  #seen: Contents | undefined;
-  #applied: Contents | undefined;
+  #lastRead: Contents | undefined;
+  #lastApplied: Contents | undefined;
   #failures = 0;
   #isReading = false;
   readonly stop: Cancel;
@@ -56,12 +56,12 @@ export class TlsReloader {
     if (this.#isReading) return;
     this.#isReading = true;
     try {
-      const previous = this.#seen;
-      const contents = (this.#seen = await readFiles(this.#files));
-      if (isDeepStrictEqual(contents, previous) && !isDeepStrictEqual(contents, this.#applied)) {
+      const previous = this.#lastRead;
+      const contents = (this.#lastRead = await readFiles(this.#files));
+      if (isDeepStrictEqual(contents, previous) && !isDeepStrictEqual(contents, this.#lastApplied)) {
         checkContents(contents);
         this.#apply(contents);
-        this.#applied = contents;
+        this.#lastApplied = contents;
       }
       this.#failures = 0;
     } catch (cause) {

@@ -44,16 +44,16 @@ export interface PodOptions extends ReportOptions {
 }
 
 /** The interval between hellos (the pods' heartbeats), in election timeouts. */
-const HELLO_EVERY = 0.25;
+const HELLO_INTERVAL_FACTOR = 0.25;
 /** How long a pod counts as up after its last hello, in election timeouts. */
-const UP_FOR = 2;
+const LIVENESS_FACTOR = 2;
 /**
  * The delay before a new cluster is bootstrapped, in election timeouts. It gives a pod with data time to redial the
  * initial members.
  */
-const BOOTSTRAP_AFTER = 2;
+const BOOTSTRAP_DELAY_FACTOR = 2;
 /** The timeout of one membership change, in election timeouts. */
-const STEP_TIMEOUT = 3;
+const STEP_TIMEOUT_FACTOR = 3;
 
 /**
  * Opens a node without members, then bootstraps, joins and changes its cluster as the pods of a StatefulSet come and
@@ -119,7 +119,7 @@ class Pod implements MembershipManager {
     this.#channel = transport.channel(`${group}/pods`);
     this.#cleanups = [
       this.#channel.listen({ message: (from, message) => this.#receive(from, message) }),
-      every(clock, HELLO_EVERY * electionTimeoutMs, async () => this.#sendHellos()),
+      every(clock, HELLO_INTERVAL_FACTOR * electionTimeoutMs, async () => this.#sendHellos()),
     ];
     node.steward = this;
     this.#running = this.#run();
@@ -144,7 +144,7 @@ class Pod implements MembershipManager {
   #view(): PodView {
     const { set, transport, clock, electionTimeoutMs } = this.#options;
     const others = Array.from(this.#hellos, ([id, { volume, leader, at }]) => {
-      return { id, volume, leader, isUp: clock.now() - at < UP_FOR * electionTimeoutMs };
+      return { id, volume, leader, isUp: clock.now() - at < LIVENESS_FACTOR * electionTimeoutMs };
     });
     return { set, id: transport.id, volume: this.#volume, others };
   }
@@ -180,7 +180,7 @@ class Pod implements MembershipManager {
     const { signal } = this.#closeController;
     while (!signal.aborted && this.#node.status().failed === null) {
       await this.#reconcile().catch(this.#report);
-      await this.#pause.wait(HELLO_EVERY * this.#options.electionTimeoutMs, signal);
+      await this.#pause.wait(HELLO_INTERVAL_FACTOR * this.#options.electionTimeoutMs, signal);
     }
   }
 
@@ -191,9 +191,10 @@ class Pod implements MembershipManager {
     if (this.#volume.founding === null) return this.#enterCluster();
     const { term, peers, addresses } = this.#node.status();
     const followers = peers.filter(({ id }) => Object.hasOwn(addresses, id));
-    for (const step of nextSteps(this.#view(), followers)) if (this.#leadsIn(term)) await this.#applyStep(step, term);
+    for (const step of nextSteps(this.#view(), followers))
+      if (this.#isLeaderInTerm(term)) await this.#applyStep(step, term);
     const move = nextMove(this.#options.set, this.#node.status());
-    if (move !== null && this.#leadsIn(term)) await this.#applyStep(move, term);
+    if (move !== null && this.#isLeaderInTerm(term)) await this.#applyStep(move, term);
   }
 
   /**
@@ -234,7 +235,7 @@ class Pod implements MembershipManager {
     const { clock, electionTimeoutMs } = this.#options;
     const initialVolumes = planBootstrap(this.#view());
     this.#canBootstrapSince = initialVolumes === null ? null : (this.#canBootstrapSince ?? clock.now());
-    return clock.now() - (this.#canBootstrapSince ?? Infinity) >= BOOTSTRAP_AFTER * electionTimeoutMs
+    return clock.now() - (this.#canBootstrapSince ?? Infinity) >= BOOTSTRAP_DELAY_FACTOR * electionTimeoutMs
       ? initialVolumes
       : null;
   }
@@ -254,7 +255,7 @@ class Pod implements MembershipManager {
     return true;
   }
 
-  #leadsIn(term: number): boolean {
+  #isLeaderInTerm(term: number): boolean {
     const status = this.#node.status();
     return status.role === 'leader' && status.term === term && !this.#closeController.signal.aborted;
   }
@@ -262,7 +263,7 @@ class Pod implements MembershipManager {
   async #applyStep(step: PodStep, term: number): Promise<void> {
     const { set, clock, electionTimeoutMs, log, onError } = this.#options;
     const wasMember = Object.hasOwn(this.#node.status().addresses, step.id);
-    const limit = { clock, timeoutMs: STEP_TIMEOUT * electionTimeoutMs, signal: this.#closeController.signal };
+    const limit = { clock, timeoutMs: STEP_TIMEOUT_FACTOR * electionTimeoutMs, signal: this.#closeController.signal };
     try {
       await withTimeout({ ...limit, what: `the membership change for ${step.id}` }, (signal) =>
         applyMembershipStep(step, this.#node, set, signal),
@@ -271,7 +272,7 @@ class Pod implements MembershipManager {
       if (!this.#closeController.signal.aborted && !isExpectedError(error)) this.#report(error);
       return;
     }
-    if (step.type !== 'welcome' || !this.#leadsIn(term)) return;
+    if (step.type !== 'welcome' || !this.#isLeaderInTerm(term)) return;
     // Warn that the pod lost its log. This is not a failure, so `onError` is not called. A program with `onError` but
     // no `log` gets nothing, since it expects no process warnings.
     if (wasMember && (log !== undefined || onError === undefined))

@@ -74,7 +74,7 @@ const SLOW_FOR_MS = 60_000;
  */
 export class Dispatcher {
   /** How many requests were sent to a deputy. Their answers may arrive before this member has applied their changes. */
-  delegated = 0;
+  delegatedCount = 0;
   readonly #options: DispatcherOptions;
   readonly #primary: Primary;
   readonly #stopChecking: Cancel;
@@ -84,7 +84,7 @@ export class Dispatcher {
   /** For each unresponsive member, until when it is not chosen as deputy. */
   readonly #skippedUntil = new Map<NodeId, number>();
   /** The duration of the last slow run of commands, and the time until which the leader delegates because of it. */
-  #slow = { ms: 0, until: -Infinity };
+  #lastSlowRun = { ms: 0, until: -Infinity };
   /** On a deputy: when its role expires. */
   #deputyUntil = -Infinity;
   #timer: { readonly at: number; readonly cancel: Cancel } | null = null;
@@ -166,7 +166,7 @@ export class Dispatcher {
   #chooseDeputy(): NodeId | null {
     const { peers, versions, clock } = this.#options;
     const now = clock.now();
-    const isSlow = now < this.#slow.until;
+    const isSlow = now < this.#lastSlowRun.until;
     for (const candidates of [versions.migrating, versions.serving]) {
       if (candidates.includes(peers.id) && !isSlow) return null;
       const responsive = candidates.filter((member) => !(now < this.#skippedUntil.get(member)!));
@@ -189,8 +189,8 @@ export class Dispatcher {
 
   async #delegate(deputy: NodeId, commands: readonly Uint8Array[]): Promise<readonly CommandAnswer[]> {
     const { peers, clock } = this.#options;
-    if (commands.length > 0) this.delegated++;
-    const timeoutMs = ANSWER_TIMEOUT_MS + (clock.now() < this.#slow.until ? 2 * this.#slow.ms : 0);
+    if (commands.length > 0) this.delegatedCount++;
+    const timeoutMs = ANSWER_TIMEOUT_MS + (clock.now() < this.#lastSlowRun.until ? 2 * this.#lastSlowRun.ms : 0);
     try {
       return (await peers.ask(deputy, { $run: commands }, { timeoutMs })) as readonly CommandAnswer[];
     } catch (error) {
@@ -231,7 +231,7 @@ export class Dispatcher {
 
   #recordSlow(ms: number, run: SlowRun | null): void {
     if (run !== null) this.#primary.lostRuns.add(run);
-    this.#slow = { ms, until: this.#options.clock.now() + SLOW_FOR_MS };
+    this.#lastSlowRun = { ms, until: this.#options.clock.now() + SLOW_FOR_MS };
     inMicrotask(() => this.reconcile());
   }
 

@@ -8,7 +8,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import type { CommittedCommand } from '../../log/state-machine.js';
 import { parseSessionCommand } from '../../sessions/session-command.js';
 import type { DueCall } from '../scheduler.js';
-import { isRefused, refusalOf, type CommandAnswer, type CallResult, type Refusal } from '../call-result.js';
+import { isRefused, toRefusal, type CommandAnswer, type CallResult, type Refusal } from '../call-result.js';
 import type { ExpirySlot } from '../collections/timetable.js';
 import { readCall, type StateCall } from '../command.js';
 import type { StateContents } from '../contents.js';
@@ -52,7 +52,7 @@ export class Epoch {
   readonly #applyThroughSessions: (commands: readonly CommittedCommand[]) => readonly CommandAnswer[];
   readonly #writer = new UpdateWriter();
   /** Scheduled commands that this program lacks, and that were reported. */
-  readonly #reportedUnknown = new Set<string>();
+  readonly #reportedUnknownCommands = new Set<string>();
   #commands: Uint8Array[] = [];
   #results: CallResult[] = [];
   #answers: readonly CommandAnswer[] = [];
@@ -61,7 +61,7 @@ export class Epoch {
   readonly #lostRuns: LostRuns;
   readonly #maxResultBytes: number;
   #migratedFrom: number | null = null;
-  #slowest: SlowRun | null = null;
+  #slowestRun: SlowRun | null = null;
   /** The start time for measuring the next command: when the update began, or when its previous command ended. */
   #lastMeasuredAt = 0;
   /** The scheduler's size after the last step, if that step left a backlog of due entries. */
@@ -86,7 +86,7 @@ export class Epoch {
     this.#time = Math.max(this.#time, time);
     this.#lastMeasuredAt = this.#clock.now();
     this.#migratedFrom = null;
-    this.#slowest = null;
+    this.#slowestRun = null;
   }
 
   /** Migrates or reverts the data. Returns an error message, or `null` on success. */
@@ -106,7 +106,7 @@ export class Epoch {
   }
 
   /** Whether an expiry or a scheduled command is due. */
-  get hasDue(): boolean {
+  get hasDueWork(): boolean {
     return (this.contents.store.scheduler.next?.[0] ?? Infinity) <= this.#time;
   }
 
@@ -118,7 +118,7 @@ export class Epoch {
   /** Whether the next due item is an expired entry. */
   get hasExpired(): boolean {
     const { next, nextCall } = this.contents.store.scheduler;
-    return this.hasDue && next !== nextCall;
+    return this.hasDueWork && next !== nextCall;
   }
 
   /**
@@ -129,7 +129,8 @@ export class Epoch {
   runDue(runsCalls: boolean): void {
     const { scheduler } = this.contents.store;
     const until = this.#lastMeasuredAt + SLOW_MS;
-    const shouldContinue = (): boolean => this.#lastMeasuredAt < until && (runsCalls ? this.hasDue : this.hasExpired);
+    const shouldContinue = (): boolean =>
+      this.#lastMeasuredAt < until && (runsCalls ? this.hasDueWork : this.hasExpired);
     // New commands keep running while a backlog of expired entries is deleted. So that the backlog still shrinks, raise
     // this step's quota by the number of entries added since the last step.
     const added = Math.max(scheduler.size - this.#sizeWithBacklog, 0);
@@ -147,7 +148,7 @@ export class Epoch {
       count++
     )
       this.#runSlot(scheduler.nextCall!);
-    this.#sizeWithBacklog = this.hasDue ? scheduler.size : Infinity;
+    this.#sizeWithBacklog = this.hasDueWork ? scheduler.size : Infinity;
   }
 
   #runSlot(slot: ExpirySlot): void {
@@ -179,8 +180,8 @@ export class Epoch {
     store.context.begin(++this.#lastCommandNumber, this.#time);
     store.changes.during(() => call.postpone(UNKNOWN_RETRY_MS));
     this.#addInternal(undefined);
-    if (this.#reportedUnknown.has(call.name)) return;
-    this.#reportedUnknown.add(call.name);
+    if (this.#reportedUnknownCommands.has(call.name)) return;
+    this.#reportedUnknownCommands.add(call.name);
     const remedy = 'deploy a release that has the command, or cancel the call; until then it waits';
     this.#failures.push(new QuorateError('unknown-function', `this member lacks ${description}; ${remedy}`));
   }
@@ -202,8 +203,8 @@ export class Epoch {
   #endRun(source: CallSource): void {
     const ms = this.#clock.now() - this.#lastMeasuredAt;
     this.#lastMeasuredAt += ms;
-    if (ms >= (this.#slowest?.ms ?? SLOW_MS))
-      this.#slowest = { id: `${this.index} ${this.#lastCommandNumber}`, call: idOf(source), ms };
+    if (ms >= (this.#slowestRun?.ms ?? SLOW_MS))
+      this.#slowestRun = { id: `${this.index} ${this.#lastCommandNumber}`, call: idOf(source), ms };
   }
 
   /**
@@ -226,7 +227,7 @@ export class Epoch {
       return result;
     } catch (error) {
       store.changes.takeBack();
-      const { code, message } = refusalOf(error);
+      const { code, message } = toRefusal(error);
       if (position < this.#commands.length) this.#writer.add(store, position, { error: { code, message } });
       return { error: { code, message } };
     }
@@ -282,7 +283,7 @@ export class Epoch {
       answers,
       failures,
       migratedFrom: this.#migratedFrom,
-      slowest: this.#slowest,
+      slowest: this.#slowestRun,
     };
   }
 }

@@ -5,14 +5,15 @@ import type { Peers } from '../peers.js';
 import { UPDATES } from '../programs.js';
 
 /**
- * Decides which of two formats a state's log has: calls, which every member runs, or updates, which are the changes
- * that the primary computed. `contents.chain` is set while it holds updates. The switch to updates is the "changeover".
+ * Decides when a state switches between its two replication modes. In `calls` mode the log contains the commands, and
+ * every member runs them. In `updates` mode it contains the changes that the primary computed. The switch to `updates`
+ * is the "changeover". `contents.chain` is the position in the sequence of updates, and is `null` in `calls` mode.
  *
- * Also finds members whose data had diverged before the changeover. For that, each member announces an `origin`: the
- * index of the changeover, and a checksum of its data at that index.
+ * Also finds members whose data had diverged before the changeover. For that, each member writes an `origin` to the
+ * log: the index of the changeover, and a checksum of its data at that index.
  */
 export class LogKind {
-  /** Whether this member asks for a log of calls. */
+  /** Whether this member has the option `replicate: 'calls'`. */
   readonly wantsCalls: boolean;
   readonly #machine: CollectionMachine;
   readonly #peers: Peers;
@@ -23,18 +24,18 @@ export class LogKind {
     this.wantsCalls = wantsCalls;
   }
 
-  /** Whether the log holds calls, though no member needs that. */
+  /** Whether the log is still in `calls` mode, although all members support `updates` and none asks for `calls`. */
   get isChangeoverDue(): boolean {
     const { chain, programs } = this.#machine.contents;
     return (
       chain === null &&
       !this.wantsCalls &&
-      programs.refusalOf(UPDATES) === null &&
+      programs.allSupport(UPDATES) &&
       !this.#peers.anyLacksFeature('state-updates')
     );
   }
 
-  /** The other members that have announced a program: none in a new log. */
+  /** The other members that have recorded their supported commands in the log. Empty for a new log. */
   get announcedMembers(): NodeId[] {
     return this.#machine.programs.members.filter((member) => this.#peers.others.includes(member));
   }
@@ -47,31 +48,32 @@ export class LogKind {
     const { programs } = this.#machine;
     return (
       this.wantsCalls &&
-      this.#peers.others.every((member) => programs.lacks(member, UPDATES)) &&
-      this.#obstacle(version) === null
+      this.#peers.others.every((member) => programs.isKnownToLack(member, UPDATES)) &&
+      this.#obstacleToCalls(version) === null
     );
   }
 
-  /** The reason why the state cannot use a log of calls; `null` if it can. */
-  #obstacle(version: number): string | null {
-    const { scheduler, undeclared: foreign } = this.#machine.contents.store;
+  /** The reason why the state cannot use `calls` mode; `null` if it can. */
+  #obstacleToCalls(version: number): string | null {
+    const { scheduler, undeclared } = this.#machine.contents.store;
     if (version > 1) return `the data has version ${version}`;
     if (scheduler.next !== undefined) return 'entries wait to expire, or commands are scheduled';
-    return foreign.length === 0 ? null : `the collection ${foreign[0]!.name} has data, and is not declared`;
+    return undeclared.length === 0 ? null : `the collection ${undeclared[0]!.name} has data, and is not declared`;
   }
 
   /**
    * Whether a member's data was in the minority at the changeover: more members share another checksum than its own.
    */
   isOutvoted(member: NodeId): boolean {
-    const own = this.#checksumOf(member);
+    const own = this.#changeoverChecksumOf(member);
     if (own === null) return false;
-    const checksums = this.#peers.all.map((id) => this.#checksumOf(id));
+    const checksums = this.#peers.all.map((id) => this.#changeoverChecksumOf(id));
     const countOf = (origin: string | null): number => checksums.filter((other) => other === origin).length;
-    return checksums.some((other) => differ(own, other) && countOf(other) > countOf(own));
+    return checksums.some((other) => haveDiverged(own, other) && countOf(other) > countOf(own));
   }
 
-  #checksumOf(member: NodeId): string | null {
+  /** A member's `origin`: the changeover index and the checksum of its data there. `null` if unknown. */
+  #changeoverChecksumOf(member: NodeId): string | null {
     const { chain, programs } = this.#machine.contents;
     return (member === this.#peers.id ? chain?.origin : programs.factsOf(member)?.origin) ?? null;
   }
@@ -79,9 +81,11 @@ export class LogKind {
   get problems(): MemberProblem[] {
     const { id, others } = this.#peers;
     const { chain } = this.#machine.contents;
-    const differing = others.filter((member) => differ(this.#checksumOf(id), this.#checksumOf(member)));
+    const differing = others.filter((member) =>
+      haveDiverged(this.#changeoverChecksumOf(id), this.#changeoverChecksumOf(member)),
+    );
     const problems = differing.map((member) => divergedProblem(member, id));
-    const obstacle = this.wantsCalls && chain !== null ? this.#obstacle(chain.version) : null;
+    const obstacle = this.wantsCalls && chain !== null ? this.#obstacleToCalls(chain.version) : null;
     if (obstacle === null) return problems;
     const message = `${id} has replicate: 'calls', but the log cannot go back to calls: ${obstacle}`;
     return [
@@ -108,6 +112,6 @@ export function divergedProblem(member: NodeId, other: string): MemberProblem {
  * Whether two members had different data at the same changeover. Each argument has the form `INDEX CHECKSUM`, so
  * `parseInt` reads the index.
  */
-function differ(own: string | null, other: string | null): boolean {
+function haveDiverged(own: string | null, other: string | null): boolean {
   return own !== null && other !== null && own !== other && parseInt(own) === parseInt(other);
 }

@@ -3,7 +3,7 @@
  * member's period as the primary.
  */
 import { isQuorateError } from '../../../base/core/errors.js';
-import { lostError, replacedError } from '../../log/log-errors.js';
+import { proposalLostError, replacedError } from '../../log/log-errors.js';
 import type { CommandAnswer } from '../call-result.js';
 import { encodePart } from './update.js';
 
@@ -81,9 +81,9 @@ export class UpdateSender {
     const { propose, drained, failed } = this.#options;
     const inFlightBytes = (this.#inFlightBytes += entry.length);
     try {
-      // Any other answer means that this entry was not applied. `lostError` still has an unknown outcome: if the entry
-      // was forwarded through another member, a duplicate may have taken effect.
-      if ((await propose(entry)).type !== 'done') throw lostError();
+      // Any other answer means that this entry was not applied. `proposalLostError` still has an unknown outcome: if
+      // the entry was forwarded through another member, a duplicate may have taken effect.
+      if ((await propose(entry)).type !== 'done') throw proposalLostError();
     } catch (error) {
       this.#waiting = [];
       return failed(this.#adaptLimits(error, entry.length, inFlightBytes), sequence);

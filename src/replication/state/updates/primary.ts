@@ -148,7 +148,7 @@ export class Primary {
     const prepared = this.#prepareUpdate(epoch, requests);
     if (prepared !== null) this.#send(epoch, outbox, prepared, requests, clock.now() - begunAt);
     if (prepared?.update.isLast === true) this.resign(replacedError());
-    const hasMoreDue = prepared !== null && epoch.hasDue;
+    const hasMoreDue = prepared !== null && epoch.hasDueWork;
     if (this.#waiting.length === 0 && this.#round === null && !hasMoreDue) return;
     this.#isStepScheduled = true;
     soon(clock, this.#step);
@@ -204,7 +204,7 @@ export class Primary {
     const hasDeleted = this.#migrate(epoch, mayDelete);
     const refusal = versions.refusalOfCall(epoch);
     const mayRunFunctions = refusal === null;
-    const runsDue = mayRunFunctions && (mayDelete ? epoch.hasDue : epoch.hasDueCall);
+    const runsDue = mayRunFunctions && (mayDelete ? epoch.hasDueWork : epoch.hasDueCall);
     if (runsDue) epoch.runDue(true);
     const hadDue = hasDeleted || runsDue;
     if (mayRunFunctions && epoch.hasDueCall) return epoch.take();

@@ -62,10 +62,10 @@ export class WatchHub implements ChangeObserver {
   readonly #groups = new Map<string, WatchGroup>();
   readonly #readers = new ReaderIndex<WatchGroup>();
   /** The groups whose queries must be rerun. */
-  readonly #stale = new Set<WatchGroup>();
+  readonly #staleGroups = new Set<WatchGroup>();
   readonly #deadlines: Deadlines<Waiter>;
   /** The groups whose requests have expired unchanged. They are kept, so that a renewal need not rerun the query. */
-  readonly #renewing = new Set<WatchGroup>();
+  readonly #renewingGroups = new Set<WatchGroup>();
   readonly #renewals: Deadlines<WatchGroup>;
   #count = 0;
   #isRefreshing = false;
@@ -77,8 +77,8 @@ export class WatchHub implements ChangeObserver {
       count: () => this.#count,
       isOpen: (waiting) => waiting.group.waiting.has(waiting),
       expire: ({ group, answer }) => {
-        if (!group.hasReadTime && group.waiting.size === 1 && !this.#renewing.has(group)) {
-          this.#renewing.add(group);
+        if (!group.hasReadTime && group.waiting.size === 1 && !this.#renewingGroups.has(group)) {
+          this.#renewingGroups.add(group);
           this.#renewals.add(group, options.clock.now() + RENEWAL_MS);
         }
         answer({ digest: group.digest });
@@ -86,8 +86,8 @@ export class WatchHub implements ChangeObserver {
     });
     this.#renewals = new Deadlines({
       clock: options.clock,
-      count: () => this.#renewing.size,
-      isOpen: (group) => this.#renewing.has(group),
+      count: () => this.#renewingGroups.size,
+      isOpen: (group) => this.#renewingGroups.has(group),
       expire: (group) => this.#endRenewal(group),
     });
   }
@@ -161,13 +161,13 @@ export class WatchHub implements ChangeObserver {
   }
 
   #endRenewal(group: WatchGroup): void {
-    if (this.#renewing.delete(group)) this.#dropIfUnused(group);
+    if (this.#renewingGroups.delete(group)) this.#dropIfUnused(group);
   }
 
   #dropIfUnused(group: WatchGroup): void {
-    if (group.waiting.size > 0 || this.#renewing.has(group)) return;
+    if (group.waiting.size > 0 || this.#renewingGroups.has(group)) return;
     this.#groups.delete(group.id);
-    if (!this.#stale.delete(group)) group.untrack();
+    if (!this.#staleGroups.delete(group)) group.untrack();
   }
 
   readonly changed: ChangeVisitor = (collection, key) => {
@@ -179,19 +179,19 @@ export class WatchHub implements ChangeObserver {
   }
 
   #invalidate(group: WatchGroup): void {
-    if (this.#stale.has(group)) return;
+    if (this.#staleGroups.has(group)) return;
     group.untrack();
-    this.#stale.add(group);
+    this.#staleGroups.add(group);
     this.#refreshSoon();
   }
 
   #refreshSoon(): void {
-    if (this.#isRefreshing || this.#stale.size === 0) return;
+    if (this.#isRefreshing || this.#staleGroups.size === 0) return;
     this.#isRefreshing = true;
     soon(this.#options.clock, () => {
       const { clock } = this.#options;
       const until = clock.now() + STEP_MS;
-      for (const group of this.#stale) {
+      for (const group of this.#staleGroups) {
         this.#refresh(group);
         if (clock.now() >= until) break;
       }
@@ -214,7 +214,7 @@ export class WatchHub implements ChangeObserver {
       for (const waiter of [...group.waiting]) waiter.answer(answer ?? { digest: group.digest });
       return;
     }
-    this.#stale.delete(group);
+    this.#staleGroups.delete(group);
     this.#trackReads(group, reads);
   }
 

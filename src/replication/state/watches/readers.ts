@@ -58,9 +58,9 @@ export class ReadSet implements QueryReads {
 
 /** The readers of one collection, indexed by their reads. */
 class CollectionReaders<Reader> {
-  readonly ofWhole = new Set<Reader>();
-  readonly ofKey = new Map<Key, Set<Reader>>();
-  readonly ofRange = new IntervalTree<Reader>();
+  readonly wholeCollection = new Set<Reader>();
+  readonly byKey = new Map<Key, Set<Reader>>();
+  readonly byRange = new IntervalTree<Reader>();
 }
 
 /** An index that finds the readers affected by a change. Unaffected readers add at most logarithmic cost. */
@@ -69,19 +69,19 @@ export class ReaderIndex<Reader> {
 
   /** Registers a reader, and returns a function that removes it. */
   add(reader: Reader, { wholeCollections, keys, ranges }: ReadSet): () => void {
-    for (const collection of wholeCollections) this.#readersOf(collection).ofWhole.add(reader);
+    for (const collection of wholeCollections) this.#readersOf(collection).wholeCollection.add(reader);
     for (const [collection, key] of keys) {
-      const { ofKey } = this.#readersOf(collection);
-      ofKey.set(key, (ofKey.get(key) ?? new Set()).add(reader));
+      const { byKey } = this.#readersOf(collection);
+      byKey.set(key, (byKey.get(key) ?? new Set()).add(reader));
     }
-    const spans = ranges.map(([collection, from, to]) => this.#readersOf(collection).ofRange.add(from, to, reader));
+    const spans = ranges.map(([collection, from, to]) => this.#readersOf(collection).byRange.add(from, to, reader));
     return () => {
-      for (const collection of wholeCollections) this.#readersOf(collection).ofWhole.delete(reader);
+      for (const collection of wholeCollections) this.#readersOf(collection).wholeCollection.delete(reader);
       for (const [collection, key] of keys) {
-        const { ofKey } = this.#readersOf(collection);
-        if (ofKey.get(key)?.delete(reader) === true && ofKey.get(key)!.size === 0) ofKey.delete(key);
+        const { byKey } = this.#readersOf(collection);
+        if (byKey.get(key)?.delete(reader) === true && byKey.get(key)!.size === 0) byKey.delete(key);
       }
-      for (const [at, span] of spans.entries()) this.#readersOf(ranges[at]![0]).ofRange.delete(span);
+      for (const [at, span] of spans.entries()) this.#readersOf(ranges[at]![0]).byRange.delete(span);
     };
   }
 
@@ -89,9 +89,9 @@ export class ReaderIndex<Reader> {
   affectedBy(collection: Collection, key: StateKey | undefined): Reader[] {
     const readers = this.#byCollection.get(collection);
     if (readers === undefined) return [];
-    if (key === undefined) return [...readers.ofWhole];
-    const found = [...readers.ofWhole, ...(readers.ofKey.get(identityOf(key)) ?? [])];
-    readers.ofRange.find(key, found);
+    if (key === undefined) return [...readers.wholeCollection];
+    const found = [...readers.wholeCollection, ...(readers.byKey.get(identityOf(key)) ?? [])];
+    readers.byRange.find(key, found);
     return found;
   }
 

@@ -43,11 +43,11 @@ export class SentRounds {
    */
   next(answer: unknown): void {
     const probedRound = this.#round++;
-    const countsAtMember = (answer as ReadAnswer | undefined)?.rounds;
-    if (countsAtMember === undefined) return;
+    const memberCounts = (answer as ReadAnswer | undefined)?.rounds;
+    if (memberCounts === undefined) return;
     for (const [round, { count, lost }] of this.#open) {
-      const LostError = countsAtMember[round] === undefined ? RoundMissingError : ResendError;
-      if (round < probedRound && count > (countsAtMember[round] ?? 0))
+      const LostError = memberCounts[round] === undefined ? RoundMissingError : ResendError;
+      if (round < probedRound && count > (memberCounts[round] ?? 0))
         lost.abort(new LostError('unavailable', 'a message of a watch was lost'));
     }
   }

@@ -19,7 +19,7 @@ import type { RequestOptions } from '../../../io/requests/request.js';
 import { withAttempts, type RetriedCall } from '../../sessions/attempts.js';
 import { isWorthRepeating } from '../../sessions/retrying-call.js';
 import { ResendError } from '../../sessions/route-errors.js';
-import { valueOf } from '../call-result.js';
+import { unwrapResult } from '../call-result.js';
 import { encodeCall } from '../command.js';
 import type { AnyState, LocalQueries, PlainArguments } from '../define.js';
 import { every } from '../every.js';
@@ -268,7 +268,7 @@ class Watch implements QueryWatch<unknown> {
         const { digest, result } = await this.#ask(this.#digest, signal);
         if (digest === this.#digest || signal.aborted) continue;
         this.#digest = digest;
-        return { done: false, value: valueOf(result) };
+        return { done: false, value: unwrapResult(result) };
       }
     } catch (reason) {
       this.#end({ reason });

@@ -6,7 +6,7 @@ import {
   type ClientOptions,
   type StateClient,
 } from '../../../replication/state/client.js';
-import { clusterCallsOf, type OperatorRoute } from '../../../replication/state/cluster/calls.js';
+import { pickClusterCalls, type OperatorRoute } from '../../../replication/state/cluster/calls.js';
 import type { AnyState } from '../../../replication/state/define.js';
 import { toStoreClient, type StoreClient } from '../../coordination/embedded/client.js';
 import { storeState } from '../../coordination/embedded/state.js';
@@ -43,7 +43,7 @@ export function openAppClient<State extends AnyState, ExtraCalls extends object 
     return extraCalls(admin);
   });
   try {
-    const admin = clusterCallsOf(cluster);
+    const admin = pickClusterCalls(cluster);
     const stateParts = createEmbeddedParts<State>(cluster, options);
     const jobs = Object.assign(stateParts.jobs, { cluster: admin });
     const openGroupClient = (group: string): StateClient<typeof storeState> =>

@@ -162,7 +162,7 @@ class Replicas<State extends AnyState> {
     const open = (settings: StoreSettings): Promise<Guest['replica']> => {
       const state = { ...settings.state, part: 'app' } as const;
       const onRequest = this.#streamsHost.wrapHandler(settings.onRequest);
-      return openLogReplica({ ...options, state, onRequest }, join, { isGuest: true, closeOthers: async () => {} });
+      return openLogReplica({ ...options, state, onRequest }, join, { isGuest: true, closeResources: async () => {} });
     };
     this.#guests.set(group, await serveStore(options, open));
     return node!;

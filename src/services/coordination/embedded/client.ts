@@ -13,7 +13,7 @@ import {
   type WithRouteSignal,
   type WithPayloadLimit,
 } from '../../../replication/state/client.js';
-import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
+import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { CoordinationStore } from '../store.js';
 import { createEmbeddedStore, createLeaseGranter, type StoreAccess } from './access.js';
 import { readChangesPaged, type ChangesPage } from './pages.js';
@@ -69,7 +69,7 @@ export function toStoreClient(
     status: async (signal) => (await client.ask('status', { signal, idempotent: true })) as StoreStatus,
     close: () => client.close(),
   };
-  return Object.assign(createEmbeddedStore(access, options), clusterCallsOf(client));
+  return Object.assign(createEmbeddedStore(access, options), pickClusterCalls(client));
 }
 
 /**

@@ -1,6 +1,6 @@
 import { resultOf } from '../../../replication/sessions/answer.js';
 import { plainCommand } from '../../../replication/sessions/session-command.js';
-import { valueOf } from '../../../replication/state/call-result.js';
+import { unwrapResult } from '../../../replication/state/call-result.js';
 import { withTimestamp } from '../../../replication/state/calls/stamp.js';
 import { encodeCall } from '../../../replication/state/command.js';
 import type { Calls } from '../../../replication/state/define.js';
@@ -21,6 +21,6 @@ export function maintenanceCalls(node: ReplicaNode): MaintenanceCalls {
   const command =
     (name: keyof MaintenanceCalls) =>
     async (...args: readonly unknown[]): Promise<never> =>
-      valueOf(resultOf(await node.propose(withTimestamp(plainCommand(encodeCall({ name, args })), 0)))) as never;
+      unwrapResult(resultOf(await node.propose(withTimestamp(plainCommand(encodeCall({ name, args })), 0)))) as never;
   return { keep: command('keep'), expire: command('expire'), compact: command('compact') };
 }

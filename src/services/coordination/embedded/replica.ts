@@ -8,7 +8,7 @@ import { checkClock } from '../../../base/core/system.js';
 import { withTimeout } from '../../../base/waiting/index.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { capacityOf } from '../../../replication/state/capacity.js';
-import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
+import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { WithRouteSignal } from '../../../replication/state/client.js';
 import {
   LOG_REPLICA_KEYS,
@@ -135,7 +135,7 @@ export async function openStoreMember<Node extends ReplicaNode>(
   const { replica, service, access } = await serveStore(options, open, heapHeadroom);
   capacityOf(replica).add(() => service.usage(resource));
   return Object.assign(createEmbeddedStore(access, options), {
-    ...clusterCallsOf(replica),
+    ...pickClusterCalls(replica),
     node: replica.node,
     transport: replica.transport,
     journal: replica.journal,

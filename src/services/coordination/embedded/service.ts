@@ -5,7 +5,7 @@ import { nullOnError } from '../../../io/client/errors.js';
 import { isExpectedError } from '../../../io/driver/node-events.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import type { Usage } from '../../../replication/state/capacity.js';
-import { clusterStatusOf, type MemberStatus } from '../../../replication/state/cluster/status.js';
+import { toClusterStatus, type MemberStatus } from '../../../replication/state/cluster/status.js';
 import { onNodeFailure } from '../../../replication/log/node-failure.js';
 import type { LogReplica } from '../../../replication/state/log-replica.js';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
@@ -170,7 +170,7 @@ export class StoreService {
 
   #status(): StoreStatus {
     this.#requireLeader();
-    const { leader, members, problems } = clusterStatusOf(this.#replica.status());
+    const { leader, members, problems } = toClusterStatus(this.#replica.status());
     const descriptions = problems.map(({ member, message, remedy }) => `${member}: ${message}; ${remedy}`);
     return { leader, ...this.#size(), members, problems: descriptions };
   }

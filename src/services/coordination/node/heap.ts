@@ -1,7 +1,7 @@
 /** Derives the size limit of an embedded store from the size of the V8 heap. */
 import { getHeapStatistics } from 'node:v8';
 import {
-  oldSpaceOf,
+  oldSpaceBytes,
   currentHeapSettings,
   usableHeapBytes,
   type HeapSettings,
@@ -25,6 +25,6 @@ export function createHeapMeter(): HeapHeadroom {
 
 /** The default of `maxBytes`: a quarter of the heap that is available for data. */
 export function defaultMaxBytes(heap: HeapSettings = currentHeapSettings()): number {
-  const quarter = Math.floor((oldSpaceOf(heap) - PROGRAM_BYTES) / 4 / MIB) * MIB;
+  const quarter = Math.floor((oldSpaceBytes(heap) - PROGRAM_BYTES) / 4 / MIB) * MIB;
   return Math.min(Math.max(quarter, MIB), MAX_BYTES);
 }

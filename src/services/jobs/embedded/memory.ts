@@ -3,7 +3,7 @@ import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/o
 import { checkClock } from '../../../base/core/system.js';
 import { deferred, unlessAborted } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { valueOf } from '../../../replication/state/call-result.js';
+import { unwrapResult } from '../../../replication/state/call-result.js';
 import type { Calls } from '../../../replication/state/define.js';
 import { Store } from '../../../replication/state/store.js';
 import { Jobs } from '../jobs.js';
@@ -68,11 +68,11 @@ export class MemoryAccess implements JobsAccess {
     changes.keep();
     this.#changed.resolve();
     this.#changed = deferred();
-    return valueOf(result);
+    return unwrapResult(result);
   }
 
   #query(name: string, args: readonly unknown[]): unknown {
-    return valueOf(this.store.query({ name, args }, { time: this.#now() }));
+    return unwrapResult(this.store.query({ name, args }, { time: this.#now() }));
   }
 
   /** The wall-clock time, clamped so that it never decreases. */

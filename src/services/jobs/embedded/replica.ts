@@ -7,7 +7,7 @@ import {
   type StateClient,
   type WithPayloadLimit,
 } from '../../../replication/state/client.js';
-import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
+import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import { openReplica, REPLICA_KEYS, type Replica, type ReplicaOptions } from '../../../replication/state/replica.js';
 import type { WithoutState } from '../../coordination/embedded/replica.js';
 import { Jobs } from '../jobs.js';
@@ -63,7 +63,7 @@ export function openJobsClient(options: JobsClientOptions): ClientJobs {
   const keys = `${CLIENT_KEYS} transport members` as const;
   checkOptionKeys('openJobsClient', checkOptions('options', options), `${keys} ${LINK_KEYS}`);
   const client = openClient({ group: GROUP, ...pickOptions(options, keys), state: jobsState() });
-  return clientJobs(client, clusterCallsOf(client), options);
+  return clientJobs(client, pickClusterCalls(client), options);
 }
 
 /** Opens a replica with `open`, and returns the job queues that it hosts. */

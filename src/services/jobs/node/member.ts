@@ -1,5 +1,5 @@
 import { checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.js';
-import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
+import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { BackupCall } from '../../../replication/state/node/backup.js';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
 import {
@@ -49,6 +49,6 @@ export async function openJobs(options: OpenJobsOptions | InStatefulSet<OpenJobs
 export async function connectJobs(options: ConnectJobsOptions): Promise<ClientJobs<ClusterCalls & BackupCall>> {
   checkOptionKeysStrict('connectJobs', checkOptions('options', options), `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: jobsState() });
-  const cluster = { ...clusterCallsOf(client), backUp: client.backUp.bind(client) };
+  const cluster = { ...pickClusterCalls(client), backUp: client.backUp.bind(client) };
   return closeOnSignals(clientJobs(client, cluster, options), options);
 }

@@ -4,7 +4,7 @@ import { reporter } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { groupChannelName, advisedPayloadBytes } from '../../../io/driver/group.js';
 import { ChannelRequests } from '../../../io/requests/request.js';
-import { keepInCluster } from '../../../replication/log/cluster-requests.js';
+import { restrictToOwnCluster } from '../../../replication/log/cluster-requests.js';
 import { NotLeaderError } from '../../../replication/log/log-errors.js';
 import { onNodeFailure } from '../../../replication/log/node-failure.js';
 import { internalsOf } from '../../../replication/log/node-internals.js';
@@ -17,7 +17,7 @@ import type {
   WithRouteSignal,
   WithPayloadLimit,
 } from '../../../replication/state/client.js';
-import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
+import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { CollectionMachine } from '../../../replication/state/machine.js';
 import { membersLacking, type Peers } from '../../../replication/state/peers.js';
 import { LOG_REPLICA_KEYS, openReplicaOn, REPLICA_KEYS, tuningOf } from '../../../replication/state/replica.js';
@@ -117,7 +117,7 @@ export function openStreamsClient(options: StreamsClientOptions): ClientStreams 
   const keys = `${CLIENT_KEYS} transport members` as const;
   checkOptionKeys('openStreamsClient', checkOptions('options', options), `${keys} ${LINK_KEYS}`);
   const client = openClient({ group: GROUP, ...pickOptions(options, keys), state: storeState });
-  return createClientStreams(client, clusterCallsOf(client), options);
+  return createClientStreams(client, pickClusterCalls(client), options);
 }
 
 /**
@@ -252,7 +252,7 @@ export class StreamsHost {
     this.#resources.push(machine, requests);
     const node: Node = await RaftNode.open({ ...LOG_DEFAULTS, ...parts, stateMachine: machine });
     this.#resources.unshift(node);
-    keepInCluster(requests, node);
+    restrictToOwnCluster(requests, node);
     machine.start();
     internalsOf(node).findProblems = () => machine.repairs.problems(transport.id);
     requests.serve((body) => machine.serveChunk(body));

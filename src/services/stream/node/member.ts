@@ -1,6 +1,6 @@
 import { checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.js';
 import { checkDirectory } from '../../../io/storage/file/options.js';
-import { clusterCallsOf, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
+import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.js';
 import type { BackupCall } from '../../../replication/state/node/backup.js';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
 import {
@@ -67,6 +67,6 @@ export async function connectStreams(
     `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`,
   );
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
-  const cluster = { ...clusterCallsOf(client), backUp: client.backUp.bind(client) };
+  const cluster = { ...pickClusterCalls(client), backUp: client.backUp.bind(client) };
   return closeOnSignals(createClientStreams(client, cluster, options), options);
 }

@@ -3,9 +3,9 @@ import type { JobOptions } from '../../../services/jobs/draft.js';
 import type { JobState } from '../../../services/jobs/engine.js';
 import { LISTED_STATES, type JobChange } from '../../../services/jobs/operate.js';
 import { MAX_MS } from '../../../services/jobs/rules.js';
-import { ENGINE_OPTIONS, engineLocationOf, type EngineLocation } from '../engines.js';
+import { ENGINE_OPTIONS, resolveEngineLocation, type EngineLocation } from '../engines.js';
 import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.js';
-import { MOVE_OPTIONS, moveTargetOf, type MoveTarget } from '../store/choice.js';
+import { MOVE_OPTIONS, parseMoveTarget, type MoveTarget } from '../store/choice.js';
 import { parseVerb, operandsError, type Grammar } from '../verbs.js';
 
 export const JOBS_OPTIONS = {
@@ -54,8 +54,8 @@ type Values = ReturnType<typeof parseOptions<typeof JOBS_OPTIONS>>['values'];
 type Verb = Overview | 'move' | Exclude<QueueAction['type'], 'retry-all'>;
 
 /**
- * `verbs` gives each subcommand's operands: a description for errors, and the minimum and maximum count. `takenBy`
- * lists the subcommands that accept each option.
+ * `verbs` gives each subcommand's operands: a description for errors, and the minimum and maximum count.
+ * `verbsByOption` lists the subcommands that accept each option.
  */
 const GRAMMAR: Grammar<Verb> = {
   command: 'jobs',
@@ -76,7 +76,7 @@ const GRAMMAR: Grammar<Verb> = {
     check: ['one QUEUE at most', 0, 1],
     move: ['one QUEUE at most', 0, 1],
   },
-  takenBy: {
+  verbsByOption: {
     to: ['move'],
     unsafe: ['move'],
     state: ['list', 'clear'],
@@ -99,22 +99,22 @@ export function parseJobsCommand(args: readonly string[], environment: NodeJS.Pr
   const [queue, ...rest] = operands;
   if (verb === 'retry' && rest.length > 0 === (values.all === true)) throw operandsError(GRAMMAR, verb, operands);
   if (verb === 'clear' && values.state === undefined) throw operandsError(GRAMMAR, verb, operands);
-  const common = { json: values.json ?? false, at: engineLocationOf(values, environment) };
+  const common = { json: values.json ?? false, at: resolveEngineLocation(values, environment) };
   if (verb === 'queues' || verb === 'check' || verb === 'schedules') return { ...common, type: verb, queue };
-  if (verb === 'move') return { ...common, type: verb, queue, ...moveTargetOf(values) };
-  const action = actionOf(verb, rest, values);
+  if (verb === 'move') return { ...common, type: verb, queue, ...parseMoveTarget(values) };
+  const action = parseAction(verb, rest, values);
   return { ...common, type: 'queue', queue: queue!, mayBeNew: values.create ?? false, action };
 }
 
-function actionOf(type: Exclude<Verb, Overview | 'move'>, rest: readonly string[], values: Values): QueueAction {
+function parseAction(type: Exclude<Verb, Overview | 'move'>, rest: readonly string[], values: Values): QueueAction {
   switch (type) {
     case 'list': {
-      const states = values.state === undefined ? LISTED_STATES : [stateOf(values.state)];
+      const states = values.state === undefined ? LISTED_STATES : [parseState(values.state)];
       const limit = Math.floor(parseNumberOption('--limit', values.limit ?? '100', 1_000_000, 1));
       return { type, states, limit, key: values.key };
     }
     case 'clear':
-      return { type, state: stateOf(values.state!) };
+      return { type, state: parseState(values.state!) };
     case 'unschedule':
       return { type, name: rest[0]! };
     case 'show':
@@ -122,7 +122,7 @@ function actionOf(type: Exclude<Verb, Overview | 'move'>, rest: readonly string[
     case 'add': {
       const priority = parseNumberOption('--priority', values.priority ?? '0', 1000, -1000);
       const delayMs = 1000 * parseNumberOption('--delay', values.delay ?? '0', MAX_MS / 1000);
-      return { type, input: inputOf(rest[0]), options: { id: values.id, key: values.key, priority, delayMs } };
+      return { type, input: parseInput(rest[0]), options: { id: values.id, key: values.key, priority, delayMs } };
     }
     case 'pause':
     case 'resume':
@@ -132,19 +132,19 @@ function actionOf(type: Exclude<Verb, Overview | 'move'>, rest: readonly string[
   }
 }
 
-function stateOf(text: string): JobState {
+function parseState(text: string): JobState {
   const state = LISTED_STATES.find((known) => known === text);
   if (state === undefined)
     throw usageError(`--state must be one of ${LISTED_STATES.join(', ')}, found ${quoteArg(text)}`);
   return state;
 }
 
-function inputOf(text: string | undefined): unknown {
+function parseInput(text: string | undefined): unknown {
   try {
     return text === undefined ? undefined : JSON.parse(text);
   } catch {
     throw usageError(
-      `the input must be JSON, such as '{"to":"ann"}' or '"a text"', found ${quoteArg(text!.slice(0, 100))}`,
+      `the input must be JSON, such as '{"to":"ann"}' or '"a string"', found ${quoteArg(text!.slice(0, 100))}`,
     );
   }
 }

@@ -11,7 +11,7 @@ import {
 import { mostOverdue, problemsOf, type QueueReport } from '../../../services/jobs/problems.js';
 import type { Queue } from '../../../services/jobs/queue.js';
 import { withEngine } from '../engines.js';
-import { helpOf } from '../help.js';
+import { helpText } from '../help.js';
 import { moveJobs } from '../move/jobs.js';
 import { printMoveReport } from '../move/report.js';
 import { createPrinter, shutdownSignal, type Streams, type PrintResult } from '../shell.js';
@@ -31,7 +31,7 @@ const MAX_EXPLAINED = 1000;
  */
 export async function runJobsCommand(command: JobsCommand | null, { out, error }: Streams): Promise<number> {
   if (command === null) {
-    out(helpOf('jobs'));
+    out(helpText('jobs'));
     return 0;
   }
   const print = createPrinter(command.json, { out });

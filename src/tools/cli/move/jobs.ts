@@ -78,14 +78,14 @@ export async function* moveJobs(
  */
 async function requireDistinct(source: EngineCaller, target: EngineCaller, queue: string): Promise<void> {
   const id = 'quorate-move-probe';
-  const probe = { ...newJobOf({ queue, id, key: null, priority: 0, input: '', meta: '' }, 0), delayMs: MAX_MS };
+  const probe = { ...toNewJob({ queue, id, key: null, priority: 0, input: '', meta: '' }, 0), delayMs: MAX_MS };
   await target((engine, options) => engine.add([probe], options));
   const seen = await source((engine, options) => engine.get(queue, id, options));
   await target((engine, options) => engine.remove(queue, [id], options));
   if (seen !== null) throw sameEngineError();
 }
 
-function newJobOf({ queue, id, key, priority, input, meta }: JobFields, runAt: number): NewJob {
+function toNewJob({ queue, id, key, priority, input, meta }: JobFields, runAt: number): NewJob {
   return { queue, id, key, priority, input, meta, runAt, delayMs: 0, maxJobs: 2 ** 31 - 1, children: null };
 }
 
@@ -257,8 +257,8 @@ class QueueMove {
    * Builds the jobs to add to the new engine. A job that has already started still blocks the other jobs with its key,
    * unless the new engine has jobs with that key ahead of it.
    */
-  async #copiesOf(jobs: readonly StoredJob[]): Promise<NewJob[]> {
-    if (!this.#canImportHistory) return jobs.map((job) => newJobOf(job, job.runAt!));
+  async #createCopies(jobs: readonly StoredJob[]): Promise<NewJob[]> {
+    if (!this.#canImportHistory) return jobs.map((job) => toNewJob(job, job.runAt!));
     const copies: NewJob[] = [];
     const keys = new Set<string | null>();
     for (const job of jobs) {
@@ -266,7 +266,7 @@ class QueueMove {
       const mayHoldKey = state === 'waiting' && token > 0 && !keys.has(key);
       const holdsKey = key !== null && (state === 'running' || (mayHoldKey && (await this.#isKeyFree(key))));
       keys.add(key);
-      copies.push({ ...newJobOf(job, job.runAt!), history: { ...job, holdsKey } });
+      copies.push({ ...toNewJob(job, job.runAt!), history: { ...job, holdsKey } });
     }
     return copies;
   }
@@ -278,7 +278,7 @@ class QueueMove {
   }
 
   async #transfer(jobs: readonly StoredJob[]): Promise<void> {
-    const copies = await this.#copiesOf(jobs);
+    const copies = await this.#createCopies(jobs);
     const ids = jobs.map(({ id }) => id);
     try {
       await this.#target((engine, options) => engine.add(copies, options));

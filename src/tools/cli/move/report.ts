@@ -39,12 +39,12 @@ export function printMoveReport(
   streams: Streams,
 ): number {
   const ok = leftBehind.list().length === 0;
-  const text = `${summary}\n${linesOf('NOTE', notes)}${linesOf('LEFT', leftBehind)}`;
+  const text = `${summary}\n${formatItems('NOTE', notes)}${formatItems('LEFT', leftBehind)}`;
   createPrinter(json, streams)([{ ok, ...counts, left: leftBehind.list(), notes: notes.list() }], text);
   return ok ? 0 : 1;
 }
 
-function linesOf(label: string, items: ItemsByReason): string {
+function formatItems(label: string, items: ItemsByReason): string {
   const lines = items.list().map(({ reason, count, names }) => {
     const more = count > names.length ? ` and ${count - names.length} more` : '';
     return `${label} ${escapeControls(names.join(', '))}${more}: ${reason}\n`;

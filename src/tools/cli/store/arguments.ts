@@ -1,6 +1,13 @@
 import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.js';
-import { MOVE_OPTIONS, moveTargetOf, STORE_OPTIONS, storeChoice, type MoveTarget, type StoreChoice } from './choice.js';
-import { clusterCommand, type OperateCommand, type StartCommand } from './cluster-arguments.js';
+import {
+  MOVE_OPTIONS,
+  parseMoveTarget,
+  STORE_OPTIONS,
+  resolveStoreChoice,
+  type MoveTarget,
+  type StoreChoice,
+} from './choice.js';
+import { parseClusterCommand, type OperateCommand, type StartCommand } from './cluster-arguments.js';
 
 /** The options of `lock` and `elect`. */
 export const LOCK_OPTIONS = {
@@ -46,7 +53,7 @@ export function isStoreCommand([noun = '']: readonly string[]): boolean {
 /** Parses the command lines that begin with `cluster`, `kv`, `lock` and `elect`. @throws UsageError */
 export function parseStoreCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
   const [noun, ...others] = args;
-  if (noun === 'cluster') return clusterCommand(others, environment) ?? { type: 'help', topic: noun, json: false };
+  if (noun === 'cluster') return parseClusterCommand(others, environment) ?? { type: 'help', topic: noun, json: false };
   if (noun === 'kv') return parseKeyCommand(others, environment);
   return parseLockCommand(noun as 'lock' | 'elect', others, environment);
 }
@@ -63,7 +70,7 @@ function parseKeyCommand(args: readonly string[], environment: NodeJS.ProcessEnv
   const [verb, key, value, ...rest] = positionals.map((arg) => arg.replace(ESCAPE, ''));
   if (verb === 'copy') {
     if (key !== undefined) throw usageError('kv copy copies all keys, and takes only options, such as --to URL');
-    return { type: verb, json, store: storeChoice(values, environment), ...moveTargetOf(values) };
+    return { type: verb, json, store: resolveStoreChoice(values, environment), ...parseMoveTarget(values) };
   }
   if ((values.to ?? values.unsafe) !== undefined) throw usageError('--to and --unsafe are only for kv copy');
   if (verb !== 'get' && verb !== 'put' && verb !== 'delete' && verb !== 'list' && verb !== 'watch') {
@@ -76,7 +83,7 @@ function parseKeyCommand(args: readonly string[], environment: NodeJS.ProcessEnv
   if ((verb === 'put') !== (value !== undefined) || rest.length > 0) {
     throw usageError(`kv ${verb} takes ${verb === 'put' ? 'a key and a value' : 'one key'}`);
   }
-  return { type: verb, json, store: storeChoice(values, environment), key: key ?? '', value: value ?? '' };
+  return { type: verb, json, store: resolveStoreChoice(values, environment), key: key ?? '', value: value ?? '' };
 }
 
 function parseLockCommand(
@@ -97,6 +104,6 @@ function parseLockCommand(
   const ttlMs = 1000 * parseNumberOption('--ttl', values.ttl ?? '15', 86_400, 1);
   const waitMs = values.wait === undefined ? Infinity : 1000 * parseNumberOption('--wait', values.wait, 86_400);
   const graceMs = 1000 * parseNumberOption('--grace', values.grace ?? '5', 86_400);
-  const store = storeChoice(values, environment);
+  const store = resolveStoreChoice(values, environment);
   return { type, json, store, name, command, ttlMs, waitMs, graceMs, unsafe: values.unsafe ?? false };
 }

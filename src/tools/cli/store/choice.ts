@@ -40,9 +40,9 @@ export type SecretFile = string | readonly string[] | null;
 export type StoreValues = ReturnType<typeof parseOptions<typeof STORE_OPTIONS>>['values'];
 
 /** Determines the store to use. Options take precedence over the environment. @throws UsageError */
-export function storeChoice(values: StoreValues, environment: NodeJS.ProcessEnv): StoreChoice {
+export function resolveStoreChoice(values: StoreValues, environment: NodeJS.ProcessEnv): StoreChoice {
   const { store, member = [] } = values;
-  const secretFile = secretFileOf(values);
+  const secretFile = parseSecretFile(values);
   if (store !== undefined && member.length > 0)
     throw usageError('--store and --member name two stores; give one of them');
   const { QUORATE_STORE, QUORATE_MEMBERS = '' } = environment;
@@ -50,12 +50,19 @@ export function storeChoice(values: StoreValues, environment: NodeJS.ProcessEnv)
   if (store === undefined && memberArgs.length > 0) {
     if (member.length === 0) warnOfIgnoredUrl('QUORATE_MEMBERS', environment);
     const members = Object.fromEntries(memberArgs.map((text) => parseMember(text)));
-    return { url: null, members, cluster: clusterOf(values, environment), group: values.group, secretFile };
+    return { url: null, members, cluster: resolveClusterName(values, environment), group: values.group, secretFile };
   }
   const url = store ?? QUORATE_STORE;
-  const app = appUrlOf(environment);
+  const app = readAppUrl(environment);
   if (store === undefined && !url && app !== undefined)
-    return { app, url: null, members: {}, cluster: clusterOf(values, environment), group: values.group, secretFile };
+    return {
+      app,
+      url: null,
+      members: {},
+      cluster: resolveClusterName(values, environment),
+      group: values.group,
+      secretFile,
+    };
   if (url === undefined)
     throw usageError(
       'no store is given: set QUORATE_URL, or use --member ID=HOST:PORT for each member, or --store URL',
@@ -67,17 +74,17 @@ export function storeChoice(values: StoreValues, environment: NodeJS.ProcessEnv)
   return { url, members: {}, secretFile };
 }
 
-export function secretFileOf({ 'secret-file': paths = [] }: Pick<StoreValues, 'secret-file'>): SecretFile {
+export function parseSecretFile({ 'secret-file': paths = [] }: Pick<StoreValues, 'secret-file'>): SecretFile {
   return paths.length > 1 ? paths : (paths[0] ?? null);
 }
 
-export function appUrlOf({ QUORATE_URL: url }: NodeJS.ProcessEnv): AppUrl | undefined {
+export function readAppUrl({ QUORATE_URL: url }: NodeJS.ProcessEnv): AppUrl | undefined {
   return url ? { name: 'QUORATE_URL', url } : undefined;
 }
 
 /** Warns that a more specific environment variable overrides `QUORATE_URL`. */
 export function warnOfIgnoredUrl(variable: string, environment: NodeJS.ProcessEnv): void {
-  if (appUrlOf(environment) === undefined) return;
+  if (readAppUrl(environment) === undefined) return;
   warn({}, 'invalid-option', `QUORATE_URL is ignored, because ${variable} is set; unset one of them`);
 }
 
@@ -91,13 +98,19 @@ export interface MoveTarget {
 }
 
 /** Parses `--to` and `--unsafe`. @throws UsageError */
-export function moveTargetOf({ to, unsafe = false }: { readonly to?: string; readonly unsafe?: boolean }): MoveTarget {
+export function parseMoveTarget({
+  to,
+  unsafe = false,
+}: {
+  readonly to?: string;
+  readonly unsafe?: boolean;
+}): MoveTarget {
   if (!to) throw usageError('--to must give the URL of the new engine, such as postgres://HOST/DATABASE');
   return { to: { app: { name: '--to', url: to }, url: null, members: {}, secretFile: null }, unsafe };
 }
 
 /** Returns the cluster name from `--cluster` or the environment, if any. @throws InvalidOptionError */
-export function clusterOf(
+export function resolveClusterName(
   values: { readonly cluster?: string | undefined },
   { QUORATE_CLUSTER: name = '' }: NodeJS.ProcessEnv,
 ): string | undefined {

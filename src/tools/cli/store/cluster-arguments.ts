@@ -3,11 +3,11 @@ import type { StatefulSetOptions } from '../../../replication/state/node/statefu
 import { GROUP as APP } from '../../../services/app/embedded/state.js';
 import { GROUP as JOBS } from '../../../services/jobs/embedded/replica.js';
 import { GROUP as STREAMS, MAX_KEYS_LIMIT } from '../../../services/stream/embedded/replica.js';
-import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from '../journal-keys.js';
+import { parseJournalKeys, KEY_OPTIONS, type JournalKeys } from '../journal-keys.js';
 import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.js';
-import { parseMember, STORE_OPTIONS, storeChoice, type StoreChoice } from './choice.js';
-import { ETCD_OPTIONS, etcdAccessOf, type EtcdAccess } from './etcd-arguments.js';
-import { POD_OPTIONS, podOf } from './stateful-set.js';
+import { parseMember, STORE_OPTIONS, resolveStoreChoice, type StoreChoice } from './choice.js';
+import { ETCD_OPTIONS, parseEtcdAccess, type EtcdAccess } from './etcd-arguments.js';
+import { POD_OPTIONS, parseStatefulSet } from './stateful-set.js';
 
 const START_OPTIONS = {
   id: { type: 'string' },
@@ -109,7 +109,7 @@ const VERBS_BY_OPTION: Readonly<Record<string, readonly Verb[] | undefined>> = {
 };
 
 /** Parses the arguments after `cluster`. Returns `null` for `--help`. @throws UsageError */
-export function clusterCommand(
+export function parseClusterCommand(
   args: readonly string[],
   environment: NodeJS.ProcessEnv,
 ): StartCommand | OperateCommand | null {
@@ -126,8 +126,8 @@ export function clusterCommand(
   if ((verb === 'start' || verb === 'status') && operands.length > 0)
     throw usageError(`cluster ${verb} takes options only, found ${operands.map(quoteArg).join(' ')}`);
   if (verb === 'start') return parseStartCommand(values, environment);
-  const operation = operationOf(verb, operands, values);
-  const store = storeChoice(values, environment);
+  const operation = parseOperation(verb, operands, values);
+  const store = resolveStoreChoice(values, environment);
   if (store.url !== null) {
     const remedy = 'give the members with --member ID=HOST:PORT, or use the tools of the other engine';
     throw usageError(`cluster ${verb} is for members that quorate runs, not for --store or QUORATE_STORE: ${remedy}`);
@@ -135,7 +135,7 @@ export function clusterCommand(
   return { type: 'operate', json: values.json ?? false, store, operation };
 }
 
-function operationOf(verb: Exclude<Verb, 'start'>, operands: readonly string[], values: Values): Operation {
+function parseOperation(verb: Exclude<Verb, 'start'>, operands: readonly string[], values: Values): Operation {
   const { learner = false, force = false } = values;
   const singleOperand = (label: string): string => {
     if (operands.length === 1 && operands[0] !== '') return operands[0]!;
@@ -160,16 +160,16 @@ function operationOf(verb: Exclude<Verb, 'start'>, operands: readonly string[], 
 
 type MemberIdentity = Pick<StartCommand, 'id' | 'store' | 'statefulSet'>;
 
-function identityOf(values: Values, environment: NodeJS.ProcessEnv): MemberIdentity {
-  const [{ id }, store] = [values, storeChoice(values, environment)];
+function parseIdentity(values: Values, environment: NodeJS.ProcessEnv): MemberIdentity {
+  const [{ id }, store] = [values, resolveStoreChoice(values, environment)];
   if (id === undefined) throw usageError('--id must name this member');
   return { id, store };
 }
 
 function parseStartCommand(values: Values, environment: NodeJS.ProcessEnv): StartCommand {
-  const keys = journalKeysOf(values);
-  const groupService = hostedServiceOf(values);
-  const identity: MemberIdentity = podOf(values, environment) ?? identityOf(values, environment);
+  const keys = parseJournalKeys(values);
+  const groupService = parseHostedService(values);
+  const identity: MemberIdentity = parseStatefulSet(values, environment) ?? parseIdentity(values, environment);
   const { id, store } = identity;
   const service = store.app !== undefined && values.group === undefined ? APP : groupService;
   const { directory, listen = null, join = false, rejoin = false, moved = false, json = false } = values;
@@ -186,7 +186,7 @@ function parseStartCommand(values: Values, environment: NodeJS.ProcessEnv): Star
     etcdPort: numberOption('etcd-port', 65_535),
   };
   const accessOptions = { hosts: values['allow-host'] ?? [], tokenFile: values['token-file'] ?? null };
-  const http = httpOf(values);
+  const http = parseHttpOptions(values);
   if (http === null && limits.etcdPort === null && (accessOptions.hosts.length > 0 || accessOptions.tokenFile !== null))
     throw usageError('--token-file and --allow-host need --http-port or --etcd-port');
   const member = {
@@ -199,10 +199,19 @@ function parseStartCommand(values: Values, environment: NodeJS.ProcessEnv): Star
     moved,
     failback: values.failback ?? null,
   };
-  return { type: 'start', json, ...identity, ...member, http, etcd: etcdAccessOf(values), ...limits, ...accessOptions };
+  return {
+    type: 'start',
+    json,
+    ...identity,
+    ...member,
+    http,
+    etcd: parseEtcdAccess(values),
+    ...limits,
+    ...accessOptions,
+  };
 }
 
-function hostedServiceOf(values: Values): StartCommand['service'] {
+function parseHostedService(values: Values): StartCommand['service'] {
   if (values.group !== STREAMS && values['max-keys'] !== undefined)
     throw usageError(`--max-keys needs --group ${STREAMS}`);
   if (values.group === undefined) return 'store';
@@ -215,7 +224,11 @@ function hostedServiceOf(values: Values): StartCommand['service'] {
   return group;
 }
 
-function httpOf({ 'http-port': port, 'http-host': host, 'token-file': tokenFile }: Values): StartCommand['http'] {
+function parseHttpOptions({
+  'http-port': port,
+  'http-host': host,
+  'token-file': tokenFile,
+}: Values): StartCommand['http'] {
   if (port === undefined) {
     if (host === undefined) return null;
     throw usageError('--http-host needs --http-port');

@@ -21,7 +21,7 @@ import { shutdownSignal, type Streams } from '../shell.js';
 import { escapeControls } from '../terminal.js';
 import { reportText, table } from '../text.js';
 import type { OperateCommand, Operation } from './cluster-arguments.js';
-import { connectionOf } from './connect.js';
+import { resolveConnection } from './connect.js';
 import { findGroup } from './groups.js';
 import { promote, requireMember } from './promote.js';
 
@@ -41,7 +41,7 @@ interface OperationContext {
 
 /** Runs a `quorate cluster` command on a running cluster. Returns the exit code: 1 if the status shows a problem. */
 export async function operate(command: OperateCommand, streams: Streams): Promise<number> {
-  const connection = await connectionOf(command.store);
+  const connection = await resolveConnection(command.store);
   const { group, part } = await findGroup(connection, null, command.store);
   const isStore = part === 'store' && command.store.group === undefined;
   try {
@@ -67,7 +67,7 @@ async function operateOn(
   };
   if (operation.type === 'status') {
     const status = withCapacityProblems(
-      isStore ? await statusOfStore(cluster) : withProblemMessages(await cluster.clusterStatus()),
+      isStore ? await readStoreStatus(cluster) : withProblemMessages(await cluster.clusterStatus()),
     );
     const usage = connection.group === APP ? capacityText(status) : '';
     context.print(status, statusText(status) + usage + memberDifferencesText(connection.members, status.members));
@@ -85,7 +85,7 @@ async function operateOn(
   return 0;
 }
 
-async function statusOfStore(store: ConnectedStore): Promise<Status> {
+async function readStoreStatus(store: ConnectedStore): Promise<Status> {
   const cluster = await store.clusterStatus().catch((error: unknown) => {
     // Members on version 0.1 reject this request as `malformed`. Rethrow other errors, which explain why no leader
     // answers.

@@ -26,18 +26,18 @@ interface StoreConnector {
    * Whether other URL parameters (`StoreUrl.others`) are passed on to the driver instead of being
    * rejected. @defaultValue `false`
    */
-  readonly hasOthers?: boolean;
+  readonly allowsOtherParameters?: boolean;
   readonly connect: (url: StoreUrl) => Promise<CoordinationStore>;
 }
 
 const postgres: StoreConnector = {
-  hasOthers: true,
+  allowsOtherParameters: true,
   connect: (url) =>
     connectPostgres({ url: driverUrl(url), ...definedOnly({ tls: url.tls, schema: url.parameters['prefix'] }) }),
 };
 
 const redis: StoreConnector = {
-  hasOthers: true,
+  allowsOtherParameters: true,
   connect: (url) =>
     connectRedis({ url: driverUrl(url), ...definedOnly({ tls: url.tls, keyPrefix: url.parameters['prefix'] }) }),
 };
@@ -46,7 +46,7 @@ const redis: StoreConnector = {
 const engines: Readonly<Record<string, StoreConnector>> = {
   etcd: {
     connect: ({ username, password, tls, parameters: { prefix }, ...url }) =>
-      connectEtcd({ endpoints: endpointsOf(url, tls), ...definedOnly({ username, password, tls, prefix }) }),
+      connectEtcd({ endpoints: toEndpoints(url, tls), ...definedOnly({ username, password, tls, prefix }) }),
   },
   consul: {
     urlParameters: ['token', 'encode-prefix'],
@@ -56,7 +56,7 @@ const engines: Readonly<Record<string, StoreConnector>> = {
       if (![undefined, 'true', 'false'].includes(encodes))
         throw usageError('encode-prefix in --store must be true or false');
       const encodePrefix = encodes === undefined ? undefined : encodes === 'true';
-      return connectConsul({ endpoints: endpointsOf(url, tls), ...definedOnly({ token, tls, prefix, encodePrefix }) });
+      return connectConsul({ endpoints: toEndpoints(url, tls), ...definedOnly({ token, tls, prefix, encodePrefix }) });
     },
   },
   zookeeper: {
@@ -81,19 +81,20 @@ export async function connectTo(choice: StoreChoice): Promise<CoordinationStore>
   if (choice.url === null)
     return (
       (await openServerPart('store', choice)) ??
-      openMemberPart('store', choice, await connectionOf(choice), connectStore)
+      openMemberPart('store', choice, await resolveConnection(choice), connectStore)
     );
   const scheme = /^([a-z+]+):/.exec(choice.url)?.[1] ?? '';
   if (!Object.hasOwn(engines, scheme)) {
     const known = Object.keys(engines).map((name) => `${name}://`);
     throw usageError(`--store must begin with ${known.join(', ')}, found ${shownScheme(choice.url)}`);
   }
-  return engines[scheme]!.connect(await urlOf(scheme, choice.url));
+  return engines[scheme]!.connect(await parseEngineUrl(scheme, choice.url));
 }
 
 /** Parses a store URL, and checks that the engine supports its parameters. @throws UsageError */
-export async function urlOf(scheme: string, address: string): Promise<StoreUrl> {
-  const { urlParameters: extraParameters = [], hasOthers: forwardsUnknownParameters = false } = engines[scheme]!;
+export async function parseEngineUrl(scheme: string, address: string): Promise<StoreUrl> {
+  const { urlParameters: extraParameters = [], allowsOtherParameters: forwardsUnknownParameters = false } =
+    engines[scheme]!;
   const url = await readStoreUrl(address, ['prefix', ...extraParameters], { name: '--store', error: usageError });
   const [unknown] = url.others;
   if (forwardsUnknownParameters || unknown === undefined) return url;
@@ -121,7 +122,7 @@ export function natsOptions(url: StoreUrl): Pick<NatsOptions, 'servers' | 'repli
 }
 
 /** Returns the options for connecting to an embedded store: its members, cluster name, group and secret. */
-export async function connectionOf(choice: Omit<StoreChoice, 'url'>): Promise<ConnectStoreOptions> {
+export async function resolveConnection(choice: Omit<StoreChoice, 'url'>): Promise<ConnectStoreOptions> {
   const { app, members, cluster, group } = choice;
   const location = app && (await readMembers(app));
   const fromUrl =
@@ -132,10 +133,10 @@ export async function connectionOf(choice: Omit<StoreChoice, 'url'>): Promise<Co
       secret: location.secret,
       tls: resolveClusterTls(location),
     });
-  return { members, ...fromUrl, ...definedOnly({ cluster, group }), ...(await secretOf(choice)) };
+  return { members, ...fromUrl, ...definedOnly({ cluster, group }), ...(await loadSecret(choice)) };
 }
 
-function endpointsOf({ hosts, path }: Pick<StoreUrl, 'hosts' | 'path'>, tls: StoreUrl['tls']): string[] {
+function toEndpoints({ hosts, path }: Pick<StoreUrl, 'hosts' | 'path'>, tls: StoreUrl['tls']): string[] {
   return hosts.map((host) => `${tls === undefined ? 'http' : 'https'}://${host}${path}`);
 }
 
@@ -147,7 +148,7 @@ export function definedOnly<Options extends object>(
 }
 
 /** The secret that members and clients share, or several while it is rotated. */
-export async function secretOf({
+export async function loadSecret({
   secretFile,
 }: Pick<StoreChoice, 'secretFile'>): Promise<Pick<ConnectStoreOptions, 'secret'>> {
   if (secretFile === null) return {};

@@ -21,7 +21,7 @@ type Values = ReturnType<typeof parseOptions<typeof ETCD_OPTIONS>>['values'] & {
 };
 
 /** Parses the `--etcd-*` options, and checks that they fit together. @throws UsageError */
-export function etcdAccessOf(values: Values): EtcdAccess {
+export function parseEtcdAccess(values: Values): EtcdAccess {
   const { 'etcd-host': host, 'etcd-cert-file': cert, 'etcd-key-file': key, 'etcd-ca-file': ca } = values;
   const [firstOption, hasToken] = [Object.keys(ETCD_OPTIONS).find((name) => name in values), 'token-file' in values];
   if (firstOption !== undefined && !('etcd-port' in values)) throw usageError(`--${firstOption} needs --etcd-port`);

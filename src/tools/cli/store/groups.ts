@@ -41,7 +41,7 @@ export async function findGroup(
   const defaultPart = app === undefined ? (part ?? 'store') : 'app';
   const expected = { part: defaultPart, group: connection.group ?? DEFAULT_GROUPS[defaultPart] ?? defaultPart };
   await using transport = await openClientTransport({ ...connection, log: () => {} });
-  const others = await groupsInsteadOf(expected.group, transport, Object.keys(connection.members));
+  const others = await discoverOtherGroups(expected.group, transport, Object.keys(connection.members));
   if (others.length === 0) return expected;
   const matches =
     connection.group === undefined
@@ -54,7 +54,7 @@ export async function findGroup(
 }
 
 /** The groups that the members run. Empty if they run the expected group, or do not answer. */
-async function groupsInsteadOf(expected: string, transport: Transport, members: string[]): Promise<PartGroup[]> {
+async function discoverOtherGroups(expected: string, transport: Transport, members: string[]): Promise<PartGroup[]> {
   await using listRequests = new ChannelRequests(transport.channel(GROUPS_CHANNEL), {});
   await using groupRequests = openStateRequests(transport, expected, {});
   const parts = new Map<string, string>();

@@ -95,7 +95,7 @@ async function runChild(
   try {
     const child = spawn(file!, args, { stdio: 'inherit', env, detached: ownGroup });
     if (child.pid !== undefined) watchdog.watch(ownGroup ? -child.pid : child.pid);
-    const ended = exitOf(child, log);
+    const ended = waitForExit(child, log);
     const stopChild = (): void => void killChild(child, ownGroup, ended, graceMs);
     const code = await withAnySignal([grant.signal, stopped], (stop) => {
       if (stop.aborted) stopChild();
@@ -107,7 +107,7 @@ async function runChild(
   }
 }
 
-async function exitOf(child: ChildProcess, log: (message: string) => void): Promise<number> {
+async function waitForExit(child: ChildProcess, log: (message: string) => void): Promise<number> {
   try {
     const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
     return code ?? EXIT.signal + constants.signals[signal!];

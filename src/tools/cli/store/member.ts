@@ -29,7 +29,7 @@ import { readJournalKeys } from '../journal-keys.js';
 import { shutdownSignal, type Streams } from '../shell.js';
 import { escapeControls } from '../terminal.js';
 import type { StartCommand } from './cluster-arguments.js';
-import { connectionOf } from './connect.js';
+import { resolveConnection } from './connect.js';
 import { serveEtcd } from './etcd.js';
 
 /** Prints an event as JSON or as text. */
@@ -62,7 +62,7 @@ export async function runMember(args: StartCommand, { out, error }: Streams): Pr
   // A rejoin may block for a long time, so install the signal handlers only afterwards. Until then, Ctrl-C kills the
   // process.
   const earlySignal = rejoin ? null : shutdownSignal();
-  const address = store.members[id] ?? (await connectionOf(store)).members[id];
+  const address = store.members[id] ?? (await resolveConnection(store)).members[id];
   const service = await open(args);
   const member = memberOf(service);
   const stopped = earlySignal ?? shutdownSignal();
@@ -110,7 +110,7 @@ async function open(args: StartCommand): Promise<HostedService> {
     maxKeys,
     statefulSet,
   } = args;
-  const { members, ...connection } = await connectionOf(store);
+  const { members, ...connection } = await resolveConnection(store);
   const identity = { id, join, rejoin, moved };
   const options = {
     ...{ directory, ...connection },

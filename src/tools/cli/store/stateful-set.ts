@@ -1,6 +1,6 @@
 import { findPod, MAX_INITIAL_MEMBERS } from '../../../replication/state/node/stateful-set.js';
 import { parseNumberOption, quoteArg, usageError } from '../shell.js';
-import { appUrlOf, clusterOf, secretFileOf, type StoreValues } from './choice.js';
+import { readAppUrl, resolveClusterName, parseSecretFile, type StoreValues } from './choice.js';
 import type { StartCommand } from './cluster-arguments.js';
 
 /** The options of `cluster start` for a pod of a Kubernetes StatefulSet. */
@@ -17,7 +17,7 @@ const CONFLICTING_OPTIONS = ['id', 'member', 'store', 'join', 'rejoin', 'moved']
  *
  * @throws UsageError
  */
-export function podOf(
+export function parseStatefulSet(
   values: Values,
   environment: NodeJS.ProcessEnv,
 ): Pick<StartCommand, 'id' | 'store' | 'statefulSet'> | null {
@@ -37,12 +37,18 @@ export function podOf(
     ...(port !== undefined && { port: parseNumberOption('the port of --stateful-set', port, 65_535, 1) }),
     ...(founders !== undefined && { founders: parseNumberOption('--founders', founders, MAX_INITIAL_MEMBERS, 1) }),
   };
-  const secretFile = secretFileOf(values);
-  const app = appUrlOf(environment);
+  const secretFile = parseSecretFile(values);
+  const app = readAppUrl(environment);
   return {
     id: '',
     statefulSet,
-    store: { url: null, members: {}, cluster: clusterOf(values, environment), secretFile, ...(app && { app }) },
+    store: {
+      url: null,
+      members: {},
+      cluster: resolveClusterName(values, environment),
+      secretFile,
+      ...(app && { app }),
+    },
   };
 }
 

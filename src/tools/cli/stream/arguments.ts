@@ -2,7 +2,7 @@
 import { MAX_PARTITIONS, MAX_RECORDS } from '../../../services/stream/engine.js';
 import type { From } from '../../../services/stream/log.js';
 import { parseFrom } from '../../inspect/stream-position.js';
-import { ENGINE_OPTIONS, engineLocationOf, type EngineLocation } from '../engines.js';
+import { ENGINE_OPTIONS, resolveEngineLocation, type EngineLocation } from '../engines.js';
 import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.js';
 import { parseVerb, type Grammar } from '../verbs.js';
 
@@ -66,8 +66,8 @@ type Verb =
   | 'replay-dead';
 
 /**
- * `verbs` gives each subcommand's operands: a description for errors, and the minimum and maximum count. `takenBy`
- * lists the subcommands that accept each option. PLACE is a position or time in the stream.
+ * `verbs` gives each subcommand's operands: a description for errors, and the minimum and maximum count.
+ * `verbsByOption` lists the subcommands that accept each option. PLACE is a position or time in the stream.
  */
 const GRAMMAR: Grammar<Verb> = {
   command: 'stream',
@@ -85,7 +85,7 @@ const GRAMMAR: Grammar<Verb> = {
     'replay-dead': ['STREAM, GROUP and one ID at most', 2, 3],
   },
   troubleshooting: ['check', 'skip', 'replay-dead'],
-  takenBy: {
+  verbsByOption: {
     ...{ last: ['tail'], from: ['tail'], follow: ['tail'], partition: ['tail'] },
     ...{ limit: ['dead'], drop: ['dead'], create: ['seek', 'pause'] },
   },
@@ -96,11 +96,11 @@ export function parseStreamCommand(args: readonly string[], environment: NodeJS.
   const parsed = parseOptions(args, STREAM_OPTIONS);
   const { values } = parsed;
   if (values.help === true) return null;
-  const action = actionOf(...parseVerb(GRAMMAR, parsed), values);
-  return { json: values.json ?? false, at: engineLocationOf(values, environment), action };
+  const action = parseAction(...parseVerb(GRAMMAR, parsed), values);
+  return { json: values.json ?? false, at: resolveEngineLocation(values, environment), action };
 }
 
-function actionOf(type: Verb, [stream, group, operand, offset]: readonly string[], values: Values): Action {
+function parseAction(type: Verb, [stream, group, operand, offset]: readonly string[], values: Values): Action {
   const names = { stream: stream!, group: group!, mayBeNew: values.create ?? false };
   switch (type) {
     case 'list':

@@ -7,7 +7,7 @@ import type { Streams } from '../../../services/stream/streams.js';
 import { openMemberPart, openServerPart } from '../app.js';
 import type { EngineOpeners } from '../engines.js';
 import { usageError } from '../shell.js';
-import { definedOnly, natsOptions, urlOf } from '../store/connect.js';
+import { definedOnly, natsOptions, parseEngineUrl } from '../store/connect.js';
 
 /** How the `quorate stream` command connects to each kind of engine. */
 export const STREAM_ENGINES: EngineOpeners<Streams> = {
@@ -22,7 +22,7 @@ export const STREAM_ENGINES: EngineOpeners<Streams> = {
       throw usageError(
         '--store and QUORATE_STORE must be redis://HOST or nats://HOST for streams; for SQL use --database URL',
       );
-    const url = await urlOf('nats', address);
+    const url = await parseEngineUrl('nats', address);
     return connectNatsStreams({
       ...natsOptions(url),
       ...definedOnly({ prefix: url.parameters['prefix'] }),

@@ -8,7 +8,7 @@ import { countStreams, requireGroup, requireStream, type StreamCounts } from '..
 import { replayDeadLetters, skipStuckRecord } from '../../../services/stream/repair.js';
 import type { Streams } from '../../../services/stream/streams.js';
 import { withEngine } from '../engines.js';
-import { helpOf } from '../help.js';
+import { helpText } from '../help.js';
 import { createPrinter, shutdownSignal, type Streams as Shell, type PrintResult } from '../shell.js';
 import type { GroupAction, StreamCommand, TailAction } from './arguments.js';
 import { STREAM_ENGINES } from './connect.js';
@@ -35,7 +35,7 @@ const PENDING = 'no consumer has finished that yet';
  */
 export async function runStreamCommand(command: StreamCommand | null, shell: Shell): Promise<number> {
   if (command === null) {
-    shell.out(helpOf('stream'));
+    shell.out(helpText('stream'));
     return 0;
   }
   const { action, at, json } = command;

@@ -28,7 +28,7 @@ export function isSuperviseCommand([noun = '']: readonly string[]): boolean {
 /** Parses the command lines that begin with `supervise` and `deploy`. @throws UsageError */
 export function parseSuperviseCommand(args: readonly string[]): SuperviseCommand {
   const { values, positionals } = parseOptions(args, SUPERVISE_OPTIONS);
-  const command = commandOf(values, positionals);
+  const command = buildCommand(values, positionals);
   const { url, sha256 } = values;
   if (command.type === 'help' || (url === undefined && sha256 === undefined)) return command;
   if (command.type !== 'deploy') throw usageError('--url and --sha256 are only for deploy VERSION');
@@ -36,7 +36,7 @@ export function parseSuperviseCommand(args: readonly string[]): SuperviseCommand
   return { ...command, source: { url, sha256 } };
 }
 
-function commandOf(
+function buildCommand(
   values: { readonly config?: string; readonly json?: boolean; readonly help?: boolean },
   positionals: readonly string[],
 ): SuperviseCommand {

@@ -13,7 +13,7 @@ import {
   AGENT_KEYS,
   invalidSecret,
   PROGRAM_KEYS,
-  programsOf,
+  checkProgramEntries,
   type AgentOptions,
   type ProgramOptions,
 } from '../../supervisor/agent/options.js';
@@ -107,7 +107,7 @@ function resolvePrograms(
     );
     return false;
   };
-  const resolved = programsOf(programs).map(([name, program]): [string, ProgramOptions] => {
+  const resolved = checkProgramEntries(programs).map(([name, program]): [string, ProgramOptions] => {
     if (!isObject(program)) return [name, program];
     const cwd =
       typeof program.cwd === 'string' && !isInVersion(program.cwd)

@@ -5,7 +5,7 @@ import type { CoordinationStore } from '../../../services/coordination/store.js'
 import { invalidSecret, checkRedacted, type AgentOptions } from '../../supervisor/agent/options.js';
 import { Fleet } from '../../supervisor/fleet/fleet.js';
 import type { FleetStatus } from '../../supervisor/fleet/view.js';
-import { connectionOf, connectTo } from '../store/connect.js';
+import { resolveConnection, connectTo } from '../store/connect.js';
 import { escapeControls } from '../terminal.js';
 import { table } from '../text.js';
 
@@ -54,7 +54,7 @@ export async function openFleet(choice: FleetChoice, options: AgentOptions): Pro
   const { name, store: url = null, members = {}, cluster, secretFile = null } = choice;
   const storeChoice = { url, members, cluster, secretFile };
   // Skip group discovery: all agents must use the same group, and the members may still be opening it.
-  const store = url === null ? await connectStore(await connectionOf(storeChoice)) : await connectTo(storeChoice);
+  const store = url === null ? await connectStore(await resolveConnection(storeChoice)) : await connectTo(storeChoice);
   const { rollout, gate, gateMs } = options;
   const rules = { ...(rollout && { rollout }), ...(gate && { gate }), ...(gateMs !== undefined && { gateMs }) };
   try {

@@ -16,7 +16,7 @@ import type { VersionSource } from '../../supervisor/agent/source.js';
 import type { ProgramStatus } from '../../supervisor/agent/status.js';
 import type { FleetPlan } from '../../supervisor/fleet/view.js';
 import { isInProgress, type RolloutStatus } from '../../supervisor/rollout/upgrades.js';
-import { helpOf } from '../help.js';
+import { helpText } from '../help.js';
 import type { Streams } from '../shell.js';
 import { escapeControls } from '../terminal.js';
 import { table } from '../text.js';
@@ -50,7 +50,7 @@ interface Deployer {
 /** Runs a `supervise` or `deploy` command. Returns the exit code. */
 export async function runSuperviseCommand(command: SuperviseCommand, { out, error }: Streams): Promise<number> {
   if (command.type === 'help') {
-    out(helpOf('supervise'));
+    out(helpText('supervise'));
     return 0;
   }
   const print = (data: object, text: string): void => out(command.json ? `${JSON.stringify(data)}\n` : `${text}\n`);

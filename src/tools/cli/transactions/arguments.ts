@@ -4,12 +4,12 @@
 import type { CommitDecision } from '../../../services/transaction/commit/participant.js';
 import { parseOptions, quoteArg, usageError } from '../shell.js';
 import {
-  appUrlOf,
-  clusterOf,
+  readAppUrl,
+  resolveClusterName,
   parseMember,
   warnOfIgnoredUrl,
   type AppUrl,
-  secretFileOf,
+  parseSecretFile,
   type SecretFile,
 } from '../store/choice.js';
 
@@ -95,13 +95,19 @@ export function parseTransactionCommand(args: readonly string[], environment: No
     case 'list':
       if (ids.length > 0)
         throw usageError(`transactions list takes options only, found ${ids.map(quoteArg).join(' ')}`);
-      return { type: verb, json, at: chooseStore(values, environment), stuck: stuck ?? false, limit: limitOf(limit) };
+      return {
+        type: verb,
+        json,
+        at: chooseStore(values, environment),
+        stuck: stuck ?? false,
+        limit: parseLimit(limit),
+      };
     case 'show':
-      return { type: verb, json, at: chooseStore(values, environment), id: idOf(verb, ids) };
+      return { type: verb, json, at: chooseStore(values, environment), id: parseId(verb, ids) };
     case 'retry':
     case 'abort':
     case 'settle':
-      return { type: verb, json, at: chooseStore(values, environment), id: idOf(verb, ids), reason };
+      return { type: verb, json, at: chooseStore(values, environment), id: parseId(verb, ids), reason };
     default:
       if (verb === 'commit')
         throw usageError('transactions commit needs --node; for a transaction in a store, use transactions retry');
@@ -113,7 +119,7 @@ type Values = ReturnType<typeof parseOptions<typeof TRANSACTION_OPTIONS>>['value
 
 function parseNodeCommand(verb: string, ids: readonly string[], values: Values, nodes: readonly string[]): NodeCommand {
   const { cluster, group = 'two-phase-commit', reason, json = false } = values;
-  const secretFile = secretFileOf(values);
+  const secretFile = parseSecretFile(values);
   if ((values.database ?? values.table ?? values.member) !== undefined)
     throw usageError('--node cannot be combined with --database, --table or --member');
   if (cluster === undefined) throw usageError('--node needs --cluster, with the cluster name that the nodes use');
@@ -127,23 +133,38 @@ function parseNodeCommand(verb: string, ids: readonly string[], values: Values, 
   if (verb !== 'commit' && verb !== 'abort')
     throw usageError(`transactions takes commit, abort or nothing with --node, found ${quoteArg(verb)}`);
   if (reason === undefined) throw usageError(`transactions ${verb} needs --reason with --node: it is kept for audits`);
-  return { type: 'end', json, at, id: idOf(verb, ids), decision: verb === 'commit' ? 'committed' : 'aborted', reason };
+  return {
+    type: 'end',
+    json,
+    at,
+    id: parseId(verb, ids),
+    decision: verb === 'commit' ? 'committed' : 'aborted',
+    reason,
+  };
 }
 
 /** Determines the store to use. Options take precedence over the environment. */
 function chooseStore(values: Values, environment: NodeJS.ProcessEnv): TransactionStoreChoice {
   const { database, table, group, member = [] } = values;
-  const secretFile = secretFileOf(values);
+  const secretFile = parseSecretFile(values);
   const members = Object.fromEntries(member.map((text) => parseMember(text)));
   if (member.length > 0) {
     if ((database ?? table) !== undefined) throw usageError('--member cannot be combined with --database or --table');
-    return { database: null, table: '', members, cluster: clusterOf(values, environment), group, secretFile };
+    return { database: null, table: '', members, cluster: resolveClusterName(values, environment), group, secretFile };
   }
-  const app = appUrlOf(environment);
+  const app = readAppUrl(environment);
   if (app !== undefined && database === undefined && !environment['QUORATE_DATABASE']) {
     if (table !== undefined)
       throw usageError('--table works only with --database; for an app, add ?prefix= to QUORATE_URL');
-    return { app, database: null, table: '', members, cluster: clusterOf(values, environment), group, secretFile };
+    return {
+      app,
+      database: null,
+      table: '',
+      members,
+      cluster: resolveClusterName(values, environment),
+      group,
+      secretFile,
+    };
   }
   if (database === undefined) warnOfIgnoredUrl('QUORATE_DATABASE', environment);
   for (const name of ['cluster', 'group'] as const)
@@ -156,13 +177,13 @@ function chooseStore(values: Values, environment: NodeJS.ProcessEnv): Transactio
   );
 }
 
-function idOf(verb: string, ids: readonly string[]): string {
+function parseId(verb: string, ids: readonly string[]): string {
   const [id] = ids;
   if (id !== undefined && id !== '' && ids.length === 1) return id;
   throw usageError(`transactions ${verb} takes one id, found ${ids.map(quoteArg).join(' ') || 'nothing'}`);
 }
 
-function limitOf(text = '100'): number {
+function parseLimit(text = '100'): number {
   const limit = Number(text);
   if (Number.isInteger(limit) && limit >= 1 && limit <= 1_000_000) return limit;
   throw usageError(`--limit must be a whole number from 1 to 1000000, found ${quoteArg(text)}`);

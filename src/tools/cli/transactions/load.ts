@@ -48,7 +48,10 @@ export async function requireTable(
  * Returns the schema from the URL's `?schema=`, if it contains the table. Callers must qualify the table with it,
  * because behind a connection pooler that schema is not on the search path.
  */
-export async function schemaWith({ database, schema }: OpenedDatabase, table: string): Promise<string | undefined> {
+export async function findSchemaWithTable(
+  { database, schema }: OpenedDatabase,
+  table: string,
+): Promise<string | undefined> {
   if (schema === undefined || table.includes('.')) return undefined;
   const timeoutOptions = { clock: database.clock, what: 'the database', ...COMMAND_TIMEOUT };
   const exists = (query: Query): Promise<boolean> => hasTable(database.dialect, query, `"${schema}".${table}`);

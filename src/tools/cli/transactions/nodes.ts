@@ -7,7 +7,7 @@ import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { openTcpTransport } from '../../../io/transport/tcp.js';
 import { CommitOperator, MAX_SHOWN, type CommitNodeReport } from '../../../services/transaction/commit/operator.js';
-import { secretOf } from '../store/connect.js';
+import { loadSecret } from '../store/connect.js';
 import { table } from '../text.js';
 import type { NodeCommand } from './arguments.js';
 import { oneLine } from './text.js';
@@ -15,23 +15,23 @@ import { oneLine } from './text.js';
 /** The result of querying the nodes. */
 interface Reports {
   /** The report of each node that answered. */
-  readonly found: ReadonlyMap<string, CommitNodeReport>;
+  readonly reportsByNode: ReadonlyMap<string, CommitNodeReport>;
   /** The error message for each node that did not answer. */
-  readonly silent: ReadonlyMap<string, string>;
+  readonly errorsByNode: ReadonlyMap<string, string>;
 }
 
 /** Lists or settles transactions on atomic commit nodes. Returns the exit code. */
 export async function runNodeCommand(command: NodeCommand, print: (text: string) => void): Promise<number> {
   const { nodes: addresses, cluster, group } = command.at;
   const id = `operator-${crypto.randomUUID()}`;
-  const transport = await openTcpTransport({ id, cluster, listen: null, addresses, ...(await secretOf(command.at)) });
+  const transport = await openTcpTransport({ id, cluster, listen: null, addresses, ...(await loadSecret(command.at)) });
   try {
     await using operator = new CommitOperator(transport, { group });
     const reports = await collectReports(operator, Object.keys(addresses));
     if (command.type === 'end') await settle(operator, command, reports, print);
-    else if (command.json) for (const line of jsonLinesOf(reports)) print(`${JSON.stringify(line)}\n`);
-    else print(textOf(reports));
-    return reports.silent.size === 0 ? 0 : 1;
+    else if (command.json) for (const line of toJsonLines(reports)) print(`${JSON.stringify(line)}\n`);
+    else print(reportsText(reports));
+    return reports.errorsByNode.size === 0 ? 0 : 1;
   } finally {
     await transport.close();
   }
@@ -46,13 +46,13 @@ async function collectReports(operator: CommitOperator, nodes: readonly string[]
       (error: unknown) => errorsByNode.set(node, reasonOf(error)),
     );
   await Promise.all(nodes.map(queryNode));
-  return { found: reportsByNode, silent: errorsByNode };
+  return { reportsByNode, errorsByNode };
 }
 
 async function settle(
   operator: CommitOperator,
   { id, decision, reason, json }: Extract<NodeCommand, { readonly type: 'end' }>,
-  { found: reportsByNode, silent: errorsByNode }: Reports,
+  { reportsByNode, errorsByNode }: Reports,
   print: (text: string) => void,
 ): Promise<void> {
   let hasSettled = false;
@@ -81,7 +81,7 @@ async function settle(
   for (const entry of errorsByNode) print(json ? `${JSON.stringify(noAnswerJson(entry))}\n` : noAnswerText(entry));
 }
 
-function jsonLinesOf({ found: reportsByNode, silent: errorsByNode }: Reports): object[] {
+function toJsonLines({ reportsByNode, errorsByNode }: Reports): object[] {
   const all = [...reportsByNode];
   return [
     ...all.flatMap(([node, { waiting }]) => waiting.map((item) => ({ type: 'waiting', node, ...item }))),
@@ -91,7 +91,7 @@ function jsonLinesOf({ found: reportsByNode, silent: errorsByNode }: Reports): o
   ];
 }
 
-function textOf({ found: reportsByNode, silent: errorsByNode }: Reports): string {
+function reportsText({ reportsByNode, errorsByNode }: Reports): string {
   const waiting: string[][] = [];
   const stuck: string[][] = [];
   const settled: string[][] = [];

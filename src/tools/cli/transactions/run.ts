@@ -10,11 +10,11 @@ import type { TransactionHistory, TransactionStore } from '../../../services/tra
 import { TransactionTable } from '../../../services/transaction/store/table.js';
 import { flushWakes } from '../../../services/transaction/store/wakes.js';
 import { openMemberPart, openServerPart } from '../app.js';
-import { helpOf } from '../help.js';
+import { helpText } from '../help.js';
 import type { Streams } from '../shell.js';
-import { connectionOf } from '../store/connect.js';
+import { resolveConnection } from '../store/connect.js';
 import type { ChangeCommand, TransactionStoreChoice, TransactionCommand } from './arguments.js';
-import { openDatabase, schemaWith } from './load.js';
+import { openDatabase, findSchemaWithTable } from './load.js';
 import { runNodeCommand } from './nodes.js';
 import { historyText, listText, consequencesText, outcomeText } from './text.js';
 
@@ -26,7 +26,7 @@ type ListCommand = Extract<TransactionCommand, { readonly type: 'list' }>;
  */
 export async function runTransactionCommand(command: TransactionCommand, { out }: Streams): Promise<number> {
   if (command.type === 'help') {
-    out(helpOf('transactions'));
+    out(helpText('transactions'));
     return 0;
   }
   if (command.type === 'waiting' || command.type === 'end') return runNodeCommand(command, out);
@@ -107,13 +107,13 @@ async function openTransactions(
   if (address === null) {
     const store =
       (await openServerPart('transactions', choice)) ??
-      (await openMemberPart('transactions', choice, await connectionOf(choice), connectStandalone));
+      (await openMemberPart('transactions', choice, await resolveConnection(choice), connectStandalone));
     return { store, close: () => store[Symbol.asyncDispose]() };
   }
   const pool = await openDatabase(address);
   const { database, close } = pool;
   try {
-    const qualifier = qualifierIn(database.dialect, await schemaWith(pool, table));
+    const qualifier = qualifierIn(database.dialect, await findSchemaWithTable(pool, table));
     return { store: new TransactionTable(database, { table: qualifier + table }), close };
   } catch (error) {
     await close();

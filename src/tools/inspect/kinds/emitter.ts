@@ -20,7 +20,7 @@ export type EventFormatters = Readonly<Record<string, (...values: never[]) => Pa
 export type PartEventSource = NonNullable<Part['events']>;
 
 /** Adapts a node's events to part events, using the given formatters. */
-export function eventsOf(node: InspectedEmitter, formatters: EventFormatters): PartEventSource {
+export function createEventSource(node: InspectedEmitter, formatters: EventFormatters): PartEventSource {
   return mergeEventSources(
     ...Object.entries(formatters).map(([name, format]): PartEventSource => (listener) => {
       const onEvent = (...values: never[]): void => {
@@ -34,10 +34,10 @@ export function eventsOf(node: InspectedEmitter, formatters: EventFormatters): P
 }
 
 /**
- * Like {@link eventsOf}, for an error event that must not be swallowed. If the inspection is the only listener, the
- * error is treated as unhandled.
+ * Like {@link createEventSource}, for an error event that must not be swallowed. If the inspection is the only
+ * listener, the error is treated as unhandled.
  */
-export function failuresOf(
+export function createFailureSource(
   node: InspectedEmitter,
   event: string,
   format: (reason: string) => PartEvent,

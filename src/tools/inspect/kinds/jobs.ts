@@ -27,7 +27,7 @@ import type { Queue } from '../../../services/jobs/queue.js';
 import type { ScheduleInfo } from '../../../services/jobs/schedules/record.js';
 import type { JobInfo } from '../../../services/jobs/values.js';
 import type { CommandArguments, Part, PartArgument, PartCommand } from '../part.js';
-import { rowOf } from '../views/jobs.js';
+import { toJobRow } from '../views/jobs.js';
 import { hasMethods } from './kind.js';
 import { truncate, formatWarning, EngineReader, type EngineView } from './engine-reader.js';
 
@@ -104,7 +104,7 @@ export function jobsPart(jobs: Jobs, clock: Clock): Part {
     status: () => reader.status(),
     verdict: () => reader.verdict(),
     checks: { ready: async (signal) => void (await jobs.queue('quorate').get('ready', { signal })) },
-    commands: commandsOf(jobs, () => reader.endCooldown()),
+    commands: createCommands(jobs, () => reader.endCooldown()),
   };
 }
 
@@ -122,8 +122,8 @@ async function readQueues(jobs: Jobs, signal: AbortSignal): Promise<JobsData> {
     return {
       ...report,
       problems: problemsOf(report),
-      jobs: explained.filter(({ state }) => state !== 'dead').map(rowOf),
-      deadLetters: listed.filter(({ state }) => state === 'dead').map(deadLetterOf),
+      jobs: explained.filter(({ state }) => state !== 'dead').map(toJobRow),
+      deadLetters: listed.filter(({ state }) => state === 'dead').map(toDeadLetter),
       ...(await readSchedules(jobs, queue, signal)),
     };
   });
@@ -139,14 +139,14 @@ async function readSchedules(
   queue: Queue,
   signal: AbortSignal,
 ): Promise<Pick<QueueView, 'schedules' | 'moreSchedules'>> {
-  const schedules = (await queue.schedules({ limit: MAX_PER_QUEUE, signal })).map(scheduleOf);
+  const schedules = (await queue.schedules({ limit: MAX_PER_QUEUE, signal })).map(toScheduleView);
   if (schedules.length < MAX_PER_QUEUE) return { schedules, moreSchedules: 0 };
   const counted = await ifSupported(engine.listSchedules?.(queue.name, { after: null, limit: 0 }, { signal }));
   const count = counted?.count ?? (await queue.schedules({ signal })).length;
   return { schedules, moreSchedules: count - schedules.length };
 }
 
-function scheduleOf(schedule: ScheduleInfo): QueueView['schedules'][number] {
+function toScheduleView(schedule: ScheduleInfo): QueueView['schedules'][number] {
   const { name, last, next, missed, skipped, overdueMs } = schedule;
   return {
     name,
@@ -159,7 +159,7 @@ function scheduleOf(schedule: ScheduleInfo): QueueView['schedules'][number] {
   };
 }
 
-function deadLetterOf({ id, key, attempts, finishedAt, input, error }: JobInfo): DeadLetter {
+function toDeadLetter({ id, key, attempts, finishedAt, input, error }: JobInfo): DeadLetter {
   const texts = {
     input: truncate(JSON.stringify(input)),
     error: truncate(error?.message),
@@ -190,7 +190,7 @@ const ID: PartArgument = { type: 'text', description: 'the id of the job' };
 const SCHEDULE: PartArgument = { type: 'text', description: 'the name of the schedule' };
 const STATE: PartArgument = { type: 'text', description: 'which jobs to delete', choices: () => LISTED_STATES };
 
-function commandsOf(jobs: Jobs, onChange: () => void): Readonly<Record<string, PartCommand>> {
+function createCommands(jobs: Jobs, onChange: () => void): Readonly<Record<string, PartCommand>> {
   const command = (
     description: string,
     args: PartCommand['args'],
@@ -212,11 +212,11 @@ function commandsOf(jobs: Jobs, onChange: () => void): Readonly<Record<string, P
     'retry-all': command('Retries all dead jobs of the queue, except cancelled ones.', {}, async (queue, options) => ({
       retried: await retryDead(queue, options),
     })),
-    remove: change('remove', 'Deletes a job for good. If it runs, it is aborted.'),
+    remove: change('remove', 'Permanently deletes a job. If it is running, it is aborted.'),
     'run-now': change('run-now', 'Makes a waiting job due now. Its key, its children and the limits still apply.'),
     cancel: change('cancel', 'Stops a waiting or running job. It stays as a dead job, which you can retry.'),
     clear: command(
-      'Deletes all jobs of the queue in one state, for good.',
+      'Permanently deletes all jobs of the queue in one state.',
       { state: STATE },
       async (queue, options, { state }) => ({ removed: await queue.clear(state as JobState, options) }),
     ),

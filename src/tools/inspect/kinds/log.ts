@@ -11,8 +11,8 @@ import type { CommandArguments, PartArgument, PartChecks, PartCommand } from '..
 import { toJson } from '../to-json.js';
 import { VERSION } from '../../../base/core/version.js';
 import {
-  eventsOf,
-  failuresOf,
+  createEventSource,
+  createFailureSource,
   mergeEventSources,
   type InspectedEmitter,
   type PartEventSource,
@@ -48,11 +48,11 @@ export const logKind: Kind = {
       transport: hasMethods<Transport>(transport, 'status') ? transport : null,
     });
     return {
-      checks: checksOf(node),
-      commands: commandsOf(node),
+      checks: createChecks(node),
+      commands: createCommands(node),
       events: mergeEventSources(
         (listener) => absences.subscribe(listener),
-        ...(hasMethods<InspectedEmitter>(node, 'on', 'off', 'listenerCount') ? eventSourcesOf(node) : []),
+        ...(hasMethods<InspectedEmitter>(node, 'on', 'off', 'listenerCount') ? createEventSources(node) : []),
       ),
       details: () => ({
         version: VERSION,
@@ -63,11 +63,11 @@ export const logKind: Kind = {
   },
 };
 
-function eventSourcesOf(node: InspectedEmitter): PartEventSource[] {
+function createEventSources(node: InspectedEmitter): PartEventSource[] {
   return [
-    eventsOf(node, formatters),
-    failuresOf(node, 'failed', (reason) => ({ name: 'failed', message: `this node has failed: ${reason}` })),
-    failuresOf(
+    createEventSource(node, formatters),
+    createFailureSource(node, 'failed', (reason) => ({ name: 'failed', message: `this node has failed: ${reason}` })),
+    createFailureSource(
       node,
       'snapshotFailed',
       (reason) => ({ name: 'snapshot-failed', message: `a snapshot failed: ${reason}` }),
@@ -96,7 +96,7 @@ const formatters: EventFormatters = {
  * Builds a node's health checks. As in etcd, liveness uses only local state, and readiness requires a linearizable
  * read.
  */
-function checksOf(node: LogNode): PartChecks {
+function createChecks(node: LogNode): PartChecks {
   return {
     live: liveUnlessFailed(node),
     async ready(signal) {
@@ -123,7 +123,7 @@ const FORCE: PartArgument = {
   overrides: 'no-live-majority',
 };
 
-function commandsOf(node: LogNode): Readonly<Record<string, PartCommand>> {
+function createCommands(node: LogNode): Readonly<Record<string, PartCommand>> {
   const status = (): ReplicatedLogStatus => node.status();
   const others = (ids: readonly NodeId[]): NodeId[] => ids.filter((id) => id !== status().id);
   const isAvailable = (): boolean => status().leader === status().id;

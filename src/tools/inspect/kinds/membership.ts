@@ -1,7 +1,13 @@
 import type { Membership } from '../../../replication/membership/membership.js';
 import type { Member } from '../../../replication/membership/member.js';
 import type { PartEvent } from '../part.js';
-import { eventsOf, failuresOf, mergeEventSources, type InspectedEmitter, type EventFormatters } from './emitter.js';
+import {
+  createEventSource,
+  createFailureSource,
+  mergeEventSources,
+  type InspectedEmitter,
+  type EventFormatters,
+} from './emitter.js';
 import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
 
 /** The maximum number of members shown. A group may have thousands, which is too many to read. */
@@ -22,8 +28,8 @@ export const membershipKind: Kind = {
         },
       },
       events: mergeEventSources(
-        eventsOf(part, formatters),
-        failuresOf(part, 'error', (reason) => ({ name: 'membership-error', message: reason })),
+        createEventSource(part, formatters),
+        createFailureSource(part, 'error', (reason) => ({ name: 'membership-error', message: reason })),
       ),
     };
   },

@@ -85,7 +85,7 @@ export function streamsPart(streams: Streams, clock: Clock): Part {
     status: () => reader.status(),
     verdict: () => reader.verdict(),
     checks: { ready: async (signal) => void (await streams.streams({ signal })) },
-    commands: commandsOf(streams, () => reader.endCooldown()),
+    commands: createCommands(streams, () => reader.endCooldown()),
   };
 }
 
@@ -104,7 +104,13 @@ async function readStreams(streams: Streams, signal: AbortSignal): Promise<Strea
       .sort((a, b) => Number(b.isTrimmed) - Number(a.isTrimmed) || b.lag - a.lag)
       .slice(0, MAX_PER_GROUP);
     const stuck = status.stuck && { stuck: status.stuck.slice(0, MAX_PER_GROUP) };
-    groups.push({ ...status, ...stuck, partitions, isTrimmed: isTrimmed(status), deadLetters: dead.map(deadLetterOf) });
+    groups.push({
+      ...status,
+      ...stuck,
+      partitions,
+      isTrimmed: isTrimmed(status),
+      deadLetters: dead.map(toDeadLetterView),
+    });
   }
   return {
     streams: all.slice(0, MAX_SHOWN).map(({ groups: _, ...stream }) => stream),
@@ -114,7 +120,7 @@ async function readStreams(streams: Streams, signal: AbortSignal): Promise<Strea
   };
 }
 
-function deadLetterOf({ data, headers, error, ...rest }: DeadLetter): GroupView['deadLetters'][number] {
+function toDeadLetterView({ data, headers, error, ...rest }: DeadLetter): GroupView['deadLetters'][number] {
   return {
     ...rest,
     data: truncate(JSON.stringify(data)),
@@ -144,7 +150,7 @@ const ID: PartArgument = { type: 'text', description: 'the id of one record; all
 const PARTITION: PartArgument = { type: 'number', description: 'the partition of the stuck record' };
 const OFFSET: PartArgument = { type: 'number', description: 'the offset of the stuck record' };
 
-function commandsOf(streams: Streams, onChange: () => void): Readonly<Record<string, PartCommand>> {
+function createCommands(streams: Streams, onChange: () => void): Readonly<Record<string, PartCommand>> {
   const command = (
     description: string,
     args: PartCommand['args'],
@@ -168,7 +174,7 @@ function commandsOf(streams: Streams, onChange: () => void): Readonly<Record<str
     pause: command('Pauses the group: no new record is handled. Running handlers finish.', {}, (group, options) =>
       group.pause(options),
     ),
-    resume: command('Lets the consumers of the group go on.', {}, (group, options) => group.resume(options)),
+    resume: command('Resumes the consumers of the group.', {}, (group, options) => group.resume(options)),
     seek: command(
       'Moves the group. Moving back repeats records, and moving ahead skips them.',
       { to: TO },

@@ -5,7 +5,7 @@ import type { Coordinator } from '../../../services/transaction/coordinator/coor
 import { listStuckFirst } from '../../../services/transaction/coordinator/operator.js';
 import type { TransactionCount, TransactionRecord } from '../../../services/transaction/store/store.js';
 import type { Part, PartArgument } from '../part.js';
-import { rowOf, transactionViews } from '../views/transactions.js';
+import { toTransactionRow, transactionViews } from '../views/transactions.js';
 import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
 import { formatWarning, EngineReader, type EngineView } from './engine-reader.js';
 
@@ -69,7 +69,7 @@ export const transactionsKind: Kind = {
 function createReader(operator: Coordinator['operator'], clock: Clock): EngineReader<TransactionsData> {
   const read = async (): Promise<TransactionsData> => ({
     counts: await operator.count(),
-    transactions: (await listStuckFirst(operator, MAX_SHOWN)).map(rowOf),
+    transactions: (await listStuckFirst(operator, MAX_SHOWN)).map(toTransactionRow),
   });
   const empty = { counts: [], transactions: [] };
   const healthyVerdict = 'No transaction needs attention.';

@@ -137,7 +137,7 @@ function showCommandForm(dialog, name, command, { description, args }, path) {
     event.preventDefault();
     const values = valuesOf(form, args);
     submit.disabled = true;
-    show(result, 'Under way …');
+    show(result, 'Running …');
     const { outcome, error, result: value } = await sendCommand(path, values);
     result.dataset['outcome'] = outcome;
     show(result, describeRepair(command, value) ?? `${outcomes[outcome]} ${error?.message ?? ''}`);

@@ -49,7 +49,7 @@ async function listJobs(jobs: Jobs, { query, signal }: ViewRequest): Promise<Job
   const indexed = isFinished ? undefined : await ifSupported(engine.browse?.(name, { ...range, state }, { signal }));
   const page =
     indexed ?? (await engine.list(name, { ...range, state: state === 'delayed' ? 'waiting' : state }, { signal }));
-  const rows = (await explainJobs(jobs.queue(name), page.jobs.map(infoOf), { signal })).map(rowOf);
+  const rows = (await explainJobs(jobs.queue(name), page.jobs.map(infoOf), { signal })).map(toJobRow);
   return { jobs: state === 'delayed' && !indexed ? rows.filter(({ isDelayed }) => isDelayed) : rows, next: page.next };
 }
 
@@ -60,7 +60,7 @@ async function readJob(jobs: Jobs, { query, signal, hasToken }: ViewRequest): Pr
   if (job === null) throw missingJob(queue, id);
   const [explained] = await explainJobs(queue, [job], { signal });
   return {
-    ...rowOf(explained!),
+    ...toJobRow(explained!),
     priority: job.priority,
     addedAt: job.addedAt,
     error: job.error?.message ?? '',
@@ -83,7 +83,7 @@ async function findJobs(jobs: Jobs, { query, signal }: ViewRequest): Promise<Sea
 }
 
 /** Converts a job to a row for the page. Omits its input and result, which may be private. */
-export function rowOf(job: ExplainedJob): JobRow {
+export function toJobRow(job: ExplainedJob): JobRow {
   const { id, state, key, attempts, runAt, finishedAt, progress, error } = job;
   const texts = {
     waitsFor: describeWait(job),

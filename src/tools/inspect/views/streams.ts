@@ -49,24 +49,27 @@ export function streamViews(streams: Streams): Views {
   };
 }
 
-async function groupOf(streams: Streams, { query, signal }: ViewRequest): Promise<[Stream, Group]> {
+async function openGroup(streams: Streams, { query, signal }: ViewRequest): Promise<[Stream, Group]> {
   const stream = await requireStream(streams, parameter(query, 'stream'), { signal });
   return [stream, await requireGroup(stream, parameter(query, 'group'), { signal })];
 }
 
 async function readGroup(streams: Streams, request: ViewRequest): Promise<GroupDetails> {
   const { signal, hasToken } = request;
-  const [stream, group] = await groupOf(streams, request);
+  const [stream, group] = await openGroup(streams, request);
   const { stuck: all = [], ...status } = await group.status({ signal });
   const stuck = await countInBatches(all.slice(0, PAGE_SIZE), signal, async (record) => {
     if (!hasToken) return { ...record, data: null, headers: null };
-    return { ...record, ...contentOf((await readRecordAt(stream, record.partition, record.offset, { signal })) ?? {}) };
+    return {
+      ...record,
+      ...toRecordContent((await readRecordAt(stream, record.partition, record.offset, { signal })) ?? {}),
+    };
   });
   return { ...status, stuck, omittedStuck: all.length - stuck.length };
 }
 
 async function listDeadLetters(streams: Streams, request: ViewRequest): Promise<DeadLetterPage> {
-  const [stream, group] = await groupOf(streams, request);
+  const [stream, group] = await openGroup(streams, request);
   const options = { after: request.query.get('after') ?? undefined, limit: PAGE_SIZE, signal: request.signal };
   const { letters, next } = await pageDeadLetters(stream, group.name, options);
   return { letters: letters.map(({ data: _data, headers: _headers, ...row }) => row), next };
@@ -76,12 +79,12 @@ async function listDeadLetters(streams: Streams, request: ViewRequest): Promise<
 async function readDeadLetter(streams: Streams, request: ViewRequest): Promise<DeadLetterDetails> {
   const { query, signal } = request;
   const id = parameter(query, 'id');
-  const [stream, group] = await groupOf(streams, request);
+  const [stream, group] = await openGroup(streams, request);
   const { letter, isComplete } = await findDeadLetter(stream, group.name, id, {
     after: query.get('after') ?? undefined,
     signal,
   });
-  if (letter !== null) return { ...letter, ...contentOf(letter) };
+  if (letter !== null) return { ...letter, ...toRecordContent(letter) };
   const reason = isComplete ? 'it may have been replayed' : 'only the oldest were searched';
   throw new QuorateError('not-found', `no dead letter ${id} was found in ${group.name} of ${stream.name}; ${reason}`);
 }
@@ -106,6 +109,12 @@ async function findRecords(streams: Streams, { query, signal }: ViewRequest): Pr
   return { matches, isComplete };
 }
 
-function contentOf({ data, headers = {} }: { readonly data?: unknown; readonly headers?: object }): RecordContent {
+function toRecordContent({
+  data,
+  headers = {},
+}: {
+  readonly data?: unknown;
+  readonly headers?: object;
+}): RecordContent {
   return { data: formatJson(data), headers: Object.keys(headers).length === 0 ? '' : formatJson(headers) };
 }

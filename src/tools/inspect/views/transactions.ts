@@ -72,7 +72,7 @@ async function listTransactions(store: TransactionStore, { query, signal }: View
   const positions = (await store.browse?.(wanted)) ?? (await browseByList(store, wanted));
   const rows = await countInBatches(positions.slice(0, PAGE_SIZE), signal, async ([, id]) => {
     const stored = await store.get(id);
-    return stored === null ? [] : [rowOf(toOperatorView(stored))];
+    return stored === null ? [] : [toTransactionRow(toOperatorView(stored))];
   });
   return { transactions: rows.flat(), next: positions.length > PAGE_SIZE ? positions[PAGE_SIZE - 1]!.join(':') : null };
 }
@@ -113,7 +113,7 @@ async function readTransaction(store: TransactionStore, { query, hasToken }: Vie
   const [input, output] = [parseResult(transaction.input), parseResult(transaction.output)];
   const timeline = tryOrUndefined(() => timelineOf(stored)) ?? []; // other users of a store need not write JSON
   return {
-    ...rowOf(transaction),
+    ...toTransactionRow(transaction),
     problem: transaction.problem,
     input: show(input.value),
     result: show(output.value),
@@ -138,7 +138,7 @@ async function findTransaction(store: TransactionStore, { query }: ViewRequest):
 }
 
 /** Converts a transaction to a row for the page. Omits its input, output and steps, which may be private. */
-export function rowOf(transaction: TransactionRecord & { readonly steps?: unknown }): TransactionRow {
+export function toTransactionRow(transaction: TransactionRecord & { readonly steps?: unknown }): TransactionRow {
   const { input: _input, output: _output, steps: _steps, problem, ...record } = transaction;
   return { ...record, problem: problem && truncate(problem) };
 }

@@ -22,7 +22,7 @@ interface StoreReading {
  */
 export function transactionMetrics(coordinator: { status(): CoordinatorStatus }): Collector<CoordinatorStatus> {
   // Only a real `Coordinator` has `lifetime` and a store to count. The caller may pass any object with `status()`.
-  const read = 'lifetime' in Object(coordinator) ? countStoreOf(coordinator as Coordinator) : undefined;
+  const read = 'lifetime' in Object(coordinator) ? createStoreCounter(coordinator as Coordinator) : undefined;
   return collector<CoordinatorStatus & StoreReading>(
     () => ({ ...coordinator.status(), ...(read && { store: read() }) }),
     [...coordinatorGauges(), ...storeGauges()],
@@ -86,7 +86,7 @@ function gaugeByTransactionName(
   );
 }
 
-function countStoreOf(coordinator: Coordinator): () => StoreReading['store'] {
+function createStoreCounter(coordinator: Coordinator): () => StoreReading['store'] {
   return countStore(coordinator.operator, () => coordinator.lifetime.isClosed, { clock: coordinator.lifetime.clock });
 }
 

@@ -14,7 +14,7 @@ import { lock } from './lock.js';
 import type { PartCommand } from '../../inspect/part.js';
 import { Supervision, type Exit } from '../restarts/supervision.js';
 import type { ChangeMember } from '../rollout/changes.js';
-import { processIdOf } from '../run/processes.js';
+import { readProcessId } from '../run/processes.js';
 import { Assignments } from './assignments.js';
 import { agentCommands } from './commands.js';
 import { Downloads } from './downloads.js';
@@ -83,7 +83,7 @@ export class Agent implements AsyncDisposable {
   readonly #clock: Clock = systemClock;
   readonly #unlock: () => Promise<void>;
   readonly #releaseProcessHold: Cancel;
-  readonly #id = processIdOf(process.pid)!;
+  readonly #id = readProcessId(process.pid)!;
   readonly #supervision: Supervision;
   readonly #continuesPreviousAgent: boolean;
   readonly #assignments: Assignments;

@@ -40,15 +40,15 @@ export class Assignments {
   readonly #hasVersions: boolean;
   readonly #versions: Versions;
   readonly #changes: Changes;
-  #wanted: readonly Program[];
+  #wantedPrograms: readonly Program[];
   /**
    * The persisted state of options changes. `starts` holds the start options of each change, and `deployed` is the id
    * of the change that is in effect.
    */
   #record: ChangeRecord;
   /** The record as last written to disk. */
-  #saved = '';
-  /** Whether `#wanted` has changed since the record was updated. */
+  #savedJson = '';
+  /** Whether `#wantedPrograms` has changed since the record was updated. */
   #isDirty = true;
 
   /**
@@ -61,7 +61,7 @@ export class Assignments {
     this.#path = join(directory, 'changes.json');
     this.#hasVersions = settings.versions !== null;
     this.#firstVersion = this.#hasVersions ? settings.version : null;
-    this.#wanted = settings.programs;
+    this.#wantedPrograms = settings.programs;
     this.#versions = new Versions(directory, settings, clock, report);
     this.#changes = new Changes(settings, clock, report);
     this.#record =
@@ -70,11 +70,13 @@ export class Assignments {
 
   /** The programs that should run, with their target options. */
   get wanted(): readonly Program[] {
-    return this.#wanted;
+    return this.#wantedPrograms;
   }
 
   #targetSpecs(): StartSpecs {
-    return Object.fromEntries(this.#wanted.map((program) => [program.name, toStartSpec(program, this.#firstVersion)]));
+    return Object.fromEntries(
+      this.#wantedPrograms.map((program) => [program.name, toStartSpec(program, this.#firstVersion)]),
+    );
   }
 
   #currentSpecOf(program: Program): StartSpec {
@@ -105,7 +107,7 @@ export class Assignments {
 
   /** Sets a new program list. Programs that need a restart are restarted one at a time. */
   set(programs: readonly Program[]): void {
-    this.#wanted = programs;
+    this.#wantedPrograms = programs;
     this.#isDirty = true;
   }
 
@@ -117,7 +119,7 @@ export class Assignments {
       return [program.name, keyOf(before) === keyOf(start) ? { ...before, ready: start.ready } : start];
     });
     this.#save(firstRecord(Object.fromEntries(starts)));
-    this.#wanted = programs;
+    this.#wantedPrograms = programs;
     this.#isDirty = false;
   }
 
@@ -161,8 +163,8 @@ export class Assignments {
 
   #save(record: ChangeRecord): void {
     const text = JSON.stringify(record);
-    if (text !== this.#saved) writeJson(this.#path, record, PRIVATE_MODE);
-    this.#saved = text;
+    if (text !== this.#savedJson) writeJson(this.#path, record, PRIVATE_MODE);
+    this.#savedJson = text;
     this.#record = record;
   }
 

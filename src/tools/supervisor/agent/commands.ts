@@ -11,7 +11,7 @@ export function agentCommands(agent: Agent, versions: string | null): Readonly<R
     run: ({ program }) => agent.restart(String(program)),
   };
   const abort: PartCommand = {
-    description: 'Undoes the upgrade that is under way, or else the change of options.',
+    description: 'Rolls back the upgrade in progress, or else the change of options.',
     run: () => agent.abort(),
   };
   if (versions === null) return { restart, abort };

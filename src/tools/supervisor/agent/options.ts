@@ -169,7 +169,7 @@ export function checkDirectory(directory: string): string {
 
 /** Validates the definition of each program, and fills in the defaults. @throws InvalidOptionError */
 export function checkPrograms(programs: Readonly<Record<string, ProgramOptions>>): readonly Program[] {
-  return programsOf(programs).map(([name, program]) => checkProgram(name, `programs.${name}`, program));
+  return checkProgramEntries(programs).map(([name, program]) => checkProgram(name, `programs.${name}`, program));
 }
 
 /**
@@ -177,7 +177,9 @@ export function checkPrograms(programs: Readonly<Record<string, ProgramOptions>>
  *
  * @throws InvalidOptionError
  */
-export function programsOf<Options extends object>(programs: Readonly<Record<string, Options>>): [string, Options][] {
+export function checkProgramEntries<Options extends object>(
+  programs: Readonly<Record<string, Options>>,
+): [string, Options][] {
   const allowed = 'an object with a program for each name';
   return checkRedacted(programs, () => checkRecord('programs', programs, allowed)).map(([name, program]) => {
     if (!NAME.test(name))
@@ -227,11 +229,11 @@ function checkProgram(name: string, option: string, program: ProgramOptions): Pr
     throw /^\w*$/.test(ready) ? new InvalidOptionError(...invalid) : invalidSecret(...invalid);
   }
   const variables = checkRedacted(env, () =>
-    checkRecord(`${option}.env`, env, 'an object with a text for each variable'),
+    checkRecord(`${option}.env`, env, 'an object with a string for each variable'),
   );
   const invalid = variables.find(([key, value]) => !isValidProcessString(key) || !isValidProcessString(value));
   if (invalid !== undefined)
-    throw invalidSecret(`${option}.env.${invalid[0].split('=')[0]}`, invalid[1], 'a text, without the character NUL');
+    throw invalidSecret(`${option}.env.${invalid[0].split('=')[0]}`, invalid[1], 'a string without the character NUL');
   return {
     name,
     command: [...words],

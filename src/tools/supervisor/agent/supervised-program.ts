@@ -30,7 +30,7 @@ export interface EndedRun extends Exit {
 const PROBE_INTERVAL_MS = 500;
 const PROBE_TIMEOUT_MS = 5000;
 const MAX_NOTICE_BYTES = 1024;
-const UNREADY: Required<Notice> = { ready: false, leader: false, status: '' };
+const NOT_READY_NOTICE: Required<Notice> = { ready: false, leader: false, status: '' };
 
 /** The names of the files in a run's folder. */
 const FILES = { spec: 'started-as', notice: 'notice', ended: 'ended' } as const;
@@ -40,10 +40,10 @@ export class SupervisedProgram {
   readonly #folders: RunFolders;
   readonly #clock: Clock;
   #program: Program;
-  #assigned: Assignment | null = null;
+  #assignment: Assignment | null = null;
   #run: Run | null = null;
   #version: string | null = null;
-  #notice = UNREADY;
+  #notice = NOT_READY_NOTICE;
   /** The result of the last readiness probe, and the run that it applies to. */
   #lastProbe: { readonly run: Run; readonly problem: string | null } | null = null;
   #nextProbeAt = 0;
@@ -96,13 +96,13 @@ export class SupervisedProgram {
 
   /** The version for the next start. */
   get assignedVersion(): string | null {
-    return this.#assigned?.version ?? null;
+    return this.#assignment?.version ?? null;
   }
 
   /** Sets the options for the next stop and start. Returns whether they require a restart. */
   assign(assignment: Assignment): boolean {
-    const hasChanged = this.#assigned !== null && this.#assigned.key !== assignment.key;
-    this.#assigned = assignment;
+    const hasChanged = this.#assignment !== null && this.#assignment.key !== assignment.key;
+    this.#assignment = assignment;
     this.#program = assignment.program;
     if (this.#run !== null) this.#run.stopMs = assignment.program.stopMs;
     return hasChanged;
@@ -134,7 +134,7 @@ export class SupervisedProgram {
   start(version: string | null, versions: string | null, keepRuns: number): void {
     const { command, env, stopMs, name } = this.#program;
     const directory = this.#folders.add(this.#clock.wall(), keepRuns);
-    this.#notice = UNREADY;
+    this.#notice = NOT_READY_NOTICE;
     this.#version = version;
     writeFileSync(join(directory, FILES.spec), `${this.#fingerprintOf(version)}\n${version ?? ''}`);
     const baseFolder = version === null || versions === null ? process.cwd() : join(versions, version);
@@ -202,7 +202,7 @@ export class SupervisedProgram {
     const run = this.#run!;
     const exit = await run.ended();
     this.#run = null;
-    this.#notice = UNREADY;
+    this.#notice = NOT_READY_NOTICE;
     this.#recordExit({ ...exit, stopped: run.wasStopped }, run.directory);
     return exit;
   }

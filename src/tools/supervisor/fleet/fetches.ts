@@ -8,10 +8,10 @@ import type { Agent } from '../agent/agent.js';
 import { versionIn, type Download, type FleetRecord, type FleetView } from './view.js';
 
 /** How many earlier versions' sources are kept, so that a new host can download one if an operator redeploys it. */
-const KEPT_SOURCES = 10;
+const MAX_OLD_SOURCES = 10;
 
 /** The names of the programs that the plan gives a host. */
-function programsAt({ plan }: FleetView, host: string): string[] {
+function programsOnHost({ plan }: FleetView, host: string): string[] {
   return Object.keys(plan.programs).filter((name) => plan.programs[name]!.hosts.includes(host));
 }
 
@@ -22,7 +22,7 @@ function programsAt({ plan }: FleetView, host: string): string[] {
  *   `no-agent` if no agent is running
  */
 export function isFetched(view: FleetView, id: string): boolean {
-  const hosts = [...view.hosts].filter(([host]) => programsAt(view, host).length > 0);
+  const hosts = [...view.hosts].filter(([host]) => programsOnHost(view, host).length > 0);
   if (hosts.length === 0) throw new QuorateError('no-agent', 'no host of the plan has a running agent; start one');
   for (const [host, { fetched }] of hosts) {
     const failure = fetched === undefined ? 'its agent is too old to download a version; upgrade it' : fetched[id];
@@ -36,7 +36,7 @@ export function withSource(record: FleetRecord, download: Download): FleetRecord
   const rollbackVersions = Object.values(record.rollout!.from);
   const others = (record.sources ?? []).filter(({ version }) => version !== download.version);
   const kept = others.filter(
-    ({ version }, index) => rollbackVersions.includes(version) || index >= others.length - KEPT_SOURCES,
+    ({ version }, index) => rollbackVersions.includes(version) || index >= others.length - MAX_OLD_SOURCES,
   );
   return { ...record, sources: [...kept, download] };
 }
@@ -56,7 +56,7 @@ export class HostFetches {
   follow(view: FleetView): void {
     for (const id of this.#downloads.keys()) if (view.fetches?.has(id) !== true) this.#drop(id);
     for (const [id, download] of view.fetches ?? [])
-      if (!this.#downloads.has(id) && programsAt(view, this.#host).length > 0) void this.#fetch(id, download);
+      if (!this.#downloads.has(id) && programsOnHost(view, this.#host).length > 0) void this.#fetch(id, download);
   }
 
   async #fetch(id: string, download: Download): Promise<void> {
@@ -83,7 +83,7 @@ export class HostFetches {
   /** A version that this host should run, does not have, and can download. */
   missing(view: FleetView): Download | undefined {
     const isNeeded = (version: string): boolean =>
-      programsAt(view, this.#host).some((name) => versionIn(view, this.#host, name) === version);
+      programsOnHost(view, this.#host).some((name) => versionIn(view, this.#host, name) === version);
     return view.record.sources?.find(({ version }) => isNeeded(version) && this.#agent.downloads.lacks(version));
   }
 

@@ -22,9 +22,9 @@ import {
   memberName,
   optionsIn,
   fallbackControllerOf,
-  statusOf,
+  toFleetStatus,
   versionIn,
-  viewOf,
+  buildView,
   type Download,
   type FleetStatus,
   type FleetView,
@@ -71,7 +71,7 @@ export class FleetMember implements AsyncDisposable {
   #missingDownload: Download | undefined;
   #view: FleetView | null = null;
   /** The programs and versions last passed to the agent, as JSON. */
-  #applied = '';
+  #appliedJson = '';
   /** For each program, the sequence number of the plan change that its current options come from. */
   #changeByProgram: ReadonlyMap<string, string> = new Map();
   #upgradeProgress: HostRecord['controls'] = null;
@@ -89,7 +89,7 @@ export class FleetMember implements AsyncDisposable {
         run: (args, signal) => fleet.deploy(String(args.version), { signal }),
       },
       abort: {
-        description: 'Undoes the upgrade that is under way, or else the change of the plan.',
+        description: 'Rolls back the upgrade in progress, or else the change of the plan.',
         run: (_, signal) => fleet.abort({ signal }),
       },
     };
@@ -105,7 +105,7 @@ export class FleetMember implements AsyncDisposable {
 
   /** Returns the status of the fleet, as this host knows it. */
   status(): (FleetStatus & { readonly problem: string | null }) | null {
-    return this.#view && { ...statusOf(this.#view), problem: this.#problem };
+    return this.#view && { ...toFleetStatus(this.#view), problem: this.#problem };
   }
 
   /** Repeats an action with backoff until the member is closed. */
@@ -135,7 +135,7 @@ export class FleetMember implements AsyncDisposable {
         if (event.type === 'resync') for (const entry of event.entries) this.#entries.set(entry.key, entry);
         else if (event.type === 'put') this.#entries.set(event.entry.key, event.entry);
         else this.#entries.delete(event.key);
-        this.#view = viewOf(prefix, this.#entries.values());
+        this.#view = buildView(prefix, this.#entries.values());
         this.#fetches.follow(this.#view);
         this.#apply();
         this.#problem = null;
@@ -173,9 +173,9 @@ export class FleetMember implements AsyncDisposable {
     const { deployed } = view.record;
     const text = JSON.stringify([programs, versions, deployed]);
     // Skip the call if this host's programs are unchanged, as when the event was only a host's status report.
-    if (text !== this.#applied)
+    if (text !== this.#appliedJson)
       agent.setPrograms(programs, Object.fromEntries(versions), ...(deployed ? [deployed] : []));
-    this.#applied = text;
+    this.#appliedJson = text;
     const { change } = view.record;
     this.#changeByProgram = new Map(
       hostPrograms.map(([name]) => [name, change ? changeNumberOf(change, memberName(host, name)) : '0']),
@@ -193,7 +193,7 @@ export class FleetMember implements AsyncDisposable {
         !session.signal.aborted && !signal.aborted;
         await sleepInBackground(store.clock, POLL_MS, signal)
       ) {
-        const text = JSON.stringify(this.#record());
+        const text = JSON.stringify(this.#buildHostRecord());
         if (text !== lastPublished) await store.put(`${prefix}hosts/${host}`, text, { session, signal });
         lastPublished = text;
       }
@@ -204,7 +204,7 @@ export class FleetMember implements AsyncDisposable {
    * Builds this host's status report. `ends` counts a program's consecutive exits. `controls` and `changes` hold the
    * progress of the upgrade and of the plan change, while this agent drives them.
    */
-  #record(): HostRecord {
+  #buildHostRecord(): HostRecord {
     const { programs } = this.#options.agent.status();
     return {
       programs: programs.map(({ name, state, version, leader, ends, lastEnd }) => ({

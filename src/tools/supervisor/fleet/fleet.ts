@@ -6,7 +6,7 @@ import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import type { Agent } from '../agent/agent.js';
-import { checkPrograms, checkVersion, programsOf, checkRedacted } from '../agent/options.js';
+import { checkPrograms, checkVersion, checkProgramEntries, checkRedacted } from '../agent/options.js';
 import { checkDeploy, type VersionSource } from '../agent/source.js';
 import { confirmChange } from '../rollout/changes.js';
 import { checkRollout, type RolloutOptions } from '../rollout/rollout.js';
@@ -22,8 +22,8 @@ import { isFetched, withSource } from './fetches.js';
 import { FleetMember } from './fleet-member.js';
 import {
   membersOf,
-  statusOf,
-  viewOf,
+  toFleetStatus,
+  buildView,
   withPlan,
   type Download,
   type FleetPlan,
@@ -93,7 +93,7 @@ export class Fleet {
   async set(plan: FleetPlan, options?: CallOptions): Promise<void> {
     const { programs, version } = checkRedacted(plan, () => checkOptions('plan', plan, 'an object with programs'));
     checkOptionKeys('a plan', plan, 'programs version', this.#warnOnce);
-    for (const [program, definition] of programsOf(programs)) {
+    for (const [program, definition] of checkProgramEntries(programs)) {
       const { hosts, ...programOptions } = definition;
       checkPrograms({ [program]: programOptions });
       if (!Array.isArray(hosts)) throw new InvalidOptionError(`programs.${program}.hosts`, hosts, 'a list of hosts');
@@ -182,12 +182,12 @@ export class Fleet {
   }
 
   async #view(call: CallOptions): Promise<FleetView> {
-    return viewOf(this.#prefix, (await this.#store.list(this.#prefix, call)).entries);
+    return buildView(this.#prefix, (await this.#store.list(this.#prefix, call)).entries);
   }
 
   /** Returns the status of the fleet, from the latest reports of its agents. */
   async status(options?: CallOptions): Promise<FleetStatus> {
-    return statusOf(await this.#view(checkCall(options, this.#warnOnce)));
+    return toFleetStatus(await this.#view(checkCall(options, this.#warnOnce)));
   }
 
   /**
@@ -220,7 +220,7 @@ function withDeploy(view: FleetView, version: string): FleetRecord {
       `${unversioned?.name ?? 'the fleet'} has no version to roll back to; set one in the plan`,
     );
   const { change } = view.record;
-  const status = statusOf(view).rollout;
+  const status = toFleetStatus(view).rollout;
   const record = withRollout(
     endWatchPeriod(view.record, version, members, status),
     version,

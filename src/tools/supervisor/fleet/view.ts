@@ -233,7 +233,7 @@ export interface FleetStatus {
 }
 
 /** Builds a view from a fleet's store entries. */
-export function viewOf(prefix: string, entries: Iterable<Entry>): FleetView {
+export function buildView(prefix: string, entries: Iterable<Entry>): FleetView {
   let plan: FleetPlan = { programs: {} };
   let record = EMPTY;
   let revision = 0n;
@@ -276,7 +276,7 @@ function parseHost(text: string): HostRecord | null {
 }
 
 /** Builds the public status from a view. */
-export function statusOf(view: FleetView): FleetStatus {
+export function toFleetStatus(view: FleetView): FleetStatus {
   const hosts = Array.from(view.hosts, ([host, record]) => ({ host, ...record }));
   const controller = hosts.find(({ controls }) => controls !== null);
   const toStatus = (

@@ -18,7 +18,7 @@ export const GIVE_UP_KEYS = 'restarts withinMs';
 export class Intensity {
   readonly #limit: IntensityOptions | undefined;
   /** The times of the most recent restarts, up to one more than the limit. */
-  #times: readonly number[] = [];
+  #restartTimes: readonly number[] = [];
 
   /** @param limit - `undefined` for no limit */
   constructor(limit: IntensityOptions | undefined) {
@@ -29,13 +29,13 @@ export class Intensity {
   isExceededAt(now: number): boolean {
     if (this.#limit === undefined) return false;
     const { restarts, withinMs } = this.#limit;
-    this.#times = [...this.#times.filter((time) => now - time <= withinMs), now].slice(-restarts - 1);
-    return this.#times.length > restarts;
+    this.#restartTimes = [...this.#restartTimes.filter((time) => now - time <= withinMs), now].slice(-restarts - 1);
+    return this.#restartTimes.length > restarts;
   }
 
   /** Clears the count. Called when an operator starts the program. */
   reset(): void {
-    this.#times = [];
+    this.#restartTimes = [];
   }
 }
 

@@ -213,7 +213,7 @@ export class Rollout {
     this.#unreadySince = unready === undefined ? null : (this.#unreadySince ?? now);
     if (unready !== undefined && now - this.#unreadySince! >= this.#rules.readyMs)
       return `${unready.name} was not ready within ${this.#rules.readyMs} ms`;
-    if (judge(this.#verdicts) !== 'back') return null;
+    if (decideFromVerdicts(this.#verdicts) !== 'back') return null;
     return this.#verdicts.includes('bad')
       ? 'the gate reported that it is bad'
       : `the gate failed ${TOO_MANY_ERRORS} times in a row${this.#gateFailure === undefined ? '' : `: ${this.#gateFailure}`}`;
@@ -247,7 +247,7 @@ export class Rollout {
       this.#healthySince = null;
       return this.#waitFor(`${unready.name} to be ready`);
     }
-    if (this.#hasGate && judge(this.#verdicts) !== 'on') {
+    if (this.#hasGate && decideFromVerdicts(this.#verdicts) !== 'on') {
       const failure = this.#verdicts.at(-1) === 'error' ? this.#gateFailure : undefined;
       return this.#waitFor(
         `${GATE_WAIT_PREFIX} ${failure === undefined ? 'cannot say yet whether it is good' : `failed: ${failure}`}`,
@@ -375,7 +375,7 @@ const TOO_MANY_ERRORS = 5;
  * Decides from the gate's verdicts, oldest first, whether to continue (`on`), roll `back`, or `wait` for the next
  * verdict.
  */
-export function judge(verdicts: readonly Measure[]): 'on' | 'back' | 'wait' {
+export function decideFromVerdicts(verdicts: readonly Measure[]): 'on' | 'back' | 'wait' {
   const lastErrors = verdicts.length - 1 - verdicts.findLastIndex((verdict) => verdict !== 'error');
   if (verdicts.includes('bad') || lastErrors >= TOO_MANY_ERRORS) return 'back';
   return verdicts.at(-1) === 'good' ? 'on' : 'wait';

@@ -29,7 +29,7 @@ function bootId(): string {
 }
 
 /** Returns the unique id of a process, or `null` if it does not exist. */
-export function processIdOf(pid: number): ProcessId | null {
+export function readProcessId(pid: number): ProcessId | null {
   const stat = readProcess(pid);
   return stat && { pid, startTicks: stat.startTicks, boot: bootId() };
 }
@@ -95,7 +95,7 @@ export function readOrEmpty(path: string): string {
  * The group's id may have been reused by unrelated processes, so the group is included only if it still contains the
  * original leader or a process with `mark`.
  */
-export function processTreeOf(leader: ProcessId, mark: string): readonly ProcessStat[] {
+export function findProcessTree(leader: ProcessId, mark: string): readonly ProcessStat[] {
   if (leader.boot !== bootId()) return [];
   const all = listProcesses().filter(({ pid }) => pid !== process.pid);
   const marked = all.filter(({ pid }) => hasInEnvironment(pid, mark));

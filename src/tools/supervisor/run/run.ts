@@ -10,7 +10,7 @@ import { exponentialMs, sleep, sleepInBackground } from '../../../base/waiting/i
 import type { Exit } from '../restarts/supervision.js';
 import { whileSuspended } from './suspend.js';
 import { resolveClaim, launch, NOT_CLAIMED, readClaim, type Launch } from './launch.js';
-import { isAlive, processTreeOf, signalAll, type ProcessId } from './processes.js';
+import { isAlive, findProcessTree, signalAll, type ProcessId } from './processes.js';
 
 /** The environment variable that names a run's folder. All descendants of the run inherit it. */
 const RUN_VARIABLE = 'QUORATE_RUN';
@@ -69,7 +69,7 @@ export class Run {
 
   /** Waits for the main process to exit, then stops its remaining descendants. Call it only once. */
   async ended(): Promise<Exit> {
-    const exit = await (this.#child === null ? this.#untilGone() : exitOf(this.#child));
+    const exit = await (this.#child === null ? this.#waitForExit() : exitOf(this.#child));
     if (this.id !== null) await this.#terminate();
     else if (exit.code === NOT_CLAIMED)
       return { ...exit, error: 'was not started: the disk is full, or another agent has taken over its folder' };
@@ -92,29 +92,29 @@ export class Run {
     whileSuspended(this.#processes(), this.id?.pid ?? 0, action);
   }
 
-  async #untilGone(): Promise<Exit> {
+  async #waitForExit(): Promise<Exit> {
     while (isAlive(this.#id!)) await sleepInBackground(this.#clock, POLL_MS);
     return UNKNOWN;
   }
 
-  #processes(): ReturnType<typeof processTreeOf> {
-    return this.id === null ? [] : processTreeOf(this.id, `${RUN_VARIABLE}=${this.directory}`);
+  #processes(): ReturnType<typeof findProcessTree> {
+    return this.id === null ? [] : findProcessTree(this.id, `${RUN_VARIABLE}=${this.directory}`);
   }
 
   /** Stops the process and its descendants, first with SIGTERM and then with SIGKILL. */
   #terminate(): Promise<void> {
     if (this.#killAt === Infinity) this.#killAt = this.#clock.now() + this.stopMs;
-    return (this.#terminating ??= this.#endAll());
+    return (this.#terminating ??= this.#killProcessTree());
   }
 
-  async #endAll(): Promise<void> {
+  async #killProcessTree(): Promise<void> {
     let sentTerm = false;
     for (let polls = 0; ; polls++) {
       // Read this before listing the processes, or a program that starts in between would be missed.
       const wasStarting = this.#isStarting;
       const mustKill = this.#clock.now() >= this.#killAt;
       const isWaiting: boolean = sentTerm && !mustKill && this.id !== null && isAlive(this.id);
-      const processes: ReturnType<typeof processTreeOf> = isWaiting ? [] : this.#processes();
+      const processes: ReturnType<typeof findProcessTree> = isWaiting ? [] : this.#processes();
       if (processes.length === 0 && !isWaiting && !wasStarting) return;
       if (mustKill || !sentTerm) signalAll(processes, mustKill ? 'SIGKILL' : 'SIGTERM');
       sentTerm ||= processes.length > 0;

@@ -16,10 +16,10 @@ import type { AppWorld } from './world.js';
 export const SHARED_KEYS = 'callTimeoutMs maxWatches pollMs coordinator log';
 
 /** The options that tie an app and its engine to a simulated process. */
-export function settingsOf(simProcess: SimulatedProcess, id: NodeId): AppSettings {
+export function createAppSettings(simProcess: SimulatedProcess, id: NodeId): AppSettings {
   const { world, appClock: clock, random } = simProcess;
   const options: TestAppOptions = world.settings.options;
-  return { ...pickOptions(options, SHARED_KEYS), clock, random, onError: world.reporterOf(id) };
+  return { ...pickOptions(options, SHARED_KEYS), clock, random, onError: world.createReporter(id) };
 }
 
 /**
@@ -36,7 +36,7 @@ export function openTestClient(world: AppWorld, state: AnyState): App & TestHost
   const { test, network } = world;
   const id = network.newClientId();
   const transport = test.transport(id);
-  const settings = settingsOf(test, id);
+  const settings = createAppSettings(test, id);
   const sql = world.database?.connect(test, id);
   const engine = sql?.engine ?? openAppClient({ ...settings, transport, members: world.settings.ids, state });
   return Object.assign(createSimulatedApp(test, engine, settings), { id, transport }, sql && { pool: sql.pool });

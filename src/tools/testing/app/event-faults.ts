@@ -7,7 +7,7 @@ import { sleepInBackground } from '../../../base/waiting/index.js';
 import type { AnyState } from '../../../replication/state/define.js';
 import { RandomFaults, type Fault } from '../state/faults.js';
 import type { Members } from '../state/members.js';
-import { callersIn, faultsAt, isCallPhase, type FaultPoint, type PointFault } from './fault-points.js';
+import { userFrames, faultsAt, isCallPhase, type FaultPoint, type PointFault } from './fault-points.js';
 import type { SimulatedMember } from './member.js';
 import type { AppFaultOptions } from './test-app.js';
 import type { AppWorld } from './world.js';
@@ -147,7 +147,7 @@ export class EventFaults {
     const fault = this.#activeFault === undefined ? plan(point) : undefined;
     if (fault === undefined) return false;
     const event = `process ${simProcess.id} ${EFFECTS[fault]} ${description}`;
-    world.history.addFault(event, callersIn(point.origin));
+    world.history.addFault(event, userFrames(point.origin));
     this.#recoveredAt = world.timeline.clock.now() + LONGEST_FAULT_MS + (fault === 'freeze' ? QUIET_MS : 0);
     if (fault === 'rejection' || fault === 'lost response') {
       world.record(event);

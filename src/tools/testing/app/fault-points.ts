@@ -160,8 +160,8 @@ export class FaultPoints {
   }
 
   /**
-   * Performs a write that has reached the engine. It gets fault points if the user's code caused it, unless it is part of
-   * a call that already has them.
+   * Performs a write that has reached the engine. It gets fault points if the user's code caused it, unless it is part
+   * of a call that already has them.
    */
   engineWrite<Result>(simProcess: SimulatedProcess, call: string, send: () => Promise<Result>): Promise<Result> {
     if (this.#activityOf(simProcess) === undefined || this.isInWrite) return send();
@@ -256,7 +256,7 @@ export class FaultPoints {
 }
 
 /** The first frames of a stack that are in neither Node.js nor the simulator. */
-export function callersIn(origin: Error | undefined): string[] {
+export function userFrames(origin: Error | undefined): string[] {
   const frames = origin?.stack?.split('\n').slice(1) ?? [];
   const ownFolder = /([^\s(]+[\\/])[^\\/]+$/.exec(frames[0] ?? '')?.[1] ?? '';
   return frames.filter((frame) => !frame.includes(ownFolder) && !/node:|<anonymous>\)/.test(frame)).slice(0, 2);

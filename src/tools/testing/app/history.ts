@@ -5,7 +5,7 @@ import { isError } from '../../../base/core/reason.js';
 import type { FaultPoints } from './fault-points.js';
 
 /** The maximum number of events in the log. */
-const MAX_KEPT = 1000;
+const MAX_EVENTS = 1000;
 /** How many of the latest events an error message shows. */
 const MAX_SHOWN = 30;
 
@@ -18,7 +18,7 @@ export class History {
   readonly #clock: Clock;
   readonly #codec = messagePackCodec();
   readonly #lines: string[] = [];
-  readonly #explained = new WeakSet<Error>();
+  readonly #explainedErrors = new WeakSet<Error>();
   readonly #points: FaultPoints;
   readonly #replay: string | undefined;
   #faults: string[] = [];
@@ -35,7 +35,7 @@ export class History {
 
   add(event: string): void {
     this.addMessage(event, null);
-    if (this.#lines.push(`${(this.#clock.now() / 1000).toFixed(3)} s ${event}`) > MAX_KEPT) this.#lines.shift();
+    if (this.#lines.push(`${(this.#clock.now() / 1000).toFixed(3)} s ${event}`) > MAX_EVENTS) this.#lines.shift();
   }
 
   /** Records a fault that was injected into the user's code. Error messages list the last three. */
@@ -64,14 +64,14 @@ export class History {
     this.#hash = crc32(this.#codec.encode([this.#clock.now(), route, message]), this.#hash);
   }
 
-  format(events = MAX_KEPT): string {
+  format(events = MAX_EVENTS): string {
     return [`seed ${this.#seed}, hash ${this.#hash.toString(16)}`, ...this.#lines.slice(-events)].join('\n  ');
   }
 
   /** Adds the seed and the last events to an error. It stays the same object, so test runners still show their diff. */
   explain(error: unknown): unknown {
-    if (!isError(error) || this.#explained.has(error)) return error;
-    this.#explained.add(error);
+    if (!isError(error) || this.#explainedErrors.has(error)) return error;
+    this.#explainedErrors.add(error);
     const message = `${error.message}\n${this.#frozenSummary ?? this.#summary()}`;
     const stack = error.stack?.replace(error.message, () => message);
     for (const [name, value] of Object.entries({ message, stack }))

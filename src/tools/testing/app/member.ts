@@ -17,7 +17,7 @@ import { openAppReplica } from '../../../services/app/embedded/member.js';
 import { SlowJournal } from '../state/disk.js';
 import type { Member } from '../state/members.js';
 import { checkDefinition } from '../state/options.js';
-import { createSimulatedApp, settingsOf } from './apps.js';
+import { createSimulatedApp, createAppSettings } from './apps.js';
 import { tearingFiles, type TearingFiles } from './files.js';
 import { SimulatedProcess } from './process.js';
 import type { TestAppOptions, TestHost, TestProgram } from './test-app.js';
@@ -197,7 +197,7 @@ export class SimulatedMember implements Member {
     const host = { id, transport, ...(sql && { pool: sql.pool }) };
     const program = checkOptions('the result of program', this.#program(host), 'an object with start');
     checkFunction('start of the program', program.start);
-    const settings = settingsOf(simProcess, id);
+    const settings = createAppSettings(simProcess, id);
     const engine = sql?.engine ?? (await this.#openReplica(incarnation, state, settings));
     const app = (incarnation.app = createSimulatedApp(simProcess, engine, {
       ...settings,

@@ -57,18 +57,18 @@ export async function openTestApp(rawOptions: object = {}, main?: unknown): Prom
   checkOptionKeys('openTestApp', checkOptions('options', options), KEYS);
   const settings = checkSettings('openTestApp', pickOptions(options, 'members seed wallMs electionTimeoutMs'));
   const state = checkDefinition<AnyState>(options.state ?? defineState({}, {}));
-  const program = programOf(options, main as TestProgram['start'] | undefined);
+  const program = resolveProgram(options, main as TestProgram['start'] | undefined);
   const explorationRun = exploration.getStore();
   const timedOut = explorationRun?.timedOut ?? (options.database === undefined ? undefined : timeoutSignal());
   timedOut?.throwIfAborted();
-  const fixture = options.database === undefined ? undefined : await fixtureOf(options.database, options);
+  const fixture = options.database === undefined ? undefined : await openDatabaseFixture(options.database, options);
   timedOut?.throwIfAborted();
   const quiet = explorationRun && options.log === undefined && { onError() {} }; // the trace already records the errors
   const world = new AppWorld({ ...settings, options: { ...quiet, ...options } }, explorationRun?.replay);
   const members = new Members(world, (id) => new SimulatedMember(id, state, world, program));
   const restoreGlobals = simulateGlobals(world);
   let restoreData: (() => void) | undefined;
-  const testApp = testAppOf(world, members, state, timedOut, () => {
+  const testApp = createTestApp(world, members, state, timedOut, () => {
     restoreGlobals();
     if (explorationRun === undefined || timedOut?.aborted) restoreData?.(); // a scenario can read its rows until it ends
   });
@@ -90,7 +90,7 @@ function timeoutSignal(): AbortSignal {
   return timeout.signal;
 }
 
-async function fixtureOf(database: object, { state }: TestAppOptions): Promise<DatabaseFixture> {
+async function openDatabaseFixture(database: object, { state }: TestAppOptions): Promise<DatabaseFixture> {
   if (state !== undefined)
     throw new QuorateError(
       'not-supported',
@@ -103,7 +103,7 @@ async function refuseLeader(): Promise<never> {
   throw new QuorateError('not-supported', 'an app on a database has no leader; choose a process from ids');
 }
 
-function programOf<State extends AnyState, Result>(
+function resolveProgram<State extends AnyState, Result>(
   { program }: TestAppOptions<State, Result>,
   main: TestProgram<State>['start'] | undefined,
 ): (host: TestHost) => TestProgram<State> {
@@ -119,7 +119,7 @@ function programOf<State extends AnyState, Result>(
  *
  * @param restore - restores the real global timers, clocks and random generators
  */
-function testAppOf(
+function createTestApp(
   world: AppWorld,
   members: Members<SimulatedMember>,
   state: AnyState,

@@ -32,7 +32,7 @@ export function detectRealIo(replacements: Replacements): void {
   // because they create no new async resource.
   const write = new Proxy(Reflect.get(Socket.prototype, 'write'), {
     apply(real, socket: Socket, args): unknown {
-      if (socket.remotePort !== undefined) fail(errorOf('a socket', USE_A_FAKE));
+      if (socket.remotePort !== undefined) fail(realIoError('a socket', USE_A_FAKE));
       return Reflect.apply(real, socket, args);
     },
   });
@@ -42,7 +42,7 @@ export function detectRealIo(replacements: Replacements): void {
   if (!/undici/i.test(String(realFetch))) return; // the test has installed a fake
   replacements.set(globalThis, 'fetch', async (...args: Parameters<typeof fetch>) => {
     if (processes.getStore() === undefined) return realFetch(...args);
-    throw fail(errorOf('fetch', USE_A_FAKE));
+    throw fail(realIoError('fetch', USE_A_FAKE));
   });
 }
 
@@ -52,17 +52,17 @@ function checkResource(type: string, resource: { ondone?: () => void; readonly c
   if (type === 'Timeout') return virtualizeTimeout(simProcess, resource);
   if (type === 'Immediate') return virtualizeImmediate(simProcess, resource);
   const found = RESOURCES.find(([pattern]) => pattern.test(type));
-  if (found !== undefined) fail(errorOf(found[1], found[2]));
+  if (found !== undefined) fail(realIoError(found[1], found[2]));
   if (!/REQUEST$|^ZLIB$/.test(type)) return;
   // Only asynchronous crypto and zlib calls matter, but synchronous calls create the same resources. Distinguish them
   // in a microtask, by whether a callback has been attached.
   if (!/^RANDOM|^ZLIB$/.test(type))
     return inMicrotask(() => resource.ondone && virtualizeRequest(simProcess, resource));
-  const error = errorOf('the thread pool', 'call the synchronous function of node:crypto or node:zlib');
+  const error = realIoError('the thread pool', 'call the synchronous function of node:crypto or node:zlib');
   inMicrotask(() => void ((resource.ondone ?? resource.cb) && fail(error)));
 }
 
-function errorOf(name: string, remedy: string): QuorateError {
+function realIoError(name: string, remedy: string): QuorateError {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 30; // the user's frame follows many Node.js frames
   const problem = `${processes.getStore()?.id} uses real I/O (${name}), which a seed cannot repeat`;

@@ -39,7 +39,7 @@ export class AppWorld extends World {
   /** The first failure that no caller awaited. */
   #failure: { readonly error: unknown; wasThrown: boolean } | undefined;
   #pendingCalls = 0;
-  #holds = 0;
+  #holdCount = 0;
   #released = deferred();
   #hasWarned = false;
 
@@ -108,7 +108,7 @@ export class AppWorld extends World {
   }
 
   /** Returns `onError` for an app: it also records each report. */
-  reporterOf(id: NodeId): Report<unknown[]> {
+  createReporter(id: NodeId): Report<unknown[]> {
     const { options } = this.settings;
     const report = reporter<unknown[]>(options, `${id} of a test app failed`);
     return (error, ...details) => {
@@ -123,10 +123,10 @@ export class AppWorld extends World {
    */
   hold(): Cancel {
     if ((processes.getStore() ?? this.test) !== this.test) return () => {};
-    if (this.#holds++ === 0) void this.#driveUntil((this.#released = deferred()).promise);
+    if (this.#holdCount++ === 0) void this.#driveUntil((this.#released = deferred()).promise);
     let isHeld = true;
     return () => {
-      if (isHeld && --this.#holds === 0) this.#released.resolve();
+      if (isHeld && --this.#holdCount === 0) this.#released.resolve();
       isHeld = false;
     };
   }
@@ -171,13 +171,13 @@ export class AppWorld extends World {
    * may not take one, and would hang.
    */
   #onDirectCall(): void {
-    inMicrotask(() => this.#holds === 0 && this.timeline.clock.after(DIRECT_CALL_MS, this.hold()));
+    inMicrotask(() => this.#holdCount === 0 && this.timeline.clock.after(DIRECT_CALL_MS, this.hold()));
   }
 
   async #driveUntil(released: Promise<void>): Promise<void> {
     // Keep advancing the clock even after a failure, because the call that took the hold needs time to pass in order to
     // settle.
-    while (this.test.isAlive && this.#holds > 0 && released === this.#released.promise)
+    while (this.test.isAlive && this.#holdCount > 0 && released === this.#released.promise)
       await this.driver.run(released).catch(() => {});
   }
 

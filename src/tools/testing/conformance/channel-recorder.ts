@@ -53,8 +53,8 @@ export class ChannelRecorder {
   }
 
   /** Resolves once this peer event has been received. */
-  async untilPeerEvent(notice: string): Promise<void> {
-    await this.until(`the notice "${notice}"`, () => this.peerEvents.includes(notice));
+  async untilPeerEvent(event: string): Promise<void> {
+    await this.until(`the peer event "${event}"`, () => this.peerEvents.includes(event));
   }
 
   /** Resolves when the condition holds. It is checked after each event. */
@@ -78,7 +78,7 @@ export class ChannelRecorder {
 
   #summary(): string {
     const last = this.messages.length === 0 ? '' : `, the last ${show(this.contents.at(-1))}`;
-    return `${this.messages.length} messages${last}, and the notices ${show(this.peerEvents)}`;
+    return `${this.messages.length} messages${last}, and the peer events ${show(this.peerEvents)}`;
   }
 
   #notifyWaiters(): void {

@@ -81,7 +81,7 @@ function timeCases(test: ClockTest): ConformanceCase[] {
     test('moves on while time passes', async (clock, advance) => {
       const start = clock.now();
       await advance(10);
-      assert(clock.now() > start, `now() to have moved on from ${start} in 10 ms`, clock.now());
+      assert(clock.now() > start, `now() to advance from ${start} in 10 ms`, clock.now());
     }),
     test('tells the time of the day as milliseconds', async (clock) => {
       const wall = clock.wall();
@@ -95,9 +95,9 @@ function soonCases(test: ClockTest): ConformanceCase[] {
     test('calls soon once, in order, and not within the call', async (clock, advance) => {
       const called: number[] = [];
       for (const i of [0, 1, 2]) clock.soon!(() => called.push(i));
-      assertEqual('called within soon()', called, []);
+      assertEqual('the callbacks that ran inside soon()', called, []);
       await advance(20);
-      assertEqual('called by soon()', called, [0, 1, 2]);
+      assertEqual('the order of the soon() callbacks', called, [0, 1, 2]);
     }),
   ];
 }
@@ -107,13 +107,13 @@ function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCas
     test('never calls a timer within after(), whatever the delay', async (clock, advance) => {
       let fired = 0;
       for (const ms of [0, -5, -Infinity, 1]) {
-        let inside = true;
+        let isInsideCall = true;
         clock.after(ms, () => {
-          assert(!inside, `a timer of ${ms} ms not to fire within the call`);
+          assert(!isInsideCall, `a timer of ${ms} ms not to fire within the call`);
           fired++;
         });
         assertEqual(`timers that fired within after(${ms})`, fired, 0);
-        inside = false;
+        isInsideCall = false;
       }
       await advance(10);
       assertEqual('how many timers fired later', fired, 4);
@@ -142,13 +142,17 @@ function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCas
       // If the event loop stalled, the outer timer fired just as the first wait ended, and the inner timer is still
       // pending. So wait again.
       await advance(20);
-      assertEqual('the order', seen, ['outer', 'inner']);
+      assertEqual('the firing order', seen, ['outer', 'inner']);
     }),
   ];
 }
 
 function orderCases(test: ClockTest, { orderedTies }: ClockSupports): ConformanceCase[] {
-  const fire = async (clock: Clock, advance: (ms: number) => Promise<unknown>, delays: number[]): Promise<number[]> => {
+  const firingOrder = async (
+    clock: Clock,
+    advance: (ms: number) => Promise<unknown>,
+    delays: number[],
+  ): Promise<number[]> => {
     const order: number[] = [];
     delays.forEach((ms, i) => void clock.after(ms, () => order.push(i)));
     await advance(60);
@@ -156,24 +160,24 @@ function orderCases(test: ClockTest, { orderedTies }: ClockSupports): Conformanc
   };
   return [
     test('fires timers in the order of their times', async (clock, advance) => {
-      assertEqual('the order', await fire(clock, advance, [30, 10, 20, 0, 40]), [3, 1, 2, 0, 4]);
+      assertEqual('the firing order', await firingOrder(clock, advance, [30, 10, 20, 0, 40]), [3, 1, 2, 0, 4]);
     }),
     ...(orderedTies
       ? [
           test('fires timers of equal times in the order in which they were armed', async (clock, advance) => {
-            const many = Array.from({ length: 100 }, (_, i) => i);
+            const indexes = Array.from({ length: 100 }, (_, i) => i);
             assertEqual(
-              'the order',
-              await fire(
+              'the firing order',
+              await firingOrder(
                 clock,
                 advance,
-                many.map(() => 10),
+                indexes.map(() => 10),
               ),
-              many,
+              indexes,
             );
             assertEqual(
-              'the order with no delay or less',
-              await fire(clock, advance, [0, -1, 0, -100, 0]),
+              'the firing order for zero and negative delays',
+              await firingOrder(clock, advance, [0, -1, 0, -100, 0]),
               [0, 1, 2, 3, 4],
             );
           }),
@@ -198,7 +202,7 @@ function cancelCases(test: ClockTest): ConformanceCase[] {
       clock.after(5, () => seen.push('third'));
       cancel();
       await advance(30);
-      assertEqual('what fired', seen.sort(), ['first', 'third']);
+      assertEqual('the timers that fired', seen.sort(), ['first', 'third']);
     }),
     test('takes a cancel after the timer fired, and within it, for nothing', async (clock, advance) => {
       let fired = 0;
@@ -215,11 +219,11 @@ function cancelCases(test: ClockTest): ConformanceCase[] {
     test('cancels a timer that is due, from within another', async (clock, advance) => {
       let fired = 0;
       const cancels: (() => void)[] = [];
-      const first = (): void => {
+      const cancelAll = (): void => {
         fired++;
         for (const cancel of cancels) cancel();
       };
-      for (let i = 0; i < 3; i++) cancels.push(clock.after(5, first));
+      for (let i = 0; i < 3; i++) cancels.push(clock.after(5, cancelAll));
       await advance(30);
       assertEqual('how many timers fired', fired, 1);
     }),

@@ -1,5 +1,5 @@
 import { assert, assertEqual, type ConformanceCase } from './case.js';
-import { assertFields, HOUR, idsOf, numbers, SHORT_MS, type JobTest } from './job-fixture.js';
+import { assertFields, HOUR, idsOf, numberedIds, SHORT_MS, type JobTest } from './job-fixture.js';
 
 /**
  * Conformance cases for how a job engine hands jobs to workers (claims) and records their results (settlements): order,
@@ -39,7 +39,7 @@ function orderCases(test: JobTest): ConformanceCase[] {
       await f.assertJob('at', { runAt: now + HOUR });
       await f.assertJob('far', { runAt: 4e12 });
       await f.assertNone({}, HOUR);
-      await f.until('nextInMs not to be 0 for ever', async () => (await f.claim()).nextInMs !== 0);
+      await f.until('nextInMs to stop being 0', async () => (await f.claim()).nextInMs !== 0);
       await f.add({ id: 'soon', delayMs: SHORT_MS });
       const { runAt } = await f.claimNext('soon');
       assert(runAt! >= now + SHORT_MS && (await f.now()) >= runAt!, 'a job to wait for its delay', runAt);
@@ -54,7 +54,7 @@ function orderCases(test: JobTest): ConformanceCase[] {
       await f.claimNext('urgent');
     }),
     test('puts the next job of a hot key behind those that could start earlier', async (f) => {
-      await f.add(...keyed(...numbers(50).map((n) => `h${n}`)));
+      await f.add(...keyed(...numberedIds(50).map((n) => `h${n}`)));
       const first = await f.claimNext('h0');
       await f.add(...keyed('c0'));
       await f.pass();
@@ -90,8 +90,8 @@ function keyCases(test: JobTest): ConformanceCase[] {
       await f.assertNone({}, HOUR);
       await f.engine.remove(f.queue, ['k0', 'k2']);
       await f.settle(await f.claimNext('k1'), { type: 'retry', delayMs: 0 });
-      const [again] = await f.claimOnly(['k1']);
-      await f.settle(again!, { type: 'retry', delayMs: HOUR });
+      const [retried] = await f.claimOnly(['k1']);
+      await f.settle(retried!, { type: 'retry', delayMs: HOUR });
       await f.assertNone({}, HOUR);
       await f.engine.remove(f.queue, ['k1']);
       await f.claimOnly(['k3']);
@@ -119,7 +119,7 @@ function limitCases(test: JobTest): ConformanceCase[] {
   return [
     test('runs no more jobs at once than concurrency', async (f) => {
       const limits = { concurrency: 2 };
-      await f.add(...numbers(5).map((id, index) => ({ id, priority: 5 - index })));
+      await f.add(...numberedIds(5).map((id, index) => ({ id, priority: 5 - index })));
       const [first, second] = await f.claimOnly(['0', '1'], limits);
       await f.finish([first!]);
       await f.claimOnly(['2'], limits);
@@ -182,7 +182,7 @@ function leaseCases(test: JobTest): ConformanceCase[] {
       await f.add({ id: 'urgent', priority: 9 });
       await f.pass(SHORT_MS);
       const job = await f.claimNext('k0', { limits: { concurrency: 1 } });
-      assertFields('the job', job, { wasLost: true, attempts: 2, checkpoint: 'half' });
+      assertFields('the reclaimed job', job, { wasLost: true, attempts: 2, checkpoint: 'half' });
       assert(job.token > expiredClaim.token, `a token above ${expiredClaim.token}`, job.token);
       for (const settlement of [
         { type: 'renew', ttlMs: 1 },
@@ -191,7 +191,7 @@ function leaseCases(test: JobTest): ConformanceCase[] {
         { type: 'done' },
       ] as const)
         assertEqual(
-          `${settlement.type} of the former worker`,
+          `the result of ${settlement.type} by the former worker`,
           await f.settle(expiredClaim, { ...settlement, progress: 'old' }),
           false,
         );
@@ -199,7 +199,11 @@ function leaseCases(test: JobTest): ConformanceCase[] {
       await f.claimOnly(['urgent']);
       await f.assertNone({}, HOUR);
       await f.finish([job]);
-      assertEqual('done of the former worker, at last', await f.settle(expiredClaim, { type: 'done' }), false);
+      assertEqual(
+        'the result of done by the former worker after the job finished',
+        await f.settle(expiredClaim, { type: 'done' }),
+        false,
+      );
       await f.claimOnly(['k1']);
     }),
     test('applies settlements after the lease ran out, while nobody else has the job', async (f) => {
@@ -221,8 +225,8 @@ function leaseCases(test: JobTest): ConformanceCase[] {
       await f.add('b');
       await f.pass(2);
       const { jobs } = await f.claim({ id: claim, isRepeat: true, limits }, f.other);
-      assertEqual('its jobs', idsOf(jobs), ['a']);
-      assertFields('its job', jobs[0]!, { attempts: 1, token, state: 'running' });
+      assertEqual('the jobs of the repeated claim', idsOf(jobs), ['a']);
+      assertFields('the job of the repeated claim', jobs[0]!, { attempts: 1, token, state: 'running' });
       await f.claimNext('b', { id: `${f.queue}-unheard`, isRepeat: true, limits });
       await f.assertNone();
       await f.finish(jobs);
@@ -242,24 +246,28 @@ function settleCases(test: JobTest): ConformanceCase[] {
       await f.assertJob('a', { state: 'waiting', attempts: 1, finishedAt: null });
       const second = await f.claimNext('a');
       assert((await f.now()) >= from + SHORT_MS, 'a retry to wait for its delay');
-      const texts = { progress: '', checkpoint: 'c', outcome: 'failed' };
-      assertFields('the second attempt', second, { ...texts, attempts: 2, wasLost: false });
+      const reportedFields = { progress: '', checkpoint: 'c', outcome: 'failed' };
+      assertFields('the second attempt', second, { ...reportedFields, attempts: 2, wasLost: false });
       assert(second.token > first.token, `a token above ${first.token}`, second.token);
       await f.finish([second], 'dead');
-      const { finishedAt } = await f.assertJob('a', { ...texts, state: 'dead', attempts: 2 });
-      assert(finishedAt! > from && finishedAt! <= (await f.now()), 'the time of its end', finishedAt);
+      const { finishedAt } = await f.assertJob('a', { ...reportedFields, state: 'dead', attempts: 2 });
+      assert(
+        finishedAt! > from && finishedAt! <= (await f.now()),
+        'finishedAt to be the time of the settlement',
+        finishedAt,
+      );
     }),
     test('answers each settlement by itself', async (f) => {
       await f.add('a', 'b', 'c', { id: 'later', delayMs: HOUR });
       const [first, second] = await f.claimOnly(['a', 'b', 'c']);
-      const answers = await f.engine.settle(f.queue, [
+      const results = await f.engine.settle(f.queue, [
         { id: 'nobody', claim: first!.claim, type: 'done' },
         { id: 'b', claim: second!.claim, type: 'dead' },
         { id: 'later', claim: first!.claim, type: 'done' },
         { id: 'c', claim: 'wrong', type: 'done' },
         { id: 'a', claim: first!.claim, type: 'retry', delayMs: HOUR },
       ]);
-      assertEqual('answers', answers, [false, true, false, false, true]);
+      assertEqual('the results of settle', results, [false, true, false, false, true]);
       const states = await f.engine.states(f.queue, ['a', 'b', 'c', 'later']);
       assertEqual('states', states, ['waiting', 'dead', 'running', 'waiting']);
     }),
@@ -271,21 +279,25 @@ function settleCases(test: JobTest): ConformanceCase[] {
         [{ type: 'done' }, () => f.engine.remove(f.queue, ['a']), 1],
       ] as const;
       let job = await f.claimNext('a');
-      for (const [index, [settlement, moveOn, attempts]] of finalSettlements.entries()) {
+      for (const [index, [settlement, advanceJob, attempts]] of finalSettlements.entries()) {
         await f.settle(job, { ...settlement, outcome: 'first' });
         const stored = await f.assertJob('a', { attempts, token: job.token });
         assert(job.token > index, `a token above ${index}`, job.token);
         await f.pass();
-        assertEqual(`${settlement.type} again`, await f.settle(job, { ...settlement, outcome: 'second' }), true);
+        assertEqual(`a repeated ${settlement.type}`, await f.settle(job, { ...settlement, outcome: 'second' }), true);
         assertEqual(
           `a renewal after ${settlement.type}`,
           await f.settle(job, { type: 'renew', ttlMs: 1, progress: 'p' }),
           false,
         );
         await f.assertJob('a', stored);
-        const moved = await moveOn();
-        assertEqual(`${settlement.type} when the job has moved on`, await f.settle(job, settlement), false);
-        if (settlement.type !== 'done') job = 'claim' in moved ? moved : await f.claimNext('a');
+        const advanceResult = await advanceJob();
+        assertEqual(
+          `${settlement.type} after the job was claimed, retried or removed`,
+          await f.settle(job, settlement),
+          false,
+        );
+        if (settlement.type !== 'done') job = 'claim' in advanceResult ? advanceResult : await f.claimNext('a');
       }
     }),
   ];

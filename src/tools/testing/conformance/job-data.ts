@@ -1,6 +1,14 @@
 import { MAX_BATCH, MAX_TEXT_BYTES, type ChildOutcome, type NewJob } from '../../../services/jobs/engine.js';
 import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
-import { assertFields, HOUR, idsOf, numbers, type Drafts, type JobFixture, type JobTest } from './job-fixture.js';
+import {
+  assertFields,
+  HOUR,
+  idsOf,
+  numberedIds,
+  type JobDrafts,
+  type JobFixture,
+  type JobTest,
+} from './job-fixture.js';
 
 /**
  * Conformance cases for adding jobs to a job engine and reading them back. In each case, `f` is the `JobFixture`, and
@@ -15,7 +23,7 @@ function addCases(test: JobTest): ConformanceCase[] {
     test('keeps a job as it was added, with the time of the engine', async (f) => {
       const fields = { id: 'a', key: 'k', priority: -1000, input: '{"n": 1.0}', meta: 'm' };
       const before = await f.now();
-      assertEqual('whether they are new', await f.add(fields, 'b'), [true, true]);
+      assertEqual('the results of add', await f.add(fields, 'b'), [true, true]);
       const after = await f.now();
       const { addedAt, runAt } = await f.assertJob('a', { ...fields, queue: f.queue, state: 'waiting', children: 0 });
       await f.assertJob('a', {
@@ -30,14 +38,14 @@ function addCases(test: JobTest): ConformanceCase[] {
       for (const time of [addedAt, runAt!])
         assert(
           Number.isInteger(time) && before <= time && time <= after,
-          `a whole time from ${before} to ${after}`,
+          `an integer timestamp from ${before} to ${after}`,
           time,
         );
-      assertEqual('a job that is not there', await f.engine.get(f.queue, 'c'), null);
+      assertEqual('a job that does not exist', await f.engine.get(f.queue, 'c'), null);
       assertEqual('states', await f.engine.states(f.queue, ['c', 'a']), [null, 'waiting']);
     }),
     test('drops a job whose id its queue has, in any state', async (f) => {
-      assertEqual('an id twice in a call', await f.add('a', 'b', { id: 'a', input: '2' }, 'c'), [
+      assertEqual('adding an id twice in one call', await f.add('a', 'b', { id: 'a', input: '2' }, 'c'), [
         true,
         true,
         false,
@@ -47,12 +55,21 @@ function addCases(test: JobTest): ConformanceCase[] {
       await f.finish([first!]);
       await f.finish([second!], 'dead');
       await f.add('d');
-      const again = ['a', 'b', 'c', 'd'].map((id) => ({ id, input: '3', key: 'k' }));
-      assertEqual('again', await f.add(...again, { id: 'e', key: 'k' }), [false, false, false, false, true]);
+      const duplicates = ['a', 'b', 'c', 'd'].map((id) => ({ id, input: '3', key: 'k' }));
+      assertEqual('adding existing ids', await f.add(...duplicates, { id: 'e', key: 'k' }), [
+        false,
+        false,
+        false,
+        false,
+        true,
+      ]);
       await f.assertJob('a', { input: '', state: 'done' });
       await f.claimOnly(['d', 'e']);
       const [lower, upper] = [f.withQueue('x'), f.withQueue('X')];
-      assertEqual('in other queues', await f.add(...lower.jobs('a'), ...upper.jobs('a')), [true, true]);
+      assertEqual('adding the same id to other queues', await f.add(...lower.jobs('a'), ...upper.jobs('a')), [
+        true,
+        true,
+      ]);
       await lower.claimOnly(['a']);
       await upper.claimOnly(['a']);
     }),
@@ -71,7 +88,7 @@ function limitCases(test: JobTest): ConformanceCase[] {
         null,
       ]);
       assertEqual('adding two jobs with maxJobs 2', await add('a', 'b', 'a'), [true, true, true, false]);
-      assertEqual('a repeat in a full queue', await add('a', 'b'), [false, false, false]);
+      assertEqual('adding existing ids to a full queue', await add('a', 'b'), [false, false, false]);
       const [first, second] = await f.claimOnly(['a', 'b']);
       await rejects('adding to a queue full of running jobs', 'queue-full', () => add('c'));
       await f.finish([first!]);
@@ -79,19 +96,21 @@ function limitCases(test: JobTest): ConformanceCase[] {
       assertEqual('adding to a queue of finished jobs', await add('c', 'd'), [false, true, true]);
       await f.engine.remove(f.queue, ['c']);
       const children = { group: `${f.queue}g`, jobs: f.jobs({ id: 'child', maxJobs: 2 }) };
-      await rejects('with a child', 'queue-full', () => f.add({ id: 'parent', maxJobs: 2, children }));
-      assertEqual('after a removal', await add('child'), [false, true]);
+      await rejects('adding a parent whose child exceeds maxJobs', 'queue-full', () =>
+        f.add({ id: 'parent', maxJobs: 2, children }),
+      );
+      assertEqual('adding after a removal', await add('child'), [false, true]);
     }),
     test('takes 1,000 jobs in a call, and sweeps no more at once', async (f) => {
-      const ids = numbers(MAX_BATCH);
+      const ids = numberedIds(MAX_BATCH);
       await f.add(...ids);
       await f.add('more');
       assertEqual('states', await f.engine.states(f.queue, ids), new Array(MAX_BATCH).fill('waiting'));
       await f.finish(await f.take(MAX_BATCH));
       await f.finish(await f.take(1));
-      assertEqual('listed', new Set(idsOf((await f.pages('done', MAX_BATCH)).flat())).size, MAX_BATCH + 1);
+      assertEqual('the listed jobs', new Set(idsOf((await f.pages('done', MAX_BATCH)).flat())).size, MAX_BATCH + 1);
       let swept = 0;
-      await f.until('sweeps to remove all', async () => {
+      await f.until('sweeps to remove all finished jobs', async () => {
         const count = await f.engine.sweep(f.queue, { state: 'done', maxAgeMs: HOUR, maxCount: 0 });
         assert(count <= MAX_BATCH, 'a sweep of at most 1,000 jobs', count);
         return (swept += count) === MAX_BATCH + 1;
@@ -146,14 +165,14 @@ function stringCases(test: JobTest): ConformanceCase[] {
   return [
     test('keeps odd texts, and tells odd ids and keys apart', async (f) => {
       const drafts = ODD_STRINGS.map((id) => ({ id, key: id, input: id, meta: id }));
-      assertEqual('whether they are new', await f.add(...drafts), new Array(ODD_STRINGS.length).fill(true));
+      assertEqual('the results of add', await f.add(...drafts), new Array(ODD_STRINGS.length).fill(true));
       const claimed = await f.claimOnly(ODD_STRINGS, { keyRate: { limit: 1, windowMs: HOUR } });
       claimed.forEach((job, index) => assertFields('a claimed job', job, drafts[index]!));
       const reportsOf = (id: string) => ({ progress: id, checkpoint: id, outcome: id });
       const settlements = claimed.map(({ id, claim }) => ({ id, claim, type: 'dead' as const, ...reportsOf(id) }));
       await f.engine.settle(f.queue, settlements);
       const listed = (await f.pages('dead', 5)).flat();
-      assertEqual('the list', idsOf(listed).sort(), [...ODD_STRINGS].sort());
+      assertEqual('the listed ids', idsOf(listed).sort(), [...ODD_STRINGS].sort());
       for (const job of listed) assertFields('a listed job', job, { key: job.id, ...reportsOf(job.id) });
       await Promise.all(drafts.map((draft) => f.assertJob(draft.id, draft)));
       const isEven = ODD_STRINGS.map((_, index) => index % 2 === 0);
@@ -161,31 +180,35 @@ function stringCases(test: JobTest): ConformanceCase[] {
         f.queue,
         ODD_STRINGS.filter((_, index) => !isEven[index]),
       );
-      assertEqual('which were still dead', await f.engine.retry(f.queue, ODD_STRINGS), isEven);
+      assertEqual(
+        'the results of retry after removing every second job',
+        await f.engine.retry(f.queue, ODD_STRINGS),
+        isEven,
+      );
     }),
     test('keeps texts of 1 MiB, and ends an answer with the item that passes 2 MiB', async (f) => {
       const large = '😀"\\\n\''.repeat(MAX_TEXT_BYTES / 8);
-      const assertShort = (label: string, { length }: readonly unknown[]) =>
+      const assertAtMostThree = (label: string, { length }: readonly unknown[]) =>
         assert(length <= 3, `${label} of at most 3 items of 1 MiB`, length);
-      const ids = numbers(4);
+      const ids = numberedIds(4);
       for (const id of ids) await f.add({ id, input: large });
-      for (const page of await f.pages('waiting', 10)) assertShort('a page', page);
-      assertEqual('listed', idsOf((await f.pages('waiting', 10)).flat()).sort(), ids);
+      for (const page of await f.pages('waiting', 10)) assertAtMostThree('a page', page);
+      assertEqual('the listed jobs', idsOf((await f.pages('waiting', 10)).flat()).sort(), ids);
       const claimed = await f.take(4);
       for (const job of claimed)
-        assertShort(
+        assertAtMostThree(
           'a claim',
           claimed.filter(({ claim }) => claim === job.claim),
         );
       assert(
         claimed.every(({ input, attempts }) => input === large && attempts === 1),
-        'large inputs to come back from one claim each',
+        'each large input to be returned intact by one claim',
       );
       await f.settle(claimed[0]!, { type: 'done', progress: large, checkpoint: large, outcome: large });
       const { progress, checkpoint, outcome } = await f.assertJob(claimed[0]!.id, {});
       assert(
         [progress, checkpoint, outcome].every((text) => text === large),
-        'large texts of a worker to come back',
+        'a large progress, checkpoint and outcome to be read back intact',
       );
       const otherQueue = f.withQueue('x');
       await otherQueue.add(parent(otherQueue, 'p', ...ids));
@@ -194,8 +217,11 @@ function stringCases(test: JobTest): ConformanceCase[] {
       await otherQueue.claimNext('p');
       for (let from = 0; from < 4;) {
         const page = await f.engine.childOutcomes(otherQueue.queue, 'p', from);
-        assertShort('outcomes', page);
-        assert(page.length > 0 && page.every((child) => child.outcome === large), 'large outcomes to come back');
+        assertAtMostThree('outcomes', page);
+        assert(
+          page.length > 0 && page.every((child) => child.outcome === large),
+          'large outcomes to be read back intact',
+        );
         from += page.length;
       }
       await f.engine.remove(f.queue, ids);
@@ -208,7 +234,7 @@ function stringCases(test: JobTest): ConformanceCase[] {
  * Builds a parent job with these children. The name of the child group includes the first child's id, so that a parent
  * id can be reused with other children.
  */
-export function parent(f: JobFixture, id: string, ...drafts: Drafts): Pick<NewJob, 'id' | 'children'> {
+export function parent(f: JobFixture, id: string, ...drafts: JobDrafts): Pick<NewJob, 'id' | 'children'> {
   const jobs = f.jobs(...drafts);
   return { id, children: { group: `${f.queue}-${id}-${jobs[0]!.id}`, jobs } };
 }
@@ -216,7 +242,7 @@ export function parent(f: JobFixture, id: string, ...drafts: Drafts): Pick<NewJo
 async function assertOutcomes(f: JobFixture, id: string, expected: readonly ChildOutcome[], from = 0): Promise<void> {
   const outcomes = await f.other.childOutcomes(f.queue, id, from);
   assertEqual(
-    'how the children ended',
+    'the child outcomes',
     outcomes.map(({ state, outcome }) => ({ state, outcome })),
     expected,
   );
@@ -226,7 +252,9 @@ function childCases(test: JobTest): ConformanceCase[] {
   return [
     test('starts a parent when each child has finished or was removed, and keeps how', async (f) => {
       const otherQueue = f.withQueue('x');
-      assertEqual('the answer', await f.add(parent(f, 'p', ...otherQueue.jobs('z', 'y', 'x'))), [true]);
+      assertEqual('the result of adding a parent', await f.add(parent(f, 'p', ...otherQueue.jobs('z', 'y', 'x'))), [
+        true,
+      ]);
       await f.assertJob('p', { state: 'waiting', runAt: null, children: 3 });
       assertFields('counts', await f.engine.counts(f.queue), { waiting: 1, delayed: 0, oldestMs: 0 });
       const [z, y] = await otherQueue.claimOnly(['z', 'y', 'x']);
@@ -251,8 +279,8 @@ function childCases(test: JobTest): ConformanceCase[] {
         { ...parent(f, 'top', { ...parent(f, 'middle', { id: 'low', key }), key }), key },
         { id: 'last', key },
       );
-      assertEqual('a parent again', await f.add(parent(f, 'top', 'stray')), [false]);
-      assertEqual('its child', await f.engine.get(f.queue, 'stray'), null);
+      assertEqual('adding an existing parent', await f.add(parent(f, 'top', 'stray')), [false]);
+      assertEqual('the child of the duplicate parent', await f.engine.get(f.queue, 'stray'), null);
       for (const id of ['low', 'middle', 'top', 'last']) await f.finish(await f.claimOnly([id]));
       await assertOutcomes(f, 'top', [{ state: 'done', outcome: null }]);
     }),
@@ -266,7 +294,7 @@ function childRetryCases(test: JobTest): ConformanceCase[] {
       const [first, second] = await f.claimOnly(['a', 'b']);
       await f.finish([first!], 'dead');
       await f.engine.retry(f.queue, ['a']);
-      await f.settle(await f.claimNext('a'), { type: 'done', outcome: 'mended' });
+      await f.settle(await f.claimNext('a'), { type: 'done', outcome: 'fixed' });
       await f.assertNone();
       await f.finish([second!], 'dead');
       await f.finish([await f.claimNext('p')], 'dead');
@@ -278,7 +306,7 @@ function childRetryCases(test: JobTest): ConformanceCase[] {
       await assertOutcomes(
         f,
         'p',
-        ['mended', 'late'].map((outcome) => ({ state: 'done', outcome })),
+        ['fixed', 'late'].map((outcome) => ({ state: 'done', outcome })),
       );
     }),
     test('leaves the children of a removed parent, and hides them from a later one with its id', async (f) => {

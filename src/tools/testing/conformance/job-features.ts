@@ -1,18 +1,18 @@
-/** Creates a case for an optional engine method. The case is skipped if the engine lacks the method. */
 import { CANCELLED_OUTCOME, type JobEngine, type UpsertedJob } from '../../../services/jobs/engine.js';
 import { assert, rejects, assertEqual, skipUnless, type ConformanceCase } from './case.js';
 import {
   assertFields,
   HOUR,
   idsOf,
-  numbers,
+  numberedIds,
   SHORT_MS,
-  type Drafts,
+  type JobDrafts,
   type ClaimedTestJob,
   type JobFixture,
   type JobTest,
 } from './job-fixture.js';
 
+/** Creates a case for an optional engine method. The case is skipped if the engine lacks the method. */
 type FeatureTest = (
   method: keyof JobEngine,
   name: string,
@@ -34,26 +34,32 @@ export function featureCases(test: JobTest): ConformanceCase[] {
   );
 }
 
-const withSameKey = (...ids: string[]): Drafts => ids.map((id) => ({ id, key: 'k' }));
+const withSameKey = (...ids: string[]): JobDrafts => ids.map((id) => ({ id, key: 'k' }));
 
 /** Builds the jobs for an `upsert` call. The key defaults to `k`, and each job's input is its id. */
-function jobsToUpsert(f: JobFixture, ifWaiting: UpsertedJob['ifWaiting'], ...drafts: Drafts): UpsertedJob[] {
+function jobsToUpsert(f: JobFixture, ifWaiting: UpsertedJob['ifWaiting'], ...drafts: JobDrafts): UpsertedJob[] {
   return f.jobs(...drafts).map((job) => ({ ...job, key: job.key ?? 'k', input: job.id, ifWaiting }));
 }
 
 function upsertCases(test: FeatureTest): ConformanceCase[] {
   return [
     test('upsert', 'replaces or keeps the last unstarted job of a key', async (f, engine) => {
-      const replace = (...drafts: Drafts) => engine.upsert(f.queue, jobsToUpsert(f, 'replace', ...drafts));
-      assertEqual('ids', await replace('a', 'b', { id: 'c', delayMs: HOUR, priority: 3, meta: 'm' }), ['a', 'a', 'a']);
-      assertEqual('a kept job', await engine.upsert(f.queue, jobsToUpsert(f, 'keep', 'd')), ['a']);
-      assertEqual('a repeat', await replace('a'), ['a']);
+      const replace = (...drafts: JobDrafts) => engine.upsert(f.queue, jobsToUpsert(f, 'replace', ...drafts));
+      assertEqual('the ids from upsert', await replace('a', 'b', { id: 'c', delayMs: HOUR, priority: 3, meta: 'm' }), [
+        'a',
+        'a',
+        'a',
+      ]);
+      assertEqual('an upsert that keeps the waiting job', await engine.upsert(f.queue, jobsToUpsert(f, 'keep', 'd')), [
+        'a',
+      ]);
+      assertEqual('a repeated upsert', await replace('a'), ['a']);
       await f.assertJob('a', { input: 'c', priority: 3, meta: 'm' });
       await f.assertNone();
-      assertEqual('in a full queue', await replace({ id: 'e', maxJobs: 1 }), ['a']);
+      assertEqual('replacing a job in a full queue', await replace({ id: 'e', maxJobs: 1 }), ['a']);
       await rejects('a new job in a full queue', 'queue-full', () => replace('f', { id: 'g', key: 'g', maxJobs: 1 }));
       assertFields('the job that starts', await f.claimNext('a'), { input: 'e', priority: 0, meta: '' });
-      assertEqual('behind a running job', await replace('h', 'i'), ['h', 'h']);
+      assertEqual('upserting behind a running job', await replace('h', 'i'), ['h', 'h']);
       await f.assertNone();
     }),
     test('upsert', 'drops the checkpoint of a job whose input it replaces', async (f, engine) => {
@@ -78,7 +84,7 @@ function upsertCases(test: FeatureTest): ConformanceCase[] {
       await f.claimNext('a');
     }),
     test('upsert', 'adds one job for concurrent upserts', async (f, engine) => {
-      const calls = numbers(6).map((id, index) =>
+      const calls = numberedIds(6).map((id, index) =>
         (index % 2 ? engine : f.other).upsert!(f.queue, jobsToUpsert(f, 'keep', id)),
       );
       assertEqual('the number of ids', new Set((await Promise.all(calls)).flat()).size, 1);
@@ -94,16 +100,16 @@ function cancelCases(test: FeatureTest): ConformanceCase[] {
         (await engine.exchange(f.queue, [{ id, claim, type: 'renew', ttlMs: 1 }], null)).answers;
       await f.add(...withSameKey('a', 'b'));
       const first = await f.claimNext('a');
-      assertEqual('answers', await engine.cancel(f.queue, ['a', 'nobody'], mode), ['marked', false]);
+      assertEqual('the results of cancel', await engine.cancel(f.queue, ['a', 'nobody'], mode), ['marked', false]);
       await f.assertNone();
       assertEqual('a renewal', await renew(first), [mode]);
       const second = await f.claimNext('a');
-      assertFields('the job after its lease', second, { cancelled: mode });
+      assertFields('the job reclaimed after its lease expired', second, { cancelled: mode });
       assertEqual('a renewal by the former worker', await renew(first), [false]);
       await f.settle(second, { type: 'retry', delayMs: HOUR, outcome: '{}' });
       await f.claimOnly(['b']);
       if (mode === 'dead') await f.assertJob('a', { state: 'dead', outcome: CANCELLED_OUTCOME });
-      else assertEqual('the job', await engine.get(f.queue, 'a'), null);
+      else assertEqual('the removed job', await engine.get(f.queue, 'a'), null);
     }),
   );
   return [
@@ -120,7 +126,7 @@ function cancelCases(test: FeatureTest): ConformanceCase[] {
       await f.add({ id: 'parent', children: { group: f.queue, jobs: f.jobs('a', 'b') } });
       const children = await f.claimOnly(['a', 'b']);
       for (const child of children) {
-        assertEqual('answers', await engine.cancel(f.queue, ['parent'], 'dead'), [true]);
+        assertEqual('the results of cancel', await engine.cancel(f.queue, ['parent'], 'dead'), [true]);
         await f.finish([child]);
         await f.assertNone();
         await f.assertJob('parent', { state: 'dead', outcome: CANCELLED_OUTCOME });
@@ -135,11 +141,11 @@ function cancelCases(test: FeatureTest): ConformanceCase[] {
       await f.take(2);
       let calls = 0;
       (engine.caps.wakes ? f.other : engine).watchControl!(f.queue, 'cancelled', () => calls++);
-      await f.until('a watch to wake when it begins', () => calls > 0);
+      await f.until('a watch to fire when it starts', () => calls > 0);
       for (const mode of ['dead', 'removed'] as const) {
         calls = 0;
         await engine.cancel(f.queue, [mode], mode);
-        await f.until(`a watch to wake for the mode ${mode}`, () => calls > 0);
+        await f.until(`a watch to fire after a cancel with mode ${mode}`, () => calls > 0);
       }
     }),
   ];
@@ -150,11 +156,11 @@ function exchangeAndRunNowCases(test: FeatureTest): ConformanceCase[] {
     test('exchange', 'ends a job and claims the next of its key in one call', async (f, engine) => {
       await f.add(...withSameKey('a', 'b', 'c'));
       const { claim } = await f.claimNext('a');
-      const ends = ['a', 'c'].map((id) => ({ id, claim, type: 'done' as const }));
+      const settlements = ['a', 'c'].map((id) => ({ id, claim, type: 'done' as const }));
       for (const isRepeat of [false, true]) {
         const next = { id: `${f.queue}-next`, isRepeat, maxJobs: 3, ttlMs: HOUR, limits: {} };
-        const { answers, claimed } = await engine.exchange(f.queue, ends, next);
-        assertEqual('answers', answers, [true, false]);
+        const { answers, claimed } = await engine.exchange(f.queue, settlements, next);
+        assertEqual('the settlement results', answers, [true, false]);
         assertEqual('the claimed jobs', idsOf(claimed!.jobs), ['b']);
       }
       await f.assertJob('b', { attempts: 1 });
@@ -163,7 +169,7 @@ function exchangeAndRunNowCases(test: FeatureTest): ConformanceCase[] {
       await f.add('retried', 'running', ...['a', 'b'].map((id) => ({ id, key: 'k', delayMs: HOUR })));
       const [retried] = await f.claimOnly(['retried', 'running']);
       await f.settle(retried!, { type: 'retry', delayMs: HOUR });
-      assertEqual('answers', await engine.runNow(f.queue, ['retried', 'running', 'b', 'x']), [
+      assertEqual('the results of runNow', await engine.runNow(f.queue, ['retried', 'running', 'b', 'x']), [
         true,
         false,
         true,
@@ -185,9 +191,9 @@ function diagnosticCases(test: FeatureTest): ConformanceCase[] {
       const first = await engine.listKey(f.queue, { key: 'k', after: null, limit: 2 });
       const second = await engine.listKey(f.queue, { key: 'k', after: first.next, limit: 2 });
       assertEqual('pages', [idsOf(first.jobs), idsOf(second.jobs), second.next], [['9', '10'], ['a'], null]);
-      assertEqual('started', first.started, 1);
+      assertEqual('the number of started jobs', first.started, 1);
       const waiting = (await f.pages('waiting', 2)).flat().filter(({ key }) => key === 'k');
-      assertEqual('the order of list', idsOf(waiting), ['z', '9', '10', 'a']);
+      assertEqual('the order of jobs from list', idsOf(waiting), ['z', '9', '10', 'a']);
     }),
     test('stalls', 'reports the first lease and the key that is blocked longest', async (f, engine) => {
       assertFields('an empty queue', await engine.stalls(f.queue), {
@@ -208,7 +214,7 @@ function diagnosticCases(test: FeatureTest): ConformanceCase[] {
         'a lease to end within an hour',
         firstLeaseEndsAt,
       );
-      assertEqual('blocked', blocked, { key: 'm', dueAt: (await f.assertJob('behind m', {})).runAt });
+      assertEqual('the blocked key', blocked, { key: 'm', dueAt: (await f.assertJob('behind m', {})).runAt });
     }),
   ];
 }
@@ -217,28 +223,28 @@ function scheduleCases(test: FeatureTest): ConformanceCase[] {
   return [
     test('dueSchedules', 'lists schedules by due time and by name', async (f, engine) => {
       const now = await f.now();
-      const set = (name: string, expected: string | null, text: string | null, dueAt?: number) =>
+      const setSchedule = (name: string, expected: string | null, text: string | null, dueAt?: number) =>
         f.other.changeSchedule(f.queue, { name, expected, text, dueAt, jobs: [] });
-      const due = async (limit: number) => {
+      const listDue = async (limit: number) => {
         const { schedules, nextAt } = await engine.dueSchedules(f.queue, limit);
         return [...schedules.map(({ name }) => name), nextAt];
       };
       for (const [name, dueAt] of Object.entries({ a: now - 1, B: now - 2, c: now - 3, d: now + HOUR, e: undefined }))
-        await set(name, null, 't', dueAt);
-      await set('e', 'outdated', 't', now - 9);
-      assertEqual('the first two', await due(2), ['c', 'B', now - 1]);
-      assertEqual('all that are due', await due(9), ['c', 'B', 'a', now + HOUR]);
+        await setSchedule(name, null, 't', dueAt);
+      await setSchedule('e', 'outdated', 't', now - 9);
+      assertEqual('the first two due schedules', await listDue(2), ['c', 'B', now - 1]);
+      assertEqual('all due schedules', await listDue(9), ['c', 'B', 'a', now + HOUR]);
       const { schedules } = await engine.listSchedules(f.queue, { after: 'B', limit: 2 });
       assertEqual(
-        'a page',
+        'a page of schedules',
         schedules,
         ['a', 'c'].map((name) => ({ name, text: 't' })),
       );
-      await set('a', 't', null);
-      await set('B', 't', 't');
-      await set('d', 't', 't', now - 4);
-      assertEqual('after changes', await due(9), ['d', 'c', null]);
-      assertFields('all', await engine.listSchedules(f.queue, { after: null, limit: 0 }), { count: 4 });
+      await setSchedule('a', 't', null);
+      await setSchedule('B', 't', 't');
+      await setSchedule('d', 't', 't', now - 4);
+      assertEqual('the due schedules after the changes', await listDue(9), ['d', 'c', null]);
+      assertFields('the schedule count', await engine.listSchedules(f.queue, { after: null, limit: 0 }), { count: 4 });
     }),
   ];
 }

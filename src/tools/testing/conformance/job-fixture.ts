@@ -33,28 +33,28 @@ export const HOUR = 3_600_000;
 export const SHORT_MS = 40;
 
 /** Jobs to add, each given as an id or as overrides of the default job. */
-export type Drafts = readonly (string | (Partial<NewJob> & { readonly id: string }))[];
-type Without<Union, Name extends string> = Union extends unknown ? Omit<Union, Name> : never;
+export type JobDrafts = readonly (string | (Partial<NewJob> & { readonly id: string }))[];
+type DistributiveOmit<Union, Name extends string> = Union extends unknown ? Omit<Union, Name> : never;
 
 /**
  * Two engines on the same storage, and an unused queue. Helper methods call `engine`, unless they are given another.
  */
 export class JobFixture {
-  #claims = 0;
+  #claimCount = 0;
 
   constructor(
     readonly engine: JobEngine,
     readonly other: JobEngine,
     readonly queue: string,
-    private readonly waiting: { readonly clock: Clock; readonly timeoutMs: number },
+    private readonly waitLimit: { readonly clock: Clock; readonly timeoutMs: number },
   ) {}
 
   /** A fixture with the same engines and another unused queue. */
   withQueue(suffix: string): JobFixture {
-    return new JobFixture(this.engine, this.other, this.queue + suffix, this.waiting);
+    return new JobFixture(this.engine, this.other, this.queue + suffix, this.waitLimit);
   }
 
-  jobs(...drafts: Drafts): NewJob[] {
+  jobs(...drafts: JobDrafts): NewJob[] {
     const defaults = { key: null, priority: 0, input: '', meta: '', delayMs: 0, runAt: 0, children: null };
     return drafts.map((draft) => ({
       ...defaults,
@@ -64,7 +64,7 @@ export class JobFixture {
     }));
   }
 
-  add(...drafts: Drafts): Promise<readonly boolean[]> {
+  add(...drafts: JobDrafts): Promise<readonly boolean[]> {
     return this.engine.add(this.jobs(...drafts));
   }
 
@@ -73,17 +73,17 @@ export class JobFixture {
     overrides: Partial<Claim> = {},
     engine = this.engine,
   ): Promise<{ jobs: ClaimedTestJob[]; nextInMs: number | null }> {
-    const id = `${this.queue}-${this.#claims++}`;
+    const id = `${this.queue}-${this.#claimCount++}`;
     const claim = { id, isRepeat: false, maxJobs: 100, ttlMs: HOUR, limits: {}, ...overrides };
     const { jobs, nextInMs } = await engine.claim(this.queue, claim);
-    assert(jobs.length <= claim.maxJobs, `a claim to give at most ${claim.maxJobs} jobs`, jobs.length);
+    assert(jobs.length <= claim.maxJobs, `a claim to return at most ${claim.maxJobs} jobs`, jobs.length);
     return { jobs: jobs.map((job) => ({ ...job, claim: claim.id })), nextInMs };
   }
 
   /** Claims repeatedly until it has `count` jobs. */
   async take(count: number, overrides: Partial<Claim> = {}): Promise<ClaimedTestJob[]> {
     const claimed: ClaimedTestJob[] = [];
-    await this.until(`claims to give ${count} jobs`, async () => {
+    await this.until(`claims to return ${count} jobs`, async () => {
       const { jobs } = await this.claim({ ...overrides, maxJobs: Math.min(1000, count - claimed.length) });
       return claimed.push(...jobs) === count;
     });
@@ -108,14 +108,14 @@ export class JobFixture {
   /** Asserts that no job can be claimed. @param withinMs - the expected upper bound of `nextInMs` */
   async assertNone(limits: JobLimits = {}, withinMs?: number): Promise<void> {
     const { jobs, nextInMs } = await this.claim({ limits }, this.other);
-    assertEqual('the jobs of a claim when none may start', idsOf(jobs), []);
+    assertEqual('the claimed jobs when no job may start', idsOf(jobs), []);
     if (withinMs === undefined) return;
     assert(nextInMs !== null && nextInMs >= 0 && nextInMs <= withinMs, `nextInMs of at most ${withinMs}`, nextInMs);
   }
 
   async settle(
     { id, claim }: ClaimedTestJob,
-    settlement: Without<Settlement, 'id' | 'claim'>,
+    settlement: DistributiveOmit<Settlement, 'id' | 'claim'>,
   ): Promise<boolean | undefined> {
     return (await this.other.settle(this.queue, [{ id, claim, ...settlement }]))[0];
   }
@@ -126,14 +126,14 @@ export class JobFixture {
     engine = this.engine,
   ): Promise<void> {
     const settlements = claimed.map(({ id, claim }) => ({ id, claim, type }));
-    const answers = await engine.settle(this.queue, settlements);
-    assertEqual(`the answers to ${type}`, answers, new Array(claimed.length).fill(true));
+    const results = await engine.settle(this.queue, settlements);
+    assertEqual(`the results of settling as ${type}`, results, new Array(claimed.length).fill(true));
   }
 
   /** Asserts that a stored job has these fields. */
   async assertJob(id: string, expected: Partial<StoredJob>): Promise<StoredJob> {
     const job = await this.other.get(this.queue, id);
-    assert(job !== null, `the job ${id} to be there`);
+    assert(job !== null, `the job ${id} to exist`);
     assertFields(`the job ${id}`, job, expected);
     return job;
   }
@@ -148,13 +148,13 @@ export class JobFixture {
         limit,
       });
       assert(jobs.length <= limit, `a page of at most ${limit} jobs`, jobs.length);
-      assert(pages.push(jobs) < 100, 'a list to end');
+      assert(pages.push(jobs) < 100, 'a list to end within 100 pages');
       after = next;
     } while (after !== null);
     return pages;
   }
 
-  /** The time of the engine. */
+  /** The current time on the engine's clock. */
   async now(): Promise<number> {
     return (await this.engine.schedules(this.queue, null)).now;
   }
@@ -162,11 +162,11 @@ export class JobFixture {
   /** Waits until the engine's clock has advanced by more than `ms`. */
   async pass(ms = 1): Promise<void> {
     const from = await this.now();
-    await this.until("the engine's clock to go on", async () => (await this.now()) > from + ms);
+    await this.until("the engine's clock to advance", async () => (await this.now()) > from + ms);
   }
 
   async until(expected: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-    const { clock, timeoutMs } = this.waiting;
+    const { clock, timeoutMs } = this.waitLimit;
     const deadline = clock.now() + timeoutMs;
     for (let polls = 1; !(await condition()); polls++) {
       assert(clock.now() < deadline, expected);
@@ -187,4 +187,4 @@ export function assertFields<Value extends object>(label: string, value: Value, 
 export const idsOf = (jobs: readonly { readonly id: string }[]): string[] => jobs.map(({ id }) => id);
 
 /** The ids `0`, `1` and so on. */
-export const numbers = (length: number): string[] => Array.from({ length }, (_, index) => String(index));
+export const numberedIds = (length: number): string[] => Array.from({ length }, (_, index) => String(index));

@@ -28,14 +28,14 @@ interface ModelJob {
   /** The job's latest claim, once it has started. */
   claim?: ClaimedTestJob | undefined;
   /** Whether the job's lease has expired. */
-  isLost?: boolean;
+  isLeaseExpired?: boolean;
   /** The pending cancellation of a running job. */
-  mark?: CancelMode | undefined;
+  pendingCancel?: CancelMode | undefined;
   /** The outcome that the job's parent sees, once the job has ended. */
-  endedAs?: ChildOutcome['state'] | undefined;
+  childOutcome?: ChildOutcome['state'] | undefined;
 }
 
-const isOpen = ({ state }: ModelJob): boolean => state === 'waiting' || state === 'running';
+const isUnfinished = ({ state }: ModelJob): boolean => state === 'waiting' || state === 'running';
 
 export function modelCases(test: JobTest): ConformanceCase[] {
   return Object.entries(LIMITS).map(([name, limits], seed) =>
@@ -48,10 +48,10 @@ class Model {
   readonly #limits: JobLimits;
   readonly #random: () => number;
   /** All claimed jobs so far, one entry per attempt. */
-  readonly #starts: ClaimedTestJob[] = [];
+  readonly #claimHistory: ClaimedTestJob[] = [];
   /** The jobs in enqueue order, which is also their order within a key. */
   #jobs: ModelJob[] = [];
-  #ids = 0;
+  #nextId = 0;
 
   constructor(fixture: JobFixture, limits: JobLimits, seed: number) {
     this.#fixture = fixture;
@@ -71,7 +71,7 @@ class Model {
     const steps = [...commonSteps, ...commonSteps, ...rareSteps];
     for (let step = 1; step <= STEPS; step++) {
       await this.#pick(steps)!();
-      if (step % 30 === 0) await this.#compare();
+      if (step % 30 === 0) await this.#assertMatchesEngine();
     }
   }
 
@@ -83,10 +83,10 @@ class Model {
     return this.#jobs.filter((job) => job.state === state);
   }
 
-  #draft(children: readonly ModelJob[] = [], isChild = false): ModelJob {
+  #createModelJob(children: readonly ModelJob[] = [], isChild = false): ModelJob {
     const isDelayed = children.length === 0 && this.#random() < 0.1;
     return {
-      id: `j${this.#ids++}`,
+      id: `j${this.#nextId++}`,
       key: this.#pick(KEYS) ?? null,
       children,
       isChild,
@@ -96,35 +96,37 @@ class Model {
     };
   }
 
-  #newJob({ id, key, children, isDelayed }: ModelJob): NewJob {
-    const jobs = children.map((child) => this.#newJob(child));
-    const family = jobs.length === 0 ? null : { group: this.#fixture.queue + id, jobs };
+  #toNewJob({ id, key, children, isDelayed }: ModelJob): NewJob {
+    const jobs = children.map((child) => this.#toNewJob(child));
+    const childGroup = jobs.length === 0 ? null : { group: this.#fixture.queue + id, jobs };
     return this.#fixture.jobs({
       id,
       key,
       priority: this.#pick([0, 0, 5, -1000])!,
       delayMs: isDelayed ? HOUR : 0,
-      children: family,
+      children: childGroup,
     })[0]!;
   }
 
   async #add(): Promise<void> {
-    const job = this.#draft(Array.from({ length: this.#pick([0, 0, 2])! }, () => this.#draft([], true)));
-    assertEqual(`adding ${job.id}`, await this.#fixture.add(this.#newJob(job)), [true]);
+    const job = this.#createModelJob(
+      Array.from({ length: this.#pick([0, 0, 2])! }, () => this.#createModelJob([], true)),
+    );
+    assertEqual(`adding ${job.id}`, await this.#fixture.add(this.#toNewJob(job)), [true]);
     this.#jobs.push(...job.children, job);
   }
 
   async #upsert(): Promise<void> {
     const { engine, queue } = this.#fixture;
-    const job = this.#draft();
+    const job = this.#createModelJob();
     if (engine.upsert === undefined || job.key === null) return;
     const last = this.#jobsIn('waiting')
       .filter(({ key, claim: lastClaim }) => key === job.key && lastClaim === undefined)
       .at(-1);
     // An engine with the capability `roundTrips` never replaces a job that has run before.
-    const isDistinct = engine.caps.roundTrips === true && this.#starts.some(({ id }) => id === last?.id);
-    const target = last?.isChild === false && last.children.length === 0 && !isDistinct ? last : job;
-    assertEqual(`upserting ${job.id}`, await engine.upsert(queue, [{ ...this.#newJob(job), ifWaiting: 'replace' }]), [
+    const hasRunBefore = engine.caps.roundTrips === true && this.#claimHistory.some(({ id }) => id === last?.id);
+    const target = last?.isChild === false && last.children.length === 0 && !hasRunBefore ? last : job;
+    assertEqual(`upserting ${job.id}`, await engine.upsert(queue, [{ ...this.#toNewJob(job), ifWaiting: 'replace' }]), [
       target.id,
     ]);
     target.isDelayed = job.isDelayed;
@@ -134,14 +136,15 @@ class Model {
   #mayStart(job: ModelJob): boolean {
     const { concurrency = Infinity, keyConcurrency = 1, rate, keyRate } = this.#limits;
     const sharesKey = ({ key }: ModelJob | ClaimedTestJob): boolean => key !== null && key === job.key;
-    if (this.#starts.length === rate?.limit || this.#starts.filter(sharesKey).length === keyRate?.limit) return false;
-    if (job.state !== 'waiting') return job.state === 'running' && job.isLost === true;
-    if (job.isDelayed || job.children.some(({ endedAs }) => endedAs === undefined)) return false;
+    if (this.#claimHistory.length === rate?.limit || this.#claimHistory.filter(sharesKey).length === keyRate?.limit)
+      return false;
+    if (job.state !== 'waiting') return job.state === 'running' && job.isLeaseExpired === true;
+    if (job.isDelayed || job.children.some(({ childOutcome }) => childOutcome === undefined)) return false;
     if (this.#jobsIn('running').length >= concurrency) return false;
     if (job.key === null || job.claim !== undefined) return true;
-    const open = this.#jobs.filter(isOpen).filter(sharesKey);
-    const unstarted = open.filter(({ claim: lastClaim }) => lastClaim === undefined);
-    return unstarted[0] === job && open.length - unstarted.length < keyConcurrency;
+    const unfinished = this.#jobs.filter(isUnfinished).filter(sharesKey);
+    const unstarted = unfinished.filter(({ claim: lastClaim }) => lastClaim === undefined);
+    return unstarted[0] === job && unfinished.length - unstarted.length < keyConcurrency;
   }
 
   /** Claims jobs one by one, asserting that the engine starts exactly the jobs that the model allows. */
@@ -152,9 +155,9 @@ class Model {
       const job = this.#jobs.find(({ id }) => id === claimed.id);
       assert(job !== undefined && this.#mayStart(job), 'only a job that may start to be claimed', claimed.id);
       assertFields(`the job ${job.id}`, claimed, { wasLost: job.state === 'running', attempts: job.attempts + 1 });
-      assertEqual(`the mark of ${job.id}`, claimed.cancelled, job.mark);
+      assertEqual(`the pending cancellation of ${job.id}`, claimed.cancelled, job.pendingCancel);
       const scope = f.engine.caps.keyTokens === true && job.key !== null ? 'key' : 'id';
-      const earlier = this.#starts.filter((start) => start[scope] === job[scope]);
+      const earlier = this.#claimHistory.filter((start) => start[scope] === job[scope]);
       assert(
         earlier.every(({ token }) => token < claimed.token),
         `a token above all earlier ones of its ${scope}`,
@@ -164,12 +167,12 @@ class Model {
       assertEqual(
         `the children of ${job.id}`,
         outcomes.map(({ state }) => state),
-        job.children.map(({ endedAs }) => endedAs),
+        job.children.map(({ childOutcome }) => childOutcome),
       );
       if (job.claim)
         assertEqual('a late result of the former worker', await f.settle(job.claim, { type: 'done' }), false);
-      Object.assign(job, { state: 'running', attempts: claimed.attempts, claim: claimed, isLost: false });
-      this.#starts.push(claimed);
+      Object.assign(job, { state: 'running', attempts: claimed.attempts, claim: claimed, isLeaseExpired: false });
+      this.#claimHistory.push(claimed);
     }
     await f.assertNone(this.#limits);
   }
@@ -180,17 +183,17 @@ class Model {
     if (job === undefined) return;
     const type = this.#pick(['done', 'done', 'dead', 'retry', 'renew'] as const)!;
     const settlement = { type, ttlMs: 1, delayMs: this.#pick([0, 0, HOUR])! };
-    assertEqual(`${type} of ${job.id}`, await this.#fixture.settle(job.claim!, settlement), true);
+    assertEqual(`settling ${job.id} as ${type}`, await this.#fixture.settle(job.claim!, settlement), true);
     // A pending cancellation overrides the worker's result, except that success wins over a cancellation to `dead`.
-    const end = type === 'done' && job.mark === 'dead' ? type : (job.mark ?? type);
-    if (type === 'renew') job.isLost = true;
+    const end = type === 'done' && job.pendingCancel === 'dead' ? type : (job.pendingCancel ?? type);
+    if (type === 'renew') job.isLeaseExpired = true;
     else if (end === 'retry') Object.assign(job, { state: 'waiting', isDelayed: settlement.delayMs > 0 });
     else this.#end(job, end as ChildOutcome['state']);
   }
 
   #end(job: ModelJob, end: ChildOutcome['state']): void {
-    if (isOpen(job)) job.endedAs = end;
-    job.mark = undefined;
+    if (isUnfinished(job)) job.childOutcome = end;
+    job.pendingCancel = undefined;
     if (end === 'removed') this.#jobs = this.#jobs.filter((other) => other !== job);
     else job.state = end;
   }
@@ -201,10 +204,10 @@ class Model {
     const mode = this.#pick(['dead', 'removed'] as const)!;
     if (engine.cancel === undefined || job === undefined) return;
     const isMarked = job.state === 'running' && (mode === 'dead' || job.key !== null);
-    const ends = mode === 'removed' || isOpen(job);
-    assertEqual(`cancelling ${job.id}`, await engine.cancel(queue, [job.id], mode), [isMarked ? 'marked' : ends]);
-    if (isMarked) job.mark = job.mark === 'removed' ? job.mark : mode;
-    else if (ends) this.#end(job, mode);
+    const endsNow = mode === 'removed' || isUnfinished(job);
+    assertEqual(`cancelling ${job.id}`, await engine.cancel(queue, [job.id], mode), [isMarked ? 'marked' : endsNow]);
+    if (isMarked) job.pendingCancel = job.pendingCancel === 'removed' ? job.pendingCancel : mode;
+    else if (endsNow) this.#end(job, mode);
   }
 
   async #remove(): Promise<void> {
@@ -232,7 +235,7 @@ class Model {
       state === 'waiting' && (key === null || lastClaim === undefined);
     const parent = parentOf(job);
     if (parent !== undefined && (parent.state === 'dead' || mayWait(parent))) {
-      job.endedAs = undefined;
+      job.childOutcome = undefined;
       parent.isDelayed = false;
     }
     for (let ancestor = parent; ancestor !== undefined; ancestor = parentOf(ancestor))
@@ -251,7 +254,7 @@ class Model {
     job.isDelayed = false;
   }
 
-  async #compare(): Promise<void> {
+  async #assertMatchesEngine(): Promise<void> {
     const counts = await this.#fixture.other.counts(this.#fixture.queue);
     for (const state of ['waiting', 'running', 'done', 'dead'] as const) {
       const ids = idsOf(this.#jobsIn(state)).sort();

@@ -1,6 +1,6 @@
 import type { JobEngine, NewJob } from '../../../services/jobs/engine.js';
 import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
-import { assertFields, HOUR, idsOf, numbers, SHORT_MS, type JobFixture, type JobTest } from './job-fixture.js';
+import { assertFields, HOUR, idsOf, numberedIds, SHORT_MS, type JobFixture, type JobTest } from './job-fixture.js';
 import { parent } from './job-data.js';
 
 /**
@@ -14,9 +14,9 @@ export function operatingCases(test: JobTest): ConformanceCase[] {
 function queryCases(test: JobTest): ConformanceCase[] {
   return [
     test('counts jobs, and tells for how long the oldest could have started', async (f) => {
-      const zero = { waiting: 0, running: 0, done: 0, dead: 0, delayed: 0, oldestMs: 0, isPaused: false };
+      const emptyCounts = { waiting: 0, running: 0, done: 0, dead: 0, delayed: 0, oldestMs: 0, isPaused: false };
       const assertCounts = async (expected: object) =>
-        assertFields('counts', await f.other.counts(f.queue), { ...zero, ...expected });
+        assertFields('counts', await f.other.counts(f.queue), { ...emptyCounts, ...expected });
       await assertCounts({});
       await f.add('done', 'dead', 'retry', { id: 'k0', key: 'k' }, { id: 'k1', key: 'k' });
       await f.add({ id: 'later', delayMs: HOUR }, ...['j0', 'j1'].map((id) => ({ id, key: 'j', delayMs: HOUR })));
@@ -31,29 +31,33 @@ function queryCases(test: JobTest): ConformanceCase[] {
       await f.pass(SHORT_MS + 1);
       await f.add({ id: 'new', priority: 1 });
       const { oldestMs, delayed } = await f.engine.counts(f.queue);
-      assert(oldestMs >= SHORT_MS && oldestMs <= (await f.now()) - from, 'the age of the oldest job', oldestMs);
-      assertEqual('delayed, when one became due', delayed, 3);
+      assert(
+        oldestMs >= SHORT_MS && oldestMs <= (await f.now()) - from,
+        'oldestMs to be the age of the oldest due job',
+        oldestMs,
+      );
+      assertEqual('the delayed count after a job became due', delayed, 3);
       await f.engine.remove(f.queue, ['done', 'dead', 'retry', 'k0', 'k1', 'later', 'j0', 'j1', 'old', 'new']);
       await assertCounts({});
     }),
     test('lists each state in pages, and finished jobs newest first', async (f) => {
       const listed = async (state: 'waiting' | 'running' | 'done' | 'dead') => idsOf((await f.pages(state, 2)).flat());
       assertEqual('a queue that was never used', await listed('done'), []);
-      await f.add(...numbers(9));
-      const claimed = await f.claimOnly(numbers(9));
+      await f.add(...numberedIds(9));
+      const claimed = await f.claimOnly(numberedIds(9));
       for (const index of [2, 0, 4, 5, 1, 3]) {
         await f.finish([claimed[index]!], index % 2 === 0 ? 'done' : 'dead');
         await f.pass();
       }
       await f.add({ id: 'a', key: 'k' }, { id: 'b', key: 'k' }, { id: 'c', delayMs: HOUR }, parent(f, 'd', 'e'));
-      assertEqual('done', await listed('done'), ['4', '0', '2']);
-      assertEqual('dead', await listed('dead'), ['3', '1', '5']);
-      assertEqual('running', (await listed('running')).sort(), ['6', '7', '8']);
-      assertEqual('waiting', (await listed('waiting')).sort(), ['a', 'b', 'c', 'd', 'e']);
+      assertEqual('the done jobs', await listed('done'), ['4', '0', '2']);
+      assertEqual('the dead jobs', await listed('dead'), ['3', '1', '5']);
+      assertEqual('the running jobs', (await listed('running')).sort(), ['6', '7', '8']);
+      assertEqual('the waiting jobs', (await listed('waiting')).sort(), ['a', 'b', 'c', 'd', 'e']);
       const { next } = await f.engine.list(f.queue, { state: 'done', after: null, limit: 2 });
       await f.engine.remove(f.queue, ['4', '0']);
       const { jobs } = await f.engine.list(f.queue, { state: 'done', after: next, limit: 2 });
-      assertEqual('the page after one whose jobs were removed', idsOf(jobs), ['2']);
+      assertEqual('the second page after the jobs of the first were removed', idsOf(jobs), ['2']);
     }),
     test('names the queues that have jobs or schedules, or are paused', async (f) => {
       const names = ['a', 'b', 'c'].map((suffix) => f.queue + suffix);
@@ -76,10 +80,10 @@ function actionCases(test: JobTest): ConformanceCase[] {
   return [
     test('starts nothing in a paused queue, and takes jobs and settlements', async (f) => {
       await f.add('lost', 'ends');
-      const [lost, ends] = await f.claimOnly(['lost', 'ends']);
+      const [lost, finishing] = await f.claimOnly(['lost', 'ends']);
       for (const _ of [1, 2]) await f.engine.setPaused(f.queue, true);
       await f.settle(lost!, { type: 'renew', ttlMs: 1 });
-      await f.finish([ends!]);
+      await f.finish([finishing!]);
       await f.add('new');
       await f.pass(2);
       await f.assertNone();
@@ -88,22 +92,22 @@ function actionCases(test: JobTest): ConformanceCase[] {
       await f.claimOnly(['lost', 'new']);
     }),
     test('makes a dead job wait again, last of its key and with no attempts', async (f) => {
-      await f.add(...numbers(3).map((id) => ({ id, key: 'k' })));
+      await f.add(...numberedIds(3).map((id) => ({ id, key: 'k' })));
       const first = await f.claimNext('0');
       await f.finish([first], 'dead');
       const dead = await f.assertJob('0', { state: 'dead' });
-      assertEqual('answers', await f.engine.retry(f.queue, ['1', '0', 'nobody']), [false, true, false]);
-      assertEqual('again', await f.engine.retry(f.queue, ['0']), [false]);
+      assertEqual('the results of retry', await f.engine.retry(f.queue, ['1', '0', 'nobody']), [false, true, false]);
+      assertEqual('a repeated retry', await f.engine.retry(f.queue, ['0']), [false]);
       await f.assertJob('0', { state: 'waiting', attempts: 0, token: dead.token, finishedAt: null });
       for (const id of ['1', '2', '0']) await f.finish(await f.claimOnly([id]));
       const { token } = await f.assertJob('0', { attempts: 1 });
       assert(token > dead.token, `a token above ${dead.token}`, token);
-      assertEqual('a job that is done', await f.engine.retry(f.queue, ['0']), [false]);
+      assertEqual('retrying a job that is done', await f.engine.retry(f.queue, ['0']), [false]);
       assertFields('counts', await f.engine.counts(f.queue), { waiting: 0, done: 3, dead: 0 });
     }),
     test('retries the jobs of a key in the order of the given ids', async (f) => {
-      await f.add(...numbers(3).map((id) => ({ id, key: 'k' })));
-      for (const id of numbers(3)) await f.finish([await f.claimNext(id)], 'dead');
+      await f.add(...numberedIds(3).map((id) => ({ id, key: 'k' })));
+      for (const id of numberedIds(3)) await f.finish([await f.claimNext(id)], 'dead');
       await f.engine.retry(f.queue, ['1', '2', '0']);
       for (const id of ['1', '2', '0']) await f.finish(await f.claimOnly([id]));
     }),
@@ -111,12 +115,12 @@ function actionCases(test: JobTest): ConformanceCase[] {
       await f.add('a');
       const oldClaim = await f.claimNext('a');
       await f.settle(oldClaim, { type: 'renew', ttlMs: 1, checkpoint: 'old' });
-      assertEqual('answers', await f.engine.remove(f.queue, ['nobody', 'a']), [false, true]);
-      assertEqual('again', await f.engine.remove(f.queue, ['a']), [false]);
-      assertEqual('its id', await f.add('a'), [true]);
+      assertEqual('the results of remove', await f.engine.remove(f.queue, ['nobody', 'a']), [false, true]);
+      assertEqual('a repeated remove', await f.engine.remove(f.queue, ['a']), [false]);
+      assertEqual('adding the id of the removed job', await f.add('a'), [true]);
       const [job] = await f.claimOnly(['a']);
       assertFields('the new job', job!, { attempts: 1, checkpoint: null, wasLost: false });
-      assertEqual('the former worker', await f.settle(oldClaim, { type: 'done' }), false);
+      assertEqual('a settlement by the former worker', await f.settle(oldClaim, { type: 'done' }), false);
     }),
     test('sweeps the oldest finished jobs of a state, by count and by age', async (f) => {
       const sweep = (state: 'done' | 'dead', maxAgeMs: number, maxCount: number) =>
@@ -127,12 +131,12 @@ function actionCases(test: JobTest): ConformanceCase[] {
         await f.finish([job], job.id === 'dead' ? 'dead' : 'done');
         await f.pass(2);
       }
-      assertEqual('within both limits', await sweep('done', HOUR, 3), 0);
-      assertEqual('by count', await sweep('done', HOUR, 1), 2);
+      assertEqual('the jobs swept when both limits are met', await sweep('done', HOUR, 3), 0);
+      assertEqual('the jobs swept by count', await sweep('done', HOUR, 1), 2);
       assertEqual('states', await f.engine.states(f.queue, ids), [null, null, 'done', 'dead', 'running']);
-      assertEqual('by age', await sweep('dead', 1, 1000), 1);
+      assertEqual('the jobs swept by age', await sweep('dead', 1, 1000), 1);
       assertFields('counts', await f.engine.counts(f.queue), { done: 1, dead: 0, running: 1 });
-      assertEqual('the id of a swept job', await f.add('a'), [true]);
+      assertEqual('adding the id of a swept job', await f.add('a'), [true]);
     }),
   ];
 }
@@ -146,15 +150,17 @@ function scheduleCases(test: JobTest): ConformanceCase[] {
         f.engine.changeSchedule(f.queue, { name: 's', expected, text, jobs });
       assertEqual('a schedule that does not exist', await change('a', 'b', ...f.jobs('no')), false);
       assertEqual('removing a schedule that does not exist', await change(null, null), true);
-      assertEqual('a new one', await change(null, 'a', ...f.jobs('1')), true);
-      for (const wrong of [null, 'A', 'a ', ''])
-        assertEqual('another text', await change(wrong, 'b', ...f.jobs('no')), false);
-      await rejects('a full queue', 'queue-full', () => change('a', 'b', ...f.jobs({ id: 'no', maxJobs: 1 })));
-      assertEqual('the same text', await change('a', 'a'), true);
-      assertEqual('with a job that is there', await change('a', 'b', ...f.jobs('1', '2')), true);
+      assertEqual('creating a schedule', await change(null, 'a', ...f.jobs('1')), true);
+      for (const wrongValue of [null, 'A', 'a ', ''])
+        assertEqual('a change with the wrong expected value', await change(wrongValue, 'b', ...f.jobs('no')), false);
+      await rejects('a change that adds a job to a full queue', 'queue-full', () =>
+        change('a', 'b', ...f.jobs({ id: 'no', maxJobs: 1 })),
+      );
+      assertEqual('a change to the same value', await change('a', 'a'), true);
+      assertEqual('a change that adds an existing job', await change('a', 'b', ...f.jobs('1', '2')), true);
       assertEqual('the schedule', await read(f, 's'), [['s', 'b']]);
-      assertEqual('removing it', await change('b', null), true);
-      assertEqual('what is left', await read(f, null), []);
+      assertEqual('removing the schedule', await change('b', null), true);
+      assertEqual('the remaining schedules', await read(f, null), []);
       await f.claimOnly(['1', '2']);
     }),
     test('keeps schedules by queue and name', async (f) => {
@@ -162,15 +168,15 @@ function scheduleCases(test: JobTest): ConformanceCase[] {
       for (const name of ['c', 'a', 'b'])
         await f.engine.changeSchedule(f.queue, { name, expected: null, text, jobs: [] });
       assertEqual(
-        'all',
+        'all schedules',
         await read(f, null),
         ['a', 'b', 'c'].map((name) => [name, text]),
       );
-      assertEqual('of another queue', await read(f.withQueue('x'), null), []);
+      assertEqual('the schedules of another queue', await read(f.withQueue('x'), null), []);
       for (const name of ['A', 'a ', '__proto__', '😀']) {
         assertEqual('a schedule that does not exist', await read(f, name), []);
         await f.engine.changeSchedule(f.queue, { name, expected: null, text: name, jobs: [] });
-        assertEqual('one by its name', await read(f, name), [[name, name]]);
+        assertEqual('a schedule read by name', await read(f, name), [[name, name]]);
       }
     }),
   ];
@@ -187,11 +193,11 @@ async function assertWakes(
   const woken = new Set<number>();
   const cancels = engines.map((engine, index) => engine.watch(f.queue, topic, () => woken.add(index)));
   try {
-    await f.until('a watch to wake when it begins', () => woken.size === engines.length);
+    await f.until('a watch to fire when it starts', () => woken.size === engines.length);
     await f.assertNone();
     woken.clear();
     await change(f.engine);
-    await f.until(`a watch of ${topic} to wake after ${cause}`, () => woken.size === engines.length);
+    await f.until(`a watch of ${topic} to fire after ${cause}`, () => woken.size === engines.length);
   } finally {
     for (const cancel of cancels) cancel();
   }
@@ -210,36 +216,41 @@ function watchCases(test: JobTest): ConformanceCase[] {
         await assertWakes(f, 'ready', cause, change);
         return f.claimNext(id);
       };
-      await assertWakes(f, 'ready', 'add with a delay', () => f.add({ id: 'later', delayMs: HOUR }));
-      let job = await assertWakesAndStarts('0', 'add', () => f.add(...numbers(3).map((id) => ({ id, key: 'k' }))));
-      job = await assertWakesAndStarts('0', 'a failure', (e) =>
-        e.settle(queue, [{ id: '0', claim: job.claim, type: 'retry', delayMs: 0 }]),
+      await assertWakes(f, 'ready', 'a delayed job is added', () => f.add({ id: 'later', delayMs: HOUR }));
+      let job = await assertWakesAndStarts('0', 'a job is added', () =>
+        f.add(...numberedIds(3).map((id) => ({ id, key: 'k' }))),
       );
-      await assertWakesAndStarts('1', 'the end of the job before', () => f.finish([job]));
-      await f.finish([await assertWakesAndStarts('2', 'remove', (e) => e.remove(queue, ['1']))], 'dead');
-      await assertWakesAndStarts('2', 'retry', (e) => e.retry(queue, ['2']));
-      await assertWakesAndStarts('s', 'a schedule', (e) =>
-        e.changeSchedule(queue, { name: 's', expected: null, text: 't', jobs: f.jobs('s') }),
+      job = await assertWakesAndStarts('0', 'a job fails', (engine) =>
+        engine.settle(queue, [{ id: '0', claim: job.claim, type: 'retry', delayMs: 0 }]),
+      );
+      await assertWakesAndStarts('1', 'the previous job of the key finishes', () => f.finish([job]));
+      await f.finish(
+        [await assertWakesAndStarts('2', 'the previous job is removed', (engine) => engine.remove(queue, ['1']))],
+        'dead',
+      );
+      await assertWakesAndStarts('2', 'a dead job is retried', (engine) => engine.retry(queue, ['2']));
+      await assertWakesAndStarts('s', 'a schedule adds a job', (engine) =>
+        engine.changeSchedule(queue, { name: 's', expected: null, text: 't', jobs: f.jobs('s') }),
       );
       await f.add(parent(f, 'p', ...otherQueue.jobs('child')));
-      await assertWakesAndStarts('p', 'the end of a child', async () =>
+      await assertWakesAndStarts('p', 'a child finishes', async () =>
         otherQueue.finish([await otherQueue.claimNext('child')]),
       );
       await f.engine.setPaused(queue, true);
       await f.add('held');
-      await assertWakesAndStarts('held', 'a pause', (e) => e.setPaused(queue, false));
+      await assertWakesAndStarts('held', 'the queue is resumed', (engine) => engine.setPaused(queue, false));
     }),
     test('wakes callers after a job has finished or was removed, until they cancel', async (f) => {
       await f.add('a', 'b', 'c');
       const [first, second] = await f.claimOnly(['a', 'b', 'c']);
       let calls = 0;
       const cancel = f.engine.watch(f.queue, 'finished', () => calls++);
-      await f.until('a watch to wake when it begins', () => calls > 0);
+      await f.until('a watch to fire when it starts', () => calls > 0);
       cancel();
       calls = 0;
-      await assertWakes(f, 'finished', 'done', () => f.finish([first!]));
-      await assertWakes(f, 'finished', 'dead', () => f.finish([second!], 'dead'));
-      await assertWakes(f, 'finished', 'remove', (engine) => engine.remove(f.queue, ['c']));
+      await assertWakes(f, 'finished', 'a job succeeds', () => f.finish([first!]));
+      await assertWakes(f, 'finished', 'a job fails permanently', () => f.finish([second!], 'dead'));
+      await assertWakes(f, 'finished', 'a job is removed', (engine) => engine.remove(f.queue, ['c']));
       assertEqual('calls after cancelling', calls, 0);
     }),
     test('refuses calls once it is closed', async (f) => {

@@ -5,7 +5,7 @@ import {
   assertFields,
   HOUR,
   idsOf,
-  numbers,
+  numberedIds,
   type ClaimedTestJob,
   type JobFixture,
   type JobTest,
@@ -22,7 +22,7 @@ export function raceCases(test: JobTest): ConformanceCase[] {
 
 /** Makes six concurrent calls, alternating between the engines. */
 function inParallel<Value>(f: JobFixture, call: (engine: JobEngine, i: number) => Promise<Value>): Promise<Value[]> {
-  return Promise.all(numbers(6).map((_, i) => call(i % 2 === 0 ? f.engine : f.other, i)));
+  return Promise.all(numberedIds(6).map((_, i) => call(i % 2 === 0 ? f.engine : f.other, i)));
 }
 
 /** Each row has a label, the limits to claim with, and how many of 20 jobs may start under them. */
@@ -40,21 +40,25 @@ function atomicityCases(test: JobTest): ConformanceCase[] {
     ...LIMITS.map(([label, limits, count]) =>
       test(`gives ${label} to claims at the same time`, async (f) => {
         const isKeyed = label.includes('key');
-        await f.add(...numbers(20).map((id) => ({ id, key: isKeyed ? 'k' : null })));
+        await f.add(...numberedIds(20).map((id) => ({ id, key: isKeyed ? 'k' : null })));
         const ids: string[] = [];
-        await f.until(`claims to give ${count} jobs`, async () => {
-          const answers = await inParallel(f, (engine) => f.claim({ maxJobs: 3, limits }, engine));
-          return ids.push(...answers.flatMap(({ jobs }) => idsOf(jobs))) >= count;
+        await f.until(`claims to return ${count} jobs`, async () => {
+          const results = await inParallel(f, (engine) => f.claim({ maxJobs: 3, limits }, engine));
+          return ids.push(...results.flatMap(({ jobs }) => idsOf(jobs))) >= count;
         });
-        assertEqual('how many started', [ids.length, new Set(ids).size], [count, count]);
-        if (isKeyed) assertEqual('which started', ids.sort(), numbers(count).sort());
+        assertEqual(
+          'the number of claimed jobs, and of distinct ones',
+          [ids.length, new Set(ids).size],
+          [count, count],
+        );
+        if (isKeyed) assertEqual('the claimed jobs', ids.sort(), numberedIds(count).sort());
         await f.assertNone(limits);
       }),
     ),
     test('lets one of several calls at the same time add an id, or change a schedule', async (f) => {
-      const ids = numbers(5);
+      const ids = numberedIds(5);
       const added = await inParallel(f, (engine, i) => engine.add(f.jobs(...(i < 3 ? ids : [...ids].reverse()))));
-      assertEqual('how many were new', added.flat().filter(Boolean).length, 5);
+      assertEqual('the number of added jobs', added.flat().filter(Boolean).length, 5);
       for (const [expected, text] of [
         [null, 'a'],
         ['a', 'b'],
@@ -62,7 +66,7 @@ function atomicityCases(test: JobTest): ConformanceCase[] {
         const changed = await inParallel(f, (engine, i) =>
           engine.changeSchedule(f.queue, { name: 's', expected, text, jobs: f.jobs(`${text}${i}`) }),
         );
-        assertEqual('how many changed the schedule', changed.filter(Boolean).length, 1);
+        assertEqual('the number of successful schedule changes', changed.filter(Boolean).length, 1);
       }
       assertFields('counts', await f.engine.counts(f.queue), { waiting: 7 });
     }),
@@ -81,22 +85,22 @@ function atomicityCases(test: JobTest): ConformanceCase[] {
 function handoverCases(test: JobTest): ConformanceCase[] {
   return [
     test('strands no job that is added while the one before it ends', async (f) => {
-      const round = (i: number) => numbers(6).map((key) => ({ id: `${key}-${i}`, key }));
-      await f.add(...round(0));
+      const jobsOfRound = (i: number) => numberedIds(6).map((key) => ({ id: `${key}-${i}`, key }));
+      await f.add(...jobsOfRound(0));
       for (let i = 0; i < 8; i++) {
-        const claimed = await f.claimOnly(idsOf(round(i)));
+        const claimed = await f.claimOnly(idsOf(jobsOfRound(i)));
         const end = (engine: JobEngine, job: ClaimedTestJob) =>
           i % 4 === 3 ? engine.remove(f.queue, [job.id]) : f.finish([job], 'done', engine);
         await Promise.all([
           inParallel<unknown>(f, (engine, key) => end(engine, claimed[key]!)),
-          inParallel(f, (engine, key) => engine.add(f.jobs(round(i + 1)[5 - key]!))),
+          inParallel(f, (engine, key) => engine.add(f.jobs(jobsOfRound(i + 1)[5 - key]!))),
         ]);
       }
-      await f.claimOnly(idsOf(round(8)));
+      await f.claimOnly(idsOf(jobsOfRound(8)));
     }),
     test('starts a parent whose children end at the same time', async (f) => {
       for (const id of ['p', 'q', 'r']) {
-        const ids = numbers(6).map((n) => id + n);
+        const ids = numberedIds(6).map((n) => id + n);
         await f.add(parent(f, id, ...ids));
         const claimed = await f.claimOnly(ids);
         await inParallel(f, (engine, i) => f.finish([claimed[i]!], 'done', engine));
@@ -104,7 +108,7 @@ function handoverCases(test: JobTest): ConformanceCase[] {
       }
     }),
     test('lets either the former worker or the next claim win a job whose lease ran out', async (f) => {
-      for (const id of numbers(4)) {
+      for (const id of numberedIds(4)) {
         await f.add(id);
         const expiredClaim = await f.claimNext(id, { ttlMs: 1 });
         await f.pass(2);
@@ -112,7 +116,11 @@ function handoverCases(test: JobTest): ConformanceCase[] {
           f.settle(expiredClaim, { type: 'done' }),
           inParallel(f, (engine) => f.claim({}, engine)),
         ]);
-        assertEqual('how many won', Number(isDone) + claims.flatMap(({ jobs }) => jobs).length, 1);
+        assertEqual(
+          'the number of successful settlements and claims',
+          Number(isDone) + claims.flatMap(({ jobs }) => jobs).length,
+          1,
+        );
         await f.assertJob(id, { state: isDone === true ? 'done' : 'running' });
       }
     }),
@@ -120,7 +128,8 @@ function handoverCases(test: JobTest): ConformanceCase[] {
       const started: string[][] = [[], [], []];
       const running = new Set<string | null>();
       const produce = async (engine: JobEngine, key: number) => {
-        for (const input of numbers(8)) await engine.add(f.jobs({ id: `${key}-${input}`, key: String(key), input }));
+        for (const input of numberedIds(8))
+          await engine.add(f.jobs({ id: `${key}-${input}`, key: String(key), input }));
       };
       const work = (engine: JobEngine) =>
         f.until('all jobs to start', async () => {
@@ -134,7 +143,7 @@ function handoverCases(test: JobTest): ConformanceCase[] {
           return started.flat().length >= 24;
         });
       await inParallel(f, (engine, i) => (i < 3 ? produce(engine, i) : work(engine)));
-      assertEqual('the order of each key', started, new Array(3).fill(numbers(8)));
+      assertEqual('the start order within each key', started, new Array(3).fill(numberedIds(8)));
       assertFields('counts', await f.engine.counts(f.queue), { waiting: 0, running: 0, done: 24 });
     }),
   ];

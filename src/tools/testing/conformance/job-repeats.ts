@@ -58,19 +58,25 @@ function multiQueueCases(test: JobTest): ConformanceCase[] {
   return [
     test('keeps the keys, limits, pauses and sweeps of queues apart', async (f) => {
       const queues = [f, f.withQueue('x'), f.withQueue('xx')];
-      const once = { limit: 1, windowMs: HOUR };
+      const oncePerHour = { limit: 1, windowMs: HOUR };
       const claimed = [];
       for (const fixture of queues) {
         await fixture.add({ id: 'a', key: 'k', input: fixture.queue, maxJobs: 1 });
-        claimed.push(await fixture.claimNext('a', { limits: { concurrency: 1, rate: once, keyRate: once } }));
+        claimed.push(
+          await fixture.claimNext('a', { limits: { concurrency: 1, rate: oncePerHour, keyRate: oncePerHour } }),
+        );
         await f.engine.setPaused(fixture.queue, true);
       }
       for (const [index, fixture] of queues.entries()) await fixture.finish([claimed[index]!]);
       for (const fixture of queues) {
         await fixture.assertJob('a', { input: fixture.queue });
         assertFields('counts', await f.engine.counts(fixture.queue), { done: 1, isPaused: true });
-        assertEqual('listed', (await fixture.pages('done', 10)).flat().length, 1);
-        assertEqual('swept', await f.engine.sweep(fixture.queue, { state: 'done', maxAgeMs: HOUR, maxCount: 0 }), 1);
+        assertEqual('the number of listed jobs', (await fixture.pages('done', 10)).flat().length, 1);
+        assertEqual(
+          'the number of swept jobs',
+          await f.engine.sweep(fixture.queue, { state: 'done', maxAgeMs: HOUR, maxCount: 0 }),
+          1,
+        );
         await f.engine.setPaused(fixture.queue, false);
       }
     }),

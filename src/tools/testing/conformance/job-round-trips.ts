@@ -4,7 +4,7 @@
  */
 import type { JobEngine } from '../../../services/jobs/engine.js';
 import { assertEqual, skipUnless, type ConformanceCase } from './case.js';
-import { HOUR, numbers, type JobFixture, type JobTest } from './job-fixture.js';
+import { HOUR, numberedIds, type JobFixture, type JobTest } from './job-fixture.js';
 import { parent } from './job-data.js';
 
 type RoundTripTest = (
@@ -29,22 +29,22 @@ function singleJobCases(test: RoundTripTest): ConformanceCase[] {
       for (const job of await f.take(2))
         await f.settle(job, { type: 'retry', delayMs: HOUR, isUncounted: job.id === 'postponed' });
       await f.add({ id: 'delayed', delayMs: HOUR });
-      await f.add(...numbers(3).map((id) => ({ id, key: 'k', delayMs: id === '2' ? HOUR : 0 })));
-      const later = await Promise.all(['postponed', 'delayed', '2'].map((id) => f.assertJob(id, {})));
-      const ids = ['postponed', 'failed', 'delayed', ...numbers(3)];
+      await f.add(...numberedIds(3).map((id) => ({ id, key: 'k', delayMs: id === '2' ? HOUR : 0 })));
+      const delayedJobs = await Promise.all(['postponed', 'delayed', '2'].map((id) => f.assertJob(id, {})));
+      const ids = ['postponed', 'failed', 'delayed', ...numberedIds(3)];
       await engine.setPaused(f.queue, true);
       await engine.cancel(f.queue, ids, 'dead');
       await engine.retry(f.queue, ids);
       await f.assertNone();
       await engine.setPaused(f.queue, false);
       for (const due of [['failed', '0'], ['1'], []]) await f.finish(await f.claimOnly(due));
-      for (const { id, runAt } of later) await f.assertJob(id, { state: 'waiting', runAt });
+      for (const { id, runAt } of delayedJobs) await f.assertJob(id, { state: 'waiting', runAt });
     }),
     ...(['retry', 'renew'] as const).map((type) =>
       test(`applies a lowered keyConcurrency to ${type === 'retry' ? 'retries' : 'expired leases'}`, async (f) => {
-        await f.add(...numbers(3).map((id) => ({ id, key: 'k' })));
+        await f.add(...numberedIds(3).map((id) => ({ id, key: 'k' })));
         const settlement = { type, delayMs: 0, ttlMs: 1 };
-        for (const job of await f.claimOnly(numbers(3), { keyConcurrency: 3 })) await f.settle(job, settlement);
+        for (const job of await f.claimOnly(numberedIds(3), { keyConcurrency: 3 })) await f.settle(job, settlement);
         await f.pass(2);
         const claims = await Promise.all([f.engine, f.other].map((engine) => f.claim({ maxJobs: 2 }, engine)));
         const claimed = claims.flatMap(({ jobs }) => jobs);
@@ -82,7 +82,7 @@ function jobTreeCases(test: RoundTripTest): ConformanceCase[] {
           const calls = order.split(' ').map((ids) => ids.split(''));
           await engine.cancel(f.queue, calls.flat(), 'dead');
           for (const ids of calls) await engine.retry(f.queue, ids);
-          for (const id of numbers(3)) await f.finish(await f.claimOnly([id]));
+          for (const id of numberedIds(3)) await f.finish(await f.claimOnly([id]));
         }
       }),
     ),

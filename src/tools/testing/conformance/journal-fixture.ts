@@ -60,7 +60,7 @@ export class JournalFixture {
 
   /** Simulates a power cut, and reopens the journal. */
   async crash(): Promise<Journal> {
-    assert(this.storage.crash !== undefined, 'the place of a journal that supports crashes to have crash()');
+    assert(this.storage.crash !== undefined, 'the storage to have crash(), because supports.crashes is set');
     await this.storage.crash();
     await this.#journal.close().catch(() => {}); // unusable now, but it may still hold resources
     return this.open();
@@ -95,7 +95,7 @@ export function entries(group: string, from: number, to: number, data?: string):
 }
 
 /** Creates a record with index 0: metadata that is stored beside the log entries, such as a vote. */
-export function unindexed(group: string, data: string): JournalRecord {
+export function metadataRecord(group: string, data: string): JournalRecord {
   return { group, index: 0, data: encoder.encode(data) };
 }
 
@@ -122,26 +122,26 @@ export function gatedChunks(...chunks: readonly string[]): { chunks: AsyncIterab
 }
 
 /** Replays a journal, and formats each item as a short string. */
-export async function replayed(journal: Journal): Promise<string[]> {
+export async function replayAll(journal: Journal): Promise<string[]> {
   const items: string[] = [];
   for await (const item of journal.replay()) items.push(await formatItem(item));
   return items;
 }
 
-/** Formats a replay item: a record as in {@link format}, and a checkpoint as `g=state`. */
+/** Formats a replay item: a record as in {@link formatRecords}, and a checkpoint as `g=state`. */
 export async function formatItem(item: ReplayItem): Promise<string> {
-  if (item.type === 'record') return format([item.record]).join();
+  if (item.type === 'record') return formatRecords([item.record]).join();
   let state = '';
-  for await (const chunk of item.chunks) state += text(chunk);
+  for await (const chunk of item.chunks) state += decodeText(chunk);
   return `${item.group}=${state}`;
 }
 
 /** Formats each record as group, index and data, such as `g2:new`. */
-export function format(records: readonly JournalRecord[]): string[] {
-  return records.map(({ group, index, data }) => `${group}${index}:${text(data)}`);
+export function formatRecords(records: readonly JournalRecord[]): string[] {
+  return records.map(({ group, index, data }) => `${group}${index}:${decodeText(data)}`);
 }
 
 /** Decodes UTF-8 bytes. */
-export function text(data: Uint8Array = new Uint8Array()): string {
+export function decodeText(data: Uint8Array = new Uint8Array()): string {
   return decoder.decode(data);
 }

@@ -5,9 +5,9 @@ import {
   entries,
   entry,
   gatedChunks,
-  unindexed,
-  replayed,
-  format,
+  metadataRecord,
+  replayAll,
+  formatRecords,
   chunksOf,
   type JournalFixture,
   type JournalSupports,
@@ -24,7 +24,7 @@ export function lifetimeCases(test: JournalTest, supports: JournalSupports): Con
   return [
     ...closeCases(test, supports),
     ...(supports.persistent ? reopenCases(test) : []),
-    ...(supports.exclusive ? [test('rejects a second opening while it is open', opensOnce)] : []),
+    ...(supports.exclusive ? [test('rejects a second opening while it is open', rejectsSecondOpen)] : []),
     ...(supports.crashes ? crashCases(test) : []),
   ];
 }
@@ -36,7 +36,11 @@ function closeCases(test: JournalTest, supports: JournalSupports): ConformanceCa
       await journal.close();
       await Promise.all(appended);
       if (supports.persistent)
-        assertEqual('what is left', await replayed(await fixture.open()), format(entries('g', 1, 3)));
+        assertEqual(
+          'the records after reopening',
+          await replayAll(await fixture.open()),
+          formatRecords(entries('g', 1, 3)),
+        );
     }),
     test('closes more than once, and refuses everything afterwards', async (journal) => {
       await journal.append([entry('g', 1)]);
@@ -47,8 +51,8 @@ function closeCases(test: JournalTest, supports: JournalSupports): ConformanceCa
       await rejects('read', 'closed', () => journal.read('g', 1, 1));
       await rejects('readCheckpoint', 'closed', () => journal.readCheckpoint('g', 0, 1));
       await rejects('checkpoint', 'closed', () => journal.checkpoint('g', chunksOf('x'), { keepFrom: 1, carry: [] }));
-      await rejects('replay', 'closed', () => replayed(journal));
-      await rejects('a replay from before', 'closed', () => replay[Symbol.asyncIterator]().next());
+      await rejects('replay', 'closed', () => replayAll(journal));
+      await rejects('a replay created before close', 'closed', () => replay[Symbol.asyncIterator]().next());
     }),
     test('changes nothing by a checkpoint that is cut off by closing', async (journal, fixture) => {
       await journal.append([entry('g', 1)]);
@@ -56,7 +60,8 @@ function closeCases(test: JournalTest, supports: JournalSupports): ConformanceCa
       const checkpoint = journal.checkpoint('g', gate.chunks, { keepFrom: Infinity, carry: [] });
       const refused = rejects('the checkpoint', 'closed', () => checkpoint);
       await Promise.all([refused, journal.close().then(() => gate.open())]);
-      if (supports.persistent) assertEqual('what is left', await replayed(await fixture.open()), ['g1:g1']);
+      if (supports.persistent)
+        assertEqual('the records after reopening', await replayAll(await fixture.open()), ['g1:g1']);
     }),
   ];
 }
@@ -67,9 +72,9 @@ function reopenCases(test: JournalTest): ConformanceCase[] {
       const expected: string[] = [];
       for (let index = 1; index <= 10; index++) {
         const journal = await fixture.reopen();
-        await journal.append([entry('g', index), unindexed('g', `vote ${index}`)]);
+        await journal.append([entry('g', index), metadataRecord('g', `vote ${index}`)]);
         expected.push(`g${index}:g${index}`, `g0:vote ${index}`);
-        assertEqual('the replayed records', await replayed(await fixture.reopen()), expected);
+        assertEqual('the replayed records', await replayAll(await fixture.reopen()), expected);
       }
     }),
     test('knows after an opening which entry may come next', async (journal, fixture) => {
@@ -78,44 +83,44 @@ function reopenCases(test: JournalTest): ConformanceCase[] {
       await rejects('a gap', 'invalid-option', () => reopened.append([entry('g', 5)]));
       await rejects('a gap in another group', 'invalid-option', () => reopened.append([entry('h', 3)]));
       await reopened.append([entry('g', 4), entry('h', 2)]);
-      assertEqual('the entries read', format(await reopened.read('g', 3, 9)), ['g3:g3', 'g4:g4']);
+      assertEqual('the entries read', formatRecords(await reopened.read('g', 3, 9)), ['g3:g3', 'g4:g4']);
     }),
     test('replaces by a checkpoint what was stored before an opening', async (journal, fixture) => {
-      await journal.append([...entries('g', 1, 3), unindexed('g', 'vote')]);
-      await journal.checkpoint('g', chunksOf('old'), { keepFrom: 2, carry: [unindexed('g', 'carried')] });
+      await journal.append([...entries('g', 1, 3), metadataRecord('g', 'vote')]);
+      await journal.checkpoint('g', chunksOf('old'), { keepFrom: 2, carry: [metadataRecord('g', 'carried')] });
       const reopened = await fixture.reopen();
       await reopened.checkpoint('g', chunksOf('new'), { keepFrom: 3, carry: [] });
-      assertEqual('the replayed records', await replayed(await fixture.reopen()), ['g=new', 'g3:g3']);
+      assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g=new', 'g3:g3']);
     }),
     test('finds nothing of what it refused', async (journal, fixture) => {
       await journal.append([entry('g', 1)]);
-      await rejects('a gap', 'invalid-option', () => journal.append([unindexed('g', 'vote'), entry('g', 7)]));
-      assertEqual('the replayed records', await replayed(await fixture.reopen()), ['g1:g1']);
+      await rejects('a gap', 'invalid-option', () => journal.append([metadataRecord('g', 'vote'), entry('g', 7)]));
+      assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g1:g1']);
     }),
   ];
 }
 
-async function opensOnce(journal: Journal, fixture: JournalFixture): Promise<void> {
+async function rejectsSecondOpen(journal: Journal, fixture: JournalFixture): Promise<void> {
   await journal.append([entry('g', 1)]);
   const second = await Promise.resolve()
     .then(() => fixture.storage.open())
     .catch(() => null);
   await second?.close();
-  assert(second === null, 'a second opening to reject while the journal is open');
+  assert(second === null, 'a second open() to reject while the journal is open');
   await journal.append([entry('g', 2)]);
   const reopened = await fixture.reopen();
-  assertEqual('the replayed records', await replayed(reopened), ['g1:g1', 'g2:g2']);
+  assertEqual('the replayed records', await replayAll(reopened), ['g1:g1', 'g2:g2']);
 }
 
 function crashCases(test: JournalTest): ConformanceCase[] {
   return [
     test('keeps all that it acknowledged when the power goes', async (journal, fixture) => {
-      await journal.append([...entries('g', 1, 5), unindexed('g', 'vote')]);
+      await journal.append([...entries('g', 1, 5), metadataRecord('g', 'vote')]);
       await journal.append([entry('g', 4, 'new')]);
-      await journal.checkpoint('g', chunksOf('state'), { keepFrom: 3, carry: [unindexed('g', 'carried')] });
+      await journal.checkpoint('g', chunksOf('state'), { keepFrom: 3, carry: [metadataRecord('g', 'carried')] });
       await journal.append([entry('h', 1)]);
       const expected = ['g=state', 'g0:carried', 'g3:g3', 'g4:new', 'h1:h1'];
-      assertEqual('what has survived', await replayed(await fixture.crash()), expected);
+      assertEqual('what has survived', await replayAll(await fixture.crash()), expected);
     }),
     test('keeps a prefix of what was under way when the power went', async (journal, fixture) => {
       let current = journal;
@@ -128,7 +133,7 @@ function crashCases(test: JournalTest): ConformanceCase[] {
         current = await fixture.crash();
         await settled;
         const survived = await current.read('g', 1, Infinity);
-        assertEqual('what has survived', format(survived), format(entries('g', 1, survived.length)));
+        assertEqual('what has survived', formatRecords(survived), formatRecords(entries('g', 1, survived.length)));
         assert(survived.length >= next + 1 + 2 * (round % 3), 'all that was acknowledged to survive', survived.length);
         const rest = entries('g', survived.length + 1, next + 19);
         if (rest.length > 0) await current.append(rest);
@@ -137,20 +142,20 @@ function crashCases(test: JournalTest): ConformanceCase[] {
     test('has the old state or the new one, whole, when the power goes during a checkpoint', async (journal, fixture) => {
       let current = journal;
       await current.append(entries('g', 1, 30));
-      let old = await replayed(current);
+      let oldState = await replayAll(current);
       for (let round = 1; round <= 8; round++) {
         const state = `state ${round} `.repeat(3000);
-        const keep = { keepFrom: 3 * round, carry: [unindexed('g', `carried ${round}`)] };
-        const done = Promise.allSettled([current.checkpoint('g', chunksOf(state, state), keep)]);
+        const options = { keepFrom: 3 * round, carry: [metadataRecord('g', `carried ${round}`)] };
+        const done = Promise.allSettled([current.checkpoint('g', chunksOf(state, state), options)]);
         // Wait for more microtasks in each round, so that the crash hits a different stage of the checkpoint.
         for (let turn = 0; turn < round * 7; turn++) await Promise.resolve();
         current = await fixture.crash();
         await done;
-        const survived = await replayed(current);
-        const whole = [`g=${state}${state}`, `g0:carried ${round}`, ...format(entries('g', 3 * round, 30))];
-        const matches = [old, whole].some((wanted) => findDifference(wanted, survived) === null);
+        const survived = await replayAll(current);
+        const newState = [`g=${state}${state}`, `g0:carried ${round}`, ...formatRecords(entries('g', 3 * round, 30))];
+        const matches = [oldState, newState].some((wanted) => findDifference(wanted, survived) === null);
         if (!matches) throw new ConformanceError(`expected the old state or the new one, saw ${show(survived)}`);
-        old = survived;
+        oldState = survived;
       }
     }),
   ];

@@ -67,10 +67,10 @@ export function parsingCases<Message, Command, Output, Write, State>(
       assertEqual('the result of parseMessage for an unknown field', parse({ ...message, unheardOf: 1 }), message);
     }),
     perMessage('never throws at a damaged message, and is idempotent on what it accepts', (message) => {
-      for (const damaged of corruptions(message)) {
-        const before = structuredClone(damaged);
-        const parsed = parse(damaged);
-        assert(findDifference(before, damaged) === null, 'parseMessage not to change its argument', damaged);
+      for (const corrupted of corruptions(message)) {
+        const before = structuredClone(corrupted);
+        const parsed = parse(corrupted);
+        assert(findDifference(before, corrupted) === null, 'parseMessage not to change its argument', corrupted);
         if (parsed !== undefined) assertEqual('a message that is parsed again', parse(parsed), parsed);
       }
     }),
@@ -82,8 +82,8 @@ function* corruptions(value: unknown): Iterable<unknown> {
   if (typeof value !== 'object' || value === null || isBytes(value)) return;
   for (const key of Object.keys(value)) {
     const part = (value as Record<string, unknown>)[key];
-    for (const other of [...BAD_VALUES, ...corruptions(part)]) {
-      yield Array.isArray(value) ? value.with(Number(key), other) : { ...value, [key]: other };
+    for (const replacement of [...BAD_VALUES, ...corruptions(part)]) {
+      yield Array.isArray(value) ? value.with(Number(key), replacement) : { ...value, [key]: replacement };
     }
   }
 }

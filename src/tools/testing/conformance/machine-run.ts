@@ -42,7 +42,7 @@ export interface RecordedStep<Message, Command, Output, Write, State> {
   readonly now: number;
   readonly effects: readonly Effects<Message, Output, Write>[];
   /** The original effect objects that the machine returned, not copies. */
-  readonly live: readonly Effects<Message, Output, Write>[];
+  readonly originalEffects: readonly Effects<Message, Output, Write>[];
   /** The state after the step. */
   readonly state: State;
   readonly wakeAt: number;
@@ -90,10 +90,10 @@ export function recordRun<Message, Command, Output, Write, State>(
     now = drawn.now;
     const input = structuredClone(drawn.input);
     machine.step(drawn.input, now);
-    const live = takeAll(machine);
-    for (const effects of live) inputs.did(effects);
-    const [effects, state] = [structuredClone(live), structuredClone(machine.state())];
-    steps.push({ input, now, effects, live, state, wakeAt: machine.wakeAt });
+    const originalEffects = takeAll(machine);
+    for (const effects of originalEffects) inputs.did(effects);
+    const [effects, state] = [structuredClone(originalEffects), structuredClone(machine.state())];
+    steps.push({ input, now, effects, originalEffects, state, wakeAt: machine.wakeAt });
   }
   return { seed, steps };
 }

@@ -81,11 +81,11 @@ function takesUntilNothing<M, C, O, W, S>(
   setup: AnySetup<M, C, O, W, S>,
 ): void {
   const machine = setup.start(seed);
-  assertEqual('what a new machine has to do', takeAll(machine), []);
+  assertEqual('the effects of a new machine', takeAll(machine), []);
   for (const { input, now } of steps) {
     machine.step(structuredClone(input), now);
     takeAll(machine);
-    assertEqual('what is left to do after take() returned NOTHING', takeAll(machine), []);
+    assertEqual('the effects after take() returned NOTHING', takeAll(machine), []);
   }
 }
 
@@ -127,11 +127,11 @@ function catchMutation<T>(call: () => T): T {
 }
 
 /**
- * Checks that the machine never mutates effects that it has returned, by comparing the originals (`live`) with copies.
+ * Checks that the machine never mutates effects that it has returned, by comparing the originals with copies.
  */
 function keepsEffectsIntact<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>): void {
-  for (const [stepIndex, { live, effects }] of steps.entries()) {
-    assertEqual(`seed ${seed}: the effects of step ${stepIndex}, at the end of the run`, live, effects);
+  for (const [stepIndex, { originalEffects, effects }] of steps.entries()) {
+    assertEqual(`seed ${seed}: the effects of step ${stepIndex}, at the end of the run`, originalEffects, effects);
   }
 }
 
@@ -187,7 +187,7 @@ function advancesWakeAt<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, s
     if (!Number.isFinite(wakeAt)) continue;
     const machine = setup.resume(structuredClone(state), seed);
     for (let wakes = 0; machine.wakeAt <= wakeAt; wakes++) {
-      assert(wakes < MAX_WAKES, `wakeAt to move on from ${wakeAt} within ${MAX_WAKES} wakes`);
+      assert(wakes < MAX_WAKES, `wakeAt to advance from ${wakeAt} within ${MAX_WAKES} wakes`);
       machine.step({ type: 'wake' }, wakeAt);
       takeAll(machine);
     }
@@ -207,8 +207,9 @@ function checkEarlyWakes<M, C, O, W, S>({ seed, steps }: AnyRun<M, C, O, W, S>, 
 }
 
 function checkPlainMessages<M, C, O, W, S>({ steps }: AnyRun<M, C, O, W, S>): void {
-  for (const { live } of steps) {
-    for (const { messages } of live) for (const { message } of messages) checkPlain('a message', message, 'message');
+  for (const { originalEffects } of steps) {
+    for (const { messages } of originalEffects)
+      for (const { message } of messages) checkPlain('a message', message, 'message');
   }
 }
 

@@ -16,8 +16,8 @@ export function checkPlain(label: string, value: unknown, kind: 'message' | 'sta
     return value.forEach((part, i) => checkPlain(label, part, kind, `${path}[${i}]`));
   }
   if (!isPlainObject(value)) {
-    const kindOf = typeof value === 'object' ? 'an object of a class' : typeof value;
-    throw new ConformanceError(`${label}: expected plain data${path === '' ? '' : ` at ${path}`}, saw ${kindOf}`);
+    const description = typeof value === 'object' ? 'a class instance' : typeof value;
+    throw new ConformanceError(`${label}: expected plain data${path === '' ? '' : ` at ${path}`}, saw ${description}`);
   }
   for (const [key, part] of Object.entries(value)) checkPlain(label, part, kind, `${path}.${key}`);
 }

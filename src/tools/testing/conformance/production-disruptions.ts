@@ -11,8 +11,8 @@ import { IdBlocks } from '../../../services/coordination/recipes/id-blocks.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import { retryCall } from '../../../services/coordination/waits.js';
 import { assert } from './case.js';
-import { mutexOf, QUIET } from './production-recipes.js';
-import { pairsOf, type WatchRecorder, type StoreFixture, type StorePlace } from './store-fixture.js';
+import { createMutex, IGNORE } from './production-recipes.js';
+import { formatEntries, type WatchRecorder, type StoreFixture, type StorePlace } from './store-fixture.js';
 
 /**
  * The servers of a case that injects a failure. Clients from `open` connect to a server that keeps working, if there is
@@ -40,10 +40,10 @@ export async function checkDisruption(
   const other = await fixture.open();
   for (const name of 'abcdefgh') await other.put(`watched/${name}`, 'before');
   const watcher = await fixture.watch(affectedClient, 'watched/');
-  const ids = new IdBlocks(affectedClient, 'orders', { log: QUIET });
+  const ids = new IdBlocks(affectedClient, 'orders', { log: IGNORE });
   const { last } = await ids.take();
-  const owner = await mutexOf(affectedClient, fixture.ttlMs).lock();
-  const next = waitBehind(owner, other, fixture.ttlMs);
+  const owner = await createMutex(affectedClient, fixture.ttlMs).lock();
+  const next = waitForHandover(owner, other, fixture.ttlMs);
   next.catch(() => {}); // awaited below, unless the case fails first
   await untilQueued(fixture, other);
 
@@ -54,7 +54,11 @@ export async function checkDisruption(
   const { grant, overlapMs } = await next;
 
   if (!losesData && other.caps.keepsTtl !== false)
-    assert(overlapMs <= 0, 'no ms left of the validUntil of the old owner when the next owner has the lock', overlapMs);
+    assert(
+      overlapMs <= 0,
+      'the validUntil of the old owner to have passed when the next owner gets the lock',
+      overlapMs,
+    );
   if (other.caps.fencing !== 'none') checkTokens(owner, grant, losesData);
   await grant.release();
   await lockInTurn([affectedClient, other, await fixture.open(), affectedClient], fixture.ttlMs);
@@ -66,17 +70,17 @@ export async function checkDisruption(
  * Waits for the lock that `owner` holds. A positive `overlapMs` means that the old owner still considered its grant
  * valid when the new owner got the lock.
  */
-async function waitBehind(
+async function waitForHandover(
   owner: Grant,
   store: CoordinationStore,
   ttlMs: number,
 ): Promise<{ readonly grant: Grant; readonly overlapMs: number }> {
-  const grant = await mutexOf(store, ttlMs).lock();
+  const grant = await createMutex(store, ttlMs).lock();
   return { grant, overlapMs: owner.validUntil - systemClock.now() };
 }
 
 async function untilQueued(fixture: StoreFixture, store: CoordinationStore): Promise<void> {
-  const lockQueue = await fixture.watch(store, mutexOf(store, fixture.ttlMs).prefix);
+  const lockQueue = await fixture.watch(store, createMutex(store, fixture.ttlMs).prefix);
   await lockQueue.until(() => lockQueue.state.size >= 2, 'the second process to wait for the lock');
 }
 
@@ -87,14 +91,15 @@ async function untilQueued(fixture: StoreFixture, store: CoordinationStore): Pro
 function checkTokens(owner: Grant, next: Grant, losesData: boolean): void {
   const seen = [owner, next].map(({ token, cluster }) => ({ token, cluster }));
   const isOtherCluster = owner.cluster !== next.cluster;
-  if (losesData) assert(isOtherCluster || next.token > owner.token, 'a higher token, or one of another cluster', seen);
+  if (losesData)
+    assert(isOtherCluster || next.token > owner.token, 'a higher token, or a token from another cluster', seen);
   else assert(!isOtherCluster && next.token > owner.token, 'a higher token of the same cluster', seen);
 }
 
 /** Checks that old and new clients can each take the lock, with tokens that a fence accepts. */
 async function lockInTurn(stores: readonly CoordinationStore[], ttlMs: number): Promise<void> {
   const fence = new Fence();
-  for (const store of stores) await mutexOf(store, ttlMs).run((grant) => fence.check(grant));
+  for (const store of stores) await createMutex(store, ttlMs).run((grant) => fence.check(grant));
 }
 
 async function checkIds(store: CoordinationStore, ids: IdBlocks, last: number, losesData: boolean): Promise<void> {
@@ -110,7 +115,7 @@ async function checkIds(store: CoordinationStore, ids: IdBlocks, last: number, l
 async function checkWatch(writer: CoordinationStore, watcher: WatchRecorder): Promise<void> {
   await retryCall(writer, undefined, () => writer.delete('watched/a'));
   await retryCall(writer, undefined, () => writer.put('watched/z', 'after'));
-  const expected = pairsOf((await retryCall(writer, undefined, () => writer.list('watched/'))).entries).join();
+  const expected = formatEntries((await retryCall(writer, undefined, () => writer.list('watched/'))).entries).join();
   const watchedEntries = (): string[] => Array.from(watcher.state, ([key, text]) => `${key}=${text}`).sort();
   await watcher.until(() => watchedEntries().join() === expected, 'an earlier watch to show the current keys');
 }

@@ -6,7 +6,7 @@ import { systemClock } from '../../../base/core/system.js';
 import { sleep } from '../../../base/waiting/index.js';
 import type { Grant } from '../../../services/coordination/recipes/grant.js';
 import { assert } from './case.js';
-import { mutexOf, QUIET, runTasks, tasksOf } from './production-recipes.js';
+import { createMutex, IGNORE, runTasks, createTasks } from './production-recipes.js';
 import type { StoreFixture, StorePlace } from './store-fixture.js';
 
 /** Storage that counts the requests of its clients. */
@@ -28,7 +28,7 @@ const DAY_MS = 86_400_000;
  * thundering herd). The waiters are spread over two clients.
  */
 export async function checkHandoverCost(fixture: StoreFixture, storage: CountedPlace, waiters: number): Promise<void> {
-  const locks = [await fixture.open(), await fixture.open()].map((store) => mutexOf(store, LONG_TTL_MS));
+  const locks = [await fixture.open(), await fixture.open()].map((store) => createMutex(store, LONG_TTL_MS));
   let owners = 0;
   const work = async (): Promise<void> => {
     assert(++owners === 1, 'one owner at a time');
@@ -39,7 +39,7 @@ export async function checkHandoverCost(fixture: StoreFixture, storage: CountedP
     requestsPerItem(storage, count, () =>
       Promise.all(Array.from({ length: count }, (_, n) => locks[n % 2]!.run(work))),
     );
-  assertConstantCost('a hand-over', await cost(Math.ceil(waiters / 10)), await cost(waiters));
+  assertConstantCost('a lock handover', await cost(Math.ceil(waiters / 10)), await cost(waiters));
 }
 
 /**
@@ -48,29 +48,29 @@ export async function checkHandoverCost(fixture: StoreFixture, storage: CountedP
  */
 export async function checkRenewalUnderLoad(fixture: StoreFixture, waiters: number): Promise<void> {
   const [holder, waiter] = [await fixture.open(), await fixture.open()];
-  const ownLock = await mutexOf(waiter, LONG_TTL_MS).lock();
+  const ownLock = await createMutex(waiter, LONG_TTL_MS).lock();
   const grants: Grant[] = [];
   await runConcurrently(
     0,
     waiters,
-    async (n) => void grants.push(await mutexOf(holder, LONG_TTL_MS, `job-${n}`).lock()),
+    async (n) => void grants.push(await createMutex(holder, LONG_TTL_MS, `job-${n}`).lock()),
   );
-  const all = Promise.all(grants.map((_, n) => mutexOf(waiter, LONG_TTL_MS, `job-${n}`).run(() => {})));
-  all.catch(QUIET); // awaited below, unless the case fails first
+  const all = Promise.all(grants.map((_, n) => createMutex(waiter, LONG_TTL_MS, `job-${n}`).run(() => {})));
+  all.catch(IGNORE); // awaited below, unless the case fails first
   const countQueueEntries = async (): Promise<number> => (await holder.list('locks/job-')).entries.length;
   while ((await countQueueEntries()) < 2 * waiters) await sleep(systemClock, 1000);
   for (const before = ownLock.validUntil; ownLock.validUntil === before; ownLock.requireHeld())
     await sleep(systemClock, 100);
   ownLock.requireHeld();
   await ownLock.release();
-  await mutexOf(holder, LONG_TTL_MS).run(() => {});
+  await createMutex(holder, LONG_TTL_MS).run(() => {});
   await runConcurrently(0, waiters, (n) => grants[n]!.release());
   await all;
 }
 
 /** Checks that a due task costs the same number of requests when ten times as many tasks are scheduled for tomorrow. */
 export async function checkTaskCost(fixture: StoreFixture, storage: CountedPlace, backlog: number): Promise<void> {
-  const tasks = tasksOf(await fixture.open(), LONG_TTL_MS);
+  const tasks = createTasks(await fixture.open(), LONG_TTL_MS);
   const tomorrow = systemClock.wall() + DAY_MS;
   const cost = async (from: number, to: number): Promise<number> => {
     await runConcurrently(from, to, (n) => tasks.add(`later-${n}`, null, { runAt: tomorrow + 1000 * n }));

@@ -11,16 +11,16 @@ import { assert, assertEqual } from './case.js';
 import type { StoreFixture } from './store-fixture.js';
 
 /** A no-op for `onError` or `log`, because the cases cause failures on purpose. */
-export const QUIET = (): void => {};
+export const IGNORE = (): void => {};
 
 /** Creates the mutex for a case, with options that any engine accepts. */
-export function mutexOf(store: CoordinationStore, ttlMs: number, name = 'job'): Mutex {
-  return new Mutex(store, name, { ttlMs, unsafe: true, onError: QUIET });
+export function createMutex(store: CoordinationStore, ttlMs: number, name = 'job'): Mutex {
+  return new Mutex(store, name, { ttlMs, unsafe: true, onError: IGNORE });
 }
 
 /** Creates the task queue for a case, with options that any engine accepts. */
-export function tasksOf(store: CoordinationStore, ttlMs: number): Tasks {
-  return new Tasks(store, 'work', { ttlMs, unsafe: true, maxTasks: 10_000_000, onError: QUIET });
+export function createTasks(store: CoordinationStore, ttlMs: number): Tasks {
+  return new Tasks(store, 'work', { ttlMs, unsafe: true, maxTasks: 10_000_000, onError: IGNORE });
 }
 
 /** Adds tasks, and runs a worker until it has handled all of them. */
@@ -40,18 +40,18 @@ export async function runTasks(tasks: Tasks, ids: readonly string[]): Promise<vo
 export async function runsRecipes(fixture: StoreFixture): Promise<void> {
   const { ttlMs } = fixture;
   const [store, other] = [await fixture.open(), await fixture.open()];
-  const lockQueue = await fixture.watch(other, mutexOf(other, ttlMs).prefix);
-  const owner = await mutexOf(store, ttlMs).lock();
-  const waiting = mutexOf(other, ttlMs).run(({ token }) => token);
-  waiting.catch(QUIET); // awaited below, unless the case fails first
+  const lockQueue = await fixture.watch(other, createMutex(other, ttlMs).prefix);
+  const owner = await createMutex(store, ttlMs).lock();
+  const waiting = createMutex(other, ttlMs).run(({ token }) => token);
+  waiting.catch(IGNORE); // awaited below, unless the case fails first
   await lockQueue.until(() => lockQueue.state.size === 2, 'a watch to show the owner and the waiter');
   if (store.caps.guards) await store.put('guarded', '1', { guard: owner });
   await owner.release();
   assert((await waiting) > owner.token, 'the next owner to have a higher token');
 
   const [first, second] = [store, other].map((client) => new IdBlocks(client, 'orders', { unsafe: true }));
-  assertEqual('the blocks of two processes', [(await first!.take()).first, (await second!.take()).first], [1, 1001]);
-  await runTasks(tasksOf(store, ttlMs), ['a', 'b']);
+  assertEqual('the first ids of two processes', [(await first!.take()).first, (await second!.take()).first], [1, 1001]);
+  await runTasks(createTasks(store, ttlMs), ['a', 'b']);
 
   const nonRenewingClient = await fixture.openNonRenewing();
   await nonRenewingClient.put('mine', '1', { session: await nonRenewingClient.openSession({ ttlMs }) });

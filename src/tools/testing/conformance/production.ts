@@ -78,7 +78,7 @@ export function productionCases(setup: ProductionSetup): readonly ConformanceCas
   checkOptionKeys('productionCases', setup, KEYS);
   for (const [name, value] of Object.entries({ waiters, tasks })) checkNumber(name, value, { min: 20 });
   checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
-  const times: Omit<StoreSetup, 'place'> = { ttlMs, maxExpiryDelayMs: setup.maxExpiryDelayMs ?? 5000 };
+  const timing: Omit<StoreSetup, 'place'> = { ttlMs, maxExpiryDelayMs: setup.maxExpiryDelayMs ?? 5000 };
   const test = <Servers extends StorePlace>(
     name: string,
     start: (() => Servers | Promise<Servers>) | undefined,
@@ -87,7 +87,7 @@ export function productionCases(setup: ProductionSetup): readonly ConformanceCas
     if (start === undefined) return [];
     const runCase = async (): Promise<void> => {
       const storage = await start();
-      const fixture = new StoreFixture(storage, times);
+      const fixture = new StoreFixture(storage, timing);
       await run(fixture, storage).finally(() => fixture.end());
     };
     return [{ name, run: () => runWithTimeout(timeoutMs, runCase) }];

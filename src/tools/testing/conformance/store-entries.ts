@@ -1,7 +1,7 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import { assert, rejects, assertEqual, skipUnless, type ConformanceCase } from './case.js';
-import { pairsOf, type StoreTest } from './store-fixture.js';
+import { formatEntries, type StoreTest } from './store-fixture.js';
 
 /** Keys that an engine might mistake for paths, patterns or escapes, in sorted order. */
 const EDGE_CASE_KEYS = [' ', '%2F', '*', '..', '/', '//', 'a', 'a b', 'a/', 'a/b', 'a>', 'é', '日本', '🐑'];
@@ -25,9 +25,9 @@ function valueCases(test: StoreTest): ConformanceCase[] {
       await store.put('text', text);
       await store.put('bytes', bytes);
       await store.put('nothing', '');
-      assertEqual('the text', (await store.get('text'))?.text, text);
+      assertEqual('the string value', (await store.get('text'))?.text, text);
       assertEqual('the bytes', Array.from((await store.get('bytes'))!.bytes), Array.from(bytes));
-      assertEqual('the empty text', (await store.get('nothing'))?.bytes.length, 0);
+      assertEqual('the length of the empty value', (await store.get('nothing'))?.bytes.length, 0);
     }),
     test('raises the revision with each write, also of a key that was deleted', async (store) => {
       const revisions = [await store.put('a', '1'), await store.put('b', '1'), await store.put('a', '2')];
@@ -38,16 +38,16 @@ function valueCases(test: StoreTest): ConformanceCase[] {
     }),
     test('deletes a key, and says whether it was there', async (store) => {
       await store.put('a', '1');
-      assertEqual('the first time', await store.delete('a'), true);
-      assertEqual('the second time', await store.delete('a'), false);
-      assertEqual('what is left', await store.get('a'), null);
+      assertEqual('the first delete', await store.delete('a'), true);
+      assertEqual('the second delete', await store.delete('a'), false);
+      assertEqual('the deleted key', await store.get('a'), null);
     }),
     test('shows a client what another one has written', async (store, fixture) => {
       skipUnless(store.caps.linearizable, 'caps.linearizable');
       const other = await fixture.open();
       for (let round = 0; round < 10; round++) {
         await store.put('a', `${round}`);
-        assertEqual('what the other one reads', (await other.get('a'))?.text, `${round}`);
+        assertEqual('the value read by the other client', (await other.get('a'))?.text, `${round}`);
       }
     }),
   ];
@@ -59,23 +59,29 @@ function conditionCases(test: StoreTest): ConformanceCase[] {
       const revision = await store.put('a', 'first', { ifRevision: 0n });
       await rejects('the second creation', 'conflict', () => store.put('a', 'second', { ifRevision: 0n }));
       const entry = await store.get('a');
-      assertEqual('what is stored', [entry?.text, entry?.revision], ['first', revision]);
+      assertEqual('the stored entry', [entry?.text, entry?.revision], ['first', revision]);
     }),
     test('writes only over the revision that the caller knows', async (store) => {
       const first = await store.put('a', '1');
       const second = await store.put('a', '2', { ifRevision: first });
-      await rejects('a write over an old revision', 'conflict', () => store.put('a', '3', { ifRevision: first }));
-      await rejects('a deletion of an old revision', 'conflict', () => store.delete('a', { ifRevision: first }));
-      assertEqual('what is stored', (await store.get('a'))?.text, '2');
-      assertEqual('a deletion of the last revision', await store.delete('a', { ifRevision: second }), true);
-      await rejects('a write over what was deleted', 'conflict', () => store.put('a', '4', { ifRevision: second }));
+      await rejects('a write with a stale ifRevision', 'conflict', () => store.put('a', '3', { ifRevision: first }));
+      await rejects('a delete with a stale ifRevision', 'conflict', () => store.delete('a', { ifRevision: first }));
+      assertEqual('the stored entry', (await store.get('a'))?.text, '2');
+      assertEqual('a delete with the current ifRevision', await store.delete('a', { ifRevision: second }), true);
+      await rejects('a write with the ifRevision of a deleted key', 'conflict', () =>
+        store.put('a', '4', { ifRevision: second }),
+      );
     }),
     test('does not take a key that was created again for the old one', async (store) => {
       const old = await store.put('a', 'old');
       await store.delete('a');
       await store.put('a', 'new');
-      await rejects('a write over the old one', 'conflict', () => store.put('a', 'lost', { ifRevision: old }));
-      await rejects('a deletion of the old one', 'conflict', () => store.delete('a', { ifRevision: old }));
+      await rejects('a write with the revision of the deleted key', 'conflict', () =>
+        store.put('a', 'lost', { ifRevision: old }),
+      );
+      await rejects('a delete with the revision of the deleted key', 'conflict', () =>
+        store.delete('a', { ifRevision: old }),
+      );
     }),
     test('loses no increment of clients that write at once', async (store, fixture) => {
       const clients = [store, await fixture.open(), await fixture.open()];
@@ -87,11 +93,13 @@ function conditionCases(test: StoreTest): ConformanceCase[] {
       skipUnless(store.caps.guards, 'caps.guards');
       const guard = { key: 'lock', token: await store.put('lock', 'me') };
       const revision = await store.put('a', '1', { guard, ifRevision: 0n });
-      await rejects('another revision', 'conflict', () => store.put('a', '2', { guard, ifRevision: 0n }));
+      await rejects('a guarded write with the wrong ifRevision', 'conflict', () =>
+        store.put('a', '2', { guard, ifRevision: 0n }),
+      );
       await store.put('lock', 'another owner');
       await rejects('a write without the lock', 'not-held', () => store.put('a', '3', { guard }));
-      await rejects('a deletion without it', 'not-held', () => store.delete('a', { guard, ifRevision: revision }));
-      assertEqual('what is stored', (await store.get('a'))?.text, '1');
+      await rejects('a delete without the lock', 'not-held', () => store.delete('a', { guard, ifRevision: revision }));
+      assertEqual('the stored entry', (await store.get('a'))?.text, '1');
     }),
   ];
 }
@@ -114,14 +122,21 @@ function listCases(test: StoreTest): ConformanceCase[] {
     test('lists what begins with a prefix, in the order of the keys', async (store) => {
       for (const key of ['a/2', 'b', 'a/10', 'a', 'a/1', 'a0']) await store.put(key, key);
       const { entries, revision } = await store.list('a/');
-      assertEqual('the entries', pairsOf(entries), ['a/1=a/1', 'a/10=a/10', 'a/2=a/2']);
+      assertEqual('the entries', formatEntries(entries), ['a/1=a/1', 'a/10=a/10', 'a/2=a/2']);
       assert(revision >= entries[0]!.revision, 'the listing to be as new as its entries', revision);
-      assertEqual('a prefix of nothing', (await store.list('c')).entries, []);
+      assertEqual('a prefix that matches no key', (await store.list('c')).entries, []);
     }),
     test('lists only the first entries of a prefix', async (store) => {
       for (const key of ['a/3', 'a/1', 'b', 'a/2', 'a']) await store.put(key, key);
-      assertEqual('the first two', pairsOf((await store.list('a/', { limit: 2 })).entries), ['a/1=a/1', 'a/2=a/2']);
-      assertEqual('the first ten', pairsOf((await store.list('a/', { limit: 10 })).entries).length, 3);
+      assertEqual('the entries with limit 2', formatEntries((await store.list('a/', { limit: 2 })).entries), [
+        'a/1=a/1',
+        'a/2=a/2',
+      ]);
+      assertEqual(
+        'the number of entries with limit 10',
+        formatEntries((await store.list('a/', { limit: 10 })).entries).length,
+        3,
+      );
     }),
     test('takes keys as they are', async (store) => {
       for (const key of [...EDGE_CASE_KEYS].reverse()) await store.put(key, `value of ${key}`);
@@ -133,7 +148,7 @@ function listCases(test: StoreTest): ConformanceCase[] {
       );
       for (const key of EDGE_CASE_KEYS)
         assertEqual(`the value of ${key}`, (await store.get(key))?.text, `value of ${key}`);
-      assertEqual('what begins with a/', pairsOf((await store.list('a/')).entries), [
+      assertEqual('the entries with prefix a/', formatEntries((await store.list('a/')).entries), [
         'a/=value of a/',
         'a/b=value of a/b',
       ]);
@@ -143,21 +158,25 @@ function listCases(test: StoreTest): ConformanceCase[] {
       const tokens: bigint[] = [];
       for (const key of ['q/c', 'q/a', 'q/b']) tokens.push(await store.put(key, ''));
       await store.put('other', '');
-      assertEqual('before the third', (await store.previous('q/', tokens[2]!))?.key, 'q/a');
-      assertEqual('before the first', await store.previous('q/', tokens[0]!), null);
-      assertEqual('before the first revision of all', await store.previous('q/', 1n), null);
+      assertEqual('the entry before the third', (await store.previous('q/', tokens[2]!))?.key, 'q/a');
+      assertEqual('the entry before the first', await store.previous('q/', tokens[0]!), null);
+      assertEqual('the entry before revision 1', await store.previous('q/', 1n), null);
       await store.delete('q/a');
-      assertEqual('before the third, without the second', (await store.previous('q/', tokens[2]!))?.key, 'q/c');
+      assertEqual(
+        'the entry before the third, once the second is deleted',
+        (await store.previous('q/', tokens[2]!))?.key,
+        'q/c',
+      );
     }),
     test('takes the last place in a queue, once', async (store) => {
       await store.put('other', '');
       const first = await store.enqueue('q/', 'b', 'one');
       const second = await store.enqueue('q/', 'a', 'two');
-      await rejects('the same place again', 'conflict', () => store.enqueue('q/', 'b', 'three'));
-      assertEqual('before the first', first.previous, null);
-      assertEqual('before the second', pairsOf([second.previous!]), ['q/b=one']);
+      await rejects('enqueuing the same name again', 'conflict', () => store.enqueue('q/', 'b', 'three'));
+      assertEqual('the entry before the first', first.previous, null);
+      assertEqual('the entry before the second', formatEntries([second.previous!]), ['q/b=one']);
       const entry = await store.get('q/a');
-      assertEqual('the second place', [entry?.text, entry?.revision], ['two', second.revision]);
+      assertEqual('the second queue entry', [entry?.text, entry?.revision], ['two', second.revision]);
     }),
   ];
 }
@@ -184,7 +203,7 @@ function limitCases(test: StoreTest): ConformanceCase[] {
       const signal = AbortSignal.abort(reason);
       await rejects('put', reason, () => store.put('a', '1', { signal }));
       await rejects('get', reason, () => store.get('a', { signal }));
-      assertEqual('what is stored', await store.get('a'), null);
+      assertEqual('the stored entry', await store.get('a'), null);
     }),
     test('refuses calls after it was closed', async (store) => {
       await Promise.all([store.close(), store.close()]);

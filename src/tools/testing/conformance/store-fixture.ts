@@ -81,7 +81,7 @@ export class StoreFixture {
   /** Starts watching a prefix, and resolves after the initial listing. */
   async watch(store: CoordinationStore, prefix: string): Promise<WatchRecorder> {
     const watcher = new WatchRecorder(store.watch(prefix, { signal: this.#closing.signal }));
-    await watcher.until(() => watcher.events.length > 0, 'a watch to begin');
+    await watcher.until(() => watcher.events.length > 0, 'a watch to emit its first event');
     return watcher;
   }
 
@@ -144,6 +144,6 @@ export type StoreTest = (
 ) => ConformanceCase;
 
 /** Formats entries as `key=value` strings. */
-export function pairsOf(entries: readonly Entry[]): string[] {
+export function formatEntries(entries: readonly Entry[]): string[] {
   return entries.map(({ key, text }) => `${key}=${text}`);
 }

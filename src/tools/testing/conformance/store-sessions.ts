@@ -3,8 +3,8 @@ import { assert, rejects, assertEqual, type ConformanceCase } from './case.js';
 import type { StoreTest } from './store-fixture.js';
 
 /**
- * Conformance cases for a coordination store's sessions and the keys attached to them. A `silent` client never renews
- * its sessions, as if it had crashed.
+ * Conformance cases for a coordination store's sessions and the keys attached to them. A non-renewing client acts as
+ * if it had crashed.
  */
 export function sessionCases(test: StoreTest): ConformanceCase[] {
   return [...closeCases(test), ...expiryCases(test)];
@@ -19,10 +19,10 @@ function closeCases(test: StoreTest): ConformanceCase[] {
       await store.put('free', '2');
       await store.put('other', '1');
       await session.close();
-      assertEqual('its key', await store.get('mine'), null);
-      assertEqual('a key that was written again without it', (await store.get('free'))?.text, '2');
-      assertEqual('a key that never had one', (await store.get('other'))?.text, '1');
-      await rejects('a write with it', 'closed', () => store.put('a', '1', { session }));
+      assertEqual('the key of the closed session', await store.get('mine'), null);
+      assertEqual('a key that was overwritten without the session', (await store.get('free'))?.text, '2');
+      assertEqual('a key that never had a session', (await store.get('other'))?.text, '1');
+      await rejects('a write with the ended session', 'closed', () => store.put('a', '1', { session }));
     }),
     test('ends its sessions when it is closed', async (store, fixture) => {
       const other = await fixture.open();
@@ -32,12 +32,12 @@ function closeCases(test: StoreTest): ConformanceCase[] {
       await watcher.until(() => watcher.state.size === 0, 'the key to be deleted');
     }),
     test('refuses a write with a session that the engine has ended', async (store, fixture) => {
-      const silent = await fixture.openNonRenewing();
-      const session = await silent.openSession({ ttlMs: fixture.ttlMs });
-      await silent.put('mine', '1', { session });
+      const nonRenewing = await fixture.openNonRenewing();
+      const session = await nonRenewing.openSession({ ttlMs: fixture.ttlMs });
+      await nonRenewing.put('mine', '1', { session });
       const watcher = await fixture.watch(store, 'mine');
-      await watcher.until(() => watcher.state.size === 0, 'the key of a silent owner to expire');
-      await rejects('a write with it', 'session-lost', () => silent.put('again', '1', { session }));
+      await watcher.until(() => watcher.state.size === 0, 'the key of an unrenewed session to expire');
+      await rejects('a write with the ended session', 'session-lost', () => nonRenewing.put('again', '1', { session }));
     }),
   ];
 }
@@ -46,31 +46,33 @@ function expiryCases(test: StoreTest): ConformanceCase[] {
   return [
     test('ends the session of an owner that is silent, and not before its time', async (store, fixture) => {
       const { ttlMs, maxExpiryDelayMs } = fixture;
-      const silent = await fixture.openNonRenewing();
+      const nonRenewing = await fixture.openNonRenewing();
       const openedAt = systemClock.now();
-      const session = await silent.openSession({ ttlMs });
-      await silent.put('mine', '1', { session });
+      const session = await nonRenewing.openSession({ ttlMs });
+      await nonRenewing.put('mine', '1', { session });
       const watcher = await fixture.watch(store, 'mine');
-      await watcher.until(() => watcher.state.size === 0, 'the key of a silent owner to expire');
+      await watcher.until(() => watcher.state.size === 0, 'the key of an unrenewed session to expire');
       const livedMs = systemClock.now() - openedAt;
       assert(livedMs >= ttlMs * 0.99, `the session to live for ${ttlMs} ms`, livedMs);
       assert(livedMs <= ttlMs + maxExpiryDelayMs, `the session to end within ${ttlMs + maxExpiryDelayMs} ms`, livedMs);
     }),
     test('keeps the session of an owner that is alive', async (store, fixture) => {
       const { ttlMs, maxExpiryDelayMs } = fixture;
-      const silent = await fixture.openNonRenewing();
+      const nonRenewing = await fixture.openNonRenewing();
       const session = await store.openSession({ ttlMs });
       await store.put('alive', '1', { session });
       const watcher = await fixture.watch(store, 'clock/');
       // Use two sessions that are never renewed as a timer. Once both have expired, one after the other, the session
       // under test would have expired too unless it was renewed.
       for (const key of ['clock/1', 'clock/2']) {
-        await silent.put(key, '1', { session: await silent.openSession({ ttlMs: ttlMs + maxExpiryDelayMs / 2 }) });
+        await nonRenewing.put(key, '1', {
+          session: await nonRenewing.openSession({ ttlMs: ttlMs + maxExpiryDelayMs / 2 }),
+        });
         await watcher.until(() => watcher.state.has(key), 'a watch to report a key');
-        await watcher.until(() => watcher.state.size === 0, 'the key of a silent owner to expire');
+        await watcher.until(() => watcher.state.size === 0, 'the key of an unrenewed session to expire');
       }
       session.requireValid();
-      assertEqual('the key of the owner that is alive', (await store.get('alive'))?.text, '1');
+      assertEqual('the key of the renewed session', (await store.get('alive'))?.text, '1');
     }),
   ];
 }

@@ -15,7 +15,7 @@ function changeCases(test: StoreTest): ConformanceCase[] {
       await store.put('b', 'other');
       const watcher = await fixture.watch(store, 'a/');
       assertEqual('the first event', watcher.events[0]?.type, 'resync');
-      assertEqual('what is there', [...watcher.state], [['a/1', 'one']]);
+      assertEqual('the initial entries', [...watcher.state], [['a/1', 'one']]);
     }),
     test('tells each change under a prefix, in order', async (store, fixture) => {
       const watcher = await fixture.watch(store, 'a/');
@@ -69,17 +69,17 @@ function waitAndCloseCases(test: StoreTest): ConformanceCase[] {
       const other = await fixture.open();
       for (const key of ['a', 'a/b', 'ab']) await store.put(key, '');
       const events: string[] = [];
-      const gone = store.untilGone('a').then(() => events.push('it is gone'));
+      const deleted = store.untilGone('a').then(() => events.push('key deleted'));
       for (const key of ['a/b', 'ab']) await other.delete(key);
-      events.push('others are gone');
+      events.push('other keys deleted');
       await other.delete('a');
-      await gone;
-      assertEqual('what happened', events, ['others are gone', 'it is gone']);
+      await deleted;
+      assertEqual('the order of events', events, ['other keys deleted', 'key deleted']);
       await store.untilGone('never there');
       const reason = new Error('enough');
       await store.put('a', '');
       const controller = new AbortController();
-      const ended = rejects('a wait that is given up', reason, () => store.untilGone('a', controller));
+      const ended = rejects('an aborted wait', reason, () => store.untilGone('a', controller));
       controller.abort(reason);
       await ended;
     }),

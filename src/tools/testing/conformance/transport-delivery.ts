@@ -20,36 +20,36 @@ const BURST_SIZE = 100;
  */
 export function deliveryCases(test: TransportTest, supports: TransportSupports): ConformanceCase[] {
   return [
-    test('carries messages both ways and names the sender', bothWays),
-    test('carries messages between three nodes, each to the one that it is for', amongThree),
-    test('carries every kind of value', everyValue),
+    test('carries messages both ways and names the sender', deliversBothWays),
+    test('carries messages between three nodes, each to the one that it is for', deliversAmongThreeNodes),
+    test('carries every kind of value', deliversEveryValueType),
     test('never calls a listener inside send or listen', neverReenters),
-    test('keeps channels apart', channelsApart),
+    test('keeps channels apart', isolatesChannels),
     test('keeps bytes that have arrived as they are while others arrive', keepsReceivedBytes),
     test('has one channel of a name, which says what it supports', reusesChannels),
     ...(supports.ordered ? [test('keeps the order of thousands of messages', keepsOrder)] : []),
-    ...(supports.loss ? [] : [test('loses none of the messages that it took', losesNone)]),
-    ...(supports.copies ? [test('hands out copies of what was sent', handsOutCopies)] : []),
+    ...(supports.loss ? [] : [test('loses none of the messages that it took', losesNoMessages)]),
+    ...(supports.copies ? [test('hands out copies of what was sent', deliversCopies)] : []),
     ...(supports.checksValues ? [test('refuses values that messages must not hold', rejectsUnencodable)] : []),
   ];
 }
 
-async function bothWays(fixture: TransportFixture): Promise<void> {
+async function deliversBothWays(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
-  const atB = fixture.watch(b, 'c', (from) => b.channel('c').send(from, 'answer'));
+  const atB = fixture.watch(b, 'c', (from) => b.channel('c').send(from, 'reply'));
   const atA = fixture.watch(a, 'c');
   await fixture.until(
     atA,
-    'an answer',
+    'a reply',
     () => atA.messages.length > 0,
-    () => a.channel('c').send('b', 'question'),
+    () => a.channel('c').send('b', 'request'),
   );
-  assertEqual('the message at the receiver', atB.messages[0], { from: 'a', message: 'question' });
-  assertEqual('the reply at the sender', atA.messages[0], { from: 'b', message: 'answer' });
+  assertEqual('the message at the receiver', atB.messages[0], { from: 'a', message: 'request' });
+  assertEqual('the reply at the sender', atA.messages[0], { from: 'b', message: 'reply' });
   if (fixture.isExactlyOnce) assert(a.channel('c').send('b', 1), 'send to a connected peer to return true');
 }
 
-async function amongThree(fixture: TransportFixture): Promise<void> {
+async function deliversAmongThreeNodes(fixture: TransportFixture): Promise<void> {
   const transports = await fixture.openAll('a', 'b', 'c');
   const watches = new Map(transports.map((transport) => [transport.id, fixture.watch(transport, 'c')]));
   for (const from of transports) {
@@ -62,7 +62,7 @@ async function amongThree(fixture: TransportFixture): Promise<void> {
   }
 }
 
-async function everyValue(fixture: TransportFixture): Promise<void> {
+async function deliversEveryValueType(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
   for (const [number, value] of messageValues(a.channel('c0').supports.maxBytes).entries()) {
     const channel = `c${number}`;
@@ -92,19 +92,19 @@ async function neverReenters(fixture: TransportFixture): Promise<void> {
     reenteredCall ||= activeCall;
   };
   within('listen', () => b.channel('c').listen({ message: onEvent, peer: onEvent }));
-  const answers = fixture.watch(a, 'c', onEvent);
+  const atA = fixture.watch(a, 'c', onEvent);
   for (let i = 0; i < 10; i++) within('send', () => a.channel('c').send('b', i));
   await fixture.until(
-    answers,
+    atA,
     'a message',
-    () => answers.messages.length > 0,
+    () => atA.messages.length > 0,
     () => within('send', () => b.channel('c').send('a', 'x')),
   );
   if (reenteredCall !== '')
     throw new ConformanceError(`expected no call of a listener inside ${reenteredCall}; saw one`);
 }
 
-async function channelsApart(fixture: TransportFixture): Promise<void> {
+async function isolatesChannels(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
   const one = fixture.watch(b, 'one');
   const two = fixture.watch(b, 'two');
@@ -129,7 +129,7 @@ async function reusesChannels(fixture: TransportFixture): Promise<void> {
   const a = await fixture.open('a');
   const channel = a.channel('one');
   assert(a.id === 'a', 'the id that the transport was opened with', a.id);
-  assert(channel.name === 'one', 'the name that the channel was asked for by', channel.name);
+  assert(channel.name === 'one', 'the requested channel name', channel.name);
   assert(a.channel('one') === channel, 'the same channel for the same name');
   assert(a.channel('two') !== channel, 'another channel for another name');
   assertEqual('supports.ordered of a channel', channel.supports.ordered, fixture.supports.ordered);
@@ -161,7 +161,7 @@ async function keepsOrder(fixture: TransportFixture): Promise<void> {
   }
 }
 
-async function losesNone(fixture: TransportFixture): Promise<void> {
+async function losesNoMessages(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
   const atA = fixture.watch(a, 'c');
   const atB = fixture.watch(b, 'c');
@@ -175,7 +175,7 @@ async function losesNone(fixture: TransportFixture): Promise<void> {
   fixture.assertMessages('messages from b to a', atA, sentToA);
 }
 
-async function handsOutCopies(fixture: TransportFixture): Promise<void> {
+async function deliversCopies(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
   const atB = fixture.watch(b, 'c');
   const inner = { list: [1, 2], bytes: Uint8Array.of(1, 2, 3) };
@@ -186,17 +186,17 @@ async function handsOutCopies(fixture: TransportFixture): Promise<void> {
   assert(seen !== message && seen.inner !== inner, 'the receiver to get a copy');
   inner.list.push(3);
   inner.bytes[0] = 9;
-  assertEqual('what arrived, after the sender changed what it sent', seen, expected);
+  assertEqual('the received message, after the sender mutated the original', seen, expected);
   seen.inner.bytes[1] = 8;
-  assertEqual('what was sent, after the receiver changed what arrived', inner.bytes, Uint8Array.of(9, 2, 3));
+  assertEqual('the original message, after the receiver mutated its copy', inner.bytes, Uint8Array.of(9, 2, 3));
 }
 
 async function rejectsUnencodable(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
   const atB = fixture.watch(b, 'c');
   for (const value of UNENCODABLE_VALUES) {
-    throws('send of a value that messages must not hold', 'not-encodable', () => a.channel('c').send('b', value));
+    throws('sending an unencodable value', 'not-encodable', () => a.channel('c').send('b', value));
   }
-  await fixture.deliver(a, 'c', atB, 'b', 'well');
-  fixture.assertMessages('what arrived', atB, ['well']);
+  await fixture.deliver(a, 'c', atB, 'b', 'valid');
+  fixture.assertMessages('the received messages', atB, ['valid']);
 }

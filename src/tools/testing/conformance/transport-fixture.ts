@@ -67,7 +67,7 @@ export interface TransportSupports {
 const PROBE_CHANNEL = 'conformance';
 
 /** The interval between resends of a message for which `send` returned false, or which may have been lost. */
-const REPEAT_MS = 5;
+const RESEND_MS = 5;
 
 interface OpenTransport {
   readonly transport: Transport;
@@ -79,8 +79,8 @@ export class TransportFixture {
   readonly supports: TransportSupports;
   readonly #network: TransportNetwork;
   readonly #waitLimit: CaseWaitLimit;
-  readonly #opened = new Map<NodeId, OpenTransport>();
-  readonly #all: Transport[] = [];
+  readonly #openById = new Map<NodeId, OpenTransport>();
+  readonly #transports: Transport[] = [];
 
   constructor(network: TransportNetwork, supports: TransportSupports, waitLimit: CaseWaitLimit) {
     this.#network = network;
@@ -96,7 +96,7 @@ export class TransportFixture {
   /** Opens a transport, and waits until it is connected to all other open transports. */
   async open(id: NodeId): Promise<Transport> {
     const transport = await this.openAlone(id);
-    for (const { transport: other } of this.#opened.values()) {
+    for (const { transport: other } of this.#openById.values()) {
       this.shareAddress(transport, other);
       this.shareAddress(other, transport);
     }
@@ -107,8 +107,8 @@ export class TransportFixture {
   /** Opens a transport that knows no addresses. */
   async openAlone(id: NodeId): Promise<Transport> {
     const transport = await this.#network.open(id);
-    this.#all.push(transport);
-    this.#opened.set(id, { transport, watch: this.watch(transport, PROBE_CHANNEL) });
+    this.#transports.push(transport);
+    this.#openById.set(id, { transport, watch: this.watch(transport, PROBE_CHANNEL) });
     return transport;
   }
 
@@ -119,22 +119,22 @@ export class TransportFixture {
     return transports as { [Key in keyof Ids]: Transport };
   }
 
-  /** Tells one transport the address of another, where that is needed. */
+  /** Gives one transport the address of another, if transports need addresses. */
   shareAddress(transport: Transport, other: Transport): void {
     if (this.supports.addresses && transport !== other) transport.setAddress(other.id, other.status().address);
   }
 
   /** Closes a transport. */
   async close(transport: Transport): Promise<void> {
-    if (this.#opened.get(transport.id)?.transport === transport) this.#opened.delete(transport.id);
+    if (this.#openById.get(transport.id)?.transport === transport) this.#openById.delete(transport.id);
     await transport.close();
   }
 
   /** Resolves when all open transports are connected to each other. */
   async settle(): Promise<void> {
-    const ids = [...this.#opened.keys()];
+    const ids = [...this.#openById.keys()];
     await Promise.all(
-      Array.from(this.#opened.values(), async ({ transport, watch }) => {
+      Array.from(this.#openById.values(), async ({ transport, watch }) => {
         for (const id of ids) if (id !== transport.id) await this.#untilConnected(transport, watch, id);
       }),
     );
@@ -154,7 +154,7 @@ export class TransportFixture {
     const attempt = (): void => {
       if (isDone) return;
       const isAccepted = send();
-      if (this.supports.loss || !isAccepted) this.#waitLimit.clock.after(REPEAT_MS, attempt);
+      if (this.supports.loss || !isAccepted) this.#waitLimit.clock.after(RESEND_MS, attempt);
     };
     attempt();
     await watch.until(expected, condition).finally(() => (isDone = true));
@@ -197,22 +197,22 @@ export class TransportFixture {
 
   /** Closes everything. */
   async end(): Promise<void> {
-    await Promise.all(this.#all.map((transport) => transport.close()));
+    await Promise.all(this.#transports.map((transport) => transport.close()));
     await this.#network.close?.();
   }
 
   async #untilConnected(transport: Transport, watch: ChannelRecorder, id: NodeId): Promise<void> {
     if (this.supports.notices) {
-      const last = (): string | undefined => watch.peerEvents.findLast((notice) => notice.startsWith(`${id} `));
-      return watch.until(`the notice "${id} up"`, () => last() === `${id} up`);
+      const last = (): string | undefined => watch.peerEvents.findLast((event) => event.startsWith(`${id} `));
+      return watch.until(`the peer event "${id} up"`, () => last() === `${id} up`);
     }
-    const peerWatch = this.#opened.get(id)!.watch;
+    const peerWatch = this.#openById.get(id)!.watch;
     const hasArrived = (): boolean => peerWatch.messages.some(({ from }) => from === transport.id);
     const ping = (): boolean => {
       transport.channel(PROBE_CHANNEL).send(id, 'are you there?');
       return false; // keep resending until the peer has received it
     };
-    return this.until(peerWatch, `a message of ${transport.id} at ${id}`, hasArrived, ping);
+    return this.until(peerWatch, `a message from ${transport.id} at ${id}`, hasArrived, ping);
   }
 }
 

@@ -2,21 +2,21 @@ import { assert, assertEqual, type ConformanceCase } from './case.js';
 import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.js';
 
 /**
- * Conformance cases for peers that connect and disconnect, and for closing a transport. A notice is a peer up or down
- * event, and `atA` records the messages and notices at node `a`.
+ * Conformance cases for peers that connect and disconnect, and for closing a transport. `atA` records the messages
+ * and peer events (up and down) at node `a`.
  */
 export function lifetimeCases(test: TransportTest, supports: TransportSupports): ConformanceCase[] {
   return [
     test('closes more than once, and by await using', closesTwice),
-    test('sends and delivers nothing once it is closed', nothingAfterClose),
+    test('sends and delivers nothing once it is closed', isSilentAfterClose),
     test('forgets an address when told null, whether it knew one or not', forgetsAddresses),
     ...(supports.notices
       ? [
           test('tells listeners of peers that come and go', reportsPeerChanges),
-          test('tells those who listen late of the peers that are there', lateListeners),
-          test('tells nothing to who stopped listening before it was told', stoppedEarly),
-          test('tells its own listeners that peers are gone when it closes', ownListeners),
-          test('returns false for a peer that has gone', disconnectedPeers),
+          test('tells those who listen late of the peers that are there', notifiesLateListeners),
+          test('tells nothing to who stopped listening before it was told', skipsStoppedListeners),
+          test('tells its own listeners that peers are gone when it closes', reportsPeersDownOnClose),
+          test('returns false for a peer that has gone', refusesDisconnectedPeers),
         ]
       : []),
     ...(supports.addresses ? [test('answers a peer whose address it was never told', repliesToUnknownPeers)] : []),
@@ -36,7 +36,7 @@ async function closesTwice(fixture: TransportFixture): Promise<void> {
   a.setAddress('b', null);
 }
 
-async function nothingAfterClose(fixture: TransportFixture): Promise<void> {
+async function isSilentAfterClose(fixture: TransportFixture): Promise<void> {
   const [a, b, c] = await fixture.openAll('a', 'b', 'c');
   const atA = fixture.watch(a, 'c');
   const atB = fixture.watch(b, 'c');
@@ -46,13 +46,13 @@ async function nothingAfterClose(fixture: TransportFixture): Promise<void> {
   };
   flood();
   await fixture.close(a);
-  const [messages, notices] = [atA.messages.length, atA.peerEvents.length];
+  const [messageCount, eventCount] = [atA.messages.length, atA.peerEvents.length];
   flood();
   assert(!a.channel('c').send('b', 'late'), 'send on a closed transport to return false');
   await fixture.roundTrips(b, c);
-  assertEqual('the number of messages at the closed node', atA.messages.length, messages);
-  assertEqual('the number of notices at the closed node', atA.peerEvents.length, notices);
-  assertEqual('what the closed node sent', atB.messages, []);
+  assertEqual('the number of messages at the closed node', atA.messages.length, messageCount);
+  assertEqual('the number of peer events at the closed node', atA.peerEvents.length, eventCount);
+  assertEqual('the messages from the closed node', atB.messages, []);
 }
 
 async function forgetsAddresses(fixture: TransportFixture): Promise<void> {
@@ -79,58 +79,58 @@ async function reportsPeerChanges(fixture: TransportFixture): Promise<void> {
   await atA.untilPeerEvent('c up');
   await fixture.close(c);
   await atA.untilPeerEvent('c down');
-  assertEqual('the notices', atA.peerEvents, ['b up', 'c up', 'c down']);
+  assertEqual('the peer events', atA.peerEvents, ['b up', 'c up', 'c down']);
 }
 
-async function lateListeners(fixture: TransportFixture): Promise<void> {
+async function notifiesLateListeners(fixture: TransportFixture): Promise<void> {
   const [a] = await fixture.openAll('a', 'b', 'c');
   const late = fixture.watch(a, 'late');
   await late.untilPeerEvent('b up');
   await late.untilPeerEvent('c up');
-  assertEqual('the notices', [...late.peerEvents].sort(), ['b up', 'c up']);
+  assertEqual('the peer events', [...late.peerEvents].sort(), ['b up', 'c up']);
 }
 
-async function stoppedEarly(fixture: TransportFixture): Promise<void> {
+async function skipsStoppedListeners(fixture: TransportFixture): Promise<void> {
   const [a] = await fixture.openAll('a', 'b');
   const first = fixture.watch(a, 'c');
   first.stop();
   const second = fixture.watch(a, 'c');
   await second.untilPeerEvent('b up');
-  assertEqual('the notices of the one that stopped', first.peerEvents, []);
-  assertEqual('the notices of the other one', second.peerEvents, ['b up']);
+  assertEqual('the peer events of the stopped listener', first.peerEvents, []);
+  assertEqual('the peer events of the second listener', second.peerEvents, ['b up']);
 }
 
-async function ownListeners(fixture: TransportFixture): Promise<void> {
+async function reportsPeersDownOnClose(fixture: TransportFixture): Promise<void> {
   const [a] = await fixture.openAll('a', 'b');
   const atA = fixture.watch(a, 'c');
   await atA.untilPeerEvent('b up');
   await fixture.close(a);
-  assertEqual('the notices when close has resolved', atA.peerEvents, ['b up', 'b down']);
+  assertEqual('the peer events once close has resolved', atA.peerEvents, ['b up', 'b down']);
 }
 
-async function disconnectedPeers(fixture: TransportFixture): Promise<void> {
+async function refusesDisconnectedPeers(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
   const atA = fixture.watch(a, 'c');
   await fixture.close(b);
   await atA.untilPeerEvent('b down');
-  assert(!a.channel('c').send('b', 1), 'send to a peer that has gone to return false');
+  assert(!a.channel('c').send('b', 1), 'send() to return false for a disconnected peer');
   const connected = a.status().peers.some(({ id, connected }) => id === 'b' && connected);
-  assert(!connected, 'a peer that has gone not to be connected', a.status().peers);
+  assert(!connected, 'a closed peer to be reported as disconnected', a.status().peers);
 }
 
 async function repliesToUnknownPeers(fixture: TransportFixture): Promise<void> {
   const [a, b] = [await fixture.openAlone('a'), await fixture.openAlone('b')];
   const atA = fixture.watch(a, 'c');
-  fixture.watch(b, 'c', (from) => b.channel('c').send(from, 'answer'));
+  fixture.watch(b, 'c', (from) => b.channel('c').send(from, 'reply'));
   fixture.shareAddress(a, b);
   await fixture.settle();
   await fixture.until(
     atA,
-    'an answer',
+    'a reply',
     () => atA.messages.length > 0,
-    () => a.channel('c').send('b', 'question'),
+    () => a.channel('c').send('b', 'request'),
   );
-  assertEqual('the answer', atA.messages[0], { from: 'b', message: 'answer' });
+  assertEqual('the reply', atA.messages[0], { from: 'b', message: 'reply' });
 }
 
 async function reconnects(fixture: TransportFixture): Promise<void> {
@@ -140,10 +140,10 @@ async function reconnects(fixture: TransportFixture): Promise<void> {
   await fixture.close(b);
   const reopened = await fixture.open('b');
   const atReopened = fixture.watch(reopened, 'c');
-  const wanted = ['b up', 'b down', 'b up'];
+  const expectedEvents = ['b up', 'b down', 'b up'];
   if (fixture.supports.notices)
-    await atA.until('the notices of a new run', () => atA.peerEvents.length >= wanted.length);
+    await atA.until('the peer events of the restart', () => atA.peerEvents.length >= expectedEvents.length);
   await fixture.deliver(a, 'c', atReopened, 'b', 'welcome back');
   await fixture.deliver(reopened, 'c', atA, 'a', 'thank you');
-  if (fixture.supports.notices) assertEqual('the notices', atA.peerEvents, wanted);
+  if (fixture.supports.notices) assertEqual('the peer events', atA.peerEvents, expectedEvents);
 }

@@ -16,20 +16,20 @@ const MAX_OVERHEAD_BYTES = 64;
 
 export function limitCases(test: TransportTest, supports: TransportSupports): ConformanceCase[] {
   return [
-    test('has one listener a channel, and another one when that has stopped', oneListener),
-    test('drops what nobody listens to, and counts it', nobodyListens),
-    test('returns false for peers that nobody knows, and never throws', unknownPeers),
-    test('carries a message as large as it says, and drops and counts a larger one', oversized),
+    test('has one listener a channel, and another one when that has stopped', allowsOneListener),
+    test('drops what nobody listens to, and counts it', dropsWithoutListener),
+    test('returns false for peers that nobody knows, and never throws', refusesUnknownPeers),
+    test('carries a message as large as it says, and drops and counts a larger one', dropsOversized),
     test('says why it drops a message, and how large one may be, where it says so at all', reportsDropReasons),
     test('counts messages by peer', countsByPeer),
-    test('refuses what is no node id', refusesIds),
+    test('refuses what is no node id', rejectsInvalidIds),
     ...(supports.queuedMessages === null
       ? []
       : [test('bounds the queue of a peer, and counts what it drops', boundsQueue)]),
   ];
 }
 
-async function oneListener(fixture: TransportFixture): Promise<void> {
+async function allowsOneListener(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
   const first = fixture.watch(b, 'c');
   throws('a second listener', 'channel-in-use', () => fixture.watch(b, 'c'));
@@ -38,14 +38,14 @@ async function oneListener(fixture: TransportFixture): Promise<void> {
   const second = fixture.watch(b, 'c');
   first.stop(); // must not stop the second listener
   await fixture.deliver(a, 'c', second, 'b', 2);
-  fixture.assertMessages('what the first listener got', first, [1]);
+  fixture.assertMessages('the messages of the first listener', first, [1]);
   const isLate = !fixture.isExactlyOnce && second.contents.includes(1); // a duplicate may have been in flight
-  fixture.assertMessages('what the second listener got', second, isLate ? [1, 2] : [2]);
+  fixture.assertMessages('the messages of the second listener', second, isLate ? [1, 2] : [2]);
 }
 
-async function nobodyListens(fixture: TransportFixture): Promise<void> {
+async function dropsWithoutListener(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
-  const before = refusedBy(b);
+  const before = refusedCount(b);
   b.channel('silent');
   const stopped = fixture.watch(b, 'stopped');
   stopped.stop();
@@ -53,37 +53,34 @@ async function nobodyListens(fixture: TransportFixture): Promise<void> {
   for (const channel of ['silent', 'unknown', 'stopped']) a.channel(channel).send('b', 1);
   await fixture.deliver(a, 'c', atB, 'b', 'last');
   if (fixture.supports.ordered && fixture.isExactlyOnce)
-    assertEqual('the number of refused messages', refusedBy(b) - before, 3);
+    assertEqual('the number of refused messages', refusedCount(b) - before, 3);
   assertEqual('the messages of a stopped listener', stopped.messages, []);
   const late = fixture.watch(b, 'silent');
   await fixture.roundTrips(a, b);
   if (fixture.supports.ordered) assertEqual('the messages of a listener that was added too late', late.messages, []);
 }
 
-async function unknownPeers(fixture: TransportFixture): Promise<void> {
+async function refusesUnknownPeers(fixture: TransportFixture): Promise<void> {
   const a = await fixture.open('a');
-  assert(!a.channel('c').send('nobody', 1), 'send to a peer that nobody knows to return false');
+  assert(!a.channel('c').send('nobody', 1), 'send() to return false for an unknown peer');
   a.setAddress('nobody', null);
-  assert(!a.channel('c').send('nobody', 1), 'send to a peer without an address to return false');
+  assert(!a.channel('c').send('nobody', 1), 'send() to return false for a peer without an address');
 }
 
-async function oversized(fixture: TransportFixture): Promise<void> {
+async function dropsOversized(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
   const atB = fixture.watch(b, 'c');
   const { maxBytes } = a.channel('c').supports;
   const size = Math.min(maxBytes, 1024 * 1024) - MAX_OVERHEAD_BYTES;
   await fixture.deliver(a, 'c', atB, 'b', new Uint8Array(size).fill(1));
   if (maxBytes > MAX_TESTED_BYTES) return;
-  const before = peerOf(a, 'b').dropped;
-  assert(
-    !a.channel('c').send('b', new Uint8Array(maxBytes + 1)),
-    'send of more than supports.maxBytes to return false',
-  );
-  assertEqual('the number of dropped messages', peerOf(a, 'b').dropped - before, 1);
+  const before = peerStatus(a, 'b').dropped;
+  assert(!a.channel('c').send('b', new Uint8Array(maxBytes + 1)), 'send() to return false above supports.maxBytes');
+  assertEqual('the number of dropped messages', peerStatus(a, 'b').dropped - before, 1);
   await fixture.deliver(a, 'c', atB, 'b', 'small');
   assert(
     atB.contents.every((content) => content === 'small' || (content as Uint8Array).length === size),
-    'nothing of it to arrive',
+    'no part of the oversized message to arrive',
   );
 }
 
@@ -98,11 +95,11 @@ async function reportsDropReasons(fixture: TransportFixture): Promise<void> {
       `maxBytesTo of a connected peer from 1 to ${maxBytes}`,
       toB,
     );
-    assertEqual('maxBytesTo of a peer that nobody knows', channel.maxBytesTo('nobody'), undefined);
+    assertEqual('maxBytesTo of an unknown peer', channel.maxBytesTo('nobody'), undefined);
   }
   if (channel.trySend === undefined) return;
   assertEqual('trySend to a connected peer', channel.trySend('b', 1), null);
-  assertEqual('trySend to a peer that nobody knows', channel.trySend('nobody', 1), 'unreachable');
+  assertEqual('trySend to an unknown peer', channel.trySend('nobody', 1), 'unreachable');
   if (maxBytes <= MAX_TESTED_BYTES) {
     const tooLarge = new Uint8Array(maxBytes + 1);
     assertEqual('trySend of more than supports.maxBytes', channel.trySend('b', tooLarge), 'too-large');
@@ -114,21 +111,21 @@ async function reportsDropReasons(fixture: TransportFixture): Promise<void> {
 async function countsByPeer(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b', 'c');
   const atB = fixture.watch(b, 'c');
-  const [sending, receiving] = [peerOf(a, 'b'), peerOf(b, 'a')];
+  const [senderBefore, receiverBefore] = [peerStatus(a, 'b'), peerStatus(b, 'a')];
   for (let i = 0; i < 3; i++) await fixture.deliver(a, 'c', atB, 'b', i);
-  const [sent, received] = [peerOf(a, 'b'), peerOf(b, 'a')];
-  assert(sent.sent - sending.sent >= 3, 'three more messages sent', sent);
-  assert(received.received - receiving.received >= 3, 'three more messages received', received);
-  if (fixture.isExactlyOnce) assertEqual('the growth of the counter `sent`', sent.sent - sending.sent, 3);
+  const [senderAfter, receiverAfter] = [peerStatus(a, 'b'), peerStatus(b, 'a')];
+  assert(senderAfter.sent - senderBefore.sent >= 3, 'three more messages sent', senderAfter);
+  assert(receiverAfter.received - receiverBefore.received >= 3, 'three more messages received', receiverAfter);
+  if (fixture.isExactlyOnce) assertEqual('the growth of the counter `sent`', senderAfter.sent - senderBefore.sent, 3);
   if (fixture.isExactlyOnce)
-    assertEqual('the growth of the counter `received`', received.received - receiving.received, 3);
-  assertEqual('the growth of the counter `dropped`', sent.dropped - sending.dropped, 0);
-  assertEqual('whether the peers are connected', [sent.connected, received.connected], [true, true]);
+    assertEqual('the growth of the counter `received`', receiverAfter.received - receiverBefore.received, 3);
+  assertEqual('the growth of the counter `dropped`', senderAfter.dropped - senderBefore.dropped, 0);
+  assertEqual('whether the peers are connected', [senderAfter.connected, receiverAfter.connected], [true, true]);
   const ids = a.status().peers.map(({ id }) => id);
   assertEqual('the peers of a', ids.sort(), ['b', 'c']);
 }
 
-async function refusesIds(fixture: TransportFixture): Promise<void> {
+async function rejectsInvalidIds(fixture: TransportFixture): Promise<void> {
   const a = await fixture.open('a');
   for (const id of ['', 'with space', 'x'.repeat(129)]) {
     throws('setAddress with an invalid node id', 'invalid-option', () => a.setAddress(id, null));
@@ -138,19 +135,19 @@ async function refusesIds(fixture: TransportFixture): Promise<void> {
 async function boundsQueue(fixture: TransportFixture): Promise<void> {
   const [a, b] = await fixture.openAll('a', 'b');
   const atB = fixture.watch(b, 'c');
-  const before = peerOf(a, 'b').dropped;
+  const before = peerStatus(a, 'b').dropped;
   const attempts = fixture.supports.queuedMessages! + 1;
   const accepted: number[] = [];
   for (let i = 0; i < attempts; i++) {
     const bytes = new Uint8Array(QUEUED_MESSAGE_BYTES).fill(i & 0xff);
     if (a.channel('c').send('b', { number: i, bytes })) accepted.push(i);
   }
-  assert(accepted.length > 0, 'some of the messages to be taken');
-  assert(accepted.length < attempts, `at most ${attempts - 1} messages to be taken in one go`, accepted.length);
-  assertEqual('the number of dropped messages', peerOf(a, 'b').dropped - before, attempts - accepted.length);
+  assert(accepted.length > 0, 'some messages to be accepted');
+  assert(accepted.length < attempts, `at most ${attempts - 1} messages to be accepted at once`, accepted.length);
+  assertEqual('the number of dropped messages', peerStatus(a, 'b').dropped - before, attempts - accepted.length);
   const reason = trySend(a.channel('c'), 'b', { number: attempts, bytes: new Uint8Array(QUEUED_MESSAGE_BYTES) });
-  assert(reason === 'queue-full' || reason === 'dropped', 'trySend into a full queue to say queue-full', reason);
-  const { queuedBytes } = peerOf(a, 'b');
+  assert(reason === 'queue-full' || reason === 'dropped', 'trySend to return queue-full for a full queue', reason);
+  const { queuedBytes } = peerStatus(a, 'b');
   assert(queuedBytes >= 0 && Number.isFinite(queuedBytes), 'queuedBytes to be a number of bytes', queuedBytes);
   if (fixture.isExactlyOnce) await atB.count(accepted.length);
   await fixture.deliver(a, 'c', atB, 'b', 'again');
@@ -159,17 +156,17 @@ async function boundsQueue(fixture: TransportFixture): Promise<void> {
     .map((content) => (content as { number: number }).number);
   assert(
     numbers.every((number) => accepted.includes(number)),
-    'only messages that were taken',
+    'only accepted messages to arrive',
     numbers,
   );
 }
 
 /** How many messages and connections were refused, for whatever reason. */
-function refusedBy(transport: Transport): number {
+function refusedCount(transport: Transport): number {
   return Object.values(transport.status().refused).reduce((sum, count) => sum + count, 0);
 }
 
-function peerOf(transport: Transport, id: string): PeerStatus {
+function peerStatus(transport: Transport, id: string): PeerStatus {
   const peer = transport.status().peers.find((status) => status.id === id);
   assert(peer !== undefined, `status().peers to have ${id}`, transport.status().peers);
   return peer;

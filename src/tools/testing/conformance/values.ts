@@ -49,7 +49,7 @@ export const UNENCODABLE_VALUES: readonly unknown[] = [
   nested,
   { symbol: Symbol('s') },
   new Map([[1, 2]]),
-  { date: new (class Instance {})() },
+  { instance: new (class Instance {})() },
 ];
 
 function numbers(count: number): number[] {

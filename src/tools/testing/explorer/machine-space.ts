@@ -50,7 +50,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
   readonly #renamings: Renamings<Message, Command, Output, Write, State, History> | null;
   readonly #check: SymmetryCheck | null;
   /** A copy of `successor` from before symmetry reduction replaced it with its canonical form. */
-  readonly #actual: Uint32Array<ArrayBuffer>;
+  readonly #unreducedSuccessor: Uint32Array<ArrayBuffer>;
   /** Describes the step that led to `successor`. */
   #label: () => string = () => 'start';
 
@@ -67,7 +67,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     this.#countersIndex = this.#networkIndex + 2;
     this.width = model.nodes.length + 3;
     this.successor = new Uint32Array(this.width);
-    this.#actual = new Uint32Array(this.width);
+    this.#unreducedSuccessor = new Uint32Array(this.width);
     const renamings = model.symmetry && new Renamings(model, this.#nodes, this.#networks, this.width);
     this.#renamings = renamings ?? null;
     this.#check = renamings === undefined ? null : new SymmetryCheck(this, renamings);
@@ -112,13 +112,13 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
 
   /** Replaces `successor` with the representative of its symmetry class. */
   #canonicalize(emit: () => void): void {
-    this.#actual.set(this.successor);
+    this.#unreducedSuccessor.set(this.successor);
     this.#renamings?.canonicalize(this.successor);
     emit();
   }
 
   isStutter(words: Uint32Array): boolean {
-    const actual = this.#renamings === null ? this.successor : this.#actual;
+    const actual = this.#renamings === null ? this.successor : this.#unreducedSuccessor;
     return actual.every((word, i) => word === words[i]);
   }
 
@@ -152,7 +152,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
         this.#label = () => `${this.#describe(envelope)}, which also stays in flight`;
         this.#apply(words, nodeIndex, outcome, network, envelope);
         if (this.successor[this.#networkIndex] === withoutCopy) continue; // the duplicate would have no effect
-        this.#counting('duplications', emit)();
+        this.#withCounter('duplications', emit)();
       }
       this.#lose(words, envelope, emit);
     }
@@ -168,7 +168,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     this.successor[this.#networkIndex] = this.#networks.without(words[this.#networkIndex]!, envelope);
     this.#label = () => `lost: ${this.#describe(envelope)}`;
     if (this.#maxLosses === Infinity) emit();
-    else this.#counting('losses', emit)();
+    else this.#withCounter('losses', emit)();
   }
 
   #fireTimers(words: Uint32Array, nodeIndex: number, emit: () => void): void {
@@ -185,12 +185,12 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
         const { id, up } = this.#nodes.peerOf(notice);
         return `${this.#model.nodes[nodeIndex]!}: notices that ${id} ${up ? 'connected' : 'disconnected'}`;
       };
-      this.#step(words, nodeIndex, { type: 'peer', notice }, label, this.#counting('notices', emit));
+      this.#step(words, nodeIndex, { type: 'peer', notice }, label, this.#withCounter('notices', emit));
     }
   }
 
   /** Wraps `emit` so that it first increments a counter. */
-  #counting(counter: Counter, emit: () => void): () => void {
+  #withCounter(counter: Counter, emit: () => void): () => void {
     return () => {
       this.successor[this.#countersIndex] = incrementCounter(this.successor[this.#countersIndex]!, counter);
       emit();
@@ -210,7 +210,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     for (const command of this.#nodes.commands(nodeIndex, words[nodeIndex]!, commandCount)) {
       const label = (): string =>
         `${this.#model.nodes[nodeIndex]!}: command ${describePlain(this.#nodes.interner.value(command))}`;
-      this.#step(words, nodeIndex, { type: 'command', command }, label, this.#counting('commands', emit));
+      this.#step(words, nodeIndex, { type: 'command', command }, label, this.#withCounter('commands', emit));
     }
   }
 
@@ -227,7 +227,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
         nodeIndex,
         { type: 'crash', keep: survivingWrites },
         label,
-        this.#counting('crashes', emit),
+        this.#withCounter('crashes', emit),
         true,
       );
     }
@@ -349,7 +349,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
       const compare = (): void => {
         if (action !== undefined || !this.successor.every((word, i) => word === words[i])) return;
         action = this.#label();
-        actual = this.#renamings === null ? words : this.#actual.slice();
+        actual = this.#renamings === null ? words : this.#unreducedSuccessor.slice();
       };
       const visit = (): void => this.#canonicalize(compare);
       if (from === undefined) this.#initialStates(visit);

@@ -48,12 +48,13 @@ export function renameBy(names: ReadonlyMap<NodeId, NodeId>): Rename {
   const rename = (value: unknown): unknown => {
     if (typeof value === 'string') return name(value);
     if (typeof value !== 'object' || value === null || isBytes(value)) return value;
-    if (Array.isArray(value)) return unlessSame(value, value.map(rename), value);
+    if (Array.isArray(value)) return reuseIfUnchanged(value, value.map(rename), value);
     if (isSet(value)) return new Set(Array.from(value, rename));
     if (isMap(value)) return new Map(Array.from(value, ([key, item]) => [rename(key), rename(item)]));
     const [fields, parts] = [Object.keys(value), Object.values(value)];
     const [newFields, newParts] = [fields.map(name), parts.map(rename)];
-    if (unlessSame(fields, newFields, null) === null && unlessSame(parts, newParts, null) === null) return value;
+    if (reuseIfUnchanged(fields, newFields, null) === null && reuseIfUnchanged(parts, newParts, null) === null)
+      return value;
     return Object.fromEntries(newFields.map((field, i) => [field, newParts[i]]));
   };
   return rename as Rename;
@@ -63,6 +64,10 @@ export function renameBy(names: ReadonlyMap<NodeId, NodeId>): Rename {
  * Returns `otherwise` if the two arrays have identical items, and `after` if they differ. This lets the caller reuse a
  * value that renaming did not change.
  */
-function unlessSame<T>(before: readonly unknown[], after: readonly unknown[], otherwise: T): T | readonly unknown[] {
+function reuseIfUnchanged<T>(
+  before: readonly unknown[],
+  after: readonly unknown[],
+  otherwise: T,
+): T | readonly unknown[] {
   return before.every((item, i) => item === after[i]) ? otherwise : after;
 }

@@ -26,7 +26,7 @@ export class ModelSpace<State, Action> implements StateSpace<State> {
   readonly #names: readonly string[] | null;
   #successorState!: State;
   /** The last successor as the model produced it, before symmetry reduction replaced it with its canonical form. */
-  #actual!: State;
+  #unreducedSuccessor!: State;
 
   constructor(model: Model<State, Action>, freeze: boolean, budget: Budget) {
     this.#model = model;
@@ -55,7 +55,7 @@ export class ModelSpace<State, Action> implements StateSpace<State> {
 
   isStutter(words: Uint32Array): boolean {
     if (this.#model.symmetry === undefined) return this.successor.every((word, i) => word === words[i]);
-    return compareValues(this.#actual, this.state(words)) === 0;
+    return compareValues(this.#unreducedSuccessor, this.state(words)) === 0;
   }
 
   within(): boolean {
@@ -112,7 +112,7 @@ export class ModelSpace<State, Action> implements StateSpace<State> {
     const { symmetry } = this.#model;
     let state = actual;
     if (symmetry !== undefined) {
-      this.#actual = actual;
+      this.#unreducedSuccessor = actual;
       state = representative(symmetry, actual, shouldContinue);
     }
     this.#successorState = state;

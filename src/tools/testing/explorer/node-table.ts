@@ -201,7 +201,7 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
     second: number,
   ): NodeRun<Message, Command, Output, Write, State, History> {
     const id = this.#model.nodes[nodeIndex]!;
-    const before = this.#prepared(this.node(node), input);
+    const before = this.#prepareNode(this.node(node), input);
     const run = new NodeRun(this.#model, id, before, scriptedRandom(first, second));
     if (input.type === 'timer' && before === this.node(node)) run.now = Math.max(0, this.#wakeAt(nodeIndex, node));
     if (input.type === 'start' || input.type === 'crash') run.start();
@@ -211,7 +211,7 @@ export class NodeTable<Message, Command, Output, Write, State, History> {
   }
 
   /** Prepares a node for an input: makes the timer due, or restarts the node from its durable state after a crash. */
-  #prepared(node: ExploredNode<State>, input: NodeInput): ExploredNode<State> {
+  #prepareNode(node: ExploredNode<State>, input: NodeInput): ExploredNode<State> {
     if (input.type === 'timer') {
       if (armedTimers(node.state) === undefined) return node; // the caller advances `now` instead
       return { ...node, state: makeDue(node.state, this.#timerNames[input.timer]!) };

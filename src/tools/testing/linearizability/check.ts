@@ -117,8 +117,8 @@ class Check<State, Input, Output> {
   readonly #maxSteps: number;
   readonly #maxBytes: number;
   readonly #orders = new Map<string, readonly number[]>();
-  readonly #abandoned: string[] = [];
-  #undecided: PartitionSearch<State, Input, Output>[] = [];
+  readonly #abandonedPartitions: string[] = [];
+  #undecidedSearches: PartitionSearch<State, Input, Output>[] = [];
   #steps = 0;
   #bytes = 0;
 
@@ -139,11 +139,11 @@ class Check<State, Input, Output> {
       const violation = this.#begin(name, operations);
       if (violation !== null) return violation;
     }
-    for (let slice = 2 * FIRST_SLICE; this.#undecided.length > 0 && this.#steps < this.#maxSteps; slice *= 2) {
+    for (let slice = 2 * FIRST_SLICE; this.#undecidedSearches.length > 0 && this.#steps < this.#maxSteps; slice *= 2) {
       const violation = this.#runRound(slice);
       if (violation !== null) return violation;
     }
-    const undecided = [...this.#abandoned, ...this.#undecided.map(({ name }) => name)];
+    const undecided = [...this.#abandonedPartitions, ...this.#undecidedSearches.map(({ name }) => name)];
     if (undecided.length > 0) return { verdict: 'unknown', steps: this.#steps, undecided };
     return { verdict: 'ok', steps: this.#steps, orders: this.#orders };
   }
@@ -154,7 +154,7 @@ class Check<State, Input, Output> {
    */
   #begin(name: string, operations: readonly number[]): LinearizabilityResult | null {
     if (this.#steps >= this.#maxSteps) {
-      this.#abandoned.push(name);
+      this.#abandonedPartitions.push(name);
       return null;
     }
     if (isValidSequence(this.#model, this.#history, operations)) {
@@ -171,8 +171,8 @@ class Check<State, Input, Output> {
 
   /** Runs one slice for each undecided partition. */
   #runRound(slice: number): LinearizabilityResult | null {
-    const waiting = this.#undecided;
-    this.#undecided = [];
+    const waiting = this.#undecidedSearches;
+    this.#undecidedSearches = [];
     for (const entry of waiting) {
       this.#bytes -= entry.search.bytes;
       const violation = this.#runSlice(entry, slice);
@@ -195,9 +195,9 @@ class Check<State, Input, Output> {
 
   #requeue(entry: PartitionSearch<State, Input, Output>): void {
     const { bytes } = entry.search;
-    if (this.#bytes + bytes > this.#maxBytes) this.#abandoned.push(entry.name);
+    if (this.#bytes + bytes > this.#maxBytes) this.#abandonedPartitions.push(entry.name);
     else {
-      this.#undecided.push(entry);
+      this.#undecidedSearches.push(entry);
       this.#bytes += bytes;
     }
   }

@@ -22,8 +22,8 @@ type QueueModel = SequentialModel<QueueState, QueueInput, QueueOutput>;
  * A dequeue whose result is unknown is called blind. It can only have removed a value that no other dequeue is known to
  * have removed. Values that no dequeue returned are interchangeable.
  *
- * A value's lifetime holds the time spans in which it can be enqueued (`put`) and dequeued (`taken`), and the index of
- * its dequeue (`takenBy`).
+ * A value's lifetime holds the time spans in which it can be enqueued and dequeued, and the index of
+ * its dequeue.
  */
 export function queueHindsight(
   operations: readonly QueueOperation[],
@@ -53,7 +53,9 @@ export function queueHindsight(
     windows: windowsOf([...values, ...empty], operations),
     pairs: enqueueConstraints(ordered, mayOvertake),
     eager: new Set(
-      values.flatMap(({ taken, takenBy }) => (taken.until !== Infinity && takenBy !== NONE ? [takenBy] : [])),
+      values.flatMap(({ dequeueSpan, dequeueIndex }) =>
+        dequeueSpan.until !== Infinity && dequeueIndex !== NONE ? [dequeueIndex] : [],
+      ),
     ),
   };
 }
@@ -70,9 +72,9 @@ function emptyDequeuesOf(operations: readonly QueueOperation[]): ValueLifetime[]
 
 function windowsOf(lifetimes: readonly ValueLifetime[], operations: readonly QueueOperation[]) {
   const windows = operations.map(({ calledAt, returnedAt }) => ({ calledAt, returnedAt }));
-  for (const { put, enqueueIndex, taken, takenBy } of lifetimes) {
-    windows[enqueueIndex] = { calledAt: put.from, returnedAt: put.until };
-    if (takenBy !== NONE) windows[takenBy] = { calledAt: taken.from, returnedAt: taken.until };
+  for (const { enqueueSpan, enqueueIndex, dequeueSpan, dequeueIndex } of lifetimes) {
+    windows[enqueueIndex] = { calledAt: enqueueSpan.from, returnedAt: enqueueSpan.until };
+    if (dequeueIndex !== NONE) windows[dequeueIndex] = { calledAt: dequeueSpan.from, returnedAt: dequeueSpan.until };
   }
   return windows;
 }
@@ -121,12 +123,15 @@ function pruningStep(
 ): Hindsight<QueueState, QueueInput, QueueOutput>['step'] {
   const ranks = new Map(ordered.map((lifetime, rank) => [lifetime, rank]));
   const isOutOfOrder = (tail: ValueLifetime | undefined, lifetime: ValueLifetime): boolean =>
-    tail !== undefined && tail.takenBy !== NONE && lifetime.takenBy !== NONE && ranks.get(tail)! > ranks.get(lifetime)!;
+    tail !== undefined &&
+    tail.dequeueIndex !== NONE &&
+    lifetime.dequeueIndex !== NONE &&
+    ranks.get(tail)! > ranks.get(lifetime)!;
   const mayEnqueue = (state: QueueState, lifetime: ValueLifetime): boolean => {
-    if (lifetime.put.until === Infinity) return false; // omitting this enqueue is equally valid
+    if (lifetime.enqueueSpan.until === Infinity) return false; // omitting this enqueue is equally valid
     if (state.length > 0 && isOutOfOrder(lifetimeOfValue(state.at(-1)), lifetime)) return false;
     return (
-      lifetime.taken.until === Infinity ||
+      lifetime.dequeueSpan.until === Infinity ||
       state.filter((value) => lifetimeOfValue(value)?.isSeen === false).length <= blindCount
     );
   };
@@ -137,7 +142,7 @@ function pruningStep(
       if (lifetime !== undefined && !mayEnqueue(state, lifetime)) return null;
     } else if (isBlind(operation) && state.length > 0) {
       const lifetime = lifetimeOfValue(state[0]);
-      if (lifetime !== undefined && lifetime.takenBy !== NONE) return null;
+      if (lifetime !== undefined && lifetime.dequeueIndex !== NONE) return null;
     }
     return step(state, input, output);
   };

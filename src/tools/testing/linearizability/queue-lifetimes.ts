@@ -27,13 +27,13 @@ export interface Span {
  */
 export interface ValueLifetime {
   /** When the value can be enqueued. The span ends at `Infinity` if the enqueue need not happen. */
-  readonly put: Span;
+  readonly enqueueSpan: Span;
   /** When the value can be dequeued. The span ends at `Infinity` if the dequeue need not happen. */
-  readonly taken: Span;
+  readonly dequeueSpan: Span;
   /** The index of the enqueue operation. */
   readonly enqueueIndex: number;
   /** The index of the dequeue operation; {@link NONE} if it is unknown or absent. */
-  readonly takenBy: number;
+  readonly dequeueIndex: number;
   /** Whether some dequeue has this value as its output, even if that dequeue need not have happened. */
   readonly isSeen: boolean;
 }
@@ -71,15 +71,15 @@ export function lifetimeOf(
   operations: readonly QueueOperation[],
   firstBlindCall: number,
 ): ValueLifetime {
-  const put = spanOf(operations[puts[0]!]!);
-  const taken = dequeues.length === 0 ? { from: Infinity, until: Infinity } : spanOf(operations[dequeues[0]!]!);
-  const isBlind = taken.until === Infinity && firstBlindCall !== Infinity;
-  if (isBlind) taken.from = Math.min(taken.from, firstBlindCall);
+  const enqueueSpan = spanOf(operations[puts[0]!]!);
+  const dequeueSpan = dequeues.length === 0 ? { from: Infinity, until: Infinity } : spanOf(operations[dequeues[0]!]!);
+  const isBlind = dequeueSpan.until === Infinity && firstBlindCall !== Infinity;
+  if (isBlind) dequeueSpan.from = Math.min(dequeueSpan.from, firstBlindCall);
   return {
-    put,
-    taken,
+    enqueueSpan,
+    dequeueSpan,
     enqueueIndex: puts[0]!,
-    takenBy: isBlind ? NONE : (dequeues[0] ?? NONE),
+    dequeueIndex: isBlind ? NONE : (dequeues[0] ?? NONE),
     isSeen: dequeues.length > 0,
   };
 }
@@ -87,7 +87,7 @@ export function lifetimeOf(
 /** Models a dequeue that found the queue empty as a value that is enqueued and dequeued at the same instant. */
 export function emptyDequeueLifetime(operation: number, operations: readonly QueueOperation[]): ValueLifetime {
   const span = spanOf(operations[operation]!);
-  return { put: span, taken: span, enqueueIndex: operation, takenBy: operation, isSeen: true };
+  return { enqueueSpan: span, dequeueSpan: span, enqueueIndex: operation, dequeueIndex: operation, isSeen: true };
 }
 
 function spanOf({ calledAt, returnedAt }: QueueOperation): Span {

@@ -1,6 +1,6 @@
 /**
  * Infers the order of the values in a FIFO queue's history, to prune the linearizability search. A value's lifetime
- * consists of the time spans in which it can have been enqueued (`put`) and dequeued (`taken`).
+ * consists of the time spans in which it can have been enqueued and dequeued.
  */
 import type { PrecedencePair } from './precedence.js';
 import type { ValueLifetime } from './queue-lifetimes.js';
@@ -15,10 +15,15 @@ export function narrowSpans(lifetimes: readonly ValueLifetime[]): boolean {
   for (;;) {
     const hasChanged = [
       enforceEnqueueFirst(lifetimes),
-      propagateOrder(lifetimes, 'put', 'taken'),
-      propagateOrder(lifetimes, 'taken', 'put'),
+      propagateOrder(lifetimes, 'enqueueSpan', 'dequeueSpan'),
+      propagateOrder(lifetimes, 'dequeueSpan', 'enqueueSpan'),
     ];
-    if (lifetimes.some(({ put, taken }) => put.from > put.until || taken.from > taken.until)) return false;
+    if (
+      lifetimes.some(
+        ({ enqueueSpan, dequeueSpan }) => enqueueSpan.from > enqueueSpan.until || dequeueSpan.from > dequeueSpan.until,
+      )
+    )
+      return false;
     if (!hasChanged.includes(true)) return true;
   }
 }
@@ -26,10 +31,10 @@ export function narrowSpans(lifetimes: readonly ValueLifetime[]): boolean {
 /** Applies the rule that a value is enqueued before it is dequeued. Returns whether a span changed. */
 function enforceEnqueueFirst(lifetimes: readonly ValueLifetime[]): boolean {
   let hasChanged = false;
-  for (const { put, taken } of lifetimes) {
-    if (put.from <= taken.from && put.until <= taken.until) continue;
-    taken.from = Math.max(taken.from, put.from);
-    put.until = Math.min(put.until, taken.until);
+  for (const { enqueueSpan, dequeueSpan } of lifetimes) {
+    if (enqueueSpan.from <= dequeueSpan.from && enqueueSpan.until <= dequeueSpan.until) continue;
+    dequeueSpan.from = Math.max(dequeueSpan.from, enqueueSpan.from);
+    enqueueSpan.until = Math.min(enqueueSpan.until, dequeueSpan.until);
     hasChanged = true;
   }
   return hasChanged;
@@ -41,8 +46,8 @@ function enforceEnqueueFirst(lifetimes: readonly ValueLifetime[]): boolean {
  */
 function propagateOrder(
   lifetimes: readonly ValueLifetime[],
-  source: 'put' | 'taken',
-  target: 'put' | 'taken',
+  source: 'enqueueSpan' | 'dequeueSpan',
+  target: 'enqueueSpan' | 'dequeueSpan',
 ): boolean {
   const byEnd = lifetimes.map((lifetime) => ({ at: lifetime[source].until, span: lifetime[target] })).sort(byTime);
   const byBegin = lifetimes.map((lifetime) => ({ at: lifetime[source].from, span: lifetime[target] })).sort(byTime);
@@ -83,7 +88,12 @@ function byTime(a: Timed, b: Timed): number {
  * exists in which adjacent values follow this sort order.
  */
 export function sortLifetimes(lifetimes: readonly ValueLifetime[]): ValueLifetime[] {
-  const boundsOf = ({ put, taken }: ValueLifetime): readonly number[] => [taken.until, put.until, put.from, taken.from];
+  const boundsOf = ({ enqueueSpan, dequeueSpan }: ValueLifetime): readonly number[] => [
+    dequeueSpan.until,
+    enqueueSpan.until,
+    enqueueSpan.from,
+    dequeueSpan.from,
+  ];
   return lifetimes
     .map((lifetime) => ({ lifetime, at: boundsOf(lifetime) }))
     .sort((a, b) => {
@@ -105,14 +115,16 @@ export function enqueueConstraints(
   mayOvertake: (later: ValueLifetime, earlier: ValueLifetime) => boolean,
 ): PrecedencePair[] {
   const ranks = new Map(ordered.map((lifetime, rank) => [lifetime, rank]));
-  const required = ordered.filter(({ put }) => put.until !== Infinity).sort((a, b) => a.put.from - b.put.from);
+  const required = ordered
+    .filter(({ enqueueSpan }) => enqueueSpan.until !== Infinity)
+    .sort((a, b) => a.enqueueSpan.from - b.enqueueSpan.from);
   const pairs: PrecedencePair[] = [];
   let overlapping: ValueLifetime[] = [];
   for (const lifetime of required) {
-    overlapping = overlapping.filter(({ put }) => put.until >= lifetime.put.from);
+    overlapping = overlapping.filter(({ enqueueSpan }) => enqueueSpan.until >= lifetime.enqueueSpan.from);
     for (const other of overlapping) {
       const [earlier, later] = ranks.get(lifetime)! < ranks.get(other)! ? [lifetime, other] : [other, lifetime];
-      const isCertain = earlier.taken.until < later.taken.from;
+      const isCertain = earlier.dequeueSpan.until < later.dequeueSpan.from;
       if (isCertain || !mayOvertake(later, earlier)) pairs.push([earlier.enqueueIndex, later.enqueueIndex]);
     }
     overlapping.push(lifetime);
@@ -130,6 +142,6 @@ export function mayBeEmptyBetween(
   second: ValueLifetime,
   empty: readonly ValueLifetime[],
 ): boolean {
-  const [from, until] = [first.taken.from, second.put.until];
-  return from <= until && empty.some(({ put }) => put.from <= until && put.until >= from);
+  const [from, until] = [first.dequeueSpan.from, second.enqueueSpan.until];
+  return from <= until && empty.some(({ enqueueSpan }) => enqueueSpan.from <= until && enqueueSpan.until >= from);
 }

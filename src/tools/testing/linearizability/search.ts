@@ -7,7 +7,7 @@ import { Candidates, NONE, type Interval } from './candidates.js';
 import type { Hindsight, SequentialModel } from './model.js';
 import { Precedence } from './precedence.js';
 import { IMPOSSIBLE, States, type Step } from './states.js';
-import { twinsOf } from './twins.js';
+import { findTwins } from './twins.js';
 
 /** An operation of a partition. */
 export interface SearchOperation<Input, Output> extends Interval, Step<Input, Output> {
@@ -41,7 +41,7 @@ const OPEN_PER_STEP = 16;
  * 2017), and can be run in slices. It tries only one of several equivalent orders:
  *
  * - An eager operation, typically a read, is linearized as soon as it fits, and no alternative is tried.
- * - Among identical operations, the earliest to return is linearized first ({@link twinsOf}).
+ * - Among identical operations, the earliest to return is linearized first ({@link findTwins}).
  * - An operation with an unknown outcome is skipped if it changes nothing, or if the next operation hides its effect.
  *
  * The worst case is exponential in the number of overlapping operations. With bounded overlap, it is linear in the
@@ -60,7 +60,7 @@ export class Search<State, Input, Output> {
   readonly #linearized: number[] = [];
   readonly #statesBefore: number[] = [];
   readonly #returnsBefore: number[] = [];
-  /** For each operation, an identical operation that must be tried first; see {@link twinsOf}. */
+  /** For each operation, an identical operation that must be tried first; see {@link findTwins}. */
   readonly #twins: Int32Array;
   readonly #isLinearized: Uint8Array;
   readonly #isEager: Uint8Array;
@@ -91,7 +91,7 @@ export class Search<State, Input, Output> {
     this.#states = new States(model.init(), hindsight ?? withoutHindsight(model), operations);
     this.#candidates = new Candidates(windows);
     this.#precedence = new Precedence(operations.length, hindsight?.pairs ?? []);
-    this.#twins = twinsOf(operations, windows);
+    this.#twins = findTwins(operations, windows);
     this.#isLinearized = new Uint8Array(operations.length);
     this.#isEager = Uint8Array.from(operations, ({ input, output }, i) => {
       if (windows[i]!.returnedAt === Infinity) return 0;

@@ -19,10 +19,10 @@ interface Colours {
   readonly text: string;
 }
 
-const PLACED: Colours = { fill: '#ddf4ff', stroke: '#0969da', text: '#0a3069' };
-const CULPRIT: Colours = { fill: '#ffd8d3', stroke: '#cf222e', text: '#82071e' };
-const LEFT_OUT: Colours = { fill: '#f6f8fa', stroke: '#8c959f', text: '#424a53' };
-const FAILED: Colours = { fill: '#ffffff', stroke: '#d0d7de', text: '#8c959f' };
+const LINEARIZED_COLOURS: Colours = { fill: '#ddf4ff', stroke: '#0969da', text: '#0a3069' };
+const CULPRIT_COLOURS: Colours = { fill: '#ffd8d3', stroke: '#cf222e', text: '#82071e' };
+const OMITTED_COLOURS: Colours = { fill: '#f6f8fa', stroke: '#8c959f', text: '#424a53' };
+const FAILED_COLOURS: Colours = { fill: '#ffffff', stroke: '#d0d7de', text: '#8c959f' };
 
 /** The timeline SVG, and a second SVG of the process names, which stays fixed while the timeline scrolls. */
 export interface Drawing {
@@ -92,8 +92,8 @@ function drawLimit({ bars }: Layout, culprit: number | null, bottom: number): st
   const bar = bars.find(({ index }) => index === culprit);
   if (bar === undefined) return '';
   const x = px(bar.right);
-  const text = `<text x="${x}" y="${TOP - 16}" text-anchor="end" font-weight="600" fill="${CULPRIT.stroke}">cannot be placed</text>`;
-  const line = `<line x1="${x}" y1="${TOP - 10}" x2="${x}" y2="${bottom}" stroke="${CULPRIT.stroke}" stroke-dasharray="5 3"/>`;
+  const text = `<text x="${x}" y="${TOP - 16}" text-anchor="end" font-weight="600" fill="${CULPRIT_COLOURS.stroke}">cannot be placed</text>`;
+  const line = `<line x1="${x}" y1="${TOP - 10}" x2="${x}" y2="${bottom}" stroke="${CULPRIT_COLOURS.stroke}" stroke-dasharray="5 3"/>`;
   return text + line;
 }
 
@@ -114,9 +114,9 @@ function drawBar(bar: Bar, isCulprit: boolean): string {
 }
 
 function coloursOf({ number, operation }: Bar, isCulprit: boolean): Colours {
-  if (isCulprit) return CULPRIT;
-  if (operation.outcome === 'failed') return FAILED;
-  return number === null ? LEFT_OUT : PLACED;
+  if (isCulprit) return CULPRIT_COLOURS;
+  if (operation.outcome === 'failed') return FAILED_COLOURS;
+  return number === null ? OMITTED_COLOURS : LINEARIZED_COLOURS;
 }
 
 function tooltipOf({ operation, label }: Bar, index: number): string {

@@ -10,7 +10,7 @@ import type { Step } from './states.js';
  * When either could come next, the search tries only the twin, since swapping the two keeps an order valid. So n
  * identical operations have one order instead of n!, and n with unknown outcomes have n + 1 options instead of 2^n.
  */
-export function twinsOf(
+export function findTwins(
   operations: readonly Step<unknown, unknown>[],
   windows: readonly Interval[],
 ): Int32Array<ArrayBuffer> {

@@ -43,7 +43,7 @@ export class Expectations {
   readonly #ordinals = new Map<RecordedEvent, number>();
   #horizon = Infinity;
   #ended = false;
-  #compared = 0;
+  #comparedCount = 0;
   #mismatch: string | null = null;
 
   /** @param events - the recorded events. Messages that the transport dropped (`taken` is false) are not expected */
@@ -54,7 +54,7 @@ export class Expectations {
 
   /** How many messages were as expected. */
   get compared(): number {
-    return this.#compared;
+    return this.#comparedCount;
   }
 
   /** A description of the first mismatch; `null` if there is none. */
@@ -101,7 +101,7 @@ export class Expectations {
     const difference = findDifference(nextMessage.value, actual);
     if (difference === null) {
       expected.next++;
-      this.#compared++;
+      this.#comparedCount++;
     } else if (!this.#covers(nextMessage.value, actual)) {
       const where = `message ${expected.next + 1} ${expected.name} (at ${nextMessage.at} ms)`;
       this.#mismatch = `${where}: expected ${show(nextMessage.value)}, got ${show(actual)}; ${difference}`;

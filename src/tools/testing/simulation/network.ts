@@ -83,19 +83,19 @@ export interface Delivery {
  */
 export class SimulatedNetwork {
   /** For each disconnected link, the active faults that cut it. Faults can overlap. */
-  readonly #cut = new Map<string, Set<readonly Link[]>>();
-  readonly #clogged = new Map<string, Delivery[]>();
+  readonly #cutLinks = new Map<string, Set<readonly Link[]>>();
+  readonly #cloggedLinks = new Map<string, Delivery[]>();
 
   /** Whether messages pass a link now. */
   connected(from: NodeId, to: NodeId): boolean {
-    return this.#cut.size === 0 || !this.#cut.has(keyOf(from, to));
+    return this.#cutLinks.size === 0 || !this.#cutLinks.has(keyOf(from, to));
   }
 
   /** Delivers a message that has arrived: now, later when its link is clogged, or never when it is cut. */
   deliver(delivery: Delivery): void {
     const { from, to } = delivery;
     if (!this.connected(from, to)) return;
-    const bufferedMessages = this.#clogged.size === 0 ? undefined : this.#clogged.get(keyOf(from, to));
+    const bufferedMessages = this.#cloggedLinks.size === 0 ? undefined : this.#cloggedLinks.get(keyOf(from, to));
     if (bufferedMessages === undefined) delivery.arrive();
     else bufferedMessages.push(delivery);
   }
@@ -105,7 +105,7 @@ export class SimulatedNetwork {
     const cut = [...links];
     for (const [from, to] of cut) {
       const key = keyOf(from, to);
-      this.#cut.set(key, (this.#cut.get(key) ?? new Set()).add(cut));
+      this.#cutLinks.set(key, (this.#cutLinks.get(key) ?? new Set()).add(cut));
     }
     return () => {
       for (const [from, to] of cut) this.#endCut(keyOf(from, to), cut);
@@ -113,37 +113,38 @@ export class SimulatedNetwork {
   }
 
   #endCut(key: string, cut: readonly Link[]): void {
-    const cuts = this.#cut.get(key);
+    const cuts = this.#cutLinks.get(key);
     cuts?.delete(cut);
-    if (cuts?.size === 0) this.#cut.delete(key);
+    if (cuts?.size === 0) this.#cutLinks.delete(key);
   }
 
   /** Holds back messages on `links`, until the returned function is called. */
   clog(links: readonly Link[]): () => void {
-    const fresh = links.map(([from, to]) => keyOf(from, to)).filter((key) => !this.#clogged.has(key));
+    const fresh = links.map(([from, to]) => keyOf(from, to)).filter((key) => !this.#cloggedLinks.has(key));
     const bufferedMessages = fresh.map((key): [string, Delivery[]] => [key, []]);
-    for (const [key, deliveries] of bufferedMessages) this.#clogged.set(key, deliveries);
+    for (const [key, deliveries] of bufferedMessages) this.#cloggedLinks.set(key, deliveries);
     return () => {
-      for (const [key, deliveries] of bufferedMessages) if (this.#clogged.get(key) === deliveries) this.#unclog(key);
+      for (const [key, deliveries] of bufferedMessages)
+        if (this.#cloggedLinks.get(key) === deliveries) this.#unclog(key);
     };
   }
 
   #unclog(key: string): void {
-    const bufferedMessages = this.#clogged.get(key) ?? [];
-    this.#clogged.delete(key);
+    const bufferedMessages = this.#cloggedLinks.get(key) ?? [];
+    this.#cloggedLinks.delete(key);
     for (const delivery of bufferedMessages) this.deliver(delivery);
   }
 
   /** Restores `links`, and delivers their held-back messages. */
   restore(links: readonly Link[]): void {
-    for (const [from, to] of links) this.#cut.delete(keyOf(from, to));
+    for (const [from, to] of links) this.#cutLinks.delete(keyOf(from, to));
     for (const [from, to] of links) this.#unclog(keyOf(from, to));
   }
 
   /** Restores all links, and delivers all held-back messages. */
   heal(): void {
-    this.#cut.clear();
-    for (const key of [...this.#clogged.keys()]) this.#unclog(key);
+    this.#cutLinks.clear();
+    for (const key of [...this.#cloggedLinks.keys()]) this.#unclog(key);
   }
 }
 

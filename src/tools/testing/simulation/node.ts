@@ -43,7 +43,7 @@ interface DeferredEffect<Message, Output> {
  * An action that is queued while the node is paused. It is dropped if the node has crashed or restarted in the
  * meantime.
  */
-interface Postponed {
+interface PostponedAction {
   readonly incarnation: number;
   readonly action: () => void;
 }
@@ -89,7 +89,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   #failureDownMs: number | null = null;
   /** Incremented when a pause starts or ends, so it is odd during a pause. */
   #pauses = 0;
-  #postponed: Postponed[] = [];
+  #postponedActions: PostponedAction[] = [];
   /**
    * Whether the inputs that were queued during a pause are being processed as a batch. The machine's effects are then
    * collected once, after the last input.
@@ -140,7 +140,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     if (!this.up) return;
     const input = { type: 'message', from, message } as const;
     if (this.#pauses % 2 === 0) this.#step(input);
-    else this.#postponed.push({ incarnation: this.#incarnation, action: () => this.#step(input) });
+    else this.#postponedActions.push({ incarnation: this.#incarnation, action: () => this.#step(input) });
   }
 
   /** Notifies the machine after `delayMs` that a peer connected or disconnected. */
@@ -187,7 +187,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     this.up = false;
     this.#incarnation++;
     this.#deferred = [];
-    this.#postponed = [];
+    this.#postponedActions = [];
     this.#pauses += this.#pauses % 2;
     this.#diskWorking = false;
     this.#failureDownMs = null;
@@ -214,8 +214,8 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   #resume(): void {
     if (this.#pauses % 2 === 0) return;
     this.#pauses++;
-    const postponed = this.#postponed;
-    this.#postponed = [];
+    const postponed = this.#postponedActions;
+    this.#postponedActions = [];
     this.#isBatching = true;
     for (const { incarnation, action } of postponed) this.#perform(incarnation, action);
     this.#isBatching = false;
@@ -231,7 +231,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   /** Runs an action now, defers it during a pause, or drops it if its incarnation has ended. */
   #perform(incarnation: number, action: () => void): void {
     if (!this.up || this.#incarnation !== incarnation) return;
-    if (this.#pauses % 2 === 1) this.#postponed.push({ incarnation, action });
+    if (this.#pauses % 2 === 1) this.#postponedActions.push({ incarnation, action });
     else action();
   }
 

@@ -90,7 +90,7 @@ export interface InferredScenario<Message, Command, Output, Write, State> extend
  * @throws InvalidOptionError if a function is async, since its errors would be lost, or if there is no way to start a
  *   node
  */
-export function protocolOf<Message, Command, Output, Write, State, Checkpoint>(
+export function toProtocol<Message, Command, Output, Write, State, Checkpoint>(
   scenario: ScenarioChecks<Command, Output, Write, State, Checkpoint> &
     Partial<Scenario<Message, Command, Output, Write, State, Checkpoint>>,
   model: Partial<ClusterModel<Message, Command, Output, Write, State>>,

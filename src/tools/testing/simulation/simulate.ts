@@ -13,7 +13,7 @@ import { show } from '../compare.js';
 import { nemesis, type NemesisWeights, type TimedFault } from './faults.js';
 import type { Conditions } from './network.js';
 import type { SimulatedHost } from './protocol.js';
-import { drawCommand, protocolOf, type InferredScenario, type Scenario } from './scenario.js';
+import { drawCommand, toProtocol, type InferredScenario, type Scenario } from './scenario.js';
 import { shrink } from './shrink.js';
 import { Simulation } from './simulation.js';
 
@@ -136,7 +136,7 @@ export function simulate<Message, Command, Output, Write, State>(
   options: SimulateOptions & Partial<ClusterModel<Message, Command, Output, Write, State>>,
   make: (seed: number) => InferredScenario<Message, Command, Output, Write, State> = () => ({}),
 ): SimulateResult {
-  const settings = settingsOf(options);
+  const settings = resolveOptions(options);
   const { nodes, seed: first, seeds, durationMs, weights } = settings;
   const total = { runs: 0, steps: 0, commands: 0, trace: 0 };
   for (let seed = first; seed < first + seeds; seed++) {
@@ -178,7 +178,7 @@ interface RunResult {
   readonly trace: number;
 }
 
-function settingsOf(options: SimulateOptions): Settings {
+function resolveOptions(options: SimulateOptions): Settings {
   // Ignore function-valued keys, since a model may have extra functions, as when a module is spread into it.
   const data = Object.entries(checkOptions('options', options, 'an object with nodes'));
   checkOptionKeys(
@@ -211,7 +211,7 @@ function runOnce<Message, Command, Output, Write, State>(
   { seed, nodes, conditions, faults, durationMs, settleMs, commandEveryMs }: Settings & Pick<Failure, 'faults'>,
 ): RunResult {
   const hosts: SimulatedHost<Command, Write, State, null, unknown>[] = [];
-  const simulation = new Simulation({ seed, nodes, conditions, faults }, protocolOf(scenario, model, hosts));
+  const simulation = new Simulation({ seed, nodes, conditions, faults }, toProtocol(scenario, model, hosts));
   hosts.push(...simulation.nodes.values());
   // Clients use their own random generator, so that they send the same commands when shrinking reruns the simulation
   // with fewer faults.

@@ -224,7 +224,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
       random: () => this.random(),
       after: (ms, action) => this.after(ms, action),
       send: (from, to, message) => this.#send(from, to, message),
-      diskMs: () => this.#between(this.#conditions.diskMs),
+      diskMs: () => this.#randomBetween(this.#conditions.diskMs),
       record: (node, event) => this.#record(node, event),
       beforeStep: (node, input) => {
         this.#steps++;
@@ -292,11 +292,11 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
 
   #latency(): number {
     const { latencyMs, delayed, delayMs } = this.#conditions;
-    const latency = this.#between(latencyMs);
-    return delayed > 0 && this.random() < delayed ? latency + this.#between(delayMs) : latency;
+    const latency = this.#randomBetween(latencyMs);
+    return delayed > 0 && this.random() < delayed ? latency + this.#randomBetween(delayMs) : latency;
   }
 
-  #between([min, max]: readonly [number, number]): number {
+  #randomBetween([min, max]: readonly [number, number]): number {
     return min + this.random() * (max - min);
   }
 

@@ -53,19 +53,19 @@ export interface TestMember<State extends AnyState = AnyState> extends TestCalle
 type Functions = Readonly<Record<string, (...args: readonly unknown[]) => unknown>>;
 
 /** Creates an object with one forwarding function for each key of `names`. */
-function functionsOf<Result>(names: object, call: (name: string, args: readonly unknown[]) => unknown): Result {
+function createForwarders<Result>(names: object, call: (name: string, args: readonly unknown[]) => unknown): Result {
   const entries = Object.keys(names).map((name) => [name, (...args: unknown[]) => call(name, args)]);
   return Object.freeze(Object.fromEntries(entries)) as Result;
 }
 
 /** Wraps a state's commands and queries, so that each call advances the virtual clock until it settles. */
-function drivenCalls<State extends AnyState>(
+function clockDrivingCalls<State extends AnyState>(
   { driver }: World,
   { commands, queries }: State,
   call: (name: string, args: readonly unknown[]) => unknown,
 ): Calls<State> {
   const names = { ...commands, ...queries } as object;
-  return functionsOf(names, async (name, args) => driver.call(call(name, args) as Promise<unknown>));
+  return createForwarders(names, async (name, args) => driver.call(call(name, args) as Promise<unknown>));
 }
 
 /**
@@ -97,10 +97,11 @@ export function memberHandle<State extends AnyState>(world: World, member: Membe
   };
   return {
     id,
-    state: drivenCalls(world, definition, (name, args) => call(member.replica.state, name, args)),
-    with: (settings) => drivenCalls(world, definition, (name, args) => call(member.replica.with(settings), name, args)),
+    state: clockDrivingCalls(world, definition, (name, args) => call(member.replica.state, name, args)),
+    with: (settings) =>
+      clockDrivingCalls(world, definition, (name, args) => call(member.replica.with(settings), name, args)),
     watch: drivenWatch(world, () => member.replica),
-    local: functionsOf(definition.queries as object, (name, args) => call(member.replica.local, name, args)),
+    local: createForwarders(definition.queries as object, (name, args) => call(member.replica.local, name, args)),
     get isRunning() {
       return member.isRunning;
     },
@@ -124,7 +125,7 @@ export function openTestClient<State extends AnyState>(world: World, id: NodeId,
     random: world.random(`client ${id}`),
   });
   const wrap = (calls: object): Calls<State> =>
-    drivenCalls(world, state, (name, args) => (calls as Functions)[name]!(...args));
+    clockDrivingCalls(world, state, (name, args) => (calls as Functions)[name]!(...args));
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => (closing ??= driver.call(client.close().finally(() => transport.close())));
   return {

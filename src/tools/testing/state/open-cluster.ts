@@ -9,7 +9,7 @@ import { Members } from './members.js';
 import { checkDisturbances } from './network.js';
 import { checkDefinition, checkSettings, type TestClusterOptions } from './options.js';
 import type { TestCluster } from './test-cluster.js';
-import { timeOf } from './test-time.js';
+import { createTestTime } from './test-time.js';
 import { World } from './world.js';
 
 /**
@@ -46,7 +46,7 @@ export async function openTestCluster<State extends AnyState>(
   const close = (): Promise<void> => (closing ??= driver.call(closeAll()).finally(() => driver.close()));
   const defaultClient = client<State>();
   return {
-    ...timeOf(world),
+    ...createTestTime(world),
     ...faultControls(world, members),
     ids: world.settings.ids,
     state: defaultClient.state,

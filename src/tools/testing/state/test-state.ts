@@ -5,7 +5,7 @@ import { memberHandle, type TestMember } from './handles.js';
 import { MemberProcess } from './member-process.js';
 import { Members } from './members.js';
 import { checkDefinition, checkSettings, type TestClusterOptions, type TestStateOptions } from './options.js';
-import { timeOf, type TestTime } from './test-time.js';
+import { createTestTime, type TestTime } from './test-time.js';
 import { World } from './world.js';
 
 /** A single-member cluster of a replicated state, on a virtual clock. Made by {@link openTestState}. */
@@ -55,6 +55,10 @@ export async function openTestState<State extends AnyState>(
     return handle();
   };
   const handle = <Typed extends AnyState>(): TestState<Typed> =>
-    Object.assign(memberHandle<Typed>(world, member), timeOf(world), { restart, close, [Symbol.asyncDispose]: close });
+    Object.assign(memberHandle<Typed>(world, member), createTestTime(world), {
+      restart,
+      close,
+      [Symbol.asyncDispose]: close,
+    });
   return handle();
 }

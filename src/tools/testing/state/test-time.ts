@@ -30,7 +30,7 @@ export interface TestTime {
 }
 
 /** Creates the public time controls (`clock`, `advance` and `run`) for a test's simulated environment. */
-export function timeOf({ timeline, driver }: World): TestTime {
+export function createTestTime({ timeline, driver }: World): TestTime {
   return {
     clock: timeline.clock,
     advance: (ms) => driver.advance(ms),

@@ -18,7 +18,7 @@ const MAINTENANCE_MS = 60_000;
  * A cluster counts as idle after this many election timeouts without activity. That is long enough for an election to
  * finish and for the cluster to settle under its new leader.
  */
-const IDLE_AFTER = 5;
+const IDLE_AFTER_TIMEOUTS = 5;
 
 /**
  * Limits a leap (a jump of the clock over idle time) to this fraction of the time that the cluster has been idle,
@@ -56,23 +56,24 @@ export class Timeline {
   readonly #wallMs: number;
   readonly #electionTimeoutMs: number;
   readonly #leapShare: number;
-  readonly #exact = new EventQueue<Timer>();
-  readonly #maintenance = new EventQueue<Timer>();
+  readonly #exactTimers = new EventQueue<Timer>();
+  readonly #maintenanceTimers = new EventQueue<Timer>();
   /** The protocol timers. Their deadlines exclude the time skipped by leaps. */
-  readonly #protocol = new EventQueue<Timer>();
+  readonly #protocolTimers = new EventQueue<Timer>();
 
   /** The test's clock, whose timers are exact. */
   readonly clock: Clock = {
     now: () => this.#now,
     wall: () => this.#wallMs + Math.floor(this.#now),
-    after: (ms, callback) => arm(this.#exact, this.#now, ms, callback),
+    after: (ms, callback) => arm(this.#exactTimers, this.#now, ms, callback),
   };
 
   /** The clock for clients, and for the layers of a member above its consensus node. */
   readonly stateClock: Clock = {
     ...this.clock,
     after: (ms, callback) => {
-      if (ms <= MAINTENANCE_MS) return arm(this.#isIdle ? this.#maintenance : this.#exact, this.#now, ms, callback);
+      if (ms <= MAINTENANCE_MS)
+        return arm(this.#isIdle ? this.#maintenanceTimers : this.#exactTimers, this.#now, ms, callback);
       return this.clock.after(ms, () => {
         this.recordActivity();
         callback();
@@ -84,7 +85,7 @@ export class Timeline {
   readonly protocolClock: Clock = {
     ...this.clock,
     now: () => this.#now - this.#skippedMs,
-    after: (ms, callback) => arm(this.#protocol, this.#now - this.#skippedMs, ms, callback),
+    after: (ms, callback) => arm(this.#protocolTimers, this.#now - this.#skippedMs, ms, callback),
   };
 
   /**
@@ -143,32 +144,37 @@ export class Timeline {
 
   /** Fires the next timer that is due by `limit`. If there is none, moves to `limit` and returns `false`. */
   step(limit: number, mayLeap: boolean): boolean {
-    if (mayLeap) this.#leap(limit);
-    const protocolAt = this.isProtocolPaused ? Infinity : nextAt(this.#protocol) + this.#skippedMs;
-    const at = Math.min(protocolAt, nextAt(this.#exact), nextAt(this.#maintenance));
+    if (mayLeap) this.#skipIdleTime(limit);
+    const protocolAt = this.isProtocolPaused ? Infinity : nextAt(this.#protocolTimers) + this.#skippedMs;
+    const at = Math.min(protocolAt, nextAt(this.#exactTimers), nextAt(this.#maintenanceTimers));
     if (at === Infinity && limit === Infinity) return false;
     const now = Math.max(this.#now, Math.min(at, limit));
     if (this.isProtocolPaused) this.#skippedMs += now - this.#now;
     this.#now = now;
     if (at > limit) return false;
-    const queue = at === protocolAt ? this.#protocol : at === this.#exact.nextAt ? this.#exact : this.#maintenance;
+    const queue =
+      at === protocolAt
+        ? this.#protocolTimers
+        : at === this.#exactTimers.nextAt
+          ? this.#exactTimers
+          : this.#maintenanceTimers;
     queue.take()!.callback!();
     return true;
   }
 
   get #isIdle(): boolean {
-    return this.#now - this.#activeAt >= IDLE_AFTER * this.#electionTimeoutMs;
+    return this.#now - this.#activeAt >= IDLE_AFTER_TIMEOUTS * this.#electionTimeoutMs;
   }
 
   /**
    * Skips idle time if possible. Leaves one election timeout between two skips, so that the maintenance work that the
    * first one delayed can finish.
    */
-  #leap(limit: number): void {
+  #skipIdleTime(limit: number): void {
     const gapMs = this.#electionTimeoutMs;
     if (!this.#isIdle || this.#now <= this.#busyUntil || this.#now - this.#lastLeapEnd < gapMs) return;
     const longestMs = Math.max(MAINTENANCE_MS, (this.#now - this.#activeAt) * this.#leapShare);
-    const end = Math.min(this.#now + longestMs, nextAt(this.#exact) - gapMs, limit - gapMs);
+    const end = Math.min(this.#now + longestMs, nextAt(this.#exactTimers) - gapMs, limit - gapMs);
     const ms = Math.floor(end - this.#now); // an integer, to add no rounding errors to the protocol's time
     if (ms < gapMs) return;
     this.#skippedMs += ms;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { divergenceChecksOf, LogSampler } from '../../../../src/replication/paxos/multi-paxos/divergence-checks.js';
+import { createDivergenceChecks, LogSampler } from '../../../../src/replication/paxos/multi-paxos/divergence-checks.js';
 
 const ballot = (round: number) => ({ round, proposer: 'a' });
 const entry = (index: number, round = 3) => ({ index, ballot: ballot(round) });
@@ -30,7 +30,7 @@ function leader() {
     send: (to, { chosenIndex }) => sent.push(`${to}${chosenIndex}`),
     read: (number, take) => reads.push(() => take(entry(number - 10) as never)),
   });
-  return { state, sent, reads, samples, divergenceChecks: divergenceChecksOf(state as never) };
+  return { state, sent, reads, samples, divergenceChecks: createDivergenceChecks(state as never) };
 }
 
 it('`confirms` counts only current-ballot replies for entries that this leader appended', () => {

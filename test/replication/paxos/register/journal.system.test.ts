@@ -4,7 +4,7 @@ import { RegisterNode } from '../../../../src/entries/paxos.js';
 import { initialRegisterState, replayRegister, type RegisterRecord } from '../../../../src/entries/paxos/core.js';
 import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
-import { checkpointOf, recoverRegisters } from '../../../../src/replication/paxos/register/journal.js';
+import { encodeCheckpoint, recoverRegisters } from '../../../../src/replication/paxos/register/journal.js';
 import { recordsOf } from '../../../../src/replication/paxos/register/state.js';
 import { openForTest, temporaryDirectory } from '../../../io/storage/temporary-journal.js';
 import { changes, newCluster } from './node-cluster.js';
@@ -40,7 +40,7 @@ describe('register checkpoint', () => {
     const state = initialRegisterState(options);
     replayRegister(state, record);
     const journal = new MemoryJournal();
-    await journal.checkpoint('registers', checkpointOf(state), { keepFrom: Infinity, carry: [] });
+    await journal.checkpoint('registers', encodeCheckpoint(state), { keepFrom: Infinity, carry: [] });
     expect(await recoverRegisters(journal, 'registers', options)).toEqual(state);
   });
 });
@@ -54,7 +54,7 @@ describe('recovering registers from a journal', () => {
     const state = initialRegisterState(options);
     for (const record of records) replayRegister(state, record);
     const bytes: number[] = [];
-    for await (const chunk of checkpointOf(state)) bytes.push(...chunk);
+    for await (const chunk of encodeCheckpoint(state)) bytes.push(...chunk);
     const chunks = async function* (): AsyncGenerator<Uint8Array> {
       for (let at = 0; at < bytes.length - missingBytes; at += 3) yield Uint8Array.from(bytes.slice(at, at + 3));
     };

@@ -295,13 +295,13 @@ function tableWith(results: Record<string, unknown>, limits: { minClients?: numb
   const options = resolveRegisterOptions({ id: 'a', members: ['a'], changes: {}, ...limits });
   const table = new ClientTable({ value: null, applied: {} }, options);
   for (const [client, value] of Object.entries(results))
-    table.remember({ client, sequence: 1 }, { value, failure: null, cause: null });
+    table.recordResult({ client, sequence: 1 }, { value, failure: null, cause: null });
   return table;
 }
 
 it('an old change is not applied again after a later change of its client was rejected', () => {
   const table = tableWith({ x: 1 });
-  table.remember({ client: 'x', sequence: 2 }, { value: 1, failure: 'rejected', cause: null });
+  table.recordResult({ client: 'x', sequence: 2 }, { value: 1, failure: 'rejected', cause: null });
   expect([1, 2, 3].map((sequence) => table.earlierResult({ client: 'x', sequence })?.failure)).toEqual([
     'superseded',
     'rejected',
@@ -311,7 +311,7 @@ it('an old change is not applied again after a later change of its client was re
 
 it('a rejected change frees the cached result of its client only', () => {
   const table = tableWith({ x: 1, y: 2 });
-  table.remember({ client: 'y', sequence: 2 }, { value: 2, failure: 'rejected', cause: null });
+  table.recordResult({ client: 'y', sequence: 2 }, { value: 2, failure: 'rejected', cause: null });
   expect(table.contentWith(2, 10_000).replies).toEqual([{ client: 'x', value: 1 }]);
 });
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { copyOf, sizeOf } from '../../../../src/replication/paxos/register/value.js';
+import { deepCopy, sizeOf } from '../../../../src/replication/paxos/register/value.js';
 
 const nested = (depth: number): unknown => (depth === 0 ? true : [nested(depth - 1)]);
 
@@ -22,9 +22,9 @@ it.each<[string, unknown, number]>([
   expect(sizeOf(value)).toBe(size);
 });
 
-it('copyOf() copies the bytes of a nested Buffer', () => {
+it('deepCopy() copies the bytes of a nested Buffer', () => {
   const bytes = Buffer.of(1, 2);
-  const copy = copyOf({ rows: [bytes] });
+  const copy = deepCopy({ rows: [bytes] });
   bytes.fill(9);
   expect(copy).toEqual({ rows: [Uint8Array.of(1, 2)] });
 });

@@ -8,7 +8,7 @@ import {
   type StatefulSetOptions,
 } from '../../../../src/replication/state/node/stateful-set.js';
 import { volumeFile } from '../../../../src/replication/state/node/volume-file.js';
-import { podOf } from '../../../../src/tools/cli/store/stateful-set.js';
+import { parseStatefulSet } from '../../../../src/tools/cli/store/stateful-set.js';
 import { catchWarnings } from '../../../support/warnings.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-pod-'));
@@ -92,7 +92,7 @@ describe('--stateful-set', () => {
   it('accepts a Service or a domain, with an optional port and `--founders`', () => {
     const given = [{ 'stateful-set': 'app' }, { 'stateful-set': 'app.shop.svc:7', founders: '5' }];
     const expected = [{ service: 'app' }, { domain: 'app.shop.svc', port: 7, founders: 5 }];
-    expect(given.map((values) => podOf(values, {})!.statefulSet)).toEqual(expected);
+    expect(given.map((values) => parseStatefulSet(values, {})!.statefulSet)).toEqual(expected);
   });
 
   it.each([
@@ -101,7 +101,7 @@ describe('--stateful-set', () => {
     [{ 'stateful-set': ':4100' }, 'must be SERVICE or SERVICE:PORT'],
     [{ 'stateful-set': 'app:http' }, 'the port of --stateful-set'],
   ])('refuses %j', (values, message) => {
-    expect(() => podOf(values, {})).toThrow(message);
+    expect(() => parseStatefulSet(values, {})).toThrow(message);
   });
 });
 

@@ -3,7 +3,7 @@ import { capacityMetrics, Metrics } from '../../../../src/entries/metrics.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { CapacityMonitor } from '../../../../src/replication/state/capacity.js';
 import type { AppMember } from '../../../../src/services/app/embedded/member.js';
-import { clusterViewOf } from '../../../../src/tools/inspect/cluster.js';
+import { buildClusterView } from '../../../../src/tools/inspect/cluster.js';
 import { readLogStatus } from '../../../../src/tools/inspect/log-status.js';
 import { toJson } from '../../../../src/tools/inspect/to-json.js';
 import { inCluster } from './cluster.js';
@@ -38,7 +38,7 @@ it.each(Object.keys(writes))(
       metrics.add(capacityMetrics(app.member));
       expect(metrics.render().body).toContain(`quorate_capacity_nearly_full{resource="${resource}"} 1`);
       const status = readLogStatus(toJson({ app: { status: app.member.status() } }), 'app')!;
-      expect(clusterViewOf('app', status, []).verdict).toMatch(shortage);
+      expect(buildClusterView('app', status, []).verdict).toMatch(shortage);
       expect(cluster.errors).toEqual([]);
     })(),
 );

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { openApp, type AppOptions } from '../../../../src/entries/app.js';
-import { storeChoice } from '../../../../src/tools/cli/store/choice.js';
+import { resolveStoreChoice } from '../../../../src/tools/cli/store/choice.js';
 import { connectTo } from '../../../../src/tools/cli/store/connect.js';
 import { Authority } from '../../../io/transport/certificates.js';
 import { freePorts } from '../../../e2e/process/free-ports.js';
@@ -38,7 +38,7 @@ it('members and clients reread their certificate files', async () => {
 it('the `secret-file` option can be repeated in a URL and on the command line', async () => {
   const files = ['old', 'next'].map((name) => write(name, `${name.repeat(8)}\n`));
   await using _member = await open('a', `${url}?secret-file=${files[0]}&secret-file=${files[1]}`);
-  await using store = await connectTo(storeChoice({ 'secret-file': files.toReversed() }, { QUORATE_URL: url }));
+  await using store = await connectTo(resolveStoreChoice({ 'secret-file': files.toReversed() }, { QUORATE_URL: url }));
   expect(await store.get('key')).toBeNull();
 });
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { valueOf } from '../../../../src/replication/state/call-result.js';
+import { unwrapResult } from '../../../../src/replication/state/call-result.js';
 import type { Usage } from '../../../../src/replication/state/capacity.js';
 import type { AnyState } from '../../../../src/replication/state/define.js';
 import { limitsState } from '../../../../src/services/app/embedded/limits.js';
@@ -22,10 +22,10 @@ function open(state: AnyState, extraCommands: object = {}) {
   const run = (name: string, ...args: unknown[]): unknown => {
     const result = store.run({ name, args }, ++index, clock.now());
     store.changes.keep();
-    return valueOf(result);
+    return unwrapResult(result);
   };
   const query = (name: string, ...args: unknown[]): unknown =>
-    valueOf(store.query({ name, args }, { time: clock.now() }));
+    unwrapResult(store.query({ name, args }, { time: clock.now() }));
   return { clock, run, query, used: () => (query('usage') as Usage).used };
 }
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
-import { valueOf } from '../../../../src/replication/state/call-result.js';
+import { unwrapResult } from '../../../../src/replication/state/call-result.js';
 import type { AnyState } from '../../../../src/replication/state/define.js';
 import { sagasState } from '../../../../src/services/app/embedded/sagas.js';
 import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.js';
@@ -14,10 +14,10 @@ function open(state: AnyState, old: object) {
   const { store } = new MemoryAccess({ ...state, commands: { ...state.commands, ...old } }, new VirtualClock());
   let time = 0;
   const run = (name: string, ...args: unknown[]) => {
-    valueOf(store.run({ name, args }, ++time, time));
+    unwrapResult(store.run({ name, args }, ++time, time));
     store.changes.keep();
   };
-  return { run, usage: () => valueOf(store.query({ name: 'usage', args: [] }, { time })) };
+  return { run, usage: () => unwrapResult(store.query({ name: 'usage', args: [] }, { time })) };
 }
 
 it.each([3, 300])('%i jobs completed by version 0.3 do not count as used capacity', (count) => {

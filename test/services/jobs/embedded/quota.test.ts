@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Claim } from '../../../../src/entries/jobs.js';
-import { valueOf } from '../../../../src/replication/state/call-result.js';
+import { unwrapResult } from '../../../../src/replication/state/call-result.js';
 import type { Usage } from '../../../../src/replication/state/capacity.js';
 import { CANCELLED_OUTCOME } from '../../../../src/services/jobs/engine.js';
 import { claimOf, newJob, newJobs } from './job-builders.js';
@@ -13,7 +13,7 @@ const keepDone = { maxAgeMs: 1000, maxCount: 10 };
 
 function setUp(maxBytes?: number) {
   const { engine, store, clock } = open(maxBytes);
-  const used = () => (valueOf(store.query({ name: 'usage', args: [] }, { time: clock.wall() })) as Usage).used;
+  const used = () => (unwrapResult(store.query({ name: 'usage', args: [] }, { time: clock.wall() })) as Usage).used;
   /** Adds and ends a job, in a queue whose worker has the given retention settings. */
   async function finish(id: string, type: 'done' | 'dead' | 'cancelled', retention: Partial<Claim> = {}) {
     await engine.add([newJob(id)]);
@@ -159,7 +159,7 @@ it.each([3, 300])(
     const queues = store.collection('queues', 'orderedMap');
     queues.redo!('q', { ...(queues.current('q') as object), history: undefined });
     await engine.remove('q', ['1000', jobs[0]!.id]);
-    expect(valueOf(store.query({ name: 'usage', args: [] }, { time: clock.wall() }))).toMatchObject({
+    expect(unwrapResult(store.query({ name: 'usage', args: [] }, { time: clock.wall() }))).toMatchObject({
       used: JOB_BYTES + 3,
     });
   },

@@ -6,7 +6,7 @@ import { systemClock } from '../../../../src/entries/core.js';
 import type { Stream } from '../../../../src/entries/stream.js';
 import { connectNatsStreams } from '../../../../src/entries/stream/nats.js';
 import { streamEngineCases } from '../../../../src/entries/testing.js';
-import { numbered } from '../../../../src/tools/testing/conformance/stream/fixture.js';
+import { numberedIds } from '../../../../src/tools/testing/conformance/stream/fixture.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startNatsCluster } from '../../../support/servers/nats.js';
 import { toArray } from '../../../support/to-array.js';
@@ -43,7 +43,7 @@ describe.runIf(isInstalled('nats'))('streams on a NATS cluster', () => {
     const records = ['a', 'b'].map((id) => ({ id, key: 'kept', data: 1 }));
     await one.append(records, { expected: 0 });
     expect(await two.append(records[1]!, { expected: 1 })).toMatchObject({ added: 0, version: 2 });
-    for (const key of numbered(5)) {
+    for (const key of numberedIds(5)) {
       await one.append({ key, data: 1 });
       await Promise.allSettled([one.append({ key, data: 2 }), two.erase(key)]);
       await expect(one.append({ key, data: 3 })).rejects.toMatchObject({ code: 'erased' });
@@ -53,9 +53,9 @@ describe.runIf(isInstalled('nats'))('streams on a NATS cluster', () => {
 
   it('the group store accepts only one of several writes racing for a revision', async () => {
     await using store = await connectNats({ ...options(), bucket: 'quorate_streams' });
-    for (const key of numbered(3)) {
+    for (const key of numberedIds(3)) {
       const ifRevision = await store.put(key, '');
-      const results = await Promise.allSettled(numbered(3).map((value) => store.put(key, value, { ifRevision })));
+      const results = await Promise.allSettled(numberedIds(3).map((value) => store.put(key, value, { ifRevision })));
       expect(results.filter(({ status }) => status === 'fulfilled')).toHaveLength(1);
     }
   });
@@ -91,7 +91,7 @@ describe.runIf(isInstalled('nats'))('streams on a NATS cluster', () => {
         }
       };
       await Promise.all([follow(), ...[...'abcd'].map(write)]);
-      for (const key of 'abcd') expect(seen.filter((data) => data.startsWith(key))).toEqual(numbered(60, key));
+      for (const key of 'abcd') expect(seen.filter((data) => data.startsWith(key))).toEqual(numberedIds(60, key));
       expect((await toArray(streams[1]!.read())).map(({ data }) => data)).toEqual(seen);
     };
     await Promise.all([once(victim, 'exit'), work(plain, false), work(versioned, true)]);

@@ -5,10 +5,10 @@ import { streamEngineCases, VirtualClock } from '../../../../src/entries/testing
 import { connectNatsStreams } from '../../../../src/services/stream/nats/connect.js';
 import { NatsStreamEngine } from '../../../../src/services/stream/nats/engine.js';
 import {
-  dataOf,
+  dataOfSize,
   idsOf,
-  numbered,
-  recordsOf,
+  numberedIds,
+  createRecords,
   StreamFixture,
 } from '../../../../src/tools/testing/conformance/stream/fixture.js';
 import { runCases } from '../../../tools/testing/conformance/run-cases.js';
@@ -82,13 +82,13 @@ describe.each([1, 3])('with %i replicas', (replicas) => {
     const { bench: fixture } = setUp();
     const stream = await fixture.open({ versioned: true });
     const headers = { 'Nats-Rollup': 'all', empty: '' };
-    for (const round of numbered(10))
+    for (const round of numberedIds(10))
       await Promise.all([
         fixture.append(stream, [`${round}a`, { id: `${round}b`, headers }]),
         fixture.append(stream, [{ id: `${round}c`, headers }], {}, fixture.other),
       ]);
     const all = await fixture.readAll(stream);
-    expect(all.map(({ version }) => `r${version! - 1}`)).toEqual(numbered(30));
+    expect(all.map(({ version }) => `r${version! - 1}`)).toEqual(numberedIds(30));
     expect(all.filter(({ id }) => !id.endsWith('a')).map((record) => record.headers)).toEqual(Array(20).fill(headers));
     for (const { id, version, offset } of all.slice(0, 4)) {
       expect(await fixture.append(stream, [id], { expected: 0 })).toMatchObject({ added: 0, version });
@@ -116,7 +116,7 @@ describe('appending to NATS', () => {
   it.each([false, true])('rejects the whole append if one message is too large (versioned: %s)', async (versioned) => {
     const { bench: fixture, server, stream } = await openFakeEngine({ versioned });
     Object.assign(server, { maxPayloadBytes: 2000 });
-    await fixture.assertRefused('too-large', stream, ['a', { id: 'b', key: 'other', data: dataOf(2000) }]);
+    await fixture.assertRefused('too-large', stream, ['a', { id: 'b', key: 'other', data: dataOfSize(2000) }]);
     await fixture.assertIds(stream, []);
   });
 
@@ -145,7 +145,7 @@ describe('appending to NATS', () => {
       throw reason;
     });
     await expect(
-      engine.append(stream, [{ partition: 0, expected: null, records: recordsOf(['a']) }], caller),
+      engine.append(stream, [{ partition: 0, expected: null, records: createRecords(['a']) }], caller),
     ).rejects.toBe(reason);
   });
 
@@ -179,7 +179,7 @@ it("the NATS engine wakes only a stream's own watchers, and all watchers after a
   };
   engine.watch({ ...stream, id: 'other' }, (partition) => woken.add(`other ${partition}`));
   for (const name of 'ab') engine.watch(stream, (partition) => woken.add(`${name} ${partition}`));
-  const appends = [0, 2].map((partition) => ({ partition, expected: null, records: recordsOf(['r']) }));
+  const appends = [0, 2].map((partition) => ({ partition, expected: null, records: createRecords(['r']) }));
   expect(await wokenBy(() => engine.append(stream, appends))).toEqual(['a 0', 'a 2', 'b 0', 'b 2']);
   expect(await wokenBy(() => engine.wakeAll())).toEqual(['a null', 'b null', 'other null']);
   expect(await wokenBy(() => engine.delete(stream))).toEqual(['a null', 'b null']);

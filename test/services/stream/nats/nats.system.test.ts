@@ -7,7 +7,7 @@ import { connectNatsStreams } from '../../../../src/entries/stream/nats.js';
 import { recordBytes } from '../../../../src/services/stream/engine.js';
 import { Partition } from '../../../../src/services/stream/nats/partition.js';
 import { countStreams } from '../../../../src/services/stream/operate.js';
-import { dataOf, idsOf, numbered } from '../../../../src/tools/testing/conformance/stream/fixture.js';
+import { dataOfSize, idsOf, numberedIds } from '../../../../src/tools/testing/conformance/stream/fixture.js';
 import { isInstalled } from '../../../support/servers/installed.js';
 import { startNats, startNatsWith, type NatsServer } from '../../../support/servers/nats.js';
 import { toArray } from '../../../support/to-array.js';
@@ -99,7 +99,7 @@ describe.runIf(hasNats)('appending to NATS', () => {
   it('writes no later record of a key after the server rejects an earlier record', async () => {
     const { bench, stream, manager } = await setUp();
     await manager.streams.update(nameOf(stream), { max_msg_size: 2000 });
-    const records = ['a', { id: 'b', data: dataOf(3000) }, 'c'];
+    const records = ['a', { id: 'b', data: dataOfSize(3000) }, 'c'];
     await expect(bench.tryAppend(stream, records)).rejects.toMatchObject({ code: 'too-large', outcome: 'unknown' });
     await manager.streams.update(nameOf(stream), { max_msg_size: -1 });
     await bench.append(stream, records);
@@ -111,7 +111,7 @@ describe.runIf(hasNats)('appending to NATS', () => {
     const write = (key: string, engine: typeof bench.engine) =>
       bench.append(
         stream,
-        numbered(500, key).map((id) => ({ id, key })),
+        numberedIds(500, key).map((id) => ({ id, key })),
         {},
         engine,
       );
@@ -122,20 +122,20 @@ describe.runIf(hasNats)('appending to NATS', () => {
     const answers = await Promise.all([write('a', bench.engine), write('b', bench.other)]);
     expect(answers.map(({ added }) => added)).toEqual([499, 500]);
     const all = await bench.readAll(stream);
-    for (const key of 'ab') expect(idsOf(all.filter((record) => record.key === key))).toEqual(numbered(500, key));
+    for (const key of 'ab') expect(idsOf(all.filter((record) => record.key === key))).toEqual(numberedIds(500, key));
   });
 
   it("deduplicates against a key's old messages, including from another process", async () => {
     const { bench, stream } = await setUp({ versioned: true });
     await bench.append(stream, ['a', 'b', 'c'], { expected: 0 });
-    for (const id of numbered(40)) await bench.append(stream, [id, { id: `x${id}`, key: 'other' }]);
+    for (const id of numberedIds(40)) await bench.append(stream, [id, { id: `x${id}`, key: 'other' }]);
     expect(await bench.append(stream, ['b'], { expected: 1 }, bench.other)).toMatchObject({ added: 0, version: 2 });
     expect(await bench.append(stream, ['c', 'd'], {}, bench.other)).toMatchObject({ added: 1, version: 44 });
     const elsewhere = ['a', 'b', 'e'].map((id) => ({ id, key: 'third' }));
     expect(await bench.append(stream, elsewhere)).toMatchObject({ added: 1, version: 1 });
     for (const afterVersion of [0, 2, 10, 27, 28, 29, 43, 44]) {
       const { records } = await bench.other.readKey(stream, { partition: 0, key: 'k', afterVersion });
-      expect(idsOf(records)).toEqual(['a', 'b', 'c', ...numbered(40), 'd'].slice(afterVersion));
+      expect(idsOf(records)).toEqual(['a', 'b', 'c', ...numberedIds(40), 'd'].slice(afterVersion));
     }
   });
 
@@ -160,7 +160,7 @@ describe.runIf(hasNats)('appending to NATS', () => {
 describe.runIf(hasNats)('reading from NATS', () => {
   it.each([3, 100])('rejects with `trimmed` if a trim races with a scan of %i messages', async (count) => {
     const { bench, stream } = await setUp();
-    await bench.append(stream, numbered(count));
+    await bench.append(stream, numberedIds(count));
     const spy = vi.spyOn(Partition.prototype, 'scan');
     spy.mockImplementationOnce(async function (this: Partition, ...values) {
       spy.mockRestore();
@@ -172,7 +172,7 @@ describe.runIf(hasNats)('reading from NATS', () => {
 
   it('returns full pages, skips manually deleted messages, and leaves no consumers behind', async () => {
     const { bench, stream, manager } = await setUp();
-    await bench.append(stream, numbered(1000));
+    await bench.append(stream, numberedIds(1000));
     expect(await bench.pages(stream)).toHaveLength(1);
     for (const seq of [2, 1000]) await manager.streams.deleteMessage(nameOf(stream), seq);
     expect(await bench.readAll(stream)).toHaveLength(998);
@@ -186,8 +186,8 @@ describe.runIf(hasNats)('reading from NATS', () => {
     const own = await ownServer(`authorization { users: [{ user: u, password: p, permissions: ${permissions} }] }`);
     const streams = await open({ servers: urlOf(own), username: 'u', password: 'p' });
     const stream = streams.stream('few');
-    await stream.append(numbered(100).map((data) => ({ data })));
-    expect((await toArray(stream.read())).map(({ data }) => data)).toEqual(numbered(100));
+    await stream.append(numberedIds(100).map((data) => ({ data })));
+    expect((await toArray(stream.read())).map(({ data }) => data)).toEqual(numberedIds(100));
     await stream.trim('end');
     await stream.delete();
   });
@@ -196,11 +196,11 @@ describe.runIf(hasNats)('reading from NATS', () => {
 describe.runIf(hasNats)('retention', () => {
   it.each([1, 128, 5000])('retains between one and three times `maxBytes` of %i-byte records', async (size) => {
     const { bench, stream } = await setUp({ maxBytes: 20_000 });
-    const data = size === 1 ? '1' : dataOf(size);
+    const data = size === 1 ? '1' : dataOfSize(size);
     for (const key of ['k', null])
       await bench.append(
         stream,
-        numbered(size > 1000 ? 20 : 900, `${key}`).map((id) => ({ id, key, data })),
+        numberedIds(size > 1000 ? 20 : 900, `${key}`).map((id) => ({ id, key, data })),
       );
     while (await bench.engine.sweep(stream));
     const bytes = (await bench.readAll(stream)).reduce((sum, record) => sum + recordBytes(record), 0);

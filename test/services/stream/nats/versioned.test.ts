@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { DEDUPE_WINDOW_MS } from '../../../../src/services/stream/engine.js';
-import { idsOf, numbered } from '../../../../src/tools/testing/conformance/stream/fixture.js';
+import { idsOf, numberedIds } from '../../../../src/tools/testing/conformance/stream/fixture.js';
 import { unavailable } from '../../jobs/world.js';
 import { jetStreamError, beforeNext, openFakeEngine } from './fixtures.js';
 
@@ -89,9 +89,10 @@ describe('reading a key', () => {
 
   it('reads a long history interleaved with other keys, even without a consumer', async () => {
     const { bench, stream, server, read } = await withKey('');
-    for (const id of numbered(20)) await bench.append(stream, [{ id: `other-${id}`, key: 'other' }, id]);
+    for (const id of numberedIds(20)) await bench.append(stream, [{ id: `other-${id}`, key: 'other' }, id]);
     vi.spyOn(server, 'pull').mockResolvedValue([]);
-    for (const version of [0, 1, 3]) expect(idsOf((await read(version)).records)).toEqual(numbered(20).slice(version));
+    for (const version of [0, 1, 3])
+      expect(idsOf((await read(version)).records)).toEqual(numberedIds(20).slice(version));
   });
 
   it('does not mistake a concurrent erasure for damage', async () => {

@@ -14,7 +14,7 @@ import { isReplication, type LeaderLogMessage } from '../messages.js';
 import { configurationIndex, currentConfiguration, type LeaderLogState } from '../state.js';
 
 /** The checks that detect from messages that a member's journal has lost entries. */
-export function divergenceChecksOf(state: LeaderLogState): DivergenceChecks<LeaderLogMessage> {
+export function createDivergenceChecks(state: LeaderLogState): DivergenceChecks<LeaderLogMessage> {
   return {
     leaderTerm: () => (state.role === 'leader' ? state.currentTerm : 0),
     committed: () => highestKnownCommit(state),

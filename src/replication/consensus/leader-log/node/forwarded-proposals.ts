@@ -5,7 +5,7 @@ import type { NodeId } from '../../../../base/core/node-id.js';
 import { deferred, unlessAborted, type Deferred } from '../../../../base/waiting/index.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../../../io/requests/open-calls.js';
-import { lostError, replacedError } from '../../../log/log-errors.js';
+import { proposalLostError, replacedError } from '../../../log/log-errors.js';
 import type { Position } from '../../joining.js';
 import type { Entry } from '../entry.js';
 import { PositionedBody } from '../forwarding-channel.js';
@@ -33,13 +33,13 @@ export class ForwardedProposals<Result> {
   readonly #forwarding: Forwarding;
   readonly #log: Host<Result>['log'];
   /** The requests without a reply, oldest first, each with the index that was applied when it was sent. */
-  readonly #unanswered = new Set<{ readonly appliedIndex: number }>();
+  readonly #unansweredRequests = new Set<{ readonly appliedIndex: number }>();
   /** How many pending commands have each fingerprint. */
   readonly #fingerprints = new Map<number, number>();
   /** The applied entries that may belong to an unanswered request, by index. */
   readonly #results = new Map<number, AppliedEntry<Result>>();
   /** The answered proposals that are not applied here yet, by index. */
-  readonly #waiting: OpenCalls<number, Proposal<Result>>;
+  readonly #awaitingApply: OpenCalls<number, Proposal<Result>>;
   #pendingCount = 0;
   #finished: Deferred | null = null;
   #closeReason: Error | null = null;
@@ -48,22 +48,22 @@ export class ForwardedProposals<Result> {
     this.#clock = options.clock;
     this.#forwarding = forwarding;
     this.#log = log;
-    this.#waiting = new OpenCalls(options.clock, 'the proposal', options.callTimeoutMs);
+    this.#awaitingApply = new OpenCalls(options.clock, 'the proposal', options.callTimeoutMs);
     log.onResults = (entries, results) => this.#handleApplied(entries, results);
   }
 
   /** Forwards a command to the leader of `term`, and resolves with the result from the local state machine. */
   async propose(leader: NodeId, term: number, command: Uint8Array, options?: CallOptions): Promise<Result> {
     this.#log.checkCommand(command);
-    const deadline = this.#waiting.deadline();
+    const deadline = this.#awaitingApply.deadline();
     const request = { appliedIndex: this.#log.index };
-    this.#unanswered.add(request);
+    this.#unansweredRequests.add(request);
     const fingerprint = fingerprintOf(command);
     this.#countFingerprint(fingerprint, 1);
     this.#pendingCount++;
     try {
       const reply = await this.#forwarding.propose(leader, new PositionedBody(copyBytes(command), term), options);
-      this.#unanswered.delete(request);
+      this.#unansweredRequests.delete(request);
       if (this.#closeReason !== null) throw this.#closeReason;
       if (reply instanceof PositionedBody) {
         return await openCall<Result>(deadline, options, (call) => this.#awaitEntry(reply, call), this.#clock);
@@ -73,9 +73,9 @@ export class ForwardedProposals<Result> {
       await this.#log.reads.read(options).catch(() => options?.signal?.throwIfAborted());
       return reply as Result;
     } finally {
-      this.#unanswered.delete(request);
+      this.#unansweredRequests.delete(request);
       this.#countFingerprint(fingerprint, -1);
-      if (this.#unanswered.size === 0) this.#results.clear();
+      if (this.#unansweredRequests.size === 0) this.#results.clear();
       if (--this.#pendingCount === 0) this.#finished?.resolve();
     }
   }
@@ -92,21 +92,21 @@ export class ForwardedProposals<Result> {
     if (entry?.term === term) this.#results.delete(index);
     if (index <= this.#log.index) return settle(proposal, entry);
     // A forced primary-backup failover can reuse an index. An earlier proposal that waits for this index is then lost.
-    this.#waiting.take(index)?.reject(lostError());
-    this.#waiting.add(index, proposal);
+    this.#awaitingApply.take(index)?.reject(proposalLostError());
+    this.#awaitingApply.add(index, proposal);
   }
 
   #handleApplied(entries: readonly Entry[], results: readonly Result[]): void {
-    if (this.#pendingCount === 0 && this.#waiting.size === 0) return;
+    if (this.#pendingCount === 0 && this.#awaitingApply.size === 0) return;
     let next = 0;
     for (const { type, term, index, data } of entries) {
       const entry = { term, result: type === 'command' ? results[next++] : undefined };
-      const proposal = this.#waiting.take(index);
+      const proposal = this.#awaitingApply.take(index);
       if (proposal !== undefined) settle(proposal, entry);
       else if (type === 'command' && this.#fingerprints.has(fingerprintOf(data))) this.#results.set(index, entry);
     }
     // Evict the results that were applied before the oldest unanswered request was sent, and any beyond the size limit.
-    const [oldest] = this.#unanswered;
+    const [oldest] = this.#unansweredRequests;
     for (const index of this.#results.keys()) {
       if (oldest !== undefined && index > oldest.appliedIndex && this.#results.size <= MAX_FORWARDED) break;
       this.#results.delete(index);
@@ -115,7 +115,7 @@ export class ForwardedProposals<Result> {
 
   /** Reports that a snapshot replaced the log up to `index`. A snapshot contains no results. */
   overtaken(index: number): void {
-    this.#waiting.rejectAll(lostError(), (waiting) => waiting <= index);
+    this.#awaitingApply.rejectAll(proposalLostError(), (waiting) => waiting <= index);
   }
 
   /** Resolves when no proposal is pending, or when the signal aborts. Called once, when the node stops. */
@@ -128,8 +128,8 @@ export class ForwardedProposals<Result> {
   /** Rejects the answered proposals. Closing the {@link Forwarding} rejects the others. */
   close(reason: Error): void {
     this.#closeReason = reason;
-    this.#waiting.rejectAll(reason);
-    this.#waiting.close();
+    this.#awaitingApply.rejectAll(reason);
+    this.#awaitingApply.close();
   }
 }
 
@@ -142,7 +142,7 @@ function fingerprintOf(command: Uint8Array): number {
 }
 
 function settle<Result>(proposal: Proposal<Result>, entry: AppliedEntry<Result> | undefined): void {
-  if (entry === undefined) proposal.reject(lostError());
+  if (entry === undefined) proposal.reject(proposalLostError());
   else if (entry.term !== proposal.term) proposal.reject(replacedError());
   else proposal.resolve(entry.result as Result);
 }

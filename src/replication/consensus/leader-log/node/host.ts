@@ -14,7 +14,7 @@ import { isReplication, type LeaderLogMessage } from '../messages.js';
 import type { LeaderLogMachine } from '../machine.js';
 import { createWindows } from '../../send-window.js';
 import { ReorderBuffer } from './reorder-buffer.js';
-import { divergenceChecksOf } from './divergence-checks.js';
+import { createDivergenceChecks } from './divergence-checks.js';
 import type { ResolvedNodeOptions } from './options.js';
 import { sendSample } from './samples.js';
 import { decodeEntry, encodeRecords } from '../record-codec.js';
@@ -47,7 +47,7 @@ export type HostOptions<Result> = LogHostOptions<
  * Derives the host's options from the node's options and state. Most are callbacks through which the
  * protocol-independent host inspects messages. The node itself supplies the options that the return type omits.
  */
-export function hostOptionsOf<Result>(
+export function createHostOptions<Result>(
   options: ResolvedNodeOptions<Result>,
   machine: LeaderLogMachine<unknown, unknown, unknown, LeaderLogState>,
 ): Omit<HostOptions<Result>, 'parse' | 'diagnostics' | 'events' | 'deliver'> {
@@ -70,7 +70,7 @@ export function hostOptionsOf<Result>(
     },
     commitRoleOf: (message) => (message.type === 'appendEntries' ? commitRoleOf(message) : null),
     takeCommitMarker: () => takeCommitMarker(state),
-    divergenceChecks: divergenceChecksOf(state),
+    divergenceChecks: createDivergenceChecks(state),
     received: (from, message) => sendSample(options, state, from, message),
     senders: {
       isLeader: (message) => message.type === 'appendEntries' && state.admitted && message.term >= state.currentTerm,

@@ -61,12 +61,12 @@ interface Tenure {
  */
 export class LeadershipManager<Result> {
   readonly #host: LeadershipHost<Result>;
-  readonly #waiting = new Set<OpenCall<void>>();
+  readonly #waiters = new Set<OpenCall<void>>();
   #current: Tenure | null = null;
   /** The tenure whose updates are being batched into one proposal. */
-  #batching: Tenure | null = null;
+  #batchingTenure: Tenure | null = null;
   /** Counts the calls refused as `overloaded`, so that `#send` can detect a refusal synchronously. */
-  #overloads = 0;
+  #overloadCount = 0;
 
   constructor(host: LeadershipHost<Result>) {
     this.#host = host;
@@ -84,16 +84,16 @@ export class LeadershipManager<Result> {
         continue;
       }
       const tenure = (this.#current = { epoch: state.currentTerm, controller: new AbortController(), lastId: 0 });
-      if (await this.#settle(tenure, signal)) return this.#handleOf(tenure);
+      if (await this.#settle(tenure, signal)) return this.#createHandle(tenure);
     }
   }
 
   async #nextChange(signal: AbortSignal | undefined): Promise<void> {
     let waiting: OpenCall<void> | undefined;
     try {
-      await openCall<void>(Infinity, { signal }, (call) => this.#waiting.add((waiting = call)), this.#host.clock);
+      await openCall<void>(Infinity, { signal }, (call) => this.#waiters.add((waiting = call)), this.#host.clock);
     } finally {
-      this.#waiting.delete(waiting!);
+      this.#waiters.delete(waiting!);
     }
   }
 
@@ -109,7 +109,7 @@ export class LeadershipManager<Result> {
     return this.#current === tenure;
   }
 
-  #handleOf(tenure: Tenure): Leadership<Result> {
+  #createHandle(tenure: Tenure): Leadership<Result> {
     const close = (): void => this.#end(tenure, endedError(tenure, 'it was closed'));
     const send = (update: Uint8Array): Promise<Result> => this.#send(tenure, update);
     return { epoch: tenure.epoch, signal: tenure.controller.signal, send, close, [Symbol.dispose]: close };
@@ -120,12 +120,12 @@ export class LeadershipManager<Result> {
     if (signal.aborted) throw alreadyEndedError(tenure);
     try {
       this.#host.requireAccepting();
-      const overloads = this.#overloads;
+      const overloads = this.#overloadCount;
       const result = this.#host.propose(update);
       // If `propose` was rejected as overloaded, end the tenure synchronously. By the time the promise rejects, the
       // caller may have sent the next update, which would enter the log without this one.
-      if (this.#overloads > overloads) this.#end(tenure, endedError(tenure, 'too many updates are pending'));
-      else this.#batching = tenure;
+      if (this.#overloadCount > overloads) this.#end(tenure, endedError(tenure, 'too many updates are pending'));
+      else this.#batchingTenure = tenure;
       return await result;
     } catch (error) {
       if (signal.aborted && isQuorateError(error, 'not-leader')) throw alreadyEndedError(tenure);
@@ -136,10 +136,10 @@ export class LeadershipManager<Result> {
 
   /** Converts a proposal with a tenure's updates to `proposeInOrder`. Returns `undefined` for other commands. */
   prepare(command: LeaderLogCommand): LeaderLogCommand | undefined {
-    const tenure = this.#batching;
+    const tenure = this.#batchingTenure;
     if (tenure === null || command.type !== 'propose') return undefined;
     const order = { term: tenure.epoch, after: tenure.lastId };
-    this.#batching = null;
+    this.#batchingTenure = null;
     tenure.lastId = command.id;
     return { ...command, type: 'proposeInOrder', order };
   }
@@ -161,7 +161,7 @@ export class LeadershipManager<Result> {
 
   /** Records that a call was refused as `overloaded`. */
   overloaded(): void {
-    this.#overloads++;
+    this.#overloadCount++;
   }
 
   /** Called when the node may have gained or lost leadership. */
@@ -175,7 +175,7 @@ export class LeadershipManager<Result> {
 
   /** Called when the node has closed or failed. Rejects the waiting calls, and ends the open tenure. */
   close(reason: unknown): void {
-    for (const call of this.#waiting) call.reject(reason);
+    for (const call of this.#waiters) call.reject(reason);
     if (this.#current !== null) this.#end(this.#current, reason);
   }
 
@@ -187,7 +187,7 @@ export class LeadershipManager<Result> {
   }
 
   #wake(): void {
-    for (const call of this.#waiting) call.resolve();
+    for (const call of this.#waiters) call.resolve();
   }
 }
 

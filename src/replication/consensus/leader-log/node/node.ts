@@ -28,7 +28,7 @@ import { DroppedMessages } from './dropped-messages.js';
 import { runFailback } from './failback.js';
 import { ForwardedProposals } from './forwarded-proposals.js';
 import { handOver } from './handover.js';
-import { hostOptionsOf, type Host, type HostOptions } from './host.js';
+import { createHostOptions, type Host, type HostOptions } from './host.js';
 import { LeadershipManager, type Leadership } from './leadership.js';
 import { BlockedCallers } from './blocked-callers.js';
 import type { ResolvedNodeOptions } from './options.js';
@@ -77,13 +77,13 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   readonly #host: Host<Result>;
   readonly #transfers: SnapshotTransfers;
   readonly #forwarding: Forwarding | null;
-  readonly #forwarded: ForwardedProposals<Result> | null = null;
+  readonly #forwardedProposals: ForwardedProposals<Result> | null = null;
   readonly #announcer: IdentityAnnouncer;
   readonly #leaderships: LeadershipManager<Result>;
   readonly #diagnostics: ProtocolMembers['diagnostics'];
   /** The callers that were refused as `overloaded`, by this server or by the leader that it forwards to. */
-  readonly #blocked: BlockedCallers;
-  readonly #removal: RemovalWatch;
+  readonly #blockedCallers: BlockedCallers;
+  readonly #removalWatch: RemovalWatch;
   /** Set by `stop`; settles when the graceful stop ends. Once the node has closed, `driver.over` holds the reason. */
   #stopping: Promise<void> | null = null;
 
@@ -98,11 +98,13 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       ...protocol.diagnostics?.(),
     });
     this.#leaderships = this.#openLeaderships();
-    this.#removal = new RemovalWatch(options.tuning.id, state, () => callListeners(() => this.#events.emit('removed')));
+    this.#removalWatch = new RemovalWatch(options.tuning.id, state, () =>
+      callListeners(() => this.#events.emit('removed')),
+    );
     const { voters } = currentConfiguration(state);
     this.#announcer = new IdentityAnnouncer({ id: options.tuning.id, channel: options.channel, state, voters });
     const command = (input: LeaderLogCommand): void => this.#host.driver.command(input);
-    this.#blocked = new BlockedCallers({
+    this.#blockedCallers = new BlockedCallers({
       clock: options.clock,
       isFull: () => state.refusedBytes > 0 || this.#forwarding?.isOverloaded(state.leader) === true,
       drained: () => callListeners(() => this.#events.emit('drained')),
@@ -118,7 +120,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       propose: (payload, input, onAppended) => this.#proposeLocally(payload, input, onAppended),
       drained: (input) => this.drained({ signal: input.signal }),
     };
-    this.#forwarding = options.forwardProposals ? new Forwarding(options, this.#blocked, forwarded) : null;
+    this.#forwarding = options.forwardProposals ? new Forwarding(options, this.#blockedCallers, forwarded) : null;
     try {
       this.#host = this.#openHost(protocol);
       this.#forwarding?.bindTo(this);
@@ -126,7 +128,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       this.#forwarding?.close();
       throw error;
     }
-    this.#forwarded = this.#forwarding && new ForwardedProposals(options, this.#forwarding, this.#host.log);
+    this.#forwardedProposals = this.#forwarding && new ForwardedProposals(options, this.#forwarding, this.#host.log);
     void runFailback(this, this.#host, options);
   }
 
@@ -136,7 +138,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       (command) => this.#host.driver.command(command),
     );
     return new LogHost({
-      ...hostOptionsOf(this.#options, machine),
+      ...createHostOptions(this.#options, machine),
       parse: parse as HostOptions<Result>['parse'],
       ...(canReach && { canReach }),
       ...(divergenceChecks && { divergenceChecks }),
@@ -147,7 +149,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       deliver: (output) => this.#deliver(output),
       dropped: (to, message, reason) => drops.record(to, message, reason),
       overloaded: () => {
-        this.#blocked.refused();
+        this.#blockedCallers.refused();
         this.#leaderships.overloaded();
       },
       applied: (entries) => this.#handleApplied(entries),
@@ -180,12 +182,12 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
 
   /** The membership manager, which changes the members automatically, if any. @internal */
   get steward(): MembershipManager | null {
-    return this.#host.steward;
+    return this.#host.membershipManager;
   }
 
   /** Sets the membership manager. @internal */
-  set steward(steward: MembershipManager | null) {
-    this.#host.steward = steward;
+  set steward(manager: MembershipManager | null) {
+    this.#host.membershipManager = manager;
   }
 
   /** Bootstraps a cluster with these voters, on a node that was opened without members and has no log. @internal */
@@ -223,8 +225,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     this.#requireAccepting();
     this.#leaderships.requireNoTenure();
     // Awaited, since an async function that returns a promise takes three more turns of the microtask queue.
-    if (this.#forwarded === null || !hasRemoteLeader) return await this.#host.log.propose(command, options);
-    return await this.#forwarded.propose(leader, currentTerm, command, options);
+    if (this.#forwardedProposals === null || !hasRemoteLeader) return await this.#host.log.propose(command, options);
+    return await this.#forwardedProposals.propose(leader, currentTerm, command, options);
   }
 
   async #proposeLocally(command: Uint8Array, options?: CallOptions, onAppended?: OnAppended): Promise<Result> {
@@ -270,7 +272,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   async drained(options: CallOptions = {}): Promise<void> {
     checkCallOptions('drained', options, 'signal', this.#options);
     this.#host.driver.requireOpen();
-    await this.#blocked.wait(options);
+    await this.#blockedCallers.wait(options);
   }
 
   /**
@@ -371,7 +373,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     const cancel = watchTimeout({ clock, timeoutMs: 2 * tuning.electionTimeoutMs }, giveUp, giveUp);
     try {
       await Promise.resolve(); // lets the proposals of this tick reach the machine first
-      const forwarded = this.#forwarded?.finish(deadline.signal);
+      const forwarded = this.#forwardedProposals?.finish(deadline.signal);
       // A follower waits for its forwarded proposals now. A leader transfers leadership first, because its proposals
       // were forwarded to the previous leader, which may never reply, and all writes would be blocked during that wait.
       if (forwarded !== undefined && this.#state.role !== 'leader') await forwarded;
@@ -402,9 +404,9 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
 
   #handleClosed(reason: Error): void {
     this.#transfers.abandon();
-    this.#blocked.close(reason);
+    this.#blockedCallers.close(reason);
     this.#forwarding?.close();
-    this.#forwarded?.close(reason);
+    this.#forwardedProposals?.close(reason);
     this.#leaderships.close(reason);
   }
 
@@ -417,12 +419,12 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
         this.#host.divergenceDetector.keep(memberIdsIn(output.configuration));
         return this.#pruneAddresses(this.#state.configurations); // Log truncation may have rolled back a configuration, so forget its members.
       case 'drained':
-        return this.#blocked.drained();
+        return this.#blockedCallers.drained();
       case 'transferred':
         return this.#host.log.requests.resolve(output.id, output.leader);
       case 'readable':
         this.#host.deliver(output);
-        return this.#blocked.drained();
+        return this.#blockedCallers.drained();
       case 'role':
         return this.#emitRole(output);
       case 'checkpoint':
@@ -434,7 +436,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       case 'abandonSnapshot':
         return this.#transfers.abandon();
       case 'removed':
-        return this.#removal.emitOnce();
+        return this.#removalWatch.emitOnce();
       default:
         if (this.deliverOwn?.(output) !== true) this.#host.deliver(output);
     }
@@ -448,7 +450,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   #emitRole({ role, term, leader }: LeaderLogOutput & { type: 'role' }): void {
-    this.#blocked.drained(); // an overload of an earlier term no longer applies
+    this.#blockedCallers.drained(); // an overload of an earlier term no longer applies
     if (role === 'leader') this.#forwarding?.duplicates.leads(term);
     this.#leaderships.roleChanged();
     callListeners(() => this.#events.emit('role', { role, term, leader }));
@@ -458,14 +460,14 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   #handleApplied(entries: readonly Entry[]): void {
     for (const { type, index, data } of entries) if (type === 'configuration') this.#membersApplied(index, data);
     this.advanced?.(entries.at(-1)!);
-    this.#blocked.drained();
+    this.#blockedCallers.drained();
   }
 
   #membersApplied(index: number, configuration: Configuration): void {
     const later = this.#state.configurations.filter((item) => item.index > index);
     this.#pruneAddresses([{ configuration }, ...later]);
     callListeners(() => this.#events.emit('members', configuration));
-    this.#removal.applied(index, configuration, later);
+    this.#removalWatch.applied(index, configuration, later);
     this.#announcer.votersChanged(configuration.voters);
   }
 
@@ -475,7 +477,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   #handleInstalled(index: number, configuration: Configuration): void {
-    this.#forwarded?.overtaken(index);
+    this.#forwardedProposals?.overtaken(index);
     this.advanced?.({ term: this.#state.install!.term, index });
     this.#host.driver.command({ type: 'installed', index });
     this.#host.addresses.add(membersIn(configuration));

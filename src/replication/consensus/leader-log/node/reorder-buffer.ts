@@ -25,7 +25,7 @@ export class ReorderBuffer implements LogMachine {
   readonly #isOrdered: boolean;
   readonly #state: LeaderLogState;
   /** The buffered messages, sorted by position: chunks while a snapshot is being received, otherwise appends. */
-  #early: EarlyMessage[] = [];
+  #earlyMessages: EarlyMessage[] = [];
 
   /** @param isOrdered - whether the transport keeps the order, so that no append overtakes another */
   constructor(machine: LogMachine, isOrdered = false) {
@@ -53,11 +53,11 @@ export class ReorderBuffer implements LogMachine {
     } else {
       this.#machine.step(input, now);
     }
-    while (this.#early.length > 0) {
-      const { message, position } = this.#early[0]!;
-      if (!this.#isCurrent(message)) return void (this.#early = []);
+    while (this.#earlyMessages.length > 0) {
+      const { message, position } = this.#earlyMessages[0]!;
+      if (!this.#isCurrent(message)) return void (this.#earlyMessages = []);
       if (this.#isEarly(position)) return;
-      this.#early.shift();
+      this.#earlyMessages.shift();
       this.#deliver(message, now);
     }
   }
@@ -80,14 +80,14 @@ export class ReorderBuffer implements LogMachine {
     const position = isAppend ? message.prevLogIndex : message.offset;
     if ((isAppend && this.#isOrdered) || !this.#isEarly(position) || !this.#isCurrent(message)) return;
     const bytes = isAppend ? entriesBytes(message.entries) : message.data.length;
-    const before = this.#early.findLastIndex((early) => early.position <= position);
-    if (bytes === 0 || this.#early[before]?.position === position) return;
-    this.#early.splice(before + 1, 0, { message, position, bytes });
+    const before = this.#earlyMessages.findLastIndex((early) => early.position <= position);
+    if (bytes === 0 || this.#earlyMessages[before]?.position === position) return;
+    this.#earlyMessages.splice(before + 1, 0, { message, position, bytes });
     // If the buffer is too large, drop the messages with the highest positions. The byte limit is doubled because a
     // sender may exceed its flow-control window by one message.
     let total = 0;
-    const firstOverLimit = this.#early.findIndex((early) => (total += early.bytes) > 2 * MAX_INFLIGHT_BYTES);
-    this.#early.splice(firstOverLimit < 0 ? MAX_INFLIGHT_MESSAGES : firstOverLimit);
+    const firstOverLimit = this.#earlyMessages.findIndex((early) => (total += early.bytes) > 2 * MAX_INFLIGHT_BYTES);
+    this.#earlyMessages.splice(firstOverLimit < 0 ? MAX_INFLIGHT_MESSAGES : firstOverLimit);
   }
 
   #deliver(message: Replication, now: number): void {
@@ -100,8 +100,8 @@ export class ReorderBuffer implements LogMachine {
     const { install } = this.#state;
     if (!this.#isCurrent(first) || install!.busy || first.offset !== install!.offset) return first;
     const chunks = [first];
-    for (let end = first.offset + first.data.length; this.#early[0]?.position === end;) {
-      const { message, bytes } = this.#early.shift()!;
+    for (let end = first.offset + first.data.length; this.#earlyMessages[0]?.position === end;) {
+      const { message, bytes } = this.#earlyMessages.shift()!;
       chunks.push(message as InstallSnapshot);
       end += bytes;
     }

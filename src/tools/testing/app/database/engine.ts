@@ -19,7 +19,7 @@ import { SqlJobs } from '../../../../services/jobs/sql/sql-jobs.js';
 import { SqlStreams } from '../../../../services/stream/sql/sql-streams.js';
 import { TransactionTable } from '../../../../services/transaction/store/table.js';
 import { SqlRateLimiter } from '../../../../traffic/resilience/fleet/sql-rate-limiter.js';
-import { settingsOf } from '../apps.js';
+import { createAppSettings } from '../apps.js';
 import type { SimulatedProcess } from '../process.js';
 import { TestConnection, TestPool } from './pool.js';
 import type { SharedSession } from './session.js';
@@ -32,7 +32,7 @@ export interface ProcessDatabase {
 
 export function connectProcess(session: SharedSession, owner: SimulatedProcess, id: NodeId): ProcessDatabase {
   const { dialect, driver } = session.backend;
-  const settings: AppOptions = settingsOf(owner, id);
+  const settings: AppOptions = createAppSettings(owner, id);
   const pool = new TestPool(() => new TestConnection(session, owner, id));
   const connect = async (): Promise<SqlConnection> => {
     const client = await pool.connect();
@@ -43,7 +43,7 @@ export function connectProcess(session: SharedSession, owner: SimulatedProcess, 
   registerPool(pool, database, undefined);
   // SQLite has no LISTEN, so `listen` is never called there. It is still passed, because the engines poll less often
   // when they have it.
-  const listen = session.listenerOf(owner);
+  const listen = session.createListener(owner);
   const engine = createEngine({ database, listen, schema: session.schema, log: settings.log }, settings);
   if (dialect === 'sqlite') wakeOnTableChanges(engine, (table, wake) => session.subscribe(owner, table, wake));
   return { pool, engine };
@@ -74,7 +74,9 @@ function wakeOnTableChanges(engine: AppEngine, subscribe: (table: string, wake: 
     );
 }
 
-/** Creates the same parts as `openOnDatabase`, but synchronously, as `client()` requires. Their tables exist already. */
+/**
+ * Creates the same parts as `openOnDatabase`, but synchronously, as `client()` requires. Their tables exist already.
+ */
 function createEngine(connections: Connections, settings: AppOptions): AppEngine {
   const { database, listen, schema } = connections;
   const [tables, qualifier] = [appTableNames(), qualifierIn(database.dialect, schema)];

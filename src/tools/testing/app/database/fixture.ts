@@ -23,7 +23,7 @@ const fixtures = new WeakMap<object, DatabaseFixture>();
  */
 export async function prepareDatabase(handle: object, exploration: object | undefined): Promise<DatabaseFixture> {
   if (isClosed(handle)) throw new InvalidOptionError('database', 'closed', 'open');
-  const fixture = fixtures.get(handle) ?? new DatabaseFixture(handle, await backendOf(handle));
+  const fixture = fixtures.get(handle) ?? new DatabaseFixture(handle, await createBackend(handle));
   fixtures.set(handle, fixture);
   await fixture.prepare(exploration);
   return fixture;
@@ -34,7 +34,7 @@ function isClosed(handle: object): boolean {
   return closed === true || isOpen === false;
 }
 
-async function backendOf(value: object): Promise<Backend> {
+async function createBackend(value: object): Promise<Backend> {
   const handle = Object(value) as PgliteHandle & TestSqliteHandle;
   if (typeof handle.execProtocolRawStream === 'function') {
     await handle.waitReady;

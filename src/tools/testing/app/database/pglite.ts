@@ -11,7 +11,7 @@ import type { loadPg } from '../../../../services/app/node/databases.js';
 import { Replacements } from '../replace.js';
 import { selectText, type Backend, type Statement, type StatementResult, type TypeParsers } from './backend.js';
 import type { PgliteHandle } from './types.js';
-import { errorFieldsIn, executeMessages, fieldsIn, message, messagesIn, valuesIn } from './wire.js';
+import { decodeErrorFields, executeMessages, decodeFields, message, splitMessages, decodeValues } from './wire.js';
 
 type Pg = Awaited<ReturnType<typeof loadPg>>;
 
@@ -134,7 +134,7 @@ export class PgliteBackend implements Backend {
     Reflect.set(globalThis, 'setTimeout', () => undefined);
     void this.#handle.execProtocolRawStream(Buffer.concat(messages), { syncToFs: false, onRawData });
     globalThis.setTimeout = setTimeout;
-    return [...messagesIn(Buffer.concat(chunks))];
+    return [...splitMessages(Buffer.concat(chunks))];
   }
 
   /** Returns the result of the last statement in a response. */
@@ -143,9 +143,9 @@ export class PgliteBackend implements Backend {
     let result: StatementResult = { command: '', rowCount: null, rows: [], fields: [] };
     let { rows, fields } = result;
     for (const [type, body] of response) {
-      if (type === 'T') fields = fieldsIn(body);
+      if (type === 'T') fields = decodeFields(body);
       else if (type === 'D') {
-        const row = valuesIn(body).map((text, at) =>
+        const row = decodeValues(body).map((text, at) =>
           text === null ? null : types.getTypeParser(fields[at]!.dataTypeID!, 'text')(text),
         );
         rows.push(
@@ -159,7 +159,7 @@ export class PgliteBackend implements Backend {
         const [channel, payload] = body.toString('utf8', 4).split('\0');
         this.onNotification?.(channel!, payload!);
       } else if (type === 'E') {
-        const details = errorFieldsIn(body);
+        const details = decodeErrorFields(body);
         throw Object.assign(new this.#pg.DatabaseError(details['message']!, body.length, 'error'), details);
       }
     }

@@ -48,7 +48,7 @@ export class SharedSession {
   #lastStatement = '';
   #idleMs = 0;
   /** The total time by which `#extendLeases` has extended the leases so far. */
-  #creditedMs = 0;
+  #leaseExtensionMs = 0;
   #cancelTurn: Cancel | undefined;
   #isClosed = false;
 
@@ -113,7 +113,7 @@ export class SharedSession {
     return () => void this.#listeners.delete(listener);
   }
 
-  listenerOf(owner: SimulatedProcess): Listen {
+  createListener(owner: SimulatedProcess): Listen {
     return async (channel, onMessage) => {
       this.#channels.add(channel);
       await this.send({ owner }, { text: `LISTEN "${channel}"` });
@@ -168,9 +168,9 @@ export class SharedSession {
    */
   #extendLeases(): void {
     const { clock, protocolClock } = this.#world.timeline;
-    const ms = Math.round(clock.now() - protocolClock.now()) - this.#creditedMs;
+    const ms = Math.round(clock.now() - protocolClock.now()) - this.#leaseExtensionMs;
     if (ms <= 0) return;
-    this.#creditedMs += ms;
+    this.#leaseExtensionMs += ms;
     const { store, streams, jobs, transactions } = appTableNames();
     for (const change of [
       `${store}_sessions SET ends_at = ends_at + ${ms}`,

@@ -18,35 +18,35 @@ export function message(type: string, ...parts: readonly (string | Buffer)[]): B
 export function executeMessages(name: string, values: readonly unknown[]): Buffer[] {
   // Each parameter is a length followed by its text. A length of -1 (all bits set) means NULL.
   const parameters = values
-    .map(textOf)
+    .map(formatParameter)
     .flatMap((text) => (text === null ? [encodeUint(2 ** 32 - 1, 4)] : [encodeUint(Buffer.byteLength(text), 4), text]));
   const bind = message('B', `\0${name}\0\0\0`, encodeUint(values.length, 2), ...parameters, '\0\0');
   return [bind, message('D', 'P\0'), message('E', '\0\0\0\0\0'), message('S')];
 }
 
-function textOf(value: unknown): string | null {
+function formatParameter(value: unknown): string | null {
   if (value === null || value === undefined) return null;
   if (typeof value !== 'object') return (value as number).toString();
   if (ArrayBuffer.isView(value))
     return `\\x${Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('hex')}`;
-  if (isDate(value)) return localTimeOf(value);
-  if (Array.isArray(value)) return `{${value.map(elementOf).join()}}`;
-  const custom = value as { toPostgres?(convert: typeof textOf): unknown };
-  return custom.toPostgres ? textOf(custom.toPostgres(textOf)) : JSON.stringify(value);
+  if (isDate(value)) return formatLocalTime(value);
+  if (Array.isArray(value)) return `{${value.map(formatArrayElement).join()}}`;
+  const custom = value as { toPostgres?(convert: typeof formatParameter): unknown };
+  return custom.toPostgres ? formatParameter(custom.toPostgres(formatParameter)) : JSON.stringify(value);
 }
 
-function elementOf(value: unknown): string {
-  const text = textOf(value);
+function formatArrayElement(value: unknown): string {
+  const text = formatParameter(value);
   return text === null || Array.isArray(value) ? (text ?? 'NULL') : `"${text.replace(/["\\]/g, '\\$&')}"`;
 }
 
-function localTimeOf(date: Date): string {
+function formatLocalTime(date: Date): string {
   const offsetMs = -date.getTimezoneOffset() * 60_000;
   const zone = (offsetMs < 0 ? '-' : '+') + new Date(Math.abs(offsetMs)).toISOString().slice(11, 16);
   return new Date(date.getTime() + offsetMs).toISOString().replace('Z', zone);
 }
 
-export function* messagesIn(bytes: Buffer): Generator<[type: string, body: Buffer]> {
+export function* splitMessages(bytes: Buffer): Generator<[type: string, body: Buffer]> {
   for (let at = 0; at < bytes.length;) {
     const end = at + 1 + bytes.readInt32BE(at + 1);
     yield [String.fromCharCode(bytes[at]!), bytes.subarray(at + 5, end)];
@@ -55,7 +55,7 @@ export function* messagesIn(bytes: Buffer): Generator<[type: string, body: Buffe
 }
 
 /** Decodes a RowDescription. */
-export function fieldsIn(body: Buffer): StatementResult['fields'] {
+export function decodeFields(body: Buffer): StatementResult['fields'] {
   let at = 2;
   return Array.from({ length: body.readInt16BE(0) }, () => {
     const [start, end] = [at, body.indexOf(0, at)];
@@ -66,7 +66,7 @@ export function fieldsIn(body: Buffer): StatementResult['fields'] {
 }
 
 /** Decodes a DataRow. */
-export function valuesIn(body: Buffer): (string | null)[] {
+export function decodeValues(body: Buffer): (string | null)[] {
   let at = 2;
   return Array.from({ length: body.readInt16BE(0) }, () => {
     const length = body.readInt32BE(at);
@@ -92,7 +92,7 @@ const ERROR_FIELDS: Readonly<Record<string, string>> = {
 };
 
 /** Decodes an ErrorResponse. */
-export function errorFieldsIn(body: Buffer): Record<string, string> {
+export function decodeErrorFields(body: Buffer): Record<string, string> {
   const known = body
     .toString()
     .split('\0')

@@ -15,11 +15,11 @@ export type StreamTest = (
 ) => ConformanceCase;
 
 /** Records to append, each given as an id or as overrides of the default record. */
-type Drafts = readonly (string | (Partial<Engine.NewRecord> & { readonly id: string }))[];
+type RecordDrafts = readonly (string | (Partial<Engine.NewRecord> & { readonly id: string }))[];
 
 type Accepted = Exclude<Engine.Appended, { readonly refused: unknown }>;
 
-export function recordsOf(drafts: Drafts): Engine.NewRecord[] {
+export function createRecords(drafts: RecordDrafts): Engine.NewRecord[] {
   return drafts.map((draft) => ({
     key: 'k',
     data: '1',
@@ -32,39 +32,39 @@ export function idsOf(records: readonly { readonly id: string }[]): string[] {
   return records.map(({ id }) => id);
 }
 
-export function numbered(count: number, prefix = 'r'): string[] {
+export function numberedIds(count: number, prefix = 'r'): string[] {
   return Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 }
 
 /** A JSON string of exactly `bytes` bytes. */
-export function dataOf(bytes: number): string {
+export function dataOfSize(bytes: number): string {
   return `"${'x'.repeat(bytes - 2)}"`;
 }
 
 /** Two engines on the same data, and an unused stream name. `engine` writes, and `other` reads. */
 export class StreamFixture {
-  #ids = 0;
+  #nextId = 0;
 
   constructor(
     readonly engine: Engine.StreamEngine,
     readonly other: Engine.StreamEngine,
     readonly name: string,
-    private readonly waiting: { readonly clock: Clock; readonly timeoutMs: number; readonly partitions: number },
+    private readonly settings: { readonly clock: Clock; readonly timeoutMs: number; readonly partitions: number },
   ) {}
 
   get clock(): Clock {
-    return this.waiting.clock;
+    return this.settings.clock;
   }
 
   get partitions(): number {
-    return this.waiting.partitions;
+    return this.settings.partitions;
   }
 
   open(overrides: Partial<Engine.StreamDefinition> = {}, engine = this.engine): Promise<Engine.StreamInfo> {
     const { name, partitions } = this;
     return engine.open({
       name,
-      id: `${name}-${this.#ids++}`,
+      id: `${name}-${this.#nextId++}`,
       partitions,
       hash: 'murmur3',
       versioned: false,
@@ -75,26 +75,26 @@ export class StreamFixture {
   /** Appends once, and returns the engine's result, even if that is an error (`{ refused }`). */
   async tryAppend(
     stream: Engine.StreamInfo,
-    drafts: Drafts,
+    drafts: RecordDrafts,
     overrides: Partial<Engine.Append> = {},
     engine = this.engine,
   ): Promise<Engine.Appended> {
-    const answers = await engine.append(stream, [
-      { partition: 0, expected: null, records: recordsOf(drafts), ...overrides },
+    const results = await engine.append(stream, [
+      { partition: 0, expected: null, records: createRecords(drafts), ...overrides },
     ]);
-    assertEqual('the number of answers to one append', answers.length, 1);
-    return answers[0]!;
+    assertEqual('the number of results for one append', results.length, 1);
+    return results[0]!;
   }
 
   async append(...values: Parameters<StreamFixture['tryAppend']>): Promise<Accepted> {
-    const answer = await this.tryAppend(...values);
-    if ('refused' in answer) assert(false, 'the append to be taken', answer.refused);
-    return answer;
+    const result = await this.tryAppend(...values);
+    if ('refused' in result) assert(false, 'the append to be accepted', result.refused);
+    return result;
   }
 
   async assertRefused(code: string, ...values: Parameters<StreamFixture['tryAppend']>): Promise<void> {
-    const answer = await this.tryAppend(...values);
-    assert('refused' in answer && answer.refused.code === code, `the append to be refused with ${code}`, answer);
+    const result = await this.tryAppend(...values);
+    assert('refused' in result && result.refused.code === code, `the append to be refused with ${code}`, result);
   }
 
   async bounds(stream: Engine.StreamInfo, partition = 0): Promise<Engine.Bounds & { readonly bytes: number | null }> {
@@ -112,8 +112,8 @@ export class StreamFixture {
       const isIncreasing = offsets.every(
         (offset, i) => Number.isSafeInteger(offset) && (i === 0 || offset > offsets[i - 1]!),
       );
-      assert(isIncreasing, `offsets that grow from ${from}, below next`, offsets.slice(1, 20));
-      assert(next <= end && (next > from || from === end), `next above ${from}, up to the end`, { next, end });
+      assert(isIncreasing, `increasing offsets from ${from}, all below next`, offsets.slice(1, 20));
+      assert(next <= end && (next > from || from === end), `next to be above ${from} and at most end`, { next, end });
       pages.push(records);
       if (next === end) return pages;
       from = next;
@@ -128,16 +128,16 @@ export class StreamFixture {
     assertEqual(`the records of partition ${partition}`, idsOf(await this.readAll(stream, partition)), ids);
   }
 
-  pause(ms: number): Promise<void> {
-    return sleep(this.waiting.clock, ms);
+  wait(ms: number): Promise<void> {
+    return sleep(this.settings.clock, ms);
   }
 
   async until(expected: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-    const { clock, timeoutMs } = this.waiting;
+    const { clock, timeoutMs } = this.settings;
     const deadline = clock.now() + timeoutMs;
     while (!(await condition())) {
       assert(clock.now() < deadline, `${expected} within ${timeoutMs} ms`);
-      await this.pause(20);
+      await this.wait(20);
     }
   }
 }

@@ -14,7 +14,7 @@ class GroupMembers {
   readonly assignments = new Map<number, Assignment & { readonly id: string }>();
   /** Invariant violations observed so far. */
   readonly violations: string[] = [];
-  readonly #joined = new Map<string, { close(): Promise<void> }>();
+  readonly #memberships = new Map<string, { close(): Promise<void> }>();
   readonly #tokens = new Map<number, { readonly id: string; readonly token: bigint }>();
 
   constructor(
@@ -32,19 +32,19 @@ class GroupMembers {
       this.#tokens.set(partition, { id, token });
       this.assignments.set(partition, Object.assign(Object.create(assignment) as Assignment, { id }));
       await sleepInBackground(this.fixture.clock, Infinity, releasing);
-      await this.fixture.pause(30); // release slowly: the next owner must wait
+      await this.fixture.wait(30); // release slowly: the next owner must wait
       this.assignments.delete(partition);
     };
     const member = { id, run, ttlMs: 10_000, drainMs: 5000, report: () => {} };
-    this.#joined.set(id, await engine.groups.join(this.stream, 'g', member));
+    this.#memberships.set(id, await engine.groups.join(this.stream, 'g', member));
   }
 
   leave(id: string): Promise<void> {
-    return this.#joined.get(id)!.close();
+    return this.#memberships.get(id)!.close();
   }
 
   /** Waits until exactly these members hold all partitions. */
-  async until(...ids: string[]): Promise<void> {
+  async untilOwnedBy(...ids: string[]): Promise<void> {
     await this.fixture.until(`all partitions to be held by ${ids.join(' and ')}`, () => {
       const assignments = [...this.assignments.values()].filter(({ releasing }) => !releasing.aborted);
       return (
@@ -55,7 +55,7 @@ class GroupMembers {
   }
 
   async close(): Promise<void> {
-    await Promise.all(Array.from(this.#joined.values(), (member) => member.close()));
+    await Promise.all(Array.from(this.#memberships.values(), (member) => member.close()));
   }
 }
 
@@ -76,7 +76,7 @@ const inGroup =
       await fixture.append(members.stream, ['a', 'b', 'c']);
       const offsets = (await fixture.readAll(members.stream)).map(({ offset }) => offset);
       await run(members, offsets).finally(() => members.close());
-      assertEqual('the faults of the group', members.violations, []);
+      assertEqual('the invariant violations in the group', members.violations, []);
     });
 
 export function groupCases(baseTest: StreamTest): ConformanceCase[] {
@@ -92,14 +92,14 @@ function sharingCases(test: GroupTest): ConformanceCase[] {
     test('members share the partitions, and the next owner goes on at the last commit', async (members, offsets) => {
       const { fixture, stream, assignments } = members;
       await members.join('one', fixture.engine);
-      await members.until('one');
+      await members.untilOwnedBy('one');
       const first = assignments.get(0)!;
       assertEqual('the offset of a new group', first.offset, null);
       await first.commit(offsets[1]!, true);
       await members.join('two', fixture.other);
-      await members.until('one', 'two');
+      await members.untilOwnedBy('one', 'two');
       await members.leave('one');
-      await members.until('two');
+      await members.untilOwnedBy('two');
       assertEqual(
         'offset and isCopy for the next owner',
         [assignments.get(0)!.offset, assignments.get(0)!.isCopy],
@@ -134,7 +134,7 @@ function operatorCases(test: GroupTest): ConformanceCase[] {
       const { fixture, stream, assignments } = members;
       const { groups } = fixture.engine;
       await members.join('one', fixture.engine);
-      await members.until('one');
+      await members.untilOwnedBy('one');
       await assignments.get(0)!.commit(offsets[2]!);
       await groups.setPaused(stream, 'g', true);
       await fixture.until('all partitions to be released', () => assignments.size === 0);
@@ -142,7 +142,7 @@ function operatorCases(test: GroupTest): ConformanceCase[] {
       const { isPaused, partitions } = await groups.get(stream, 'g');
       assertEqual('the paused group', [isPaused, partitions[0]!.offset, assignments.size], [true, offsets[1], 0]);
       await groups.setPaused(stream, 'g', false);
-      await members.until('one');
+      await members.untilOwnedBy('one');
       assertEqual(
         'offset and seek',
         [assignments.get(0)!.offset, assignments.get(0)!.seek?.offset],
@@ -152,23 +152,23 @@ function operatorCases(test: GroupTest): ConformanceCase[] {
     test('a pause and a canary that are undone leave the position as it was', async (members, offsets) => {
       const { fixture, stream, assignments } = members;
       await members.join('one', fixture.engine);
-      await members.until('one');
+      await members.untilOwnedBy('one');
       await assignments.get(0)!.commit(offsets[1]!);
       await fixture.engine.groups.setPaused(stream, 'g', true);
       await fixture.until('all partitions to be released', () => assignments.size === 0);
       await fixture.engine.groups.setPaused(stream, 'g', false);
-      await members.until('one');
+      await members.untilOwnedBy('one');
       assertEqual('the offset after the pause', assignments.get(0)!.offset, offsets[1]);
       await members.join('two', fixture.other);
-      await members.until('one', 'two');
+      await members.untilOwnedBy('one', 'two');
       await members.leave('two');
-      await members.until('one');
+      await members.untilOwnedBy('one');
       assertEqual('the offset after the canary', assignments.get(0)!.offset, offsets[1]);
     }),
     test('a seek begins a running partition again, and a late commit does not undo it', async (members, offsets) => {
       const { fixture, stream, assignments } = members;
       await members.join('one', fixture.engine);
-      await members.until('one');
+      await members.untilOwnedBy('one');
       const before = assignments.get(0)!;
       await fixture.engine.groups.seek(stream, 'g', new Map([[0, offsets[1]!]]));
       await before.commit(offsets[2]!).catch(() => null); // the commit may be refused

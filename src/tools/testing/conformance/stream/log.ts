@@ -5,7 +5,7 @@
  */
 import { MAX_PAGE_BYTES, recordBytes, type StreamInfo } from '../../../../services/stream/engine.js';
 import { assert, rejects, assertEqual, skipUnless, type ConformanceCase } from '../case.js';
-import { dataOf, idsOf, numbered, recordsOf, type StreamFixture, type StreamTest } from './fixture.js';
+import { dataOfSize, idsOf, numberedIds, createRecords, type StreamFixture, type StreamTest } from './fixture.js';
 
 /** Strings that an engine might confuse or mangle through collation, escaping or truncation. */
 const ODD_STRINGS = [
@@ -26,8 +26,8 @@ const ODD_STRINGS = [
 export function byteCases(test: StreamTest): ConformanceCase[] {
   const run = async (fixture: StreamFixture): Promise<void> => {
     const stream = await fixture.open();
-    const texts = ['{ "id": 1234567890123456789 }', '\ufeff not JSON\r\n', 'null'];
-    const all = [...texts, 'base64:', 'base64:AP8=', 'base64:bnVsbA=='];
+    const strings = ['{ "id": 1234567890123456789 }', '\ufeff not JSON\r\n', 'null'];
+    const all = [...strings, 'base64:', 'base64:AP8=', 'base64:bnVsbA=='];
     await fixture.append(
       stream,
       all.map((data, i) => ({ id: `r${i}`, data })),
@@ -43,22 +43,22 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
     test('a new stream is empty', async (fixture) => {
       const stream = await fixture.open();
       const layout = [stream.name, stream.partitions, stream.versioned];
-      assertEqual('its layout', layout, [fixture.name, fixture.partitions, false]);
+      assertEqual('the layout', layout, [fixture.name, fixture.partitions, false]);
       assert(/^[\w-]{1,64}$/.test(stream.id), 'an id of up to 64 letters, digits and _-', stream.id);
       const { start, end } = await fixture.bounds(stream);
-      assertEqual('its end', end, start);
+      assertEqual('the end offset', end, start);
       await fixture.assertIds(stream, []);
     }),
     test('records are read in the order of their appends, each in its partition', async (fixture) => {
       const stream = await fixture.open();
       const append = (partition: number, ...ids: string[]): Parameters<typeof fixture.engine.append>[1][number] => ({
         ...{ partition, expected: null },
-        records: recordsOf(ids),
+        records: createRecords(ids),
       });
-      const answers = await fixture.engine.append(stream, [append(0, 'a', 'b'), append(1, 'c'), append(0, 'd')]);
+      const results = await fixture.engine.append(stream, [append(0, 'a', 'b'), append(1, 'c'), append(0, 'd')]);
       assertEqual(
-        'how many were added',
-        answers.map((answer) => 'added' in answer && answer.added),
+        'the numbers of added records',
+        results.map((answer) => 'added' in answer && answer.added),
         [2, 1, 1],
       );
       const { next, version } = await fixture.append(stream, ['e']);
@@ -67,14 +67,14 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
       const last = (await fixture.readAll(stream)).at(-1)!;
       assert(
         next !== null && next > last.offset && next <= (await fixture.bounds(stream)).end,
-        'next above the record',
+        'next to be above the offset of the last record',
         next,
       );
       assertEqual('the versions of a plain stream', [version, last.version], [null, null]);
     }),
     test('odd texts come back as they were', async (fixture) => {
       const stream = await fixture.open();
-      const records = recordsOf([
+      const records = createRecords([
         ...ODD_STRINGS.map((id) => ({
           id,
           key: id,
@@ -112,7 +112,7 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
   return [
     test('a page has at most 1,000 records', async (fixture) => {
       const stream = await fixture.open();
-      const ids = numbered(1100);
+      const ids = numberedIds(1100);
       await fixture.append(stream, ids.slice(0, 1000));
       await fixture.append(stream, ids.slice(1000));
       const pages = await fixture.pages(stream);
@@ -124,32 +124,32 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
     }),
     test('it holds records of 528 KiB, and a page ends soon after 1 MiB', async (fixture) => {
       const stream = await fixture.open();
-      const large = { data: dataOf(512 * 1024), headers: { long: 'h'.repeat(15_000) } };
-      const appends = numbered(5).map((id) => ({
+      const large = { data: dataOfSize(512 * 1024), headers: { long: 'h'.repeat(15_000) } };
+      const appends = numberedIds(5).map((id) => ({
         partition: 0,
         expected: null,
-        records: recordsOf([{ id, ...large }]),
+        records: createRecords([{ id, ...large }]),
       }));
       await fixture.engine.append(stream, appends);
       const pages = await fixture.pages(stream);
-      assertEqual('the records', idsOf(pages.flat()), numbered(5));
+      assertEqual('the records', idsOf(pages.flat()), numberedIds(5));
       assert(
         pages.flat().every(({ data, headers }) => data === large.data && headers['long'] === large.headers.long),
-        'whole records',
+        'the records to be intact',
       );
       const before = pages.map((page) => page.slice(0, -1).reduce((sum, record) => sum + recordBytes(record), 0));
       assert(Math.max(...before) <= MAX_PAGE_BYTES, 'a page to end with the record that passes 1 MiB', before);
     }),
     test('a time leads to the first record of that time', async (fixture) => {
       const stream = await fixture.open();
-      for (const id of ['a', 'b', 'c']) await fixture.pause(15).then(() => fixture.append(stream, [id]));
+      for (const id of ['a', 'b', 'c']) await fixture.wait(15).then(() => fixture.append(stream, [id]));
       const [a, b, c] = (await fixture.readAll(stream)).map(({ time }) => time) as [number, number, number];
-      assert(Number.isSafeInteger(a) && a > 1e12 && a < b && b < c, 'times in milliseconds that grow', [a, b, c]);
-      const since = async (time: number): Promise<string> =>
+      assert(Number.isSafeInteger(a) && a > 1e12 && a < b && b < c, 'increasing timestamps in milliseconds', [a, b, c]);
+      const idsSince = async (time: number): Promise<string> =>
         idsOf(await fixture.readAll(stream, 0, await fixture.other.offsetAt(stream, 0, time))).join('');
       assertEqual(
-        'the records since',
-        [await since(1), await since(b), await since(b + 1), await since(c + 1)],
+        'the records from offsetAt',
+        [await idsSince(1), await idsSince(b), await idsSince(b + 1), await idsSince(c + 1)],
         ['abc', 'bc', 'c', ''],
       );
     }),
@@ -158,14 +158,14 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
       async (fixture) => {
         const stream = await fixture.open();
         const first = await fixture.append(stream, ['a', 'b', 'a']);
-        const again = await fixture.append(stream, ['b'], {}, fixture.other);
+        const repeated = await fixture.append(stream, ['b'], {}, fixture.other);
         const mixed = await fixture.append(stream, ['a', 'c']);
-        assertEqual('how many were added', [first.added, again.added, mixed.added], [2, 0, 1]);
+        assertEqual('the numbers of added records', [first.added, repeated.added, mixed.added], [2, 0, 1]);
         await fixture.assertIds(stream, ['a', 'b', 'c']);
         assert(
-          again.next! > (await fixture.readAll(stream))[1]!.offset,
-          'next above a record that was there',
-          again.next,
+          repeated.next! > (await fixture.readAll(stream))[1]!.offset,
+          'next to be above the offset of the existing record',
+          repeated.next,
         );
         await fixture.append(stream, ['a'], { partition: 1 });
         await fixture.assertIds(stream, ['a'], 1);
@@ -186,7 +186,7 @@ export function optionalCases(test: StreamTest): ConformanceCase[] {
     test('trimmedTime, if the engine has it, is the time of the last trimmed record', async (fixture) => {
       skipUnless(fixture.other.trimmedTime !== undefined, 'trimmedTime');
       const stream = await fixture.open();
-      for (const id of ['a', 'b', 'c']) await fixture.pause(15).then(() => fixture.append(stream, [id]));
+      for (const id of ['a', 'b', 'c']) await fixture.wait(15).then(() => fixture.append(stream, [id]));
       for (const { offset, time } of (await fixture.readAll(stream)).slice(1)) {
         await fixture.engine.trim(stream, 0, offset + 1);
         assertEqual('the time', await fixture.other.trimmedTime(stream, 0), time);
@@ -200,7 +200,7 @@ export function raceCases(test: StreamTest): ConformanceCase[] {
     test('a reader that follows two writers skips and repeats nothing', async (fixture) => {
       const stream = await fixture.open();
       const write = async (key: string, i: number): Promise<void> => {
-        for (const id of numbered(15, key))
+        for (const id of numberedIds(15, key))
           await fixture.append(stream, [{ id, key }], {}, i % 2 ? fixture.other : fixture.engine);
       };
       const writers = Promise.all(['a', 'b', 'c', 'd'].map(write));
@@ -218,7 +218,7 @@ export function raceCases(test: StreamTest): ConformanceCase[] {
         assertEqual(
           `the records of ${key}`,
           seen.filter((id) => id.startsWith(key)),
-          numbered(15, key),
+          numberedIds(15, key),
         );
     }),
     test('two that create a stream at once get the same one', async (fixture) => {
@@ -229,14 +229,17 @@ export function raceCases(test: StreamTest): ConformanceCase[] {
       'an append wakes the readers of another engine',
       async (fixture) => {
         const stream = await fixture.open();
-        const wakes: (number | null)[] = [];
-        const unwatch = fixture.other.watch(stream, (partition) => wakes.push(partition));
+        const notifiedPartitions: (number | null)[] = [];
+        const unwatch = fixture.other.watch(stream, (partition) => notifiedPartitions.push(partition));
         try {
-          await fixture.until('a first wake', () => wakes.length > 0);
-          await fixture.pause(100);
-          wakes.length = 0;
+          await fixture.until('the initial notification', () => notifiedPartitions.length > 0);
+          await fixture.wait(100);
+          notifiedPartitions.length = 0;
           await fixture.append(stream, ['a'], { partition: 1 });
-          await fixture.until('a wake', () => wakes.includes(1) || wakes.includes(null));
+          await fixture.until(
+            'a notification after the append',
+            () => notifiedPartitions.includes(1) || notifiedPartitions.includes(null),
+          );
         } finally {
           unwatch();
         }
@@ -275,7 +278,7 @@ export function retentionCases(baseTest: StreamTest): ConformanceCase[] {
       await fixture.engine.trim(stream, 0, c!.offset);
       await fixture.engine.trim(stream, 0, b!.offset);
       await rejects('a read of a trimmed record', 'trimmed', () => fixture.other.read(stream, 0, b!.offset));
-      assertEqual('the records from the trim', idsOf(await fixture.readAll(stream, 0, c!.offset)), ['c']);
+      assertEqual('the records after the trim point', idsOf(await fixture.readAll(stream, 0, c!.offset)), ['c']);
       await fixture.assertIds(stream, ['c']);
       await fixture.assertIds(stream, ['d'], 1);
     }),
@@ -292,11 +295,11 @@ export function retentionCases(baseTest: StreamTest): ConformanceCase[] {
     test('maxBytes drops the oldest records, and keeps as much as it says', async (fixture) => {
       const stream = await fixture.open({ maxBytes: fixture.partitions * 100_000 });
       const { start } = await fixture.bounds(stream);
-      const ids = numbered(240);
+      const ids = numberedIds(240);
       for (let i = 0; i < ids.length; i += 20)
         await fixture.append(
           stream,
-          ids.slice(i, i + 20).map((id) => ({ id, data: dataOf(10_000) })),
+          ids.slice(i, i + 20).map((id) => ({ id, data: dataOfSize(10_000) })),
         );
       await untilSwept(fixture, stream, start);
       const kept = idsOf(await fixture.readAll(stream));
@@ -326,7 +329,7 @@ export function streamCases(baseTest: StreamTest): ConformanceCase[] {
       const stream = await fixture.open({ maxBytes: 5e9, maxAgeMs: 86_400_000 });
       assertEqual('the limits', [stream.maxBytes, stream.maxAgeMs], [5e9, 86_400_000]);
       assertEqual(
-        'the stream for another layout',
+        'the stream reopened with another layout',
         await fixture.open({ partitions: 1, versioned: true }, fixture.other),
         stream,
       );
@@ -353,7 +356,7 @@ export function streamCases(baseTest: StreamTest): ConformanceCase[] {
       await fixture.other.delete(old);
       await rejects('an append to a deleted stream', 'stream-deleted', () => fixture.tryAppend(old, ['c']));
       const stream = await fixture.open();
-      assert(stream.id !== old.id, 'another id', stream.id);
+      assert(stream.id !== old.id, 'the recreated stream to have a new id', stream.id);
       await fixture.other.delete(old);
       await fixture.append(stream, ['b']);
       await rejects('an append to the old stream', 'stream-deleted', () => fixture.tryAppend(old, ['c']));

@@ -11,11 +11,11 @@ export function partitionCases(test: StreamTest): ConformanceCase[] {
       const stream = await fixture.open();
       await fixture.append(stream, ['a', 'b', 'c']);
       await fixture.append(stream, ['early'], { partition: 1 });
-      await fixture.pause(15);
+      await fixture.wait(15);
       await fixture.append(stream, ['late'], { partition: 1 });
       const { time } = (await fixture.readAll(stream, 1))[1]!;
       const from = await fixture.other.offsetAt(stream, 1, time);
-      assertEqual('the records since', idsOf(await fixture.readAll(stream, 1, from)), ['late']);
+      assertEqual('the records from offsetAt', idsOf(await fixture.readAll(stream, 1, from)), ['late']);
     }),
     test(
       'keys are counted, read and erased in each partition',
@@ -26,7 +26,7 @@ export function partitionCases(test: StreamTest): ConformanceCase[] {
         await fixture.append(stream, [{ id: 'longer', key: 'kk' }], { partition: 1, expected: 0 });
         await fixture.assertRefused('conflict', stream, ['c'], { partition: 1, expected: 0 });
         const { records, version } = await fixture.other.readKey(stream, { partition: 1, key: 'k', afterVersion: 1 });
-        assertEqual('the rest of the key, and its version', [idsOf(records), version], [['b'], 2]);
+        assertEqual('the records after version 1, and the version of the key', [idsOf(records), version], [['b'], 2]);
         await fixture.engine.erase(stream, 1, 'k');
         await fixture.assertRefused('erased', stream, ['c'], { partition: 1 });
         await fixture.assertIds(stream, ['longer'], 1);

@@ -4,7 +4,7 @@
  */
 import type { StoredRecord, StreamInfo } from '../../../../services/stream/engine.js';
 import { assert, rejects, assertEqual, type ConformanceCase } from '../case.js';
-import { dataOf, idsOf, numbered, recordsOf, type StreamFixture, type StreamTest } from './fixture.js';
+import { dataOfSize, idsOf, numberedIds, createRecords, type StreamFixture, type StreamTest } from './fixture.js';
 
 type VersionTest = (
   name: string,
@@ -47,9 +47,9 @@ export function versionCases(baseTest: StreamTest): ConformanceCase[] {
         await readKey(fixture, stream, 'k'),
         records.filter(({ key }) => key === 'k'),
       );
-      assertEqual('those after a version', idsOf(await readKey(fixture, stream, 'k', 2)), ['r4']);
-      const none = await fixture.other.readKey(stream, { partition: 0, key: 'new', afterVersion: 0 });
-      assertEqual('a new key', [none.records.length, none.version], [0, 0]);
+      assertEqual('the records after version 2', idsOf(await readKey(fixture, stream, 'k', 2)), ['r4']);
+      const emptyPage = await fixture.other.readKey(stream, { partition: 0, key: 'new', afterVersion: 0 });
+      assertEqual('a new key', [emptyPage.records.length, emptyPage.version], [0, 0]);
     }),
     test('an append with another version than the key has writes nothing', async (fixture, stream) => {
       await fixture.assertRefused('conflict', stream, ['early'], { expected: 1 });
@@ -64,11 +64,11 @@ export function versionCases(baseTest: StreamTest): ConformanceCase[] {
       ]);
     }),
     test('an append sees the earlier ones of its call, and a refusal stops no other', async (fixture, stream) => {
-      const appends = [0, 0, 1].map((expected, i) => ({ partition: 0, expected, records: recordsOf([`r${i}`]) }));
-      const answers = await fixture.engine.append(stream, appends);
+      const appends = [0, 0, 1].map((expected, i) => ({ partition: 0, expected, records: createRecords([`r${i}`]) }));
+      const results = await fixture.engine.append(stream, appends);
       assertEqual(
-        'the answers',
-        answers.map((result) => ('refused' in result ? result.refused.code : result.version)),
+        'the results of the appends',
+        results.map((result) => ('refused' in result ? result.refused.code : result.version)),
         [1, 'conflict', 2],
       );
       await fixture.assertIds(stream, ['r0', 'r2']);
@@ -83,19 +83,19 @@ export function versionCases(baseTest: StreamTest): ConformanceCase[] {
     test('of appends that race for one version, one wins', async (fixture, stream) => {
       const engineOf = (i: number): typeof fixture.engine => (i % 2 ? fixture.other : fixture.engine);
       for (const expected of [0, 2, 4]) {
-        const attempts = numbered(6).map((id, i) =>
+        const attempts = numberedIds(6).map((id, i) =>
           fixture.tryAppend(stream, [`${id}a${expected}`, `${id}b${expected}`], { expected }, engineOf(i)),
         );
         const codes = (await Promise.all(attempts)).map((result) =>
           'refused' in result ? result.refused.code : 'won',
         );
-        assertEqual('the answers', codes.sort(), [...Array<string>(5).fill('conflict'), 'won']);
+        assertEqual('the results of the appends', codes.sort(), [...Array<string>(5).fill('conflict'), 'won']);
       }
-      await Promise.all(numbered(6).map((id, i) => fixture.append(stream, [id], {}, engineOf(i))));
+      await Promise.all(numberedIds(6).map((id, i) => fixture.append(stream, [id], {}, engineOf(i))));
       assertEqual(
         'the versions',
         (await fixture.readAll(stream)).map(({ version }) => version),
-        numbered(12).map((_, i) => i + 1),
+        numberedIds(12).map((_, i) => i + 1),
       );
     }),
   ];
@@ -105,7 +105,7 @@ export function keyCases(baseTest: StreamTest): ConformanceCase[] {
   const test = versioned(baseTest);
   return [
     test('a long history of a key comes in pages', async (fixture, stream) => {
-      const ids = numbered(1100);
+      const ids = numberedIds(1100);
       await fixture.append(stream, ids.slice(0, 1000), { expected: 0 });
       await fixture.append(stream, ids.slice(1000), { expected: 1000 });
       assertEqual('the records of the key', idsOf(await readKey(fixture, stream, 'k')), ids);
@@ -127,8 +127,8 @@ export function keyCases(baseTest: StreamTest): ConformanceCase[] {
       async (fixture) => {
         const stream = await fixture.open({ versioned: true, maxBytes: fixture.partitions * 100_000 });
         const accepted: string[] = [];
-        for (const id of numbered(100)) {
-          const answer = await fixture.tryAppend(stream, [{ id, data: dataOf(30_000) }]);
+        for (const id of numberedIds(100)) {
+          const answer = await fixture.tryAppend(stream, [{ id, data: dataOfSize(30_000) }]);
           if (!('refused' in answer)) accepted.push(id);
           else if (answer.refused.code === 'stream-full') break;
         }
@@ -139,7 +139,7 @@ export function keyCases(baseTest: StreamTest): ConformanceCase[] {
         );
         while (await fixture.engine.sweep(stream));
         await fixture.assertIds(stream, accepted);
-        await fixture.append(await fixture.open({ maxBytes: null }), [{ id: 'more', data: dataOf(30_000) }]);
+        await fixture.append(await fixture.open({ maxBytes: null }), [{ id: 'more', data: dataOfSize(30_000) }]);
       },
       'versions',
     ),
