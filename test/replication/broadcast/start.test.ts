@@ -137,7 +137,7 @@ it('a repeated handshake does not skip values that a restarted member is still f
   expect(group.values('c')).toEqual(['kept']);
 });
 
-it('later reports of peers do not extend the wait for a silent sender', () => {
+it('repeated `seen` messages from other peers do not extend the wait for a silent sender', () => {
   const group = new Group([]);
   group.start('c', members);
   for (let report = 0; report < 2; report++) {

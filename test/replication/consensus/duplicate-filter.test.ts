@@ -25,7 +25,7 @@ function newFilter() {
   };
 }
 
-it('DuplicateFilter accepts an id once from each run of each sender', () => {
+it('DuplicateFilter accepts an id once per sender and incarnation', () => {
   const accepts = newFilter();
   expect([accepts(1, 2), accepts(1, 2), accepts(1, 2, 9), accepts(1, 2, 1, 'c')]).toEqual([true, false, true, true]);
 });
@@ -35,7 +35,7 @@ it('`DuplicateFilter` refuses proposals from terms before this node first became
   expect([accepts(1, 1), accepts(2, 2), accepts(3, 3), accepts(4)]).toEqual([false, true, true, true]);
 });
 
-it('DuplicateFilter tells a duplicate from a late proposal throughout its window', () => {
+it('DuplicateFilter distinguishes a duplicate from a late proposal throughout its window', () => {
   const accepts = newFilter();
   for (let id = 2; id < 16_400; id++) accepts(id, 2);
   expect([accepts(2), accepts(1, 2)]).toEqual([false, true]);

@@ -38,14 +38,17 @@ describe.each([
   it.each([
     ['before', 0],
     ['after', 60],
-  ])('resolves proposals with its own results if the replies arrive %s it applies them', async (_, delayMs) => {
-    const { cluster, leader, node, notebook } = await start(open);
-    intercept(leader.transport, CHANNEL, (_to, _message, send) => (cluster.clock.after(delayMs, send), null));
-    notebook.lines.push('only here');
-    notebook.beforeApply = () => new Promise((resolve) => cluster.clock.after(20, resolve));
-    const results = Promise.all([node.propose(line('x')), node.propose(line('y'))]);
-    expect(await cluster.settled(results)).toEqual(['2: x', '3: y']);
-  });
+  ])(
+    "resolves proposals with its locally applied results if the leader's replies arrive %s it applies the entries",
+    async (_, delayMs) => {
+      const { cluster, leader, node, notebook } = await start(open);
+      intercept(leader.transport, CHANNEL, (_to, _message, send) => (cluster.clock.after(delayMs, send), null));
+      notebook.lines.push('only here');
+      notebook.beforeApply = () => new Promise((resolve) => cluster.clock.after(20, resolve));
+      const results = Promise.all([node.propose(line('x')), node.propose(line('y'))]);
+      expect(await cluster.settled(results)).toEqual(['2: x', '3: y']);
+    },
+  );
 
   it('finishes its proposals when it is stopped', async () => {
     const { cluster, node } = await start(open);
@@ -101,7 +104,7 @@ describe('a forwarded proposal', () => {
     expect(await cluster.settled(results)).toEqual(['1: x', '2: x']);
   });
 
-  it('is accepted in a burst of 2,100', async () => {
+  it('is accepted even in a burst of 2,100 concurrent proposals', async () => {
     const { cluster, node } = await start(raft);
     const results = await cluster.settled(Promise.all(numberedLines(2100).map((text) => node.propose(line(text)))));
     expect(results.at(-1)).toBe('2100: line 2100');
@@ -127,17 +130,20 @@ describe('a forwarded proposal', () => {
     expect(await cluster.failure(proposal)).toMatchObject({ code: 'proposal-lost', outcome: 'unknown' });
   });
 
-  it.each([0, 150])('is lost if its entry arrives in a snapshot and its reply takes %i ms', async (delayMs) => {
-    const { cluster, leader, id, node } = await start(raft, { trailingEntries: 0, maxTrailingEntries: 0 });
-    let isCut = true;
-    intercept(leader.transport, 'log', (to, _message, send) => (isCut && to === id ? null : send()));
-    intercept(leader.transport, CHANNEL, (_to, _message, send) => (cluster.clock.after(delayMs, send), null));
-    const outcome = node.propose(line('x')).catch((error: unknown) => error);
-    await write(cluster, leader, 'y', 'z');
-    await cluster.settled(leader.node.snapshot());
-    isCut = false;
-    expect(await cluster.settled(outcome)).toMatchObject({ code: 'proposal-lost', outcome: 'unknown' });
-  });
+  it.each([0, 150])(
+    'rejects with `proposal-lost` if its entry arrives in a snapshot (reply delayed by %i ms)',
+    async (delayMs) => {
+      const { cluster, leader, id, node } = await start(raft, { trailingEntries: 0, maxTrailingEntries: 0 });
+      let isCut = true;
+      intercept(leader.transport, 'log', (to, _message, send) => (isCut && to === id ? null : send()));
+      intercept(leader.transport, CHANNEL, (_to, _message, send) => (cluster.clock.after(delayMs, send), null));
+      const outcome = node.propose(line('x')).catch((error: unknown) => error);
+      await write(cluster, leader, 'y', 'z');
+      await cluster.settled(leader.node.snapshot());
+      isCut = false;
+      expect(await cluster.settled(outcome)).toMatchObject({ code: 'proposal-lost', outcome: 'unknown' });
+    },
+  );
 
   it.each(['timeout', 'closed'])('rejects with `%s` while it waits for the local state machine', async (code) => {
     const { cluster, node, notebook } = await start(raft, { callTimeoutMs: 300 });

@@ -44,7 +44,7 @@ function server() {
 it.each([
   ['a term', 'the position of its entry', { term: 2, index: 0 }, { term: 3, index: 7, body: null }],
   ['no term', 'its result', {}, { body: 'result' }],
-])('a leader answers a proposal that has %s with %s, once it is applied', async (_has, _with, fields, reply) => {
+])('once a forwarded proposal with %s is applied, the leader replies with %s', async (_has, _with, fields, reply) => {
   const { gate, sent, receive } = server();
   await receive({ body: command, ...fields });
   expect(sent).toEqual([]);
@@ -62,7 +62,7 @@ it.each([
   expect(JSON.stringify(sent)).toContain(`"${code}"`);
 });
 
-it('a leader holds at most 4,096 requests for capacity at a time', async () => {
+it('a leader holds at most 4,096 long polls from followers that wait for capacity', async () => {
   const { host, gate, sent, receive } = server();
   await receive({ body: null }, 4097);
   expect(sent).toMatchObject([{ id: 4097 }]);
@@ -80,7 +80,7 @@ it('a follower forwards more proposals at a time than the default limit on pendi
 });
 
 it.each(['send', 'trySend'] as const)(
-  '`%s` puts a position beside the body, where older versions ignore it',
+  '`%s` sends a log position in fields beside the body, which older versions ignore',
   (send) => {
     const { channel, sent } = recordingChannel();
     for (const body of [new PositionedBody('x', 2), 'y']) withPositions(channel)[send]!('a', { id: 1, body });
@@ -91,7 +91,7 @@ it.each(['send', 'trySend'] as const)(
   },
 );
 
-it('a message without a complete position is delivered unchanged', () => {
+it('a message without a valid term and index is delivered unchanged', () => {
   const { channel, listeners } = recordingChannel();
   const message = vi.fn();
   withPositions(channel).listen({ message });
@@ -100,7 +100,7 @@ it('a message without a complete position is delivered unchanged', () => {
   expect(message.mock.calls).toEqual(messages.map((each) => ['a', each]));
 });
 
-it('a channel with positions reports the size limits and disconnections of peers', () => {
+it('`withPositions` passes through the size limits and peer events of the wrapped channel', () => {
   const { channel, listeners } = recordingChannel();
   const limits = [channel, { ...channel, maxBytesTo: () => 5 }].map((each) => withPositions(each).maxBytesTo!('a'));
   expect(limits).toEqual([undefined, 5]);

@@ -20,7 +20,7 @@ describe('the invariants of a leader-based log', () => {
     ['the commit index never falls', { commitIndex: 1 }],
     ['committed entries are in the log', { commitIndex: 4, applying: 4 }],
     ['applied entries are committed', { applying: 3 }],
-  ])('reports "%s" when a turn sets %j', (name, change) => {
+  ])('reports the broken invariant "%s" if a step changes the state to %j', (name, change) => {
     const server = follower();
     server.machine.step({ type: 'wake' }, 0);
     Object.assign(server.state, change);
@@ -30,7 +30,7 @@ describe('the invariants of a leader-based log', () => {
   it.each([
     ['the log has no gap', 5],
     ['committed entries never change', 2],
-  ])('reports "%s" when a misplaced entry %i bypasses the parser', (name, index) => {
+  ])('reports the broken invariant "%s" if a misplaced entry %i bypasses the parser', (name, index) => {
     expect(() => follower().append('b', { entries: [entry(index, 2)] })).toThrow(brokenInvariant(name));
   });
 
@@ -45,7 +45,7 @@ describe('the invariants of a leader-based log', () => {
     expect(applyEarly(1)).toThrow(brokenInvariant('applied entries are committed'));
   });
 
-  it('stops the driver without the effects of the turn', async () => {
+  it("a violation stops the driver before the step's effects are carried out", async () => {
     const { machine, state } = follower();
     const effects: unknown[] = [];
     const record = (effect: unknown): void => void effects.push(effect);
@@ -76,7 +76,7 @@ describe('the invariants of a leader-based log', () => {
     expect(server.state).toMatchObject({ role: 'follower', currentTerm: 3, commitIndex: 3 });
   });
 
-  it('holds under random inputs', () => {
+  it('no invariant is violated under random inputs', () => {
     const run = (seed: number): void => {
       const { machine, state } = new Server('a', { ...SMALL_LIMITS, seed, log: [1, 1, 1] });
       new RandomInputs(seededRandom(seed), () => state, raftElectionMessages).drive(machine);

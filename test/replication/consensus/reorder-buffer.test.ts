@@ -52,7 +52,7 @@ describe('appends that arrive early', () => {
     expect([6, 3, 4, 3, 2, 5].map((index) => append(index))).toEqual([1, 1, 1, 1, 4, 6]);
   });
 
-  it('are dropped on a transport that keeps the order', () => {
+  it('are dropped on an ordered transport', () => {
     const { append } = follower(true);
     expect([append(3), append(2)]).toEqual([1, 2]);
   });
@@ -66,14 +66,14 @@ describe('appends that arrive early', () => {
   it.each([
     [0, 1024],
     [1e6, 16],
-  ])('with %i bytes each, are limited to the %i that are needed first', (bytes, count) => {
+  ])('with %i bytes each, are buffered only up to the %i with the lowest indexes', (bytes, count) => {
     const [{ append }, data] = [follower(), new Uint8Array(bytes)];
     for (let index = count + 9; index > 2; index--) for (const _ of 'twice') append(index, data);
     expect(append(2)).toBe(2 + count);
   });
 });
 
-describe('snapshot chunks that arrive early', () => {
+describe('out-of-order snapshot chunks', () => {
   it('wait until the host has consumed the previous chunk', () => {
     const { chunk, consumed } = follower();
     expect([chunk(0), chunk(0), chunk(1), chunk(2), chunk(4), consumed(1)].join()).toBe('0,,,,,12');
@@ -92,7 +92,7 @@ describe('snapshot chunks that arrive early', () => {
   });
 });
 
-describe('an outdated message that arrives early', () => {
+describe('a stale out-of-order message', () => {
   it('does not displace an append of the current term', () => {
     const { append } = follower();
     append(2, null, 2);

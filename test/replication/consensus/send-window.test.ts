@@ -41,7 +41,7 @@ describe('a send window', () => {
   it.each([
     [true, 0],
     [false, 1005],
-  ])('with `ordered: %s`, waits %i ms for a megabyte after a gap', (ordered, ms) => {
+  ])('with `ordered: %s`, waits %i ms after a reported gap before retransmitting 1 MB', (ordered, ms) => {
     const { send, lose } = setUp({ ordered });
     send(1e6);
     expect(lose()).toBe(ms);
@@ -59,13 +59,13 @@ describe('a send window', () => {
     expect(lose()).toBe(timeoutMs);
   });
 
-  it('doubles its timeout with each repeat, up to ten election timeouts', () => {
+  it('doubles its timeout with each retransmission, up to ten election timeouts', () => {
     const { send, lose } = setUp();
     send(1e6);
     expect(times(5, () => lose(1e6))).toEqual([1005, 2010, 4020, 8040, 10_000]);
   });
 
-  it('restarts its timeout at progress, but not at a duplicate acknowledgement or another message', () => {
+  it('restarts its timeout when the acknowledged position advances, but not on a duplicate acknowledgement or another send', () => {
     const { send, lose, acknowledgeAfter } = setUp();
     times(2, send.bind(null, 0));
     acknowledgeAfter(100, 1);
@@ -74,7 +74,7 @@ describe('a send window', () => {
     expect(lose()).toBe(205 - 50);
   });
 
-  it('does not postpone a repeat for bytes that are sent after the first sign of the loss', () => {
+  it('does not postpone a retransmission because of data sent after the gap was reported', () => {
     const { window, send, lose } = setUp();
     send();
     window.detectLossAtGap(1000);
@@ -82,7 +82,7 @@ describe('a send window', () => {
     expect(lose()).toBe(5);
   });
 
-  it('ignores an overtaken report of a gap when nothing is in flight', () => {
+  it('ignores a stale gap report when nothing is in flight', () => {
     const { trip, lose } = setUp();
     trip(0, 100);
     expect(lose()).toBe(205);
@@ -97,7 +97,7 @@ describe('a send window', () => {
   it.each([
     [1e6, 8],
     [1, 1024],
-  ])('has room for messages of %i bytes until %i are in flight', (bytes, count) => {
+  ])('accepts messages of %i bytes until %i are in flight', (bytes, count) => {
     const { window, send } = setUp();
     expect(times(count, () => (send(bytes), window.hasRoom)).indexOf(false)).toBe(count - 1);
   });
@@ -120,23 +120,26 @@ describe('a send window', () => {
   it.each([
     [1e6, 2005],
     [0, 105],
-  ])('lengthens its timeout by one step after a repeat of %i bytes, however late the answer', (bytes, timeoutMs) => {
-    const { send, lose, acknowledgeAfter } = setUp();
-    send(bytes);
-    lose(bytes);
-    acknowledgeAfter(3_600_000);
-    send(bytes);
-    expect(lose()).toBe(timeoutMs);
-  });
+  ])(
+    'lengthens its timeout by only one step after retransmitting %i bytes, however late the acknowledgement',
+    (bytes, timeoutMs) => {
+      const { send, lose, acknowledgeAfter } = setUp();
+      send(bytes);
+      lose(bytes);
+      acknowledgeAfter(3_600_000);
+      send(bytes);
+      expect(lose()).toBe(timeoutMs);
+    },
+  );
 
-  it('does not measure the delay of repeats', () => {
+  it('does not sample the round-trip time of retransmitted messages', () => {
     const { window } = setUp();
     times(2, () => window.sent(0, 1, 0, 0));
     window.acknowledge(1, 100);
     expect(window.timeoutMs).toBe(5);
   });
 
-  it('measures again after the member has started over', () => {
+  it('samples the round-trip time again after the member restarts from an earlier position', () => {
     const { window, trip } = setUp();
     times(3, () => trip(0, 100));
     window.sent(0, 1, 0, 0);
@@ -146,7 +149,7 @@ describe('a send window', () => {
 });
 
 describe('a bulk transfer', () => {
-  it('doubles in each round trip while nothing queues', () => {
+  it('doubles its window in each round trip while there is no queueing delay', () => {
     const { flight } = setUp();
     expect(times(9, () => flight(() => 100))).toEqual([1, 1, 2, 4, 8, 16, 32, 64, 80]);
   });
@@ -155,18 +158,18 @@ describe('a bulk transfer', () => {
     [0, 11],
     [90, 16],
     [490, 41],
-  ])('on a link with a round trip of %i ms and 10 ms a chunk, settles at %i chunks', (roundTripMs, expected) => {
+  ])('with a round trip of %i ms plus 10 ms per chunk, settles at a window of %i chunks', (roundTripMs, expected) => {
     const { flight } = setUp();
     expect(times(30, () => flight((chunks) => roundTripMs + 10 * chunks)).at(-1)).toBeCloseTo(expected, -0.5);
   });
 
-  it('grows again after the route has become longer', () => {
+  it("grows its window again after the link's base latency increases", () => {
     const { flight } = setUp();
     times(5, () => flight(() => 1));
     expect(times(15, () => flight(() => 300)).at(-1)).toBe(80);
   });
 
-  it('halves after a loss', () => {
+  it('halves its window after a loss', () => {
     const { flight, send, lose, acknowledgeAfter } = setUp();
     times(5, () => flight(() => 100));
     send();
@@ -176,18 +179,18 @@ describe('a bulk transfer', () => {
   });
 });
 
-it('each transfer has a window of its own', () => {
+it('`createWindows` returns a separate window for each transfer', () => {
   const [windowOf, transfer] = [createWindows(OPTIONS), {}];
   expect([windowOf(transfer), windowOf({})].map((window) => window === windowOf(transfer))).toEqual([true, false]);
 });
 
-it('a send window lengthens its timeout by only one step after an outage without a repeat', () => {
+it('a send window lengthens its timeout by only one step after an outage without a retransmission', () => {
   const { window, trip } = setUp();
   trip(0, 3_600_000);
   expect(window.timeoutMs).toBe(105);
 });
 
-it('a send window waits at most five election timeouts before its first repeat', () => {
+it('a send window waits at most five election timeouts before its first retransmission', () => {
   const { window, send } = setUp();
   send(7e6);
   expect(window.timeoutMs).toBe(5000);

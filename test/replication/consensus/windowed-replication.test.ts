@@ -28,7 +28,7 @@ describe('a leader with send windows', () => {
     return server;
   }
 
-  it('repeats an entry after a gap only once it is overdue, if the transport may reorder', () => {
+  it('retransmits an entry after a gap only once its timeout has passed, if the transport may reorder', () => {
     const server = leader().lead();
     server.propose(2, 3, 4);
     expect(indexes(reject(server, 2, 2))).toEqual([]);
@@ -56,24 +56,24 @@ describe('a leader with send windows', () => {
     expect(indexes(server.accept('b', 2))).toEqual([]);
   });
 
-  it('continues after the entries that the follower kept, even if a heartbeat overtakes the repeat', () => {
+  it('skips the entries that the follower has buffered, even if a heartbeat overtakes the retransmission', () => {
     const server = repeating();
     server.pass(10);
     expect([server.accept('b', 1, server.state.round), server.accept('b', 3)].map(indexes)).toEqual([[], [4, 5]]);
   });
 
-  it('repeats an overdue probe only once a later heartbeat is answered', () => {
+  it('retransmits a timed-out probe only once a later heartbeat is answered', () => {
     const server = repeating();
     expect([server.pass(500), server.accept('b', 1, server.state.round)].map(indexes)).toEqual([[], [2]]);
   });
 
-  it('repeats a lost probe at the first heartbeat after its timeout', () => {
+  it('retransmits a lost probe at the first heartbeat after its timeout', () => {
     const server = repeating();
     const steps = [server.pass(10), server.accept('b', 1, server.state.round), server.pass(10), server.pass(500)];
     expect(steps.map(indexes)).toEqual([[], [], [], [2]]);
   });
 
-  it('keeps to `maxInflightBytes` while a slow follower answers heartbeats', () => {
+  it('stays within `maxInflightBytes` while a slow follower answers heartbeats', () => {
     const server = leader({ maxInflightBytes: 1 }).lead();
     const steps = [server.propose(2, 3), server.pass(500), server.accept('b', 1, server.state.round)];
     expect(steps.map(indexes)).toEqual([[2], [], []]);
@@ -115,25 +115,25 @@ describe('a snapshot transfer with a send window', () => {
     return { read, serve, receive, heartbeat, answer: (offset: number) => serve(receive(offset)) };
   }
 
-  it('sends each chunk once, and more of them with each answer', () => {
+  it('sends each chunk once, and grows the window with each reply', () => {
     expect([1, 2, 3, 6, 7].map(transfer().answer)).toEqual([[1], [2, 3], [4, 5], [6, 7, 8, 9, 10, 11], []]);
   });
 
-  it('sends one chunk at a time to a follower that does not keep early chunks', () => {
+  it('sends one chunk at a time to a follower that does not buffer out-of-order chunks', () => {
     expect([1, 2, 3].map(transfer({}).answer)).toEqual([[1], [2], [3]]);
   });
 
-  it('ignores duplicate and overtaken answers', () => {
+  it('ignores duplicate and stale replies', () => {
     expect([0, 1, 2, 2, 1].map(transfer({}).answer)).toEqual([[], [1], [2], [], []]);
   });
 
-  it('repeats only the first missing chunk, and continues after those that the follower kept', () => {
+  it('retransmits only the first missing chunk, and skips those that the follower has buffered', () => {
     const { answer, heartbeat } = transfer();
     [1, 2, 4].forEach(answer);
     expect([heartbeat(10), heartbeat(10), heartbeat(500), answer(4), answer(8)[0]]).toEqual([[], [], [4], [], 8]);
   });
 
-  it('starts over if the follower answers a repeat with a lower offset', () => {
+  it("restarts from the follower's offset if it answers a retransmission with a lower offset", () => {
     const { answer, heartbeat } = transfer();
     [1, 2].forEach(answer);
     expect([heartbeat(500), heartbeat(10), answer(0), answer(1)[0]]).toEqual([[], [2], [0], 1]);

@@ -32,12 +32,15 @@ function problemsAfter(checks: string, progress = 1) {
 
 const position = { id: 'b', index: 0, snapshotBytes: 0 };
 
-it.each(['1s 2s 3s', '1s 2s 3s 4s', '1s 1e 2s 2e 3s'])('a follower is outpaced after the checks %s', (checks) => {
-  expect(problemsAfter(checks)).toEqual([stuckProblem({ ...position, isOutpaced: true })]);
-});
+it.each(['1s 2s 3s', '1s 2s 3s 4s', '1s 1e 2s 2e 3s'])(
+  'reports a follower that keeps needing newer snapshots as outpaced (check sequence: %s)',
+  (checks) => {
+    expect(problemsAfter(checks)).toEqual([stuckProblem({ ...position, isOutpaced: true })]);
+  },
+);
 
 it.each(['1s 2s 2s', '1s 2s 3e 4s', '1s 2q 3s', '1s 2s 3s 3e'])(
-  'a follower has no problem after the checks %s',
+  'reports no problem for a follower that is not outpaced by snapshots (check sequence: %s)',
   (checks) => {
     expect(problemsAfter(checks)).toEqual([]);
   },

@@ -91,14 +91,17 @@ describe('taking snapshots', () => {
     [100_000, 0.4, 90_000],
     [100_000, 0.8, 80_000],
     [1000, 0.8, 1000],
-  ])('with a threshold of %i and the member rank %d, begins at entry %i', (snapshotEveryEntries, rank, index) => {
-    const host = new Host(undefined, { snapshotEveryEntries, memberRank: () => rank });
-    while (host.asked.length === 0) {
-      host.applied += 100;
-      host.taking.applied(1000);
-    }
-    expect(host.asked).toEqual([index]);
-  });
+  ])(
+    'with `snapshotEveryEntries` %i and member rank %d, takes the first snapshot at entry %i',
+    (snapshotEveryEntries, rank, index) => {
+      const host = new Host(undefined, { snapshotEveryEntries, memberRank: () => rank });
+      while (host.asked.length === 0) {
+        host.applied += 100;
+        host.taking.applied(1000);
+      }
+      expect(host.asked).toEqual([index]);
+    },
+  );
 
   it.each([
     ['pauses a frozen snapshot while commands are applied', true, 1, true],
@@ -293,27 +296,30 @@ describe('taking snapshots', () => {
     expect(submitted).toEqual([10, 20]);
   });
 
-  it.each(['alone', 'with sessions'])('releases a frozen snapshot that was never read, %s', async (how) => {
-    const release = vi.fn();
-    const machine = {
-      snapshotIsFrozen: true,
-      apply: () => [],
-      restore: async (chunks: AsyncIterable<Uint8Array>) => void (await buffer(chunks)),
-      *snapshot() {
-        try {
-          yield Uint8Array.of(1);
-        } finally {
-          release();
-        }
-      },
-    };
-    const stateMachine = how === 'alone' ? machine : withSessions(machine);
-    const host = new Host(new MemoryJournal(), { stateMachine, submit() {} });
-    await host.apply(10);
-    host.taking.close(new Error('closed'));
-    await new Promise(setImmediate);
-    expect(release).toHaveBeenCalledOnce();
-  });
+  it.each(['alone', 'with sessions'])(
+    'releases a frozen snapshot that was never read (state machine %s)',
+    async (how) => {
+      const release = vi.fn();
+      const machine = {
+        snapshotIsFrozen: true,
+        apply: () => [],
+        restore: async (chunks: AsyncIterable<Uint8Array>) => void (await buffer(chunks)),
+        *snapshot() {
+          try {
+            yield Uint8Array.of(1);
+          } finally {
+            release();
+          }
+        },
+      };
+      const stateMachine = how === 'alone' ? machine : withSessions(machine);
+      const host = new Host(new MemoryJournal(), { stateMachine, submit() {} });
+      await host.apply(10);
+      host.taking.close(new Error('closed'));
+      await new Promise(setImmediate);
+      expect(release).toHaveBeenCalledOnce();
+    },
+  );
 
   it.each([
     [1000, 5500],

@@ -16,7 +16,7 @@ it.each([
   ['m() { return read.apply(this, arguments); }', false],
   ['m(c) { return put("http://a", c); }', false],
   ['m: (c => read(c)).bind(null)', false],
-])('`ignoresArgument` for %j is %s', (source, expected) => {
+])('`ignoresArgument` for the method source %j returns %s', (source, expected) => {
   expect(ignoresArgument(method(source))).toBe(expected);
 });
 
@@ -27,6 +27,6 @@ it.each([
   ['m: () => [Uint8Array.of(sum)]', false],
   ["m: () => [Buffer.from('{' + sum + '}')]", false],
   ["m: () => [Buffer.from('v1'), bytes]", false],
-])('`returnsPlaceholder` for %j is %s', (source, expected) => {
+])('`returnsPlaceholder` for the method source %j returns %s', (source, expected) => {
   expect(returnsPlaceholder(method(source))).toBe(expected);
 });

@@ -112,11 +112,11 @@ describe('a member', () => {
   });
 });
 
-describe('a record with a known incarnation', () => {
+describe('a member record whose incarnation number is already known', () => {
   const metadata = { zone: 'x' };
 
   it.each<object>([{ metadata: {} }, { metadata: { zone: 'y' } }, { address: 'moved:1' }])(
-    'is refuted by its member if it differs by %j',
+    'is refuted by the member that it describes if it differs in %j',
     (fields) => {
       const node = new MembershipHarness({ metadata }).meet(...three);
       node.gossip('a', memberOf('self', { metadata, ...fields })).advance(300);
@@ -125,7 +125,7 @@ describe('a record with a known incarnation', () => {
     },
   );
 
-  it('is answered with the conflicting record only if its own member sent it', () => {
+  it('is answered with the stored, conflicting record only if the member that it describes sent it', () => {
     const node = new MembershipHarness().meet(...three).clear();
     for (const from of ['b', 'a']) node.gossip(from, memberOf('a', { metadata }));
     expect(node.sent).toMatchObject([{ to: 'a', message: { updates: [{ member: memberOf('a') }] } }]);

@@ -21,7 +21,7 @@ describe('the fast validation of a run id', () => {
     ['start', '10.0.0.1:1:*:1', around(0, 1e15, 8e15, 2 ** 53 - 2 ** 47, 9e15, 1e16)],
     ['pid', '10.0.0.1:1:1700000000000000:*', numbers],
     ['nonce', '10.0.0.1:1:1700000000000000:1-*', numbers],
-  ])('agrees with the full parser on the %s', (_, pattern, texts) => {
+  ])('agrees with the full parser when varying the %s', (_, pattern, texts) => {
     const runs = texts.map((text) => pattern.replaceAll('*', text));
     expect(runs.filter(hasValidStartTime)).toEqual(runs.filter((run) => startTimeOf(run) !== null));
   });

@@ -76,7 +76,7 @@ describe('removals', () => {
   it.each([
     { count: MAX_REMOVALS, isRemembered: true },
     { count: MAX_REMOVALS + 1, isRemembered: false },
-  ])('are remembered up to `MAX_REMOVALS`: $count', ({ count, isRemembered }) => {
+  ])('are remembered only up to `MAX_REMOVALS` ($count removals)', ({ count, isRemembered }) => {
     const { store, data, actor } = newState('a');
     const removals = new Removals(store);
     data.tags.add(1);

@@ -18,7 +18,7 @@ function setUp() {
   return { store, marks, write, mark, keptBySweep };
 }
 
-it("a sweep keeps only the marks of another replica's live run, until that run ends", () => {
+it('a sweep keeps counter tombstones only for a remote run that has not ended', () => {
   const { store, mark, keptBySweep } = setUp();
   for (const run of ['live', 'own']) store.addEvent(run);
   store.end('ended');
@@ -28,7 +28,7 @@ it("a sweep keeps only the marks of another replica's live run, until that run e
   expect(keptBySweep(entries)).not.toContain(true);
 });
 
-it('a sweep keeps the marks of an ended run in the counters that still count its additions', () => {
+it("a sweep keeps an ended run's tombstones in counters that still include that run's increments", () => {
   const { store, write, mark, keptBySweep } = setUp();
   write('ended', ['likes', 'b'], [7, 1]);
   write('other', ['likes', 'c'], [7, 1, [['ended', 1, 5, 1]]]);
@@ -38,13 +38,13 @@ it('a sweep keeps the marks of an ended run in the counters that still count its
   expect(keptBySweep(entries)).toEqual([false, true, true, false]);
 });
 
-it('a sweep keeps values outside counters that look like marks', () => {
+it('a sweep keeps values outside counters that look like tombstones', () => {
   const { mark, keptBySweep } = setUp();
   const paths = [['title'], ['likes'], ['likes', 'a', 'b'], ['unknown', 'a']];
   expect(keptBySweep(paths.map((path) => mark('own', path)))).not.toContain(false);
 });
 
-it('a sweep changes nothing for a mark that was already removed', () => {
+it('a sweep produces no delta for a tombstone that was already removed', () => {
   const { store, marks, write, mark } = setUp();
   write('deleter', ['likes', 'a'], [7, 1]);
   store.remove(mark('own'));

@@ -34,7 +34,7 @@ it.each([{ c: 'c' }, {}])(
   },
 );
 
-it('a deleted counter leaves no entries after its shares were taken over', async () => {
+it('a deleted counter leaves no entries after its subtotals were absorbed', async () => {
   const group = new RestartingGroup('abc');
   for (let n = 0; n < 3; n++) await deploy(group);
   group.counts('b').delete('n');
@@ -86,7 +86,7 @@ it('a replica that was restored from a backup deletes an idle counter before it 
   expect(group.counts('a').has('n')).toBe(false);
 });
 
-it('the first addition to a counter takes over a share that was idle for several runs', async () => {
+it('the first increment of a counter absorbs a subtotal that was idle across several restarts', async () => {
   const group = new RestartingGroup('ab');
   await deploy(group);
   for (let n = 0; n < 2; n++) await group.restart('a');
@@ -127,7 +127,7 @@ function claimShare() {
 }
 
 it.each(['lacks the claim', 'has further events', 'sent a transfer that was dropped', 'knows a rival claim'])(
-  'a run inherits nothing if its peer %s',
+  'a restarted replica inherits no subtotals if its peer %s',
   (reason) => {
     const { first, journal, run, peer } = claimShare();
     if (reason === 'has further events') peer.counts.delete('n');
@@ -139,7 +139,7 @@ it.each(['lacks the claim', 'has further events', 'sent a transfer that was drop
   },
 );
 
-it('a deletion applies to a share that was concurrently taken over and added to', () => {
+it('deleting a counter removes a subtotal that was concurrently absorbed, but keeps the new increments', () => {
   const { run, peer } = claimShare();
   run.takeover.onCompared('b', peer.state.store.context);
   for (const amount of [2, 4]) run.counts.get('n').add(amount);
@@ -148,7 +148,7 @@ it('a deletion applies to a share that was concurrently taken over and added to'
   expect(run.counts.get('n').value).toBe(6);
 });
 
-it('a second takeover in one run does not hide the first share from a deletion', () => {
+it('deleting a counter removes an absorbed subtotal even after the same run absorbs a second one', () => {
   const { first, run, peer } = claimShare();
   const other = startRun('a', 3, []);
   for (const { counts } of [run, other]) counts.get('n').add(2);
@@ -160,7 +160,7 @@ it('a second takeover in one run does not hide the first share from a deletion',
   expect(run.counts.get('n').value).toBe(4);
 });
 
-it('a run of 0.4.0 is claimed only once all writers are listed', () => {
+it('a subtotal written by version 0.4.0 is claimed only once all writers are in the member list', () => {
   const [old, writer] = [startRun('a', 1, []), startRun('c', 1, [])];
   for (const { counts } of [old, writer]) counts.get('n').add(1);
   old.state.merge(writer.close());
@@ -172,7 +172,7 @@ it('a run of 0.4.0 is claimed only once all writers are listed', () => {
 });
 
 it.each([0, 1, 2, 3])(
-  'a deletion in round %i applies to many absorbed shares, whose list is dropped if unused',
+  'a deletion in sync round %i removes many absorbed subtotals, and their list is dropped once unneeded',
   (at) => {
     let run = startRun('a', 0, ['b']);
     for (let n = 1; n <= 20; n++) {

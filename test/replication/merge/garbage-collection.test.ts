@@ -152,7 +152,7 @@ it('a session is not lost while an unreachable member has its write', async () =
   expect(await group.rejection(answer)).toMatchObject({ code: 'replica-behind' });
 });
 
-it('a replica that has synced with an older group is outdated by a retirement, even after a restart', async () => {
+it('a new replica that has synced with a pre-retirement peer becomes outdated, even after a restart', async () => {
   const group = new DurableGroup();
   for (const [id, vector] of Object.entries({ a: { '~': 2 }, b: { 'b~00000000': 1 } })) {
     const journal = new MemoryJournal();

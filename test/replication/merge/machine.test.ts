@@ -32,7 +32,7 @@ function setUp() {
   return { state, store: options.store, receive, send };
 }
 
-it('a comparison counts as a report only with the same members and no missing events', () => {
+it('a `compare` message emits `reported` only if the member lists match and no events are missing', () => {
   const isReport = (message: MergeMessage) =>
     setUp()
       .receive(message)
@@ -72,7 +72,7 @@ it('a `compare` message gets a `compare` reply only if it sets `wantsReply`, whi
   expect([replies(compare), replies({ ...compare, wantsReply: true })]).toEqual([[], [false]]);
 });
 
-it('an unlisted replica gets an answer only to a comparison, and only while it starts', () => {
+it('a replica outside the member list gets a reply only to `compare`, and only while it is starting', () => {
   const messages: MergeMessage[] = [
     { ...compare, phase: 'starting' },
     compare,

@@ -28,7 +28,7 @@ it.each([
   ['g/crashed', 2, true],
   ['g/crashed', 1, false],
   ['g/running', 2, false],
-])('a replica with the first write of %s reports write %i as lost: %s', (shard, index, isLost) => {
+])('given only the first write of shard %s, write %i is flagged `isLost`: %s', (shard, index, isLost) => {
   const token = setUp(['crashed', 'running']).positions.positionsFor([shard], { [shard]: at(index) }, true);
   expect(token[shard]).toEqual(at(1, isLost ? { isLost } : {}));
 });
@@ -37,9 +37,12 @@ it.each([
   [100, true, 100],
   [101, true, 1],
   [101, false, 101],
-])('a token for %i runs, where the replica can write: %s, has %i positions', (count, canWrite, length) => {
-  expect(Object.keys(setUp(runs(count)).positions.positionsFor([], {}, canWrite))).toHaveLength(length);
-});
+])(
+  'a token for %i runs is shortened only if too long and the replica can write (can write: %s, positions: %i)',
+  (count, canWrite, length) => {
+    expect(Object.keys(setUp(runs(count)).positions.positionsFor([], {}, canWrite))).toHaveLength(length);
+  },
+);
 
 it('a shortened token keeps the retirement count and later writes, and flags covered runs', () => {
   const { store, positions } = setUp([...runs(101), RETIREMENTS]);

@@ -21,7 +21,7 @@ function setUp(...writers: string[]) {
   return { store, clock, tracker, ask, ready, handOver: () => watch(tracker.handOver(ask)) };
 }
 
-it('an empty replica asks every 250 ms until it has caught up with a running peer', async () => {
+it('an empty replica requests a sync every 250 ms until it has caught up with a running peer', async () => {
   const { tracker, ready, ask } = setUp();
   const isReadyAfter = ready();
   tracker.onCompared('a', undefined, events(), false);
@@ -51,7 +51,7 @@ it('a starting replica waits for a peer that is listed again, but not for remove
   expect(await isReadyAfter(0)).toBe(true);
 });
 
-it('a restored replica is ready after 5 silent seconds, even if a second caller starts to wait', async () => {
+it('a restored replica is ready after 5 s without messages, even if a second caller starts to wait', async () => {
   const { tracker, ready } = setUp('old');
   const isReadyAfter = ready();
   expect(await isReadyAfter(4999)).toBe(false);
@@ -90,7 +90,7 @@ it('`end` ends all waits at once', async () => {
   expect([await isReadyAfter(0), await isClosedAfter(0)]).toEqual([true, true]);
 });
 
-it('changes are shared once any peer has confirmed the last write that is not housekeeping', () => {
+it('`isShared` is true once any peer has confirmed the last write other than housekeeping', () => {
   const { tracker, store } = setUp('own', 'own');
   for (let n = 0; n < 2; n++) tracker.runHousekeeping(() => store.addEvent('own'));
   const isSharedAt = (own: number) => (tracker.onCompared('a', undefined, events({ own }), true), tracker.isShared);
@@ -99,7 +99,7 @@ it('changes are shared once any peer has confirmed the last write that is not ho
   expect([4, 5].map(isSharedAt)).toEqual([false, true]);
 });
 
-it('a closing replica waits until peers that stay have confirmed the events of all runs', async () => {
+it('a closing replica waits until the remaining peers have confirmed the events of all runs', async () => {
   const { tracker, handOver } = setUp('own', 'other');
   const isClosedAfter = handOver();
   tracker.onCompared('a', 'closing', events({ own: 1, other: 1 }), true);

@@ -77,7 +77,7 @@ describe('a session on CRDT replicas, after a lost message', () => {
         return call(group, 'a', '', tagsOf);
       },
     },
-  ])('never has a write become visible before $earlier', async ({ before }) => {
+  ])('never sees its write become visible before $earlier', async ({ before }) => {
     const group = await withOld();
     const c = group.replicas.get('c')!;
     const shown: unknown[] = [];

@@ -39,7 +39,7 @@ describe('the invariants of Multi-Paxos', () => {
     ['the chosen index never falls', { chosenIndex: 1 }],
     ['chosen entries are in the log', { chosenIndex: 4, applying: 4 }],
     ['applied entries are chosen', { applying: 3 }],
-  ])('reports "%s" when a turn sets %j', (name, change) => {
+  ])('reports the broken invariant "%s" if a step changes the state to %j', (name, change) => {
     const machine = createMultiPaxos({ id: 'a' }, accept(new Member(), [1, 2, 3], 2).state);
     machine.step({ type: 'wake' }, 0);
     Object.assign(machine.state(), change);
@@ -47,13 +47,13 @@ describe('the invariants of Multi-Paxos', () => {
     expect(() => machine.take()).toThrow(brokenInvariant(name));
   });
 
-  it('reports a chosen index without a vote', () => {
+  it('reports a violation if an index is chosen without a vote for it', () => {
     const member = accept(new Member(), [2, 3], 0);
     member.state.acceptedIndex = 3;
     expect(() => accept(member, [], 1)).toThrow(brokenInvariant('the chosen entries have no gap'));
   });
 
-  it('reports a vote at a chosen index', () => {
+  it('reports a violation if a new vote is cast at an already chosen index', () => {
     const leader = leaderOf();
     leader.state.chosenIndex = 1;
     const propose = (): Member => leader.command({ type: 'propose', id: 1, payloads: [X] });
@@ -79,7 +79,7 @@ describe('the invariants of Multi-Paxos', () => {
     }
   }
 
-  it('holds under forged messages', () => {
+  it('no invariant is violated by forged messages', () => {
     expect(() => seedsFor(10, 300).map(namingSeed(runForged))).not.toThrow();
   });
 });
@@ -95,7 +95,7 @@ describe('the invariants of single-decree Paxos', () => {
     ['a vote is never forgotten', { accepted: null }],
     ['no vote below the promised ballot', { accepted: { ballot: ballot(1), value: X } }],
     ['one vote per ballot', { accepted: { ballot: ballot(2), value: Y } }],
-  ])('reports "%s" when the accept rule breaks it', (name, change) => {
+  ])('reports the broken invariant "%s" if a faulty accept rule violates it', (name, change) => {
     const options = resolveOptions(OPTIONS);
     const machine = new PaxosMachine(options, voted(), {
       accept: () => ({ ...acceptor, ...change }),
@@ -140,7 +140,7 @@ describe('the invariants of a register', () => {
     ['only empty registers are collected', { type: 'collected', key, accepted: ballot(3), floor: ballot(3) }],
     ['no vote below the promised ballot', vote(2)],
     ['one vote per ballot', vote(3)],
-  ])('reports "%s" for the record %j', (name, record) => {
+  ])('reports the broken invariant "%s" for the record %j', (name, record) => {
     expect(() => writeAfterVote(record)).toThrow(brokenInvariant(name));
   });
 

@@ -34,7 +34,7 @@ describe('a leader transferring leadership (thesis, section 3.10)', () => {
     expect(timeoutNowRecipients(transfer(server, null))).toEqual(['c']);
   });
 
-  it('brings the log of its successor up to date first', () => {
+  it("waits for the successor's log to catch up before sending `timeoutNow`", () => {
     const server = leader();
     server.propose(1);
     expect(timeoutNowRecipients(transfer(server, 'b'))).toEqual([]);

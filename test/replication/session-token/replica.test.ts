@@ -240,7 +240,7 @@ it('a waiting call runs instead of timing out if the replica caught up without s
   expect(await answer).toEqual({ value: 'made', token: '1:state=0.2' });
 });
 
-it('`SessionReplica` lets a session drop an omitted shard only if the response covers it', async () => {
+it('`SessionReplica` lets a session drop a shard only if the response marks that shard as covered', async () => {
   const position = { epoch: 0, index: 5 };
   const omitted = { covered: { ...position, isCovered: true }, needed: position };
   const { sessions } = new Shard(position, {
@@ -252,7 +252,7 @@ it('`SessionReplica` lets a session drop an omitted shard only if the response c
   expect(session.token).toBe('1:needed=0.3;s=0.5');
 });
 
-it('`SessionReplica` does not repeat a covered marker of the request token', async () => {
+it('`SessionReplica` does not echo a shard that the request token already marks as covered', async () => {
   const position = { epoch: 0, index: 5 };
   const omitted = { old: { ...position, isCovered: true } };
   const { sessions } = new Shard(position, {

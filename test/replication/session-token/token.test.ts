@@ -129,13 +129,13 @@ it('a session at the shard limit accepts a new shard if the same response covers
   expect(['new', 's0', 's1'].map((shard) => shard in session.seen)).toEqual([true, false, true]);
 });
 
-it('a session keeps a shard that it has seen beyond the position that a response covers', () => {
+it('a session keeps a shard marked as covered if it has already seen a later position of that shard', () => {
   const session = new Session();
   for (const text of ['1:s=0.6;t=0.5;u=0.4', '1:s=00.5;t=00.5;u=00.5']) session.receive(text);
   expect(session.token).toBe('1:s=0.6');
 });
 
-it('markers of covered shards stop at the byte limit and the shard limit of a token', () => {
+it("`withRetired` marks only as many covered shards as fit in the token's byte and shard limits", () => {
   const covered = { x: at(0, 1), y: at(0, 2) };
   const long = `1:${Array.from({ length: 999 }, (_, n) => `s${n}=0.1`).join(';')}`;
   expect(withRetired('1:s=0.1', [], 14, covered)).toBe('1:s=0.1;x=00.1');

@@ -11,7 +11,7 @@ function partsOf(id: string): ClusterParts {
   return { node: { status }, status, peers } as unknown as ClusterParts;
 }
 
-it('the cluster status has the capacity of the other members if one follower fails to answer', async () => {
+it('the cluster status still reports the capacity of the other members if one follower does not respond', async () => {
   const status = await handleClusterRequest(partsOf('a'), { $cluster: 'status', withCapacity: true }, undefined);
   expect(status).toMatchObject({ capacity: [{ member: 'a' }, { member: 'c' }] });
 });

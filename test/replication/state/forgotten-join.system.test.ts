@@ -52,7 +52,7 @@ it.each([
   expect(await mayDiscard(items, { a, b })).toBe(false);
 });
 
-it('the check of a journal closes its connections to the cluster', async () => {
+it('checking whether a journal may be discarded leaves no connection to the cluster open', async () => {
   const connect = vi.spyOn(Socket.prototype, 'connect');
   onTestFinished(() => connect.mockRestore());
   await mayDiscard(waiting, { b });

@@ -21,12 +21,12 @@ it.each([
   [1999, '1000 999!'],
   [2000, '1000 1000!'],
   [2001, '1000 1000 1!'],
-])('`Outbox` sets `isLast` only on the final part of a %i-byte update', (length, parts) => {
+])('`UpdateSender` sets `isLast` only on the final part of a %i-byte update', (length, parts) => {
   const { sent } = sendUpdate(length);
   expect(sent.map(({ bytes, isLast }) => `${bytes.length}${isLast ? '!' : ''}`).join(' ')).toBe(parts);
 });
 
-it('`Outbox` sends one more part of an update each time a part commits', async () => {
+it('`UpdateSender` sends one more part of an update each time a part commits', async () => {
   const { outbox, sent } = sendUpdate(100_000);
   for (let done = 0; done < 100; done++) {
     expect([sent.length, outbox.hasCapacity]).toEqual([Math.min(done + 3, 100), done >= 97]);
@@ -35,7 +35,7 @@ it('`Outbox` sends one more part of an update each time a part commits', async (
   }
 });
 
-it('`Outbox` reports an unknown outcome and stops sending if part of an update is refused', async () => {
+it('`UpdateSender` reports an unknown outcome and stops sending if part of an update is refused', async () => {
   const { sent, failed } = sendUpdate(9000);
   sent[1]!.resolve({ type: 'refused', code: 'overloaded' });
   sent[0]!.resolve({ type: 'done' });
@@ -47,20 +47,23 @@ it('`Outbox` reports an unknown outcome and stops sending if part of an update i
 it.each([
   ['too-large', { partBytes: 501 }, 'replaced'],
   ['overloaded', { windowBytes: 1504 }, 'overloaded'],
-])('`Outbox` lowers its size limits after part of an update is rejected as %s: %j', async (refusal, learned, code) => {
-  const { sent, sizes, failed } = sendUpdate(3000);
-  sent[2]!.reject(new QuorateError(refusal, 'refused'));
-  await Promise.resolve();
-  expect([sizes, failed.mock.calls]).toMatchObject([learned, [[{ code }, 3]]]);
-});
+])(
+  '`UpdateSender` lowers its size limits after part of an update is rejected as %s: %j',
+  async (refusal, learned, code) => {
+    const { sent, sizes, failed } = sendUpdate(3000);
+    sent[2]!.reject(new QuorateError(refusal, 'refused'));
+    await Promise.resolve();
+    expect([sizes, failed.mock.calls]).toMatchObject([learned, [[{ code }, 3]]]);
+  },
+);
 
-it('`Outbox` has no capacity while its send window is full, even if nothing is queued', () => {
+it('`UpdateSender` has no capacity while its send window is full, even if nothing is queued', () => {
   const { outbox, sizes } = sendUpdate(3000);
   sizes.windowBytes = 3009;
   expect(outbox.hasCapacity).toBe(false);
 });
 
-it('`Outbox` reports `too-large` without lowering its part size if a tiny update is rejected', async () => {
+it('`UpdateSender` reports `too-large` without lowering its part size if a tiny update is rejected', async () => {
   const { sent, sizes, failed } = sendUpdate(252);
   sent[0]!.reject(new QuorateError('too-large', 'refused'));
   await Promise.resolve();

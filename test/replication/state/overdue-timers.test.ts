@@ -25,7 +25,7 @@ const diary = defineState(
   { order: ({ notes }) => [...notes.keys()].map(Number) },
 );
 
-it('timers that overdue timers add run in time order after an outage', async () => {
+it('after an outage, overdue timers and the timers that they schedule run in time order', async () => {
   await using cluster = await openTestCluster(diary, { members: 1 });
   await cluster.state.plan([
     [1, 2, 4],
@@ -45,13 +45,16 @@ it('timers that a command adds for past times run in time order', async () => {
   expect(await cluster.state.order()).toEqual([-2, -1]);
 });
 
-it.each([0, 1])('a timer far in the past that advances by %i ms lets other commands run', async (stepMs) => {
-  await using cluster = await openTestCluster(diary, { members: 1 });
-  await cluster.state.tick(1, stepMs);
-  expect(await cluster.state.stop()).toBe(true);
-});
+it.each([0, 1])(
+  'a timer far in the past that keeps rescheduling itself %i ms later does not starve other commands',
+  async (stepMs) => {
+    await using cluster = await openTestCluster(diary, { members: 1 });
+    await cluster.state.tick(1, stepMs);
+    expect(await cluster.state.stop()).toBe(true);
+  },
+);
 
-it('past timers run in time order even after a later timer has run', async () => {
+it('timers scheduled for past times run in time order, even after a later timer has run', async () => {
   await using cluster = await openTestCluster(diary, { members: 1 });
   await cluster.state.plan([[0]]).then(() => cluster.advance(100));
   await cluster.state.plan([[-1], [-2]]).then(() => cluster.advance(100));

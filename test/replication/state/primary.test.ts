@@ -285,7 +285,7 @@ it('all requests of a refused update are rejected', async () => {
   expect(await Promise.all(requests)).toEqual([refusal, refusal, refusal]);
 });
 
-it('a command waits while the window is full, and runs when it drains', async () => {
+it('a command waits while the send window is full, and runs when the window drains', async () => {
   const pair = await Pair.start();
   void pair.submit(call('put', 'large', 4 * 2 ** 20));
   await pair.commit(0);

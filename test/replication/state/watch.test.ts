@@ -23,17 +23,20 @@ describe('a watch', () => {
     ['sum', [], 'add', [], [0, 1]],
     ['last', [['k']], 'put', ['k', 1], [undefined, 1]],
     ['many', [], 'put', ['299', 7], [0, 7]],
-  ])('yields the result of %s%j, and again after %s%j', async (query, args, command, given, expected) => {
-    await using cluster = await openTestCluster(state);
-    await cluster.state.put('old', 0);
-    const watchers = [cluster, ...ids.map((id) => cluster.member(id))];
-    const seen = await Promise.all(
-      watchers.map(({ watch }) => collectResults(cluster, watch(query as 'sum', args as []))),
-    );
-    await cluster.state[command as 'add'](...(given as []));
-    await cluster.advance(10);
-    expect(seen).toEqual(watchers.map(() => expected));
-  });
+  ])(
+    'yields the result of query %s%j, and a new result after command %s%j',
+    async (query, args, command, given, expected) => {
+      await using cluster = await openTestCluster(state);
+      await cluster.state.put('old', 0);
+      const watchers = [cluster, ...ids.map((id) => cluster.member(id))];
+      const seen = await Promise.all(
+        watchers.map(({ watch }) => collectResults(cluster, watch(query as 'sum', args as []))),
+      );
+      await cluster.state[command as 'add'](...(given as []));
+      await cluster.advance(10);
+      expect(seen).toEqual(watchers.map(() => expected));
+    },
+  );
 
   it("yields changes under `replicate: 'calls'`", async () => {
     await using one = await openTestState(state, { replicate: 'calls' });

@@ -83,7 +83,7 @@ describe('the order of votes', () => {
     ['an earlier epoch loses despite a longer history', 'c', { epoch: 1, index: 9 }, 'b'],
     ['a shorter history loses within an epoch', 'c', { epoch: 2, index: 1 }, 'b'],
     ['a smaller id loses on equal histories', 'a', { epoch: 2, index: 2 }, 'b'],
-  ])('%s: a vote for %s at %o leaves b voting for %s', (_, leader, zxid, choice) => {
+  ])('%s (a vote for %s with zxid %o makes b vote for %s)', (_, leader, zxid, choice) => {
     const b = looking('b', { log: [1, 2] });
     b.vote(leader, leader, zxid);
     expect(b.choice).toBe(choice);

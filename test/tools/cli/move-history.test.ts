@@ -64,7 +64,7 @@ it('a dead job is moved without holding its key', async () => {
   expect([await to.engine.states('mail', ['a']), keyHolders()]).toEqual([['dead'], []]);
 });
 
-it('only the first of two moved jobs that have both started holds their key', async () => {
+it('if two moved jobs of one key have both started, only the first holds the key', async () => {
   const { from, move, keyHolders } = await open();
   await from.engine.settle('mail', [{ id: 'a', claim: 'c', type: 'dead' }]);
   await from.queue('mail').add(1, { id: 'b', key: 'ann' });
@@ -82,7 +82,7 @@ it('a child job stays on the engine of its parent', async () => {
   expect(await from.queue('mail').counts()).toMatchObject({ waiting: 1 });
 });
 
-it("a retried move removes an expired job from the source if only the job's own copy holds the key on the target", async () => {
+it('a retried move removes an expired job from the source if its own copy holds the key on the target', async () => {
   const { clock, from, move } = await open();
   await clock.run(100);
   vi.spyOn(from.engine, 'remove').mockRejectedValueOnce(new Error('broken'));
@@ -105,14 +105,14 @@ async function openAfterFailedMove() {
 
 const LIVE_CLAIM = { id: 'live', isRepeat: false, maxJobs: 1, ttlMs: 60_000, limits: {} };
 
-it('a repeated move removes a copied expired job from a source that stayed paused', async () => {
+it('a retried move removes an already copied, expired job from a source that stayed paused', async () => {
   const { from, to, move } = await openAfterFailedMove();
   await move();
   expect(await from.engine.get('mail', 'a')).toBeNull();
   expect(await to.engine.get('mail', 'a')).toMatchObject({ state: 'running', attempts: 1 });
 });
 
-it('a repeated move leaves a copied job that a worker of the source has claimed since', async () => {
+it('a retried move keeps a copied job on the source if a worker has claimed it there since', async () => {
   const { from, move } = await openAfterFailedMove();
   await from.queue('mail').resume();
   await from.engine.claim('mail', LIVE_CLAIM);
@@ -121,7 +121,7 @@ it('a repeated move leaves a copied job that a worker of the source has claimed 
   expect(await from.engine.states('mail', ['a'])).toEqual(['running']);
 });
 
-it('a move leaves a job that workers of both engines hold with the same token', async () => {
+it('a move keeps a job on the source if workers on both engines hold it with the same token', async () => {
   const { from, to, move } = await open();
   for (const jobs of [from, to]) {
     await jobs.queue('mail').add(1, { id: 'b' });

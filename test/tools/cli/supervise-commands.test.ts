@@ -145,7 +145,7 @@ describe('quorate deploy for a fleet', () => {
   it.each([
     [0, { a: '7', b: '7' }],
     [1, { a: '7', b: '6' }],
-  ])('exits with %i when a later upgrade starts from %j and is rolled back', async (code, from) => {
+  ])('exits with %i if a later upgrade replaces its own and is rolled back to the versions %j', async (code, from) => {
     vi.spyOn(Fleet.prototype, 'deploy').mockResolvedValue();
     expect((await deploy(['7'], [upgrade('forward'), upgrade('reverted', { to: '8', from })])).code).toBe(code);
   });
@@ -306,7 +306,7 @@ it('`quorate deploy abort` fails if the upgrade completed and another one follow
   expect(await quorate('deploy', 'abort', '--config', path)).toMatchObject({ code: 1, error: '' });
 });
 
-it("warns only of a relative cwd beside the config file that hides a version's folder", async () => {
+it("`readConfig` warns only if a relative `cwd` beside the config file shadows a version's folder", async () => {
   const { folder, path } = configWith({ versions: 'releases', programs: { a: { cwd: 'api' }, b: { cwd: '/' } } });
   for (const parent of ['', 'releases/1']) mkdirSync(join(folder, parent, 'api'), { recursive: true });
   const warnings: string[] = [];
@@ -314,7 +314,7 @@ it("warns only of a relative cwd beside the config file that hides a version's f
   expect(warnings).toEqual([expect.stringContaining(join(folder, 'api'))]);
 });
 
-it('a config file with an existing cwd is read although its versions cannot be listed', async () => {
+it('`readConfig` accepts an existing `cwd` even if the `versions` folder cannot be listed', async () => {
   const { path } = configWith({ versions: process.execPath, programs: { a: { cwd: '.' } } });
   await expect(readConfig(path, () => {})).resolves.toMatchObject({ fleet: null });
 });

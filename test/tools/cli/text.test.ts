@@ -6,7 +6,7 @@ it('truncates a table cell to 60 characters', () => {
   expect([60, 61].map((length) => truncateCell('x'.repeat(length)))).toEqual(['x'.repeat(60), `${'x'.repeat(59)}…`]);
 });
 
-it('the report of a journal says where a write was interrupted', () => {
+it('a journal report shows where a write was interrupted', () => {
   const unfinished = { path: 'segment', offset: 70, bytes: 5 };
   const report = { directory: 'd', cluster: 'c', node: 'n', takenAt: null, groups: [], bytes: 75, unfinished };
   expect(reportText(report)).toContain('5 bytes at byte 70 of segment');

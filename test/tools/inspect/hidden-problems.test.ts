@@ -18,7 +18,7 @@ it('exports the counts of stored sagas from a process without a coordinator', as
   expect(partsOf(app)!.coordinator).toBeUndefined();
 });
 
-it('shows a confirmation that keeps failing as retrying', async () => {
+it('the saga timeline shows a repeatedly failing confirmation step as `retrying`', async () => {
   const { app, view, runSeconds } = await openIncident();
   app.sagas.work([order]);
   await app.sagas.start(order, 'o', undefined);

@@ -23,11 +23,14 @@ describe('transaction operator', () => {
     ['committing', true],
     ['aborting', false],
     ['committed', false],
-  ] as const)('for a saga in state %s, the presence of `waits` in the `get` result is %s', async (state, isShown) => {
-    const { operator, store } = await waitingSagas();
-    await store.update('order-0', 1, { state });
-    expect('waits' in (await operator.get('order-0'))!).toBe(isShown);
-  });
+  ] as const)(
+    '`get` includes `waits` only for a saga that is still running forward (state: %s, included: %s)',
+    async (state, isShown) => {
+      const { operator, store } = await waitingSagas();
+      await store.update('order-0', 1, { state });
+      expect('waits' in (await operator.get('order-0'))!).toBe(isShown);
+    },
+  );
 
   it("shows a saga's pending sleeps and events in the CLI output", async () => {
     const { operator } = await waitingSagas();

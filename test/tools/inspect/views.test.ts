@@ -202,20 +202,20 @@ it.each([
   ['jobs/jobs?queue=mail&state=lost', 400],
   ['sagas/transactions?state=open&after=x', 400],
   ['jobs/find', 400],
-])('/views/%s is refused with %i', async (path, status) => {
+])('a request for /views/%s fails with HTTP status %i', async (path, status) => {
   expect((await (await openIncident()).get(`/views/${path}`)).status).toBe(status);
 });
 
-it('a view needs the token', async () => {
+it('a view request requires the token', async () => {
   expect((await ask((await openIncident()).inspection, '/views/jobs/find?id=1')).status).toBe(401);
 });
 
-it('finished views do not count toward the limit', async () => {
+it('finished view requests do not count towards the concurrency limit', async () => {
   const { get } = await openIncident();
   for (let count = 0; count < 20; count++) expect((await get('/views/jobs/find?id=1')).status).toBe(200);
 });
 
-it('at most 16 views wait for a slow engine', async () => {
+it('view requests beyond 16 are rejected as `overloaded` while the engine hangs', async () => {
   const scene = new QueuesFixture();
   scene.before = () => new Promise(() => {});
   const inspection = inspect({ jobs: scene.jobs }, { clock: scene.clock });

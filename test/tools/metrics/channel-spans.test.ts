@@ -21,13 +21,16 @@ it.each([
   [['request', 'serve'], { channel: 'x' }, 'caller > request x > serve x'],
   [['outbox', 'relay', 'inbox'], { name: 'x' }, 'caller > create x > send x > process x'],
   [['job-add', 'job-run'], { queue: 'x', ids: ['1'] }, 'caller > send x > process x'],
-])('propagates a trace through %j, regardless of the span active at each step', async (steps, fields, path) => {
-  const traces = new Traces();
-  let work: object = fields;
-  for (const step of steps)
-    work = await traces.within(step === steps[0] ? 'caller' : 'other', () => traced(step, work));
-  expect(traces.paths(path.split(' > ').at(-1)!)).toEqual([path]);
-});
+])(
+  'propagates a trace through the channels %j, regardless of the span active at each step',
+  async (steps, fields, path) => {
+    const traces = new Traces();
+    let work: object = fields;
+    for (const step of steps)
+      work = await traces.within(step === steps[0] ? 'caller' : 'other', () => traced(step, work));
+    expect(traces.paths(path.split(' > ').at(-1)!)).toEqual([path]);
+  },
+);
 
 it.each([
   ['call', { name: 'x' }, 'caller > x > inner'],
@@ -38,7 +41,7 @@ it.each([
   ['serve', { channel: 'x' }, 'inner'],
   ['propose', {}, 'inner'],
   ['batch', {}, 'inner'],
-])('a span started inside %s %j with no trace context has the path %s', async (name, fields, path) => {
+])('a span started inside channel %s (fields %j, no trace context) has the ancestry %s', async (name, fields, path) => {
   const traces = new Traces();
   await traces.within('caller', () => traced(name, fields, () => traces.within('inner', noop)));
   expect(traces.paths('inner')).toEqual([path]);

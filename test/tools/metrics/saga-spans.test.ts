@@ -76,7 +76,7 @@ describe('a traced saga', () => {
     [100, 1],
     [101, 2],
     [103, 2],
-  ])('spreads %i runs over %i traces', async (runs, count) => {
+  ])('splits %i `continueAsNew` runs into %i traces', async (runs, count) => {
     const [scene, traces] = [new Scene(), new Traces()];
     const loop = saga('loop', async (step, run: number) => {
       if (run < runs) await step.continueAsNew(run + 1);
@@ -85,7 +85,7 @@ describe('a traced saga', () => {
     expect(traceCount(traces)).toBe(count);
   });
 
-  it('stores one more record than an untraced saga, which operators do not see', async () => {
+  it('stores one extra step record, which is hidden from operators', async () => {
     const scene = new Scene();
     const worker = scene.open([order]);
     await scene.settle(worker.run(order, 'plain'));
@@ -114,7 +114,7 @@ onSqlite('a traced saga in an SQL store', (fixture) => {
 });
 
 describe('background polls', () => {
-  it('reach a custom store outside the trace that opened the coordinator', async () => {
+  it('call a custom store outside the trace in which the coordinator was opened', async () => {
     const [scene, traces] = [new Scene(), new Traces()];
     const active = new Set<unknown>();
     vi.spyOn(scene.store, 'claim').mockImplementation(async () => (active.add(api.trace.getActiveSpan()), []));
@@ -124,7 +124,7 @@ describe('background polls', () => {
   });
 
   it(
-    'make no spans in an embedded app, even while the request that began them is open',
+    'create no spans in an embedded app, even while the request that started them is open',
     inCluster('a', async (cluster) => {
       const traces = new Traces();
       await cluster.startAll();
@@ -145,7 +145,7 @@ describe('background polls', () => {
     }),
   );
 
-  it('make no spans on a replicated state of transactions', async () => {
+  it('create no spans on a replicated transaction store', async () => {
     const cluster = await StateCluster.start(transactionState);
     const traces = new Traces();
     const store = replicatedTransactions(cluster.client(transactionState).state);
@@ -156,7 +156,7 @@ describe('background polls', () => {
   });
 
   it(
-    "make no spans while a request waits for a job's result",
+    "create no spans while a request waits for a job's result",
     inCluster('a', async (cluster) => {
       const traces = new Traces();
       const queue = (await cluster.startAll()).jobs.queue('mails');

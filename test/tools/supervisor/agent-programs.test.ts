@@ -253,7 +253,7 @@ describe('a restarted agent', () => {
   });
 
   it.each(['has', 'has lost'])(
-    'rolls out new options one program at a time when the agent %s the old options',
+    'rolls out new options one program at a time, whether or not the old options were saved (agent %s them)',
     async (how) => {
       const host = new Host();
       await host.begin();

@@ -41,9 +41,12 @@ it.each([
   [{ isReady: false }, '1'],
   [{ isReady: false, isAway: true }, '0'],
   [{ isReady: false, cannotWait: true }, '0'],
-])('`withTarget` assigns a member with %j the initial change number %s', (overrides, b) => {
-  expect(withTarget(FIRST, NEW, members(overrides)).versions).toEqual({ a: '0', b, c: '0' });
-});
+])(
+  '`withTarget` updates an unready member immediately, unless it has `isAway` or `cannotWait` (%j: change %s)',
+  (overrides, b) => {
+    expect(withTarget(FIRST, NEW, members(overrides)).versions).toEqual({ a: '0', b, c: '0' });
+  },
+);
 
 it('changing the initial version starts no rollout once a version has been deployed', () => {
   expect(withTarget(FIRST, { ...NEW, isDeployed: true }, members()).rollout).toBeNull();
@@ -60,12 +63,15 @@ it.each([
   ['1', { isReady: false }, '0'],
   ['0', { isAway: true }, '1'],
   ['0', { cannotWait: true }, '1'],
-])('when the last member is at change %s with %j, the rollback target is change %s', (b, overrides, base) => {
-  const record = { ...withTarget(FIRST, NEW, members()), versions: { a: '1', b, c: '1' } };
-  expect(confirmChange(record, members(overrides)).deployed).toBe(base);
-  const next = withTarget(record, { ...NEW, starts: { web: { ...OLD, version: '3' } } }, members(overrides));
-  expect(next.rollout).toMatchObject({ to: '2', from: { a: base, b: base, c: base } });
-});
+])(
+  'a change becomes the rollback target once all members run it and are ready (change %s, %j: target %s)',
+  (b, overrides, base) => {
+    const record = { ...withTarget(FIRST, NEW, members()), versions: { a: '1', b, c: '1' } };
+    expect(confirmChange(record, members(overrides)).deployed).toBe(base);
+    const next = withTarget(record, { ...NEW, starts: { web: { ...OLD, version: '3' } } }, members(overrides));
+    expect(next.rollout).toMatchObject({ to: '2', from: { a: base, b: base, c: base } });
+  },
+);
 
 it('`confirmChange` leaves a rollout unconfirmed while all members are unavailable', () => {
   const record = withTarget(FIRST, NEW, members());

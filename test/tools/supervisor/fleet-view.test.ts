@@ -88,7 +88,7 @@ it.each([
   expect(fallbackControllerOf({ ...viewWith({}), hosts })).toBe(host);
 });
 
-it('a fleet keeps the download sources of its rollback version, its new version and the ten before', () => {
+it('a fleet keeps the download sources of its rollback version, its new version and ten earlier versions', () => {
   let record: FleetView['record'] = {
     versions: {},
     rollout: { to: 'n', from: { web: 'a' }, phase: 'forward', reason: null },

@@ -147,7 +147,7 @@ describe('a fleet', () => {
   });
 });
 
-it('an agent keeps the deployed version when a plan without one is set in an empty store', async () => {
+it('an agent keeps its deployed version when it joins a new fleet whose plan has no version', async () => {
   const { fleet, hosts } = await open();
   await fleet.deploy('2');
   const { agent, member } = hosts.h1!;
@@ -175,7 +175,7 @@ it('the first deploy ignores the failed starts from before its version arrived',
   await expect.poll(() => agent.status().rollout?.phase).toBe('done');
 });
 
-it("a deploy reports a cwd beside the agent that hides the version's folder", async () => {
+it("a deploy reports a relative `cwd` in the agent's folder that shadows the version's folder", async () => {
   const [versions, onError] = [agents.folder(), vi.fn()];
   for (const version of ['1', '2']) mkdirSync(join(versions, version, 'src'), { recursive: true });
   const agent = await agents.open({

@@ -47,7 +47,7 @@ describe('OTP-style restart intensity', () => {
     { restarts: 3, seconds: 10, exits: [0, 3, 6, 9], ends: 9 },
     { restarts: 3, seconds: 10, exits: [0, 3, 6, 11, 12], ends: 12 },
   ])(
-    'a limit of $restarts per $seconds s is exceeded at time $ends by exits at times $exits',
+    'with a limit of $restarts restarts per $seconds s, gives up at time $ends given exits at times $exits',
     ({ restarts, seconds, exits, ends }) => {
       const intensity = new Intensity({ restarts, withinMs: seconds * 1000 });
       expect(exits.find((at) => intensity.isExceededAt(at * 1000))).toBe(ends);
@@ -268,7 +268,7 @@ it('a crash just before a planned restart is not counted', () => {
   expect([trial.stateOf('a'), trial.crash('a'), trial.supervision.exitCountOf('a')]).toEqual(['stopping', '+a', 0]);
 });
 
-it('a job that is done does not hold up the programs after it', () => {
+it('a finished job does not block the programs listed after it', () => {
   const trial = new SupervisionHarness({ strategy: 'rest' }, 'transient');
   trial.supervision.next(0);
   expect(trial.crash('a', { code: 0, signal: null })).toBe('+b +c');
@@ -334,7 +334,7 @@ describe.each(['all', 'rest'] as const)('after the strategy %s has given up', (s
   });
 });
 
-it('each default restart delay limit adapts to the other limit', () => {
+it('the defaults of `firstMs` and `maxMs` each adapt when only the other is set', () => {
   expect(waitsOf({ maxMs: 200 }, 3)).toEqual([0, 200, 200]);
   expect(waitsOf({ firstMs: 90_000 }, 3)).toEqual([0, 90_000, 90_000]);
 });

@@ -107,7 +107,7 @@ it('`assign` requires a restart when `key` changes, but applies a new `stopMs` w
 it.each([
   ['none', null],
   ['ended', { code: null, stopped: false }],
-] as const)('a run adopted as %s has `lastEnd` %j', async (found, end) => {
+] as const)('if `Run.adopt` returns `%s`, `lastEnd` is %j', async (found, end) => {
   const next = startProgram().open();
   vi.spyOn(Run, 'adopt').mockResolvedValue(found);
   expect([await next.adopt('7'), next.run, next.lastEnd]).toMatchObject([found, null, end]);
@@ -151,6 +151,6 @@ it.each([
   expect(startProgram(options).program.stalePath('8', '/releases') !== null).toBe(isStale);
 });
 
-it('`stalePath` accepts a path into the version that is restarted', () => {
+it('`stalePath` does not flag a path into the same version that is being restarted', () => {
   expect(startProgram().program.stalePath('7', '/releases')).toBeNull();
 });

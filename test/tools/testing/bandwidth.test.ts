@@ -52,7 +52,7 @@ describe.each([
   ['a test cluster', cluster],
   ['a simulation', simulated],
 ] as const)('`bytesPerSecond` in %s', (_name, open) => {
-  it('queues all messages of a link, and gives no credit for idle time', async () => {
+  it('queues the messages of all channels on a link, and allows no burst after idle time', async () => {
     const { clock, arrivals, send } = open();
     send('a', 'b', text(600));
     send('a', 'b', text(20), 'two');

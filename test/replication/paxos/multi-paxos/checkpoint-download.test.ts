@@ -40,22 +40,25 @@ it('a download requests each chunk once, and several at a time', async () => {
 it.each([
   { afterMs: Infinity },
   ...['timeout', 'unreachable', 'connection-lost', 'overloaded', 'reply-dropped'].map((code) => ({ code })),
-])('a download repeats only the request that ended with %o', async (fault) => {
+])('a download retries only the chunk request that had the fault %o', async (fault) => {
   const { bytes, offsets } = await download((offset, attempt) => offset === 18 && attempt === 0 && fault);
   expect([bytes, offsets.length]).toEqual([BYTES, 21]);
 });
 
-it('a download accepts a late answer, and repeats its request with backoff meanwhile', async () => {
+it('a download retries a slow request with backoff, and still accepts the late response', async () => {
   const { bytes, offsets } = await download(
     (offset, attempt) => offset === 18 && { afterMs: attempt ? Infinity : 9000 },
   );
   expect([bytes, offsets.length < 30]).toEqual([BYTES, true]);
 });
 
-it.each([1, 3])('a download continues, and leaves no request open, if chunks change to %i bytes', async (length) => {
-  const { bytes, signals } = await download((offset) => offset >= 10 && { length });
-  expect([bytes, signals.every(({ aborted }) => aborted)]).toEqual([BYTES, true]);
-});
+it.each([1, 3])(
+  'a download continues, and leaves no request open, if the chunk size changes to %i bytes',
+  async (length) => {
+    const { bytes, signals } = await download((offset) => offset >= 10 && { length });
+    expect([bytes, signals.every(({ aborted }) => aborted)]).toEqual([BYTES, true]);
+  },
+);
 
 it('a download fails immediately on a non-retryable error', async () => {
   expect(await download(() => ({ code: 'internal' }))).toMatchObject({ code: 'internal', endedAt: 10 });
@@ -65,10 +68,13 @@ it.each([
   ['a', 30],
   [null, 30],
   ['b', 2],
-])('with the leader %s, a download from the silent member a fails after about %i s', async (leader, seconds) => {
-  const { code, endedAt } = await download(() => ({ afterMs: Infinity }), leader);
-  expect([code, Math.floor(endedAt / 1000 / seconds)]).toEqual(['timeout', 1]);
-});
+])(
+  'a download from unresponsive member `a` times out early only if another member leads (leader: %s, about %i s)',
+  async (leader, seconds) => {
+    const { code, endedAt } = await download(() => ({ afterMs: Infinity }), leader);
+    expect([code, Math.floor(endedAt / 1000 / seconds)]).toEqual(['timeout', 1]);
+  },
+);
 
 it('a download wastes few requests if long and short chunks alternate', async () => {
   const { bytes, offsets } = await download((offset) => ({ length: Math.min(4, 5 - (offset % 5)) }));
@@ -94,7 +100,7 @@ function readerOf(answer: unknown, clock = new VirtualClock()): CheckpointDownlo
 
 const EMPTY = { sequence: 1, offset: 0, size: 0, data: new Uint8Array() };
 
-it.each([null, EMPTY])('a download returns the answer %j', async (answer) => {
+it.each([null, EMPTY])('a download passes the empty response %j on to its reader', async (answer) => {
   expect(await readerOf(answer).read(0)).toEqual(answer);
 });
 

@@ -99,14 +99,17 @@ describe('a transfer of several chunks', () => {
     [false, 16_000, [0]],
     [false, 14_000, [0, 16]],
     [false, 14_000, [16, 0]],
-  ])('has isSending() %s %i ms after requests at %j of 32 KiB', async (expected, ms, offsets) => {
-    const { clock, transfers, store, request } = setUp();
-    await store(32 * KIB);
-    await clock.run(60_000);
-    for (const offset of offsets) await request(offset * KIB);
-    await clock.run(ms);
-    expect(transfers.isSending()).toBe(expected);
-  });
+  ])(
+    '`isSending()` is %s at %i ms after chunk requests at offsets %j KiB of a 32 KiB checkpoint',
+    async (expected, ms, offsets) => {
+      const { clock, transfers, store, request } = setUp();
+      await store(32 * KIB);
+      await clock.run(60_000);
+      for (const offset of offsets) await request(offset * KIB);
+      await clock.run(ms);
+      expect(transfers.isSending()).toBe(expected);
+    },
+  );
 
   it('has chunks that fit into a message', async () => {
     const { store, request } = setUp({ maxAcceptBytes: KIB, maxMessageBytes: 12 * KIB });

@@ -47,7 +47,7 @@ describe('Multi-Paxos member', () => {
   });
 });
 
-it('a new leader applies a requested change to the members that its recovered entries choose', () => {
+it('a new leader applies a requested change on top of the membership in its recovered entries', () => {
   const old = { round: 1, proposer: 'Z' };
   const votes = [
     { ballot: old, entry: { type: 'membership', index: 1, ballot: old, data: votersOf('abcd') } },

@@ -23,12 +23,12 @@ function answers(member: Member, from: number, round = 5): boolean {
 
 const pagesOf = (member: Member, round = 5): number[] => [1, 2, 3, 4, 5].filter((from) => answers(member, from, round));
 
-it('an acceptor repeats a large page with exponential backoff', () => {
+it('an acceptor resends a large page of votes with exponential backoff', () => {
   const member = acceptor(1, 10_000);
   expect([...Array(80).keys()].filter(() => answers(member, 1))).toEqual([0, 10, 30, 70]);
 });
 
-it("an acceptor repeats a large page at once when the candidate's size limit changes", () => {
+it("an acceptor resends a large page of votes immediately when the candidate's size limit changes", () => {
   const member = acceptor(2, 5000);
   answers(member, 1);
   expect(answers(member.command({ type: 'limit', peer: 'c', maxBytes: 6000 }), 1)).toBe(true);
@@ -72,7 +72,7 @@ it('a voter with a long log ignores only a candidate that lacks very many entrie
   expect([answers(member, 1), answers(member, 39_999)]).toEqual([false, true]);
 });
 
-it('an acceptor repeats a larger page later, and counts its bytes once', () => {
+it('an acceptor waits longer before resending a larger page, and counts its bytes only once', () => {
   const member = acceptor(5, 600_000, 5);
   expect([...Array(80).keys()].filter(() => answers(member, 1))).toEqual([0, 20, 60]);
 });
@@ -83,7 +83,7 @@ it('an acceptor restarts its backoff with each page, and ignores requests for ea
   expect([1, 2, 1].map(repeatsOf)).toEqual([[0, 10], [0, 10], []]);
 });
 
-it('an acceptor repeats a small page at every request', () => {
+it('an acceptor resends a small page of votes on every request', () => {
   const member = acceptor(1, 10);
   expect([answers(member, 1), answers(member, 1)]).toEqual([true, true]);
 });

@@ -51,14 +51,14 @@ it('a leader sends four messages at first to a lagging member, and grows the win
   expect([1, 5, 10].map((index) => accept(index).length)).toEqual([4, 5, 10]);
 });
 
-it('a leader repeats only the first overdue entry, and continues after those that the member kept', () => {
+it('a leader retransmits only the first timed-out entry, and skips those that the member has buffered', () => {
   const { pass, accept, propose } = leader();
   accept(0);
   propose(5);
   expect([pass(10), accept(0), pass(10), pass(500), accept(3)]).toEqual([[], [], [], [1], [4, 5]]);
 });
 
-it('a leader repeats nothing until the member answers a later heartbeat', () => {
+it('a leader retransmits nothing until the member answers a later heartbeat', () => {
   const { pass, accept, propose } = leader();
   accept(0);
   propose(2);

@@ -38,7 +38,7 @@ it('retries of many clients get their results from a member that missed some cha
   for (let n = 1; n <= 28; n++) expect(await add(c, n)).toBe(n);
 });
 
-it('a patch omits unchanged client records, and only an acceptor with its base accepts it', () => {
+it('a patch omits unchanged client records, and is accepted only by an acceptor that has its base value', () => {
   const content = (length: number) => {
     const replies = Array.from({ length }, (_, value) => ({ client: `c${value}`, value }));
     const applied = Object.fromEntries(replies.map(({ client }) => [`client ${client}`, 1]));
@@ -70,7 +70,7 @@ it('a patch is refused if the codec has reordered the keys of its base', () => {
   expect(node.register('k')!.applied).toEqual(proposal.applied);
 });
 
-it('a member with an older tombstone does not end the retention of a newer one', async () => {
+it('a member with an older tombstone does not cause a newer tombstone to be collected early', async () => {
   const cluster = newCluster({ collectEveryMs: 1000 });
   const [a] = await cluster.startAll();
   await cluster.settled(a.change('k', 'set', 1));
@@ -97,7 +97,7 @@ it('a member with a large, outdated client table reads the newest value', async 
   expect(await cluster.settled(c.change('k', 'add', 1))).toBe(22);
 });
 
-it('a patch is refused by an acceptor that has the same clients in another ballot', () => {
+it('a patch is refused by an acceptor whose value has the same clients but a different ballot', () => {
   const contentAt = (round: number) => {
     const applied = Object.fromEntries(Array.from({ length: 20 }, (_, n) => [`client c${n}`, round]));
     return { key: 'k', ballot: ballot(round, 'b'), next: null, value: round, applied, replies: [] };

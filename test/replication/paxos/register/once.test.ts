@@ -322,7 +322,7 @@ it('an evicted client leaves no cached result', () => {
   ]);
 });
 
-it('a full message keeps only the latest of several results that equal the value', () => {
+it("if the message is full, only the latest client keeps a cached result that equals the register's value", () => {
   expect(tableWith({ x: 1, y: 1 }).contentWith(1, 0).replies).toEqual([{ client: 'y' }]);
 });
 
@@ -332,7 +332,7 @@ it('a register reserves space for at most `minClients` clients', () => {
   expect(reserved({ x: 1, y: 2, z: 3 })).toBe(reserved({ x: 1, y: 2 }));
 });
 
-it('the cached results of an older ballot do not bring its value back', () => {
+it("cached results reported for an older ballot do not restore that ballot's value", () => {
   const record = { type: 'accepted', key: 'k', accepted: ballot(0, 'c'), next: null, value: 10, applied: {} } as const;
   const node = new ScriptedNode({ records: [{ type: 'admitted' }, record] });
   const older = { accepted: ballot(0, 'b'), value: 1, applied: { 'client x': 1 }, replies: [{ client: 'x' }] };

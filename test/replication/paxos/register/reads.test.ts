@@ -92,7 +92,7 @@ describe('a read while another node keeps changing the register', () => {
       });
   }
 
-  it('returns the value of a proposal once its next ballot is used', () => {
+  it("returns a proposal's value once the proposer moves on to its next ballot", () => {
     const { node, id } = startContendedRead();
     accept(node, 20, 21);
     expect(node.takeOutputs()).toEqual([{ type: 'done', id, value: 20 }]);

@@ -37,7 +37,7 @@ it.each([
   expect(onError.mock.calls).toEqual(isReported ? [[error]] : []);
 });
 
-it('a PaxosNode neither writes a checkpoint nor reports an error if the journal wants none', async () => {
+it('a PaxosNode neither writes a checkpoint nor reports an error if the journal requests no checkpoint', async () => {
   const [journal, onError] = [new MemoryJournal(), vi.fn()];
   await (await decide({ journal, onError })).close();
   expect([await journal.readCheckpoint('paxos', 0, 1), onError.mock.calls]).toEqual([null, []]);

@@ -381,7 +381,7 @@ it('`PaxosNode.close` rejects all pending `learn` calls', async () => {
   expect(await calls).toMatchObject(Array(3).fill({ reason: { code: 'closed' } }));
 });
 
-it('two PaxosNodes decide after the third was up for less than `inquiryMs`', async () => {
+it('two PaxosNodes can choose a value even if the third initial member ran for less than `inquiryMs`', async () => {
   const members = new Members();
   const transport = members.network.transport('c');
   const [a] = await Promise.all([members.open('a'), members.open('b')]);
@@ -395,21 +395,24 @@ it('two PaxosNodes decide after the third was up for less than `inquiryMs`', asy
 it.each([
   [0, [false, false]],
   [3, [true, false]],
-])('after %i full segments, two decisions get the checkpoints %j, and both recover', async (segments, expected) => {
-  const journal = await openForTest(await temporaryDirectory(), { segmentBytes: 65_536 });
-  for (const bytes of [...Array<number>(segments).fill(65_536), 1])
-    await journal.append([{ group: 'log', index: 0, data: new Uint8Array(bytes) }]);
-  const hasCheckpoint: boolean[] = [];
-  for (const group of ['first', 'second']) {
-    const open = () => PaxosNode.open({ ...memoryNodeOptions('a'), journal, group });
-    const node = await open();
-    await node.propose(value(1));
-    await node.close();
-    await journal.append([]); // `propose` does not wait for the record of the decision
-    await using again = await open();
-    const { chosen, promised, accepted, admitted } = node.status();
-    expect(again.status()).toMatchObject({ chosen, promised, accepted, admitted });
-    hasCheckpoint.push((await journal.readCheckpoint(group, 0, 1)) !== null);
-  }
-  expect(hasCheckpoint).toEqual(expected);
-});
+])(
+  'with %i full journal segments, two decisions write checkpoints as in %j, and both survive a restart',
+  async (segments, expected) => {
+    const journal = await openForTest(await temporaryDirectory(), { segmentBytes: 65_536 });
+    for (const bytes of [...Array<number>(segments).fill(65_536), 1])
+      await journal.append([{ group: 'log', index: 0, data: new Uint8Array(bytes) }]);
+    const hasCheckpoint: boolean[] = [];
+    for (const group of ['first', 'second']) {
+      const open = () => PaxosNode.open({ ...memoryNodeOptions('a'), journal, group });
+      const node = await open();
+      await node.propose(value(1));
+      await node.close();
+      await journal.append([]); // `propose` does not wait for the record of the decision
+      await using again = await open();
+      const { chosen, promised, accepted, admitted } = node.status();
+      expect(again.status()).toMatchObject({ chosen, promised, accepted, admitted });
+      hasCheckpoint.push((await journal.readCheckpoint(group, 0, 1)) !== null);
+    }
+    expect(hasCheckpoint).toEqual(expected);
+  },
+);

@@ -25,21 +25,24 @@ it.each<[string, ControllerOptions]>([
 it.each([
   ['app-1.new:1', 'outside:1'],
   ['app-1.old:1', null],
-])("if a pod's stored address is %s, `withinDomain` gives a non-pod member the address %s", (address, expected) => {
-  const stored = [
-    { id: 'app-0', address: 'app-0.new:1' },
-    { id: 'app-1', address },
-    { id: 'x', address: 'outside:1' },
-  ];
-  expect(withinDomain(set, stored).map((member) => member.address)).toEqual(['app-0.new:1', 'app-1.new:1', expected]);
-});
+])(
+  '`withinDomain` keeps a non-pod address only if all pods are in its domain (pod address: %s, result: %s)',
+  (address, expected) => {
+    const stored = [
+      { id: 'app-0', address: 'app-0.new:1' },
+      { id: 'app-1', address },
+      { id: 'x', address: 'outside:1' },
+    ];
+    expect(withinDomain(set, stored).map((member) => member.address)).toEqual(['app-0.new:1', 'app-1.new:1', expected]);
+  },
+);
 
 it.each([
   [{}, null],
   [{ 'app-1': 'old' }, { type: 'voter', id: 'app-1' }],
   [{ 'app-2': 'old' }, { type: 'learner', id: 'app-2' }],
   [{ 'app-1': 'old', x: 'outside:1' }, null],
-])('`nextMove` for the stored addresses %j is %j', (others, step) => {
+])('given the stored pod addresses %j, `nextMove` returns the address update %j', (others, step) => {
   expect(nextMove(set, { addresses: { 'app-0': 'app-0.new:1', ...others }, members: ['app-0', 'app-1'] })).toEqual(
     step,
   );

@@ -100,7 +100,7 @@ it.each([
   ['app-0', 7, 0],
   ['client', 1, 0],
 ])(
-  'a pod with volume id 1 answers a `welcome` from %s for volume id %i with %i metadata writes',
+  'a pod stores a `welcome` only from a pod and for its own volume (from: %s, volume: %i, writes: %i)',
   async (from, digit, writes) => {
     const { store, open, receive } = mocks('blank');
     await open();

@@ -19,7 +19,7 @@ it.each([
   ['crash', 'after', ['call', 'effect', 'call', 'effect', 'ok']],
   ['rejection', 'before', ['call', 'ECONNREFUSED']],
   ['lost response', 'after', ['call', 'effect', 'ECONNRESET']],
-])('a %s %s the call of a fake gives %j', async (fault, side, expected) => {
+])('a %s injected %s a call to a fake produces the events %j', async (fault, side, expected) => {
   const events: string[] = [];
   const bank = fake('bank', { charge: () => Promise.resolve(void events.push('effect')) });
   async function handler() {
@@ -35,7 +35,7 @@ it.each([
   expect(events).toEqual(expected);
 });
 
-it('a freeze before the call of a fake delays its effect', async () => {
+it("a freeze before a call to a fake delays the call's effect", async () => {
   const now = fake('now', async () => Date.now());
   const delays: number[] = [];
   const handler = async () => delays.push(-Date.now() + (await now()));
@@ -43,7 +43,7 @@ it('a freeze before the call of a fake delays its effect', async () => {
   expect(Math.max(...delays)).toBeGreaterThanOrEqual(25_000);
 });
 
-it('a failure names the call of the fake', async () => {
+it('an `exploreFaults` error names the call to the fake that triggered it', async () => {
   async function scenario() {
     const bank = fake('bank', { charge: vi.fn(async () => {}) });
     await runJob(() => bank.charge());
@@ -52,7 +52,7 @@ it('a failure names the call of the fake', async () => {
   await expect(exploreFaults(scenario)).rejects.toThrow(/Fault: process a crashed in .*, after bank.charge\n/);
 });
 
-it('the result lists the faults of each point', async () => {
+it('the `exploreFaults` result lists the faults of each fault point', async () => {
   const send = fake('send', () => Promise.resolve());
   expect((await exploreFaults(() => runJob(() => send()))).list!.slice(1, 3)).toEqual([
     { point: `${AT}: before send`, faults: ['crash', 'freeze', 'rejection'], isCovered: true },
@@ -60,7 +60,7 @@ it('the result lists the faults of each point', async () => {
   ]);
 });
 
-it('a fake keeps its private fields and synchronous methods, and its own timers are no fault points', async () => {
+it('a fake keeps its private fields and synchronous methods, and its own timers are not fault points', async () => {
   class Bank {
     #fee = 3;
     readonly refunds = Object.freeze({ create: () => sleep(5) });
@@ -74,7 +74,7 @@ it('a fake keeps its private fields and synchronous methods, and its own timers 
   expect(bank).toBeInstanceOf(Bank);
 });
 
-it('only the first three calls of a loop are distinct points', async () => {
+it('only the first three calls in a loop become distinct fault points', async () => {
   const send = fake('send', async () => {});
   const points = await pointsOf(async () => {
     for (let n = 0; n < 10; n++) await send();
@@ -100,7 +100,7 @@ it.each([
   expect(() => fake(name as string, service!)).toThrow(expect.objectContaining({ code: 'invalid-option' }));
 });
 
-it('each read from the async generator of a fake is a call that can reject', async () => {
+it("each read from a fake's async generator is a call that can reject", async () => {
   const list = fake('list', async function* () {
     yield 'file';
   });
@@ -129,7 +129,7 @@ it('the methods of the handles that a fake returns are fault points', async () =
   expect(points).toContain('after cloud.connect().publish');
 });
 
-it('the query builder of a fake can be chained, and its call is made when it is awaited', async () => {
+it("a fake's query builder can be chained, and counts as a call only when it is awaited", async () => {
   const query = { where: () => query, then: (resolve: (row: string) => void) => resolve('row') };
   const select = fake('select', () => query);
   const rows = new Set<unknown>();
@@ -138,7 +138,7 @@ it('the query builder of a fake can be chained, and its call is made when it is 
   expect([...rows]).toEqual(['row']);
 });
 
-it('the data of a fake keeps its identity, also if it has cycles', () => {
+it('data returned by a fake keeps its identity, even if it has cycles', () => {
   const account = { cents: 5, owner: {} };
   account.owner = { account };
   const bank = fake('bank', { account, find: () => account });
@@ -157,7 +157,7 @@ it('a method of a fake can be replaced after its first use', () => {
   expect(bank.fee()).toBe(2);
 });
 
-it('a process that crashes during the call of a fake gets no response', async () => {
+it('a process that crashes during a call to a fake gets no response', async () => {
   const send = fake('send', () => sleep(1000));
   const onResponse = vi.fn();
   await using world = await openTestApp({ members: 1 }, () => {});
@@ -175,7 +175,7 @@ it('an unhandled rejection of a fake fails the run, and leaves no listener behin
   expect(process.listenerCount('unhandledRejection')).toBe(listeners);
 });
 
-it('the default `maxRuns` has room for all faults of the calls of fakes', async () => {
+it('the default `maxRuns` is large enough to inject every fault into every call to a fake', async () => {
   const calls = Array.from({ length: 11 }, (_, n) => fake(`call${n}`, async () => {}));
   const firstRun = () => runJob(() => Promise.all(calls.map((call) => call())));
   const scenario = vi.fn(async () => {}).mockImplementationOnce(firstRun);

@@ -21,7 +21,7 @@ function open(freezesAt?: FaultPhase) {
 describe('fault points', () => {
   const phases = ['start', 'timer', 'write', 'committed', 'end'] as const;
 
-  it.each(phases)('hold a handler at the phase %s until its process unfreezes', async (phase) => {
+  it.each(phases)('suspend a handler at phase %s until its process unfreezes', async (phase) => {
     const { points, frozen, owner } = open(phase);
     let passed = 0;
     const handler = async () => {
@@ -37,7 +37,7 @@ describe('fault points', () => {
     expect([await ended, passed]).toEqual(['result', 5]);
   });
 
-  it('number the waits of a handler only in its own process, and only until it ends', async () => {
+  it("number a handler's waits only within its own process, and only until the handler ends", async () => {
     const { points, labels, owner } = open();
     await points.run(owner, job, async () => {
       for (const simProcess of [owner, open().owner]) points.timer(simProcess, () => {})();
@@ -56,7 +56,7 @@ describe('fault points', () => {
     ]);
   });
 
-  it('are busy only while a live process works on an item', async () => {
+  it('`isBusy` is true only while a live process is running a job', async () => {
     const { points, owner } = open();
     void points.run(owner, { code: 'a lock' }, () => new Promise(() => {}));
     await points.run(owner, job, () => Promise.reject(new Error('failed'))).catch(() => {});
@@ -67,7 +67,7 @@ describe('fault points', () => {
     expect(points.isBusy).toBe(false);
   });
 
-  it('report only the items that ran more than once during fault injection', async () => {
+  it('`repeats` lists only the jobs that ran more than once during fault injection', async () => {
     const { points, owner } = open();
     const [other, lock] = [{ ...job, item: 'job 2' }, { code: 'a lock' }];
     for (const activity of [job, other, job, lock, lock]) await points.run(owner, activity, () => {});

@@ -27,7 +27,7 @@ it.each([
   ['nanoid/index.js', 127, false],
   ['uuid-tools/index.js', 256, false],
 ])(
-  'a buffer that %s fills with %i random bytes is emptied after a run only if it is a pool (pool: %s)',
+  'a buffer that %s fills with %i random bytes is reset after a run only if it is an entropy pool (%s)',
   (file, size, isPool) => {
     const [run, view] = [startRun(), new Uint8Array(size)];
     expect(fillIn(file, view)).toBe(isPool);
@@ -36,7 +36,7 @@ it.each([
   },
 );
 
-it('a pool of random bytes is empty from the start of a run until it is refilled', () => {
+it("an id package's entropy pool is empty from the start of a run until it is refilled", () => {
   const pool = new Uint8Array(128);
   fillIn('nanoid/index.js', pool);
   const run = startRun();
@@ -50,25 +50,28 @@ it.each([
   ['a/v7.js', -Infinity, -Infinity],
   ['b/v7.js', 0, 5],
   ['v1.js', -Infinity, 5],
-])("a timestamp that uuid's %s sets to %d and then to 5 is %d after the run", (file, first, expected) => {
-  const run = startRun();
-  const state: { msecs?: number } = {};
-  fillIn(`uuid/${file}`);
-  state.msecs = first;
-  expect(state).toEqual({ msecs: first });
-  state.msecs = 5;
-  run.undo();
-  expect(state.msecs).toBe(expected);
-});
+])(
+  "a run resets only the last timestamp of uuid's `v7` (file: %s, first value: %d, after the run: %d)",
+  (file, first, expected) => {
+    const run = startRun();
+    const state: { msecs?: number } = {};
+    fillIn(`uuid/${file}`);
+    state.msecs = first;
+    expect(state).toEqual({ msecs: first });
+    state.msecs = 5;
+    run.undo();
+    expect(state.msecs).toBe(expected);
+  },
+);
 
-it('tracking a fill leaves `Error` and `Object.prototype` unchanged', async () => {
+it('tracking a random fill leaves `Error` and `Object.prototype` unchanged', async () => {
   const read = () => [Reflect.get(Error, 'prepareStackTrace'), Error.stackTraceLimit, 'msecs' in {}];
   const before = read();
   await Promise.resolve(fillIn('uuid/stateless/v7.js'));
   expect(read()).toEqual(before);
 });
 
-it("uuid's copies of `randomUUID` call the global function during a run", async () => {
+it("the uuid package's saved references to `randomUUID` call the simulated function during a run", async () => {
   const project = mkdtempSync(join(tmpdir(), 'quorate-uuid-'));
   onTestFinished(() => rmSync(project, { recursive: true }));
   const copies = ['dist', 'dist/cjs', 'dist/esm', 'dist-node'].map((folder) => {

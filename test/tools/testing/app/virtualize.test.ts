@@ -65,13 +65,16 @@ describe('a real timer that is moved to the virtual clock', () => {
     expect(times()).toEqual([160]);
   });
 
-  it.each([true, false])('keeps the simulation running only while it is referenced (at first: %s)', async (hasRef) => {
-    const { clock, world, timer } = start((fire) => realTimeout(fire, 100, 'a')[hasRef ? 'ref' : 'unref']());
-    await clock.run(0);
-    expect(world.holds).toBe(Number(hasRef));
-    timer[hasRef ? 'unref' : 'ref']();
-    expect([world.holds, timer.hasRef()]).toEqual([Number(!hasRef), !hasRef]);
-  });
+  it.each([true, false])(
+    'keeps the simulation running only while it is referenced (initial `hasRef`: %s)',
+    async (hasRef) => {
+      const { clock, world, timer } = start((fire) => realTimeout(fire, 100, 'a')[hasRef ? 'ref' : 'unref']());
+      await clock.run(0);
+      expect(world.holds).toBe(Number(hasRef));
+      timer[hasRef ? 'unref' : 'ref']();
+      expect([world.holds, timer.hasRef()]).toEqual([Number(!hasRef), !hasRef]);
+    },
+  );
 
   it('stays real if it looks like an internal timer of Node.js', async () => {
     const { clock, times } = start((fire) => realTimeout(fire, 100).unref());

@@ -172,7 +172,7 @@ describe('network models', () => {
     ['an output', { outputs: [{ output: 1, after: 0 }] }, 'holds'],
     ['endless replies', { messages: [{ to: 'n', message: 1, after: 0 }] }, 'holds'],
     ['an ignored reply', { messages: [{ to: 'n', message: 0, after: 0 }] }, 'violated'],
-  ])('a monotonic model decides whether to keep a message that causes only %s', (_, effects, outcome) => {
+  ])('a monotonic model prunes a message only if it has no effect (it causes %s)', (_, effects, outcome) => {
     const model = reacting((input) => {
       if (input.type === 'command') return { messages: [{ to: 'n', message: 1, after: 0 }] };
       return input.type === 'message' && input.message === 1 ? effects : {};

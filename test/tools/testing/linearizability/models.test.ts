@@ -156,7 +156,7 @@ describe('queueModel', () => {
   });
 });
 
-describe('violations in models that use hindsight', () => {
+describe('violations in models that prune the search with `hindsight`', () => {
   it('a violation reports the actual state, including a value that no operation has read', () => {
     const history = sequential<KeyValueInput, KeyValueOutput>(
       [{ op: 'put', key: 'k', value: 'unread' }, undefined],

@@ -40,7 +40,7 @@ describe('renderTimeline', () => {
     ok(2, [50, 60], read, 'b'),
   ];
 
-  it('marks the operation that cannot be placed, and numbers the others', () => {
+  it('marks the operation that cannot be linearized, and numbers the others', () => {
     const page = pageOf(violation);
     expect(page).toContain('<title>Not linearizable</title>');
     expect(page).toMatch(/<g id="culprit"><title>#4, process 3: read → &quot;e&quot;; called at 30, ok at 40/);

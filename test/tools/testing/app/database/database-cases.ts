@@ -38,24 +38,24 @@ export function faultCases(database: Handle): void {
     return world.trace;
   }
 
-  it('finds a job that is added after the commit, and replays the same trace', async () => {
+  it('`exploreFaults` finds and replays the loss of a job that is added after the commit', async () => {
     const failure = await exploreFaults(() => order(false)).then(String, String);
     const replay = 'crash at the handler of the queue orders: after COMMIT #1';
     expect(failure).toContain(replay);
     expect(await exploreFaults(() => order(false), { replay }).catch(String)).toBe(failure);
   });
 
-  it('passes a job that is added in the transaction', async () => {
+  it('`exploreFaults` finds no failure if the job is added inside the transaction', async () => {
     const { list = [] } = await exploreFaults(() => order(true), { maxRuns: 4 });
     const calls = list.flatMap(({ point }) => /(?:before|after) .*/.exec(point) ?? []);
     expect(calls).toEqual(['before BEGIN', 'before INSERT orders', 'before COMMIT', 'after COMMIT']);
   });
 
-  it('repeats random faults for the same seed', async () => {
+  it('injects the same random faults for the same seed', async () => {
     expect(await order(true, 3)).toBe(await order(true, 3));
   });
 
-  it('fails a transaction that awaits another connection', async () => {
+  it('rejects a transaction that awaits a query on another connection', async () => {
     await using world = await openTestApp({ database });
     const call = world.runOn('a', (app) => app.database.transaction(() => app.jobs.queue('q').add(1)));
     await expect(call).rejects.toMatchObject({ code: 'not-supported' });
@@ -150,7 +150,7 @@ export function partCases(database: Handle): void {
     expect(await itemsIn(world)).toHaveLength(1);
   });
 
-  it('delays the statements of an isolated process, and has no leader', async () => {
+  it("delays an isolated process's statements until `heal`, and rejects `leader()`", async () => {
     await using world = await openTestApp({ database }, (_, { pool }) => pool);
     world.isolate('a');
     const call = world.runOn('a', (_, pool) => pool.query(insert('tea')));

@@ -16,7 +16,7 @@ async function select(text: string, values: unknown[] = []) {
   return (await world.client().pool.query({ text, values, rowMode: 'array' })).rows[0];
 }
 
-it('repeats random numbers and UUIDs', async () => {
+it('returns the same random numbers and UUIDs in every run', async () => {
   const text = 'SELECT random(), max(gen_random_uuid()::text) FROM generate_series(1, 500)';
   expect(await select(text)).toEqual(await select(text));
 });
@@ -54,7 +54,7 @@ it('fails on an advisory lock of the session, even if the program catches the er
   await expect(call).rejects.toMatchObject({ code: 'not-supported' });
 });
 
-it.each(['crash', 'close'] as const)('ends the session settings of an open transaction at a %s', async (end) => {
+it.each(['crash', 'close'] as const)('resets the session settings of an open transaction on %s', async (end) => {
   await using world = await openTestApp({ database, members: 1 }, (_, { pool }) => pool.connect());
   await world.runOn('a', async (_, client) => {
     for (const text of ['SET ROLE pg_monitor', 'BEGIN']) await client.query(text);
@@ -69,7 +69,7 @@ it('a pool uses the type parsers of a query', async () => {
   expect((await world.client().pool.query(query)).rows).toEqual([{ one: '1' }]);
 });
 
-it('a pool passes text that is not ASCII', async () => {
+it('a pool round-trips non-ASCII strings', async () => {
   expect(await select('SELECT $1::text', ['thé'])).toEqual(['thé']);
 });
 
@@ -79,7 +79,7 @@ it('a SET through the pool does not overwrite a setting made directly on the PGl
   expect(await select('SHOW app.region')).toEqual(['eu']);
 });
 
-it('a pool finds seeded rows that reference a later table', async () => {
+it('a pool sees seeded rows whose foreign key references a table created later', async () => {
   await database.exec(`CREATE TABLE child AS SELECT 1 AS id; CREATE TABLE parent (id integer PRIMARY KEY);
     INSERT INTO parent VALUES (1); ALTER TABLE child ADD FOREIGN KEY (id) REFERENCES parent`);
   expect(await select('SELECT id FROM child').finally(() => database.exec('DROP TABLE child, parent'))).toEqual([1]);

@@ -8,7 +8,7 @@ const ADDED = 'SELECT item FROM orders WHERE id > 1';
 export function sessionCases(database: DatabaseTestAppOptions['database']): void {
   const open = () => openTestApp({ database, members: 1 }, (_, { pool }) => pool);
 
-  it('loses a statement that a request has not awaited, in a crash after the response', async () => {
+  it('a crash after the response loses a statement that the request did not await', async () => {
     async function scenario(isAwaited: boolean) {
       await using world = await open();
       await world.withFaults(() =>

@@ -24,7 +24,7 @@ it('removes the rows that a scenario seeds, and lets it read them after closing'
   expect(count()).toBe(1);
 });
 
-it('passes a freeze inside a transaction, on a database that each scenario opens and closes', async () => {
+it('`exploreFaults` survives a freeze inside a transaction when each scenario opens its own database', async () => {
   async function scenario() {
     const own = new Sqlite(':memory:');
     const calls: unknown[] = [];
@@ -66,18 +66,21 @@ it('keeps the rows that each run seeds before it opens the app', async () => {
   await exploreFaults(scenario, { maxRuns: 1 });
 });
 
-it.each(['', 'WHEN 0 OR 1'])('runs no update trigger for a time default (%s)', async (condition) => {
-  const own = new Sqlite(':memory:');
-  own.exec(`CREATE TABLE ledger (at text DEFAULT CURRENT_DATE);
+it.each(['', 'WHEN 0 OR 1'])(
+  'filling in a time default fires no update trigger (trigger condition: "%s")',
+  async (condition) => {
+    const own = new Sqlite(':memory:');
+    own.exec(`CREATE TABLE ledger (at text DEFAULT CURRENT_DATE);
     CREATE TRIGGER frozen BEFORE UPDATE ON ledger ${condition} BEGIN SELECT RAISE(ABORT, 'frozen'); END`);
-  await using world = await openTestApp({ database: own, members: 1 });
-  const { pool } = world.client();
-  await pool.query('INSERT INTO ledger DEFAULT VALUES');
-  expect((await pool.query('SELECT at FROM ledger')).rows).toEqual([{ at: '2025-01-01' }]);
-  await expect(pool.query('UPDATE ledger SET at = 1')).rejects.toThrow('frozen');
-  await world.close();
-  expect(() => own.exec('INSERT INTO ledger VALUES (1); UPDATE ledger SET at = 2')).toThrow('frozen');
-});
+    await using world = await openTestApp({ database: own, members: 1 });
+    const { pool } = world.client();
+    await pool.query('INSERT INTO ledger DEFAULT VALUES');
+    expect((await pool.query('SELECT at FROM ledger')).rows).toEqual([{ at: '2025-01-01' }]);
+    await expect(pool.query('UPDATE ledger SET at = 1')).rejects.toThrow('frozen');
+    await world.close();
+    expect(() => own.exec('INSERT INTO ledger VALUES (1); UPDATE ledger SET at = 2')).toThrow('frozen');
+  },
+);
 
 const openPool = () => openTestApp({ database, members: 1 }, (_, { pool }) => pool);
 
