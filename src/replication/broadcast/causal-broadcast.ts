@@ -94,7 +94,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     const checkedClock = checkClock(clock ?? systemClock);
-    const listed = isMemberSource(members) ? [] : checkMembers(members);
+    const memberIds = isMemberSource(members) ? [] : checkMembers(members);
     // Sequence numbers start at the current time in microseconds, which also serves as the incarnation number. So a
     // restarted process never reuses a sequence number, unless it sent a million values a second.
     const state = initialState(transport.id, Math.max(0, Math.floor(checkedClock.wall() * 1000)));
@@ -128,7 +128,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
       },
     });
     if (isMemberSource(members)) this.#members.follow(members, options);
-    else this.#members.set(listed);
+    else this.#members.set(memberIds);
   }
 
   /**

@@ -18,18 +18,18 @@ interface WatchedNode extends LogOptions {
  */
 export function watchIgnoredMembers(node: WatchedNode): () => void {
   const { transport, currentMembers } = node;
-  let ignored = idsOf(node.members).filter((id) => id !== transport.id);
+  let ignoredIds = idsOf(node.members).filter((id) => id !== transport.id);
   const check = (): void => {
     const members = idsOf(currentMembers());
-    ignored = ignored.filter((id) => !members.includes(id));
-    if (ignored.length === 0 || !members.includes(transport.id)) return;
-    const isRunning = transport.status().peers.some(({ id, connected }) => connected && ignored.includes(id));
+    ignoredIds = ignoredIds.filter((id) => !members.includes(id));
+    if (ignoredIds.length === 0 || !members.includes(transport.id)) return;
+    const isRunning = transport.status().peers.some(({ id, connected }) => connected && ignoredIds.includes(id));
     if (members.length > 1 && !isRunning) return;
     const message =
-      `the option members lists ${ignored.join(', ')}, but the cluster and its data are only on ${members.join(', ')}: ` +
+      `the option members lists ${ignoredIds.join(', ')}, but the cluster and its data are only on ${members.join(', ')}: ` +
       'the list counts only at the first start. Start each new member on an empty journal with join: true (a bare ' +
       'node: without members), and add it with changeMembers or "quorate cluster add ID=HOST:PORT"';
-    ignored = [];
+    ignoredIds = [];
     warn(node, 'invalid-option', message);
   };
   check();

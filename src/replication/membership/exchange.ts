@@ -194,7 +194,7 @@ export class Exchange {
    */
   #retryAbsentMember(): void {
     const { members, random } = this.#group;
-    const failed = Array.from(members.goneMembers()).filter(({ state }) => state === 'failed');
+    const failed = Array.from(members.departedMembers()).filter(({ state }) => state === 'failed');
     const candidates = [...new Set([...this.#missingSeeds(), ...failed.map(({ name }) => name)])];
     const probability = candidates.length / (candidates.length + members.liveCount);
     if (candidates.length > 0 && nextRandom(random) < probability)

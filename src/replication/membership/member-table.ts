@@ -31,7 +31,7 @@ interface Suspect {
 }
 
 /** A member that has failed or left. */
-interface GoneMember {
+interface DepartedMember {
   update: MemberUpdate;
   readonly goneAt: number;
 }
@@ -57,7 +57,7 @@ export class MemberTable {
   readonly #indexes = Object.create(null) as Record<NodeId, number>;
   #cursor: number;
   readonly #suspects = new Map<NodeId, Suspect>();
-  readonly #goneMembers = new LinkedMap<NodeId, GoneMember>();
+  readonly #departedMembers = new LinkedMap<NodeId, DepartedMember>();
   readonly #deadlines = new EventQueue<Suspect>();
   /** The digest of the live members. Built on first use, then updated incrementally. */
   #digest: Digest | null = null;
@@ -67,7 +67,7 @@ export class MemberTable {
     for (const { update, suspicion, goneAt } of members) {
       const { name } = update.member;
       if (goneAt === Infinity) this.#addLive(update.member);
-      else this.#goneMembers.set(name, { update, goneAt });
+      else this.#departedMembers.set(name, { update, goneAt });
       if (suspicion !== null)
         this.#addSuspect({ update, suspicion, deadline: timers[`suspect ${name}`]!, isStale: false });
     }
@@ -75,7 +75,7 @@ export class MemberTable {
   }
 
   get size(): number {
-    return this.#liveMembers.length + this.#goneMembers.size;
+    return this.#liveMembers.length + this.#departedMembers.size;
   }
 
   /** How many others are alive or suspected. */
@@ -84,13 +84,13 @@ export class MemberTable {
   }
 
   /** How many others have failed or left. */
-  get goneCount(): number {
-    return this.#goneMembers.size;
+  get departedCount(): number {
+    return this.#departedMembers.size;
   }
 
   get(name: NodeId): Member | undefined {
     const index = this.#indexes[name];
-    return index === undefined ? this.#goneMembers.get(name)?.update.member : this.#liveMembers[index];
+    return index === undefined ? this.#departedMembers.get(name)?.update.member : this.#liveMembers[index];
   }
 
   latestUpdate(name: NodeId): MemberUpdate | undefined {
@@ -100,7 +100,7 @@ export class MemberTable {
 
   /** The latest update about a member that is suspected, has failed or has left. */
   accusation(name: NodeId): MemberUpdate | undefined {
-    return (this.#suspects.get(name) ?? this.#goneMembers.get(name))?.update;
+    return (this.#suspects.get(name) ?? this.#departedMembers.get(name))?.update;
   }
 
   suspicion(name: NodeId): Suspicion | null {
@@ -109,13 +109,13 @@ export class MemberTable {
 
   /** All members, in the same order as in `state()`, so that a restored table iterates identically. */
   *members(): Generator<Member, void> {
-    yield* this.goneMembers();
+    yield* this.departedMembers();
     yield* this.#liveMembers;
   }
 
   /** The members that failed or left, oldest first. */
-  *goneMembers(): Generator<Member, void> {
-    for (const { update } of this.#goneMembers.values()) yield update.member;
+  *departedMembers(): Generator<Member, void> {
+    for (const { update } of this.#departedMembers.values()) yield update.member;
   }
 
   /** The digest of the live members and `self`. O(n) on the first call. */
@@ -133,7 +133,7 @@ export class MemberTable {
     const differs = differenceOf(a, b);
     if (differs === null) return null;
     const digest = (this.#digest ??= new Digest(this.#liveMembers));
-    const gone = [...this.goneMembers()].filter((member) => differs(nameHashOf(member)));
+    const gone = [...this.departedMembers()].filter((member) => differs(nameHashOf(member)));
     return gone.concat(this.#liveMembers.filter((_, index) => differs(digest.bucketAt(index))));
   }
 
@@ -165,8 +165,8 @@ export class MemberTable {
   }
 
   /** The member that failed or left longest ago. */
-  get oldestGone(): { readonly name: NodeId; readonly goneAt: number } | null {
-    const { first } = this.#goneMembers;
+  get oldestDeparted(): { readonly name: NodeId; readonly goneAt: number } | null {
+    const { first } = this.#departedMembers;
     return first === undefined ? null : { name: first.update.member.name, goneAt: first.goneAt };
   }
 
@@ -184,12 +184,12 @@ export class MemberTable {
     else this.#clearSuspicion(name);
     const index = this.#indexes[name];
     if (!isLive(member)) {
-      const known = this.#goneMembers.get(name);
-      if (known === undefined) this.#goneMembers.set(name, { update, goneAt: now });
+      const known = this.#departedMembers.get(name);
+      if (known === undefined) this.#departedMembers.set(name, { update, goneAt: now });
       else known.update = update;
       if (index !== undefined) this.#removeLive(name, index);
     } else if (index === undefined) {
-      this.#goneMembers.delete(name);
+      this.#departedMembers.delete(name);
       this.#addLive(member);
     } else {
       const known = this.#liveMembers[index]!;
@@ -204,7 +204,7 @@ export class MemberTable {
     const index = this.#indexes[name];
     if (index !== undefined) this.#removeLive(name, index);
     this.#clearSuspicion(name);
-    this.#goneMembers.delete(name);
+    this.#departedMembers.delete(name);
   }
 
   /** The next member to probe; `undefined` if no other member is alive. */
@@ -233,7 +233,7 @@ export class MemberTable {
   }
 
   state(): { members: KnownMember[]; cursor: number; timers: Record<string, number> } {
-    const gone = Array.from(this.#goneMembers.values(), (known) => ({ ...known, suspicion: null }));
+    const gone = Array.from(this.#departedMembers.values(), (known) => ({ ...known, suspicion: null }));
     const timers: Record<string, number> = {};
     const living = this.#liveMembers.map((member): KnownMember => {
       const suspect = this.#suspects.get(member.name);

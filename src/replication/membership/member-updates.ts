@@ -29,7 +29,7 @@ export class MemberUpdates {
   /** When the next suspicion expires, or the next departed member is forgotten. */
   get wakeAt(): number {
     const { members, options } = this.#group;
-    return Math.min(members.nextDeadline, (members.oldestGone?.goneAt ?? Infinity) + options.forgetAfterMs);
+    return Math.min(members.nextDeadline, (members.oldestDeparted?.goneAt ?? Infinity) + options.forgetAfterMs);
   }
 
   isLive(name: NodeId): boolean {
@@ -92,9 +92,9 @@ export class MemberUpdates {
         this.#group.output({ type: 'failed', member: failed });
       }
     }
-    for (let gone = members.oldestGone; gone !== null; gone = members.oldestGone) {
-      if (gone.goneAt + options.forgetAfterMs > now) break;
-      this.#forget(gone.name);
+    for (let oldest = members.oldestDeparted; oldest !== null; oldest = members.oldestDeparted) {
+      if (oldest.goneAt + options.forgetAfterMs > now) break;
+      this.#forget(oldest.name);
     }
   }
 
@@ -117,9 +117,9 @@ export class MemberUpdates {
   #ensureCapacity(): boolean {
     const { members, options } = this.#group;
     if (members.size + 1 < options.maxMembers) return true;
-    const { oldestGone } = members;
-    if (oldestGone !== null) this.#forget(oldestGone.name);
-    return oldestGone !== null;
+    const { oldestDeparted } = members;
+    if (oldestDeparted !== null) this.#forget(oldestDeparted.name);
+    return oldestDeparted !== null;
   }
 
   #forget(name: NodeId): void {

@@ -139,14 +139,14 @@ export class ChangeLog {
   }
 
   /**
-   * Records a change. `place` is the position in the collection, and `before` the old value there. Changes outside a
+   * Records a change. `position` locates it in the collection, and `before` the old value there. Changes outside a
    * command, such as loading a snapshot, are never rolled back and are not recorded.
    */
-  note(collection: Collection, place: unknown, before: unknown, key?: StateKey, value?: unknown): void {
+  note(collection: Collection, position: unknown, before: unknown, key?: StateKey, value?: unknown): void {
     if (!this.#isOpen) return;
     const changes = this.#buffer;
     changes[this.#length++] = collection;
-    changes[this.#length++] = place;
+    changes[this.#length++] = position;
     changes[this.#length++] = before;
     changes[this.#length++] = key;
     changes[this.#length++] = value;
@@ -154,11 +154,11 @@ export class ChangeLog {
 
   /**
    * Prepares a stored value for user code: copies its byte arrays, and applies the write guard. `lender` is the
-   * collection that holds the value, and `place` the value's position in it.
+   * collection that holds the value, and `position` locates the value in it.
    */
-  lend<V>(value: V, lender?: ValueOwner, place?: unknown): V {
+  lend<V>(value: V, lender?: ValueOwner, position?: unknown): V {
     if (this.sharesBytes) return value;
-    const copy = hasBytes(value) ? this.#copyBytes(value, lender, place) : value;
+    const copy = hasBytes(value) ? this.#copyBytes(value, lender, position) : value;
     return this.#guard === undefined ? copy : this.#guard.guarded(copy);
   }
 

@@ -139,10 +139,10 @@ export class ClockCheck {
    */
   async #measureOffset(member: NodeId): Promise<number | null> {
     const { time, timeOf } = this.#options;
-    const askedAt = time.localTime();
+    const sentAt = time.localTime();
     const theirs = await timeOf(member).catch(() => null); // the member may be down, or run an older version
     if (typeof theirs !== 'number' || !Number.isFinite(theirs)) return null;
-    return theirs < askedAt ? theirs - askedAt : Math.max(theirs - time.localTime(), 0);
+    return theirs < sentAt ? theirs - sentAt : Math.max(theirs - time.localTime(), 0);
   }
 
   close(): void {

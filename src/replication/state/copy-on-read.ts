@@ -7,13 +7,13 @@ import { copyForStorage } from './collections/stored-value.js';
 import { copySealed } from './seal.js';
 
 /**
- * A collection whose byte values are copied on read. A position (`place`) is a map key, or a sequence number in a
+ * A collection whose byte values are copied on read. A position is a map key, or a sequence number in a
  * queue.
  */
-export interface ValueOwner<Place = unknown, V = unknown> {
-  storedAt(place: Place): V | undefined;
+export interface ValueOwner<Position = unknown, V = unknown> {
+  storedAt(position: Position): V | undefined;
   /** Stores new deep-frozen values, and records the changes. Order and expiry are preserved. */
-  replace(values: ReadonlyMap<Place, V>): void;
+  replace(values: ReadonlyMap<Position, V>): void;
 }
 
 interface ValueCopy {

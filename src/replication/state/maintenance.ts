@@ -92,7 +92,7 @@ export class ReplicaMaintenance {
     });
     this.#comparison =
       warn && new EffectComparison({ effects: machine.effects, clock, warn, others, effectsOf: requesterOf(EFFECTS) });
-    const shared = {
+    const commonOptions = {
       log,
       machine,
       versions,
@@ -103,7 +103,7 @@ export class ReplicaMaintenance {
       confirmTime: () => this.#clockCheck.confirm(),
     };
     this.dispatcher = new Dispatcher({
-      ...shared,
+      ...commonOptions,
       migrated: (from, to) =>
         resolveLogOption(settings.reporting)?.('info', `the state was ${to > from ? 'migrated' : 'reverted'}`, {
           from,
@@ -111,8 +111,8 @@ export class ReplicaMaintenance {
         }),
       migrationFailed: (message) => this.#migrationFailed(message),
     });
-    this.commands = new CommandService({ ...shared, dispatcher: this.dispatcher });
-    this.#housekeeping = new Housekeeping({ ...shared, commands: this.commands, propose, done });
+    this.commands = new CommandService({ ...commonOptions, dispatcher: this.dispatcher });
+    this.#housekeeping = new Housekeeping({ ...commonOptions, commands: this.commands, propose, done });
   }
 
   #newRollback(): RollbackGuard {

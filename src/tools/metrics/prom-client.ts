@@ -71,9 +71,9 @@ interface Scrape {
  */
 function checkNames(added: readonly MetricIdentity[], others: readonly MetricIdentity[]): void {
   const namesOf = (metric: MetricIdentity): string[] => [familyName(metric), ...reservedNames(metric)];
-  const taken = new Map(others.flatMap((other) => namesOf(other).map((name) => [name, other.name])));
+  const ownerByName = new Map(others.flatMap((other) => namesOf(other).map((name) => [name, other.name])));
   for (const metric of added) {
-    const other = taken.get(namesOf(metric).find((name) => taken.has(name)) ?? '');
+    const other = ownerByName.get(namesOf(metric).find((name) => ownerByName.has(name)) ?? '');
     if (other !== undefined)
       throw new InvalidOptionError('name', metric.name, `a different name, because the registry already has ${other}`);
   }

@@ -144,7 +144,7 @@ class ClusterSeeder {
   async finish(): Promise<SeededGroup[]> {
     if (this.#groups.size === 0)
       throw new QuorateError('empty', 'the journal is empty, so there is nothing to start a cluster from');
-    const seeded: SeededGroup[] = [];
+    const seededGroups: SeededGroup[] = [];
     for (const [group, state] of this.#groups) {
       checkLogEnd(state);
       const { currentTerm, log } = state;
@@ -152,10 +152,10 @@ class ClusterSeeder {
       for (const record of this.#bootstrapRecords(group, term, log.lastIndex + 1))
         await this.#append(this.#encode(group, record));
       const protocol = this.#protocols.get(group) ?? 'Raft';
-      seeded.push({ group, lastIndex: log.lastIndex, term, ...(protocol !== 'Raft' && { protocol }) });
+      seededGroups.push({ group, lastIndex: log.lastIndex, term, ...(protocol !== 'Raft' && { protocol }) });
     }
     await this.#flush();
-    return seeded;
+    return seededGroups;
   }
 
   /**

@@ -95,21 +95,27 @@ export class Comparisons {
   answer(from: NodeId, message: MergeMessage & { readonly type: 'compare' }, now: number): void {
     const { store, state, send, outputAtOnce } = this.#node;
     const { context, ranges, run, members, fetches, question, answers } = message;
-    const theirs = decodePeerContext(context);
-    this.hasReplicatedWrite ||= state.run in theirs.vector;
+    const peerContext = decodePeerContext(context);
+    this.hasReplicatedWrite ||= state.run in peerContext.vector;
     if (run !== undefined && message.isYoung) this.youngRuns.add(from, run);
     const isEqual = compareBytes(context, store.encodedContext) === 0;
-    const lacking = isEqual ? emptyContext() : store.lackingOf(theirs);
-    if (run !== undefined && members === this.members && isEmpty(lacking)) {
+    const missingEvents = isEqual ? emptyContext() : store.lackingOf(peerContext);
+    if (run !== undefined && members === this.members && isEmpty(missingEvents)) {
       const answered = answers?.[0] === state.run ? answers[1] : 0;
       outputAtOnce({ type: 'reported', peer: from, answered: fetches ? answered : null });
     }
     if (run !== undefined && question !== undefined) state.questions[from] = [run, question];
-    outputAtOnce({ type: 'compared', peer: from, phase: message.phase, events: theirs, isCaughtUp: isEmpty(lacking) });
+    outputAtOnce({
+      type: 'compared',
+      peer: from,
+      phase: message.phase,
+      events: peerContext,
+      isCaughtUp: isEmpty(missingEvents),
+    });
     if (message.wantsReply) this.begin(from);
-    const missingAtPeer = isEqual ? emptyContext() : without(store.context, theirs);
-    if (!fetches) this.#catchUp.askLegacyPeer(from, lacking, now, false);
-    else if (!isEmpty(lacking)) this.#catchUp.fetchMissing(from, lacking, now);
+    const missingAtPeer = isEqual ? emptyContext() : without(store.context, peerContext);
+    if (!fetches) this.#catchUp.askLegacyPeer(from, missingEvents, now, false);
+    else if (!isEmpty(missingEvents)) this.#catchUp.fetchMissing(from, missingEvents, now);
     // A peer that supports `fetch` gets an empty delta, which prompts it to fetch the events.
     if (!isEmpty(missingAtPeer))
       send(
@@ -118,7 +124,7 @@ export class Comparisons {
           ? this.#deltas.createMessage(emptyContext(), missingAtPeer)
           : this.#deltas.createMessage(missingAtPeer, store.context),
       );
-    if (sizeOf(lacking) + sizeOf(missingAtPeer) <= MAX_LAG_EVENTS) this.answerRanges(from, ranges);
+    if (sizeOf(missingEvents) + sizeOf(missingAtPeer) <= MAX_LAG_EVENTS) this.answerRanges(from, ranges);
   }
 
   /**

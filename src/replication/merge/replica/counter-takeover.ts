@@ -161,23 +161,23 @@ export class CounterTakeover {
 
   #writeClaim(): void {
     const { store, actor, maxValueBytes } = this.#replica;
-    const referenced = new Set<NodeId>();
+    const referencedRuns = new Set<NodeId>();
     const markers = this.#claimableMarkers();
     for (const { entries } of markers.length > 0 ? this.#counters() : []) {
-      for (const run of actorsCountedIn(entries)) referenced.add(run);
-      for (const entry of entries) referenced.add(markedActorOf(entry) ?? entry.actor);
+      for (const run of actorsCountedIn(entries)) referencedRuns.add(run);
+      for (const entry of entries) referencedRuns.add(markedActorOf(entry) ?? entry.actor);
     }
     const runs: NodeId[] = [];
-    const replaced: Entry[] = [];
+    const replacedEntries: Entry[] = [];
     for (const marker of markers) {
       const claims = this.#claimsSite.entries.filter((claim) => claim.actor === marker.actor);
-      const markerRuns = [marker.actor, ...claims.flatMap(claimedRuns).filter((run) => referenced.has(run))];
+      const markerRuns = [marker.actor, ...claims.flatMap(claimedRuns).filter((run) => referencedRuns.has(run))];
       if ((runs.length + markerRuns.length) * (actor.length + RUN_BYTES) > maxValueBytes) continue;
       runs.push(...markerRuns);
-      replaced.push(marker, ...claims);
+      replacedEntries.push(marker, ...claims);
     }
-    if (!runs.some((run) => referenced.has(run))) return;
-    this.#awaitedWrite = this.#claimsSite.write(runs, replaced);
+    if (!runs.some((run) => referencedRuns.has(run))) return;
+    this.#awaitedWrite = this.#claimsSite.write(runs, replacedEntries);
     this.#claim = store.entryOf(actor, this.#awaitedWrite);
   }
 

@@ -34,7 +34,7 @@ export class JoinLeaveTracker {
    * yet.
    */
   #quietSince = 0;
-  #askedAt = -Infinity;
+  #lastSyncRequestAt = -Infinity;
   #isReady = false;
   /** Whether this replica became ready because its peer list was empty, and has not synced with a ready peer since. */
   #startedAlone = false;
@@ -119,9 +119,9 @@ export class JoinLeaveTracker {
   ready(askPeers: () => void, signal: AbortSignal): Promise<void> {
     // Restart the cold-start timeout if no request was sent recently: peers that were not asked had no reason to
     // answer.
-    if (this.#clock.now() - this.#askedAt > COLD_START_MS / 2) this.#quietSince = this.#clock.now();
+    if (this.#clock.now() - this.#lastSyncRequestAt > COLD_START_MS / 2) this.#quietSince = this.#clock.now();
     const ask = (): void => {
-      this.#askedAt = this.#clock.now();
+      this.#lastSyncRequestAt = this.#clock.now();
       askPeers();
     };
     return this.#waits.until(() => (this.#isReady ||= this.#checkReady() || this.#isColdStart()), ask, signal);

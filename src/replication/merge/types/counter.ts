@@ -8,12 +8,12 @@ import { decodeValue, type MergeType, type Site } from './type.js';
 
 /*
  * A CRDT counter whose value is the sum of per-replica subtotals, called shares. A share holds the sum of its owner's
- * additions, and the number of the write that started the sum (`run`). Only the owner changes a share, by replacing its
- * entry. A replica that deletes the counter may race with additions by other owners. So it leaves a mark (a tombstone)
- * with the amount that it removed, which is subtracted from later totals with the same `run`. An owner removes the
- * marks on its share when it starts a new sum; `replica/counter-marks.ts` removes the rest.
+ * additions, and the number of the write that started the sum (`sumStart`). Only the owner changes a share, by
+ * replacing its entry. A replica that deletes the counter may race with additions by other owners. So it leaves a mark
+ * (a tombstone) with the amount that it removed, which is subtracted from later totals with the same `sumStart`. An
+ * owner removes the marks on its share when it starts a new sum; `replica/counter-marks.ts` removes the rest.
  *
- * A share may absorb the shares of ended processes. It lists them in `taken`, so that a concurrent deletion still
+ * A share may absorb the shares of ended processes. It lists them in `absorbed`, so that a concurrent deletion still
  * applies. `replica/counter-takeover.ts` ensures that a share is absorbed only once; versions up to 0.3.0 do not.
  */
 
@@ -24,12 +24,12 @@ interface CounterPart {
   readonly owner: NodeId;
   /** The sum of a share, or the amount that a mark removed. */
   readonly total: number;
-  /** The sequence number of the write that started the sum (not a process id); `null` for a mark. */
-  readonly run: number | null;
+  /** The sequence number of the write that started the sum; `null` for a mark. */
+  readonly sumStart: number | null;
   /** The number of the owner's latest write that this entry covers. */
   readonly count: number;
   /** The absorbed shares that are included in `total`. */
-  readonly taken: readonly AbsorbedShare[];
+  readonly absorbed: readonly AbsorbedShare[];
   /**
    * Set only if this entry was written to absorb shares. It is the sequence number of the owner's last real addition to
    * the sum, or 0 if there was none.
@@ -37,7 +37,7 @@ interface CounterPart {
   readonly lastAdded?: number | undefined;
 }
 
-type Share = CounterPart & { readonly run: number };
+type Share = CounterPart & { readonly sumStart: number };
 
 /**
  * An earlier process's subtotal that was folded into another actor's subtotal. Holds that process's id,
@@ -80,13 +80,13 @@ export class MergedCounter {
     const parts = new CounterParts(entriesFromShareOf(actor, this.#site.entries));
     const share = parts.shares.get(actor);
     const continuesSum = share !== undefined && !parts.isRemoved(share);
-    const run = continuesSum ? share.run : newestCount(store.context, actor) + 1;
-    const replaced = parts.entriesOf(actor, (part) => part.run !== null || part.count < run);
+    const sumStart = continuesSum ? share.sumStart : newestCount(store.context, actor) + 1;
+    const replaced = parts.entriesOf(actor, (part) => part.sumStart !== null || part.count < sumStart);
     const total = continuesSum ? share.total + amount : amount;
     if (!Number.isSafeInteger(total))
       throw new QuorateError('overflow', 'the counter would exceed the safe integers; use another key');
     this.#site.write(
-      continuesSum && mustKeepAbsorbedList(this.#site, share) ? [total, run, share.taken] : [total, run],
+      continuesSum && mustKeepAbsorbedList(this.#site, share) ? [total, sumStart, share.absorbed] : [total, sumStart],
       replaced,
     );
     if (!continuesSum && inherited?.size) absorbShares(this.#site, inherited);
@@ -94,17 +94,17 @@ export class MergedCounter {
 }
 
 /**
- * A share's list of absorbed shares (`taken`) is written again with every addition. So a list longer than this is
+ * A share's list of absorbed shares is written again with every addition. So a list longer than this is
  * dropped once no concurrent deletion can need it.
  */
 export const MAX_ABSORBED_SHARES = 8;
 
 function mustKeepAbsorbedList(site: Site, share: Share): boolean {
-  const { taken } = share;
-  if (taken.length <= MAX_ABSORBED_SHARES) return taken.length > 0;
-  if (taken.some(([, , , at]) => at > (site.replica.settledCount ?? 0))) return true;
+  const { absorbed } = share;
+  if (absorbed.length <= MAX_ABSORBED_SHARES) return absorbed.length > 0;
+  if (absorbed.some(([, , , at]) => at > (site.replica.settledCount ?? 0))) return true;
   const parts = new CounterParts(site.entries);
-  return taken.some((other) => parts.isExcluded(other, share));
+  return absorbed.some((other) => parts.isExcluded(other, share));
 }
 
 /**
@@ -116,25 +116,25 @@ export function absorbShares(site: Site, runs: ReadonlySet<NodeId>): void {
   const { store, actor } = site.replica;
   const parts = new CounterParts(site.entries);
   const own = parts.shares.get(actor);
-  if (own !== undefined && own.taken.length > 0) return;
+  if (own !== undefined && own.absorbed.length > 0) return;
   const shares = Array.from(parts.shares.values()).filter((share) => runs.has(share.owner) && parts.isDisjoint(share));
-  const owners = shares.flatMap(({ owner, taken }) => [owner, ...taken.map(([other]) => other)]);
+  const owners = shares.flatMap(({ owner, absorbed }) => [owner, ...absorbed.map(([other]) => other)]);
   const replaced = owners.flatMap((owner) => parts.entriesOf(owner));
   const next = newestCount(store.context, actor) + 1;
-  const taken = shares
+  const absorbed = shares
     .filter((share) => parts.hasAdditions(share))
     .map((share): AbsorbedShare => [share.owner, share.count, parts.remaining(share), next]);
-  if (taken.length === 0) return replaced.forEach((entry) => store.remove(entry));
-  const sum = own !== undefined && !parts.isRemoved(own) ? own : { total: 0, run: next, count: 0 };
-  if (sum !== own && taken.length === 1) return;
+  if (absorbed.length === 0) return replaced.forEach((entry) => store.remove(entry));
+  const sum = own !== undefined && !parts.isRemoved(own) ? own : { total: 0, sumStart: next, count: 0 };
+  if (sum !== own && absorbed.length === 1) return;
   let { total } = sum;
-  for (const [, , amount] of taken) {
+  for (const [, , amount] of absorbed) {
     total += amount;
-    // Leave at least half of the safe range for this run's additions.
+    // Leave at least half of the safe range for this process's additions.
     if (!Number.isSafeInteger(amount) || !Number.isSafeInteger(2 * total)) return;
   }
-  replaced.push(...parts.entriesOf(actor, (part) => part.run !== null || part.count < sum.run));
-  site.write([total, sum.run, taken, sum.count], replaced);
+  replaced.push(...parts.entriesOf(actor, (part) => part.sumStart !== null || part.count < sum.sumStart));
+  site.write([total, sum.sumStart, absorbed, sum.count], replaced);
 }
 
 /**
@@ -152,22 +152,22 @@ const THREE_ITEM_ARRAY_HEADER = 0x93;
 /** If the entry is a deletion mark, returns the actor whose share it removes; otherwise `undefined`. */
 export function markedActorOf(entry: Entry): NodeId | undefined {
   const part = entry.value[0] === THREE_ITEM_ARRAY_HEADER ? parse(entry) : null;
-  return part?.run === null ? part.owner : undefined;
+  return part?.sumStart === null ? part.owner : undefined;
 }
 
 /** The actors that have a share in a counter. */
 export function actorsCountedIn(entries: readonly Entry[]): Set<NodeId> {
   const shares = Array.from(new CounterParts(entries).shares.values());
-  return new Set(shares.flatMap(({ owner, taken }) => [owner, ...taken.map(([other]) => other)]));
+  return new Set(shares.flatMap(({ owner, absorbed }) => [owner, ...absorbed.map(([other]) => other)]));
 }
 
 /** A counter with more entries than this caches their decoded form. */
 const MANY_ENTRIES = 32;
-const decoded = /* @__PURE__ */ new WeakMap<Entry, CounterPart | null>();
+const decodedEntries = /* @__PURE__ */ new WeakMap<Entry, CounterPart | null>();
 
 function parseCached(entry: Entry): CounterPart | null {
-  let part = decoded.get(entry);
-  if (part === undefined) decoded.set(entry, (part = parse(entry)));
+  let part = decodedEntries.get(entry);
+  if (part === undefined) decodedEntries.set(entry, (part = parse(entry)));
   return part;
 }
 
@@ -175,31 +175,32 @@ function parseCached(entry: Entry): CounterPart | null {
 class CounterParts {
   readonly shares = new Map<NodeId, Share>();
   readonly marks = new Map<NodeId, CounterPart>();
-  readonly #all: readonly CounterPart[];
+  readonly #parts: readonly CounterPart[];
   #absorbers: Map<NodeId, NodeId[]> | undefined;
 
   constructor(entries: readonly Entry[]) {
-    this.#all = entries.map(entries.length > MANY_ENTRIES ? parseCached : parse).filter((part) => part !== null);
-    for (const part of this.#all) {
-      const newest: Map<NodeId, CounterPart> = part.run === null ? this.marks : this.shares;
+    this.#parts = entries.map(entries.length > MANY_ENTRIES ? parseCached : parse).filter((part) => part !== null);
+    for (const part of this.#parts) {
+      const newest: Map<NodeId, CounterPart> = part.sumStart === null ? this.marks : this.shares;
       if (part.count > (newest.get(part.owner)?.count ?? 0)) newest.set(part.owner, part);
     }
   }
 
   /** The entries for one owner. */
   entriesOf(owner: NodeId, matches: (part: CounterPart) => boolean = () => true): Entry[] {
-    return this.#all.filter((part) => part.owner === owner && matches(part)).map(({ entry }) => entry);
+    return this.#parts.filter((part) => part.owner === owner && matches(part)).map(({ entry }) => entry);
   }
 
   /** The amount that a share still contributes, after deletions. */
   remaining(share: Share): number {
     if (this.isRemoved(share)) return 0;
     const mark = this.marks.get(share.owner);
-    const removedTo = mark !== undefined && mark.count >= share.run ? mark.count : 0;
+    const removedTo = mark !== undefined && mark.count >= share.sumStart ? mark.count : 0;
     let remaining = share.total - (removedTo > 0 ? mark!.total : 0);
     // Subtract the amount (`other[2]`) of each excluded share, unless the mark already covers the write that absorbed
     // it (`other[3]`).
-    for (const other of share.taken) if (other[3] > removedTo && this.isExcluded(other, share)) remaining -= other[2];
+    for (const other of share.absorbed)
+      if (other[3] > removedTo && this.isExcluded(other, share)) remaining -= other[2];
     return remaining;
   }
 
@@ -211,16 +212,16 @@ class CounterParts {
   /** Whether a share holds an addition that was not deleted. Absorbing a share is not an addition. */
   hasAdditions(share: Share): boolean {
     if (this.isRemoved(share)) return false;
-    const { owner, lastAdded, taken } = share;
+    const { owner, lastAdded, absorbed } = share;
     if (lastAdded === undefined || !this.isRemoved({ owner, count: lastAdded })) return true;
-    return taken.some((other) => !this.isExcluded(other, share));
+    return absorbed.some((other) => !this.isExcluded(other, share));
   }
 
   /** Whether no other share includes any part of this share. */
-  isDisjoint({ owner, taken }: Share): boolean {
+  isDisjoint({ owner, absorbed }: Share): boolean {
     return (
       this.#absorbersOf(owner).length === 0 &&
-      taken.every(([other]) => !this.shares.has(other) && this.#absorbersOf(other).length === 1)
+      absorbed.every(([other]) => !this.shares.has(other) && this.#absorbersOf(other).length === 1)
     );
   }
 
@@ -237,34 +238,38 @@ class CounterParts {
     if (this.#absorbers === undefined) {
       this.#absorbers = new Map();
       for (const share of this.shares.values()) {
-        for (const [other] of share.taken) this.#absorbers.set(other, [...this.#absorbersOf(other), share.owner]);
+        for (const [other] of share.absorbed) this.#absorbers.set(other, [...this.#absorbersOf(other), share.owner]);
       }
     }
     return this.#absorbers.get(owner) ?? [];
   }
 }
 
-/** Decodes a share, `[total, run, taken?, lastAdded?]`, or a mark, `[total, owner, count]`; otherwise `null`. */
+/**
+ * Decodes a share, `[total, sumStart, absorbed?, lastAdded?]`, or a mark, `[total, owner, count]`; otherwise `null`.
+ */
 function parse(entry: Entry): CounterPart | null {
   const parts = decodeValue(entry);
   if (!Array.isArray(parts)) return null;
-  const [total, run, last, added] = parts as unknown[];
+  const [total, second, last, added] = parts as unknown[];
   if (typeof total !== 'number' || !Number.isSafeInteger(total)) return null;
-  if (isCount(run)) {
-    const taken = Array.isArray(last) ? last.filter(isAbsorbedShare) : [];
+  if (isCount(second)) {
+    const absorbed = Array.isArray(last) ? last.filter(isAbsorbedShare) : [];
     // Not a counter entry: this is the layout of a register.
-    if (run === 0 || (last !== undefined && !Array.isArray(last))) return null;
+    if (second === 0 || (last !== undefined && !Array.isArray(last))) return null;
     return {
       entry,
       owner: entry.actor,
       total,
-      run,
+      sumStart: second,
       count: entry.count,
-      taken,
+      absorbed,
       lastAdded: isCount(added) ? added : undefined,
     };
   }
-  return isNodeId(run) && isCount(last) ? { entry, owner: run, total, run: null, count: last, taken: [] } : null;
+  return isNodeId(second) && isCount(last)
+    ? { entry, owner: second, total, sumStart: null, count: last, absorbed: [] }
+    : null;
 }
 
 function isAbsorbedShare(value: unknown): value is AbsorbedShare {
@@ -278,8 +283,8 @@ function clear(site: Site): void {
   const { store, actor } = site.replica;
   const parts = new CounterParts(site.entries);
   const removed = new Map<NodeId, Pick<CounterPart, 'count' | 'total'>>();
-  for (const { taken } of parts.shares.values()) {
-    for (const [owner, count, total] of taken) if (store.isKnown(owner)) removed.set(owner, { count, total });
+  for (const { absorbed } of parts.shares.values()) {
+    for (const [owner, count, total] of absorbed) if (store.isKnown(owner)) removed.set(owner, { count, total });
   }
   for (const share of parts.shares.values()) removed.set(share.owner, share);
   removed.delete(actor); // only this replica adds to its own share, so it needs no mark
@@ -299,15 +304,15 @@ function counterType(min: number): MergeType<MergedCounter> {
   return { view: (site) => new MergedCounter(site, min), clear, isThere: exists, counterDepth: 0 };
 }
 
-const upAndDown = /* @__PURE__ */ counterType(Number.MIN_SAFE_INTEGER);
-const growing = /* @__PURE__ */ counterType(0);
+const signedCounterType = /* @__PURE__ */ counterType(Number.MIN_SAFE_INTEGER);
+const growingCounterType = /* @__PURE__ */ counterType(0);
 
 /** A {@link MergedCounter} that goes up and down. */
 export function counter(): MergeType<MergedCounter> {
-  return upAndDown;
+  return signedCounterType;
 }
 
 /** A {@link MergedCounter} that only grows: `add` refuses negative amounts. */
 export function growingCounter(): MergeType<MergedCounter> {
-  return growing;
+  return growingCounterType;
 }

@@ -71,7 +71,7 @@ export function sweep(context: Context): void {
   const deadline = now + options.changeTimeoutMs;
   const { retained = {} } = state;
   delete state.retained;
-  let reproposed = 0;
+  let reproposalCount = 0;
   state.timers.collect = Infinity;
   for (const key of Object.keys(state.registers)) {
     const { accepted, value } = state.registers[key]!;
@@ -85,9 +85,9 @@ export function sweep(context: Context): void {
       if (now < retention.until) continue;
     }
     if (accepted === null) removeRegister(context, key);
-    else if (reproposed < MAX_REPROPOSALS && getOwn(state.rounds, key) === undefined) {
+    else if (reproposalCount < MAX_REPROPOSALS && getOwn(state.rounds, key) === undefined) {
       submit(context, key, { id: 0, kind: 'spread', name: '', argument: null, once: null, deadline });
-      reproposed++;
+      reproposalCount++;
     }
   }
 }

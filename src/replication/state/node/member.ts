@@ -199,17 +199,17 @@ async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
   const openFile = (): Promise<FileJournal> => openFileJournal({ directory, cluster, node: id });
   const withEncryption = (file: Journal): Journal =>
     encryption === undefined ? file : new EncryptedJournal(file, encryption);
-  const opened: Resources = [];
+  const resources: Resources = [];
   const closeAll = async (): Promise<void> => {
-    for (const part of opened.splice(0).reverse()) await part.close();
+    for (const part of resources.splice(0).reverse()) await part.close();
   };
   const onWarning = options.onWarning ?? defaultWarningHandler(options);
   try {
     const rejoining = rejoin ? await connectForRejoin(options) : null;
-    if (rejoining !== null) opened.push(rejoining.cluster);
+    if (rejoining !== null) resources.push(rejoining.cluster);
     if (rejoining !== null) await checkClusterName(rejoining, directory);
     let file = await openFile();
-    opened.push({ close: () => file.close() });
+    resources.push({ close: () => file.close() });
     await claimDirectory(file, { part: options.state.part ?? 'state', group });
     const isNew = rejoining !== null && !(await hasHistory(file, group));
     if (isNew) file = await removeOldIncarnation(rejoining, file).then(openFile);
@@ -217,38 +217,38 @@ async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
     if (mayDiscard && (await wasStartedWithoutJoin(withEncryption(file), { ...options, group })))
       file = await discardJournal(file).then(openFile);
     const backups = new BackupServer(file, clock, options.maxFrameBytes);
-    opened.push(backups);
+    resources.push(backups);
     const journal = withEncryption(file);
     // Open the transport last: requests that arrive before the replica exists get no answer, and would time out.
     const connection = pickOptions(options, TRANSPORT_KEYS);
     const tcpOptions = { ...connection, id, cluster, listen, addresses: members };
     const transport = await openTcpTransportInDomain(podSet?.domain, tcpOptions);
-    opened.push(reloadingTls(transport, options));
+    resources.push(reloadingTls(transport, options));
     const pendingAddresses = new Map(Object.entries(members));
     if (podSet === null)
       setRedirect(
         transport,
         options.moved === true ? preferConfigured(pendingAddresses) : isolateFromOriginal(options, transport),
       );
-    const open = createNodeOpener({ ...options, cluster }, { set: podSet, openNode, opened });
+    const open = createNodeOpener({ ...options, cluster }, { set: podSet, openNode, resources });
     const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
     const replica = await openLogReplica(settings, open, { closeResources: closeAll, serveBackup: backups.serve });
-    opened.push(watchHeap(capacityOf(replica)));
+    resources.push(watchHeap(capacityOf(replica)));
     addDiskGauge(replica, directory);
     if (options.exitOnFailure === true)
       exitOnFailure(replica.node, reporter(options, `${id} failed, so its process exits`));
     if (rejoining !== null) {
       const voterRejoin = rejoinAsVoter(rejoining, isNew, reporter(options, `${id} cannot rejoin yet`));
-      opened.push(voterRejoin);
+      resources.push(voterRejoin);
       replica.ready = readyAsVoter(replica, { ...reporting, clock, isNew, regained: voterRejoin.ended });
     }
     if (options.moved === true) {
       const report = reporter(options, `${id} cannot store its new address yet`);
-      opened.push(storeNewAddress(pendingAddresses, replica, { clock, report }));
+      resources.push(storeNewAddress(pendingAddresses, replica, { clock, report }));
     }
     if (options.stopOnSignals === true) {
       const release = stopOnSignals(() => replica.stop(), reporting);
-      opened.push({ close: async () => release() });
+      resources.push({ close: async () => release() });
     }
     return replica as MemberOn<State, Node>;
   } catch (error) {
@@ -260,7 +260,7 @@ async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
 /** Returns a function that opens the node as an initial member, a joining member, or a pod of a StatefulSet. */
 function createNodeOpener<Node extends ReplicaNode>(
   options: MemberOptions & { readonly cluster: string },
-  { set: podSet, openNode, opened }: { set: PodSet | null; openNode: OpenNode<Node>; opened: Resources },
+  { set: podSet, openNode, resources }: { set: PodSet | null; openNode: OpenNode<Node>; resources: Resources },
 ): (parts: NodeParts) => Promise<Node> {
   const { members, directory, cluster, electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
   const { members: _, ...tuning } = pickOptions(options, RAFT_TUNING_KEYS);
@@ -271,7 +271,7 @@ function createNodeOpener<Node extends ReplicaNode>(
     const pod = await openPod({ ...parts, ...volume, set: podSet, electionTimeoutMs }, (gate) =>
       openNode({ ...tuning, ...parts, transport: gate }),
     );
-    opened.push(pod);
+    resources.push(pod);
     return pod.node;
   };
 }

@@ -48,17 +48,17 @@ export function isolateFromOriginal(
   transport: Pick<Transport, 'setAddress'>,
   resolve: Resolve = (host) => lookup(host, { all: true }),
 ): AddressRedirect {
-  const configured = new Map(Object.entries(options.members));
+  const configuredAddresses = new Map(Object.entries(options.members));
   let original: readonly Member[] | undefined;
   // If the configured and the stored addresses resolve to the same servers, the directory is not a copy. It is then
   // safe to also dial the stored members that the option `members` does not list.
   const admitUnlisted = async (stored: readonly Member[]): Promise<void> => {
-    const unlisted = stored.filter(({ id }) => !configured.has(id));
+    const unlisted = stored.filter(({ id }) => !configuredAddresses.has(id));
     if (unlisted.length === 0) return;
     for (const { id, address } of stored) {
-      if (configured.has(id) && !(await isSameServer(address, configured.get(id), resolve))) return;
+      if (configuredAddresses.has(id) && !(await isSameServer(address, configuredAddresses.get(id), resolve))) return;
     }
-    original = stored.filter(({ id }) => configured.has(id));
+    original = stored.filter(({ id }) => configuredAddresses.has(id));
     for (const { id, address } of unlisted) if (address !== null) transport.setAddress(id, address);
   };
   return (stored) => {
@@ -70,14 +70,14 @@ export function isolateFromOriginal(
     const avoided = original;
     return stored.map(({ id, address }) => {
       const isOriginal = avoided.some((member) => member.id === id && member.address === address);
-      return { id, address: isOriginal ? (configured.get(id) ?? null) : address };
+      return { id, address: isOriginal ? (configuredAddresses.get(id) ?? null) : address };
     });
   };
 }
 
-async function isSameServer(stored: unknown, configured: unknown, resolve: Resolve): Promise<boolean> {
+async function isSameServer(stored: unknown, configuredAddresses: unknown, resolve: Resolve): Promise<boolean> {
   const one = parseAddress('members', stored);
-  const other = parseAddress('members', configured);
+  const other = parseAddress('members', configuredAddresses);
   if (one.port !== other.port) return false;
   const ips = (await resolve(one.host)).map(({ address }) => address);
   return (await resolve(other.host)).some(({ address }) => ips.includes(address));
@@ -123,8 +123,8 @@ export function storeNewAddress(
   const address = pendingAddresses.get(transport.id);
   const check = async (): Promise<void> => {
     const { leader, addresses: stored } = node.status();
-    for (const [id, configured] of pendingAddresses)
-      if (leader !== null && stored[id] === configured) pendingAddresses.delete(id);
+    for (const [id, configuredAddresses] of pendingAddresses)
+      if (leader !== null && stored[id] === configuredAddresses) pendingAddresses.delete(id);
   };
   const stopChecking = every(clock, CHECK_MS, check);
   const store = async (signal: AbortSignal): Promise<void> => {

@@ -99,9 +99,9 @@ class QueueMove {
   readonly #signal: AbortSignal;
   readonly #leftBehind = new ItemsByReason();
   readonly #warnings = new ItemsByReason();
-  readonly #stayingIds = new Set<string>();
+  readonly #skippedIds = new Set<string>();
   /** The keys of jobs that cannot move. All other jobs with these keys stay too, to preserve per-key order. */
-  readonly #stayingKeys = new Set<string | null>();
+  readonly #skippedKeys = new Set<string | null>();
   #mayHaveDuplicates = false;
 
   constructor(
@@ -192,7 +192,7 @@ class QueueMove {
       const ids = jobs.map(({ id }) => id);
       const targetStates = await this.#target((engine, options) => engine.states(this.#queue, ids, options));
       for (const [index, job] of jobs.entries()) {
-        const reason = await this.#reasonToStay(job, targetStates[index] !== null, expired);
+        const reason = await this.#reasonToSkip(job, targetStates[index] !== null, expired);
         if (reason === null) movable.add(job.id);
         else this.#leaveBehind(job, reason);
       }
@@ -200,7 +200,7 @@ class QueueMove {
     return movable;
   }
 
-  async #reasonToStay(
+  async #reasonToSkip(
     job: StoredJob,
     existsOnTarget: boolean,
     expired: ReadonlySet<string> | null,
@@ -218,8 +218,8 @@ class QueueMove {
 
   #leaveBehind({ id, key, state }: StoredJob, reason: string): void {
     this.#leftBehind.add(reason, id);
-    this.#stayingIds.add(id);
-    if (key !== null && state !== 'dead') this.#stayingKeys.add(key);
+    this.#skippedIds.add(id);
+    if (key !== null && state !== 'dead') this.#skippedKeys.add(key);
   }
 
   /** Whether the target has a different job with this id. An identical job is a copy from an earlier move. */
@@ -245,7 +245,7 @@ class QueueMove {
   async #moveAll(movable: ReadonlySet<string>): Promise<number> {
     let moved = 0;
     for await (const page of this.#pages()) {
-      const jobs = page.filter(({ id, key }) => movable.has(id) && !this.#stayingKeys.has(key));
+      const jobs = page.filter(({ id, key }) => movable.has(id) && !this.#skippedKeys.has(key));
       if (jobs.length === 0) continue;
       await this.#transfer(jobs);
       moved += jobs.length;
@@ -296,8 +296,8 @@ class QueueMove {
   async #recordLeftovers(): Promise<void> {
     for await (const jobs of this.#pages())
       for (const { id, key } of jobs)
-        if (!this.#stayingIds.has(id))
-          this.#leftBehind.add(this.#stayingKeys.has(key) ? SAME_KEY : CHANGED_DURING_MOVE, id);
+        if (!this.#skippedIds.has(id))
+          this.#leftBehind.add(this.#skippedKeys.has(key) ? SAME_KEY : CHANGED_DURING_MOVE, id);
   }
 
   /**

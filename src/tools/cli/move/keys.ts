@@ -35,7 +35,7 @@ export async function copyKeys(from: Store, to: Store, unsafe: boolean): Promise
   const known = new Set([...entries.map(({ key }) => key), ...((await engineOf(to)?.sessionKeys?.()) ?? [])]);
   for (const [key, entry] of existing)
     if (!known.has(key) && parseCounter(entry) === null) unresolved.add(ONLY_IN_TARGET, key);
-  let copied = 0;
+  let copiedCount = 0;
   for (const entry of stable.sort((a, b) => Number(a.revision - b.revision))) {
     const targetEntry = existing.get(entry.key);
     const value = valueToWrite(entry, targetEntry, skipAfterRestore(from, revision, entry), {
@@ -44,14 +44,19 @@ export async function copyKeys(from: Store, to: Store, unsafe: boolean): Promise
     });
     if (value === null) continue;
     await to.put(entry.key, value, { ifRevision: targetEntry?.revision ?? 0n });
-    copied++;
+    copiedCount++;
   }
   const before = revisionsOf(stable);
   const after = revisionsOf((await listUnowned(from)).entries);
   for (const key of new Set([...before.keys(), ...after.keys()]))
     if (before.get(key) !== after.get(key)) unresolved.add(CHANGED_DURING_COPY, key);
   const keys = stable.length;
-  return { counts: { copied, keys }, summary: `copied ${copied} of ${keys} keys`, left: unresolved, warnings };
+  return {
+    counts: { copied: copiedCount, keys },
+    summary: `copied ${copiedCount} of ${keys} keys`,
+    left: unresolved,
+    warnings,
+  };
 }
 
 function revisionsOf(entries: readonly Entry[]): Map<string, bigint> {

@@ -26,18 +26,18 @@ interface StoreConnector {
    * Whether other URL parameters (`StoreUrl.others`) are passed on to the driver instead of being
    * rejected. @defaultValue `false`
    */
-  readonly allowsOtherParameters?: boolean;
+  readonly forwardsUnknownParameters?: boolean;
   readonly connect: (url: StoreUrl) => Promise<CoordinationStore>;
 }
 
 const postgres: StoreConnector = {
-  allowsOtherParameters: true,
+  forwardsUnknownParameters: true,
   connect: (url) =>
     connectPostgres({ url: driverUrl(url), ...definedOnly({ tls: url.tls, schema: url.parameters['prefix'] }) }),
 };
 
 const redis: StoreConnector = {
-  allowsOtherParameters: true,
+  forwardsUnknownParameters: true,
   connect: (url) =>
     connectRedis({ url: driverUrl(url), ...definedOnly({ tls: url.tls, keyPrefix: url.parameters['prefix'] }) }),
 };
@@ -85,20 +85,19 @@ export async function connectTo(choice: StoreChoice): Promise<CoordinationStore>
     );
   const scheme = /^([a-z+]+):/.exec(choice.url)?.[1] ?? '';
   if (!Object.hasOwn(engines, scheme)) {
-    const known = Object.keys(engines).map((name) => `${name}://`);
-    throw usageError(`--store must begin with ${known.join(', ')}, found ${shownScheme(choice.url)}`);
+    const knownParameters = Object.keys(engines).map((name) => `${name}://`);
+    throw usageError(`--store must begin with ${knownParameters.join(', ')}, found ${shownScheme(choice.url)}`);
   }
   return engines[scheme]!.connect(await parseEngineUrl(scheme, choice.url));
 }
 
 /** Parses a store URL, and checks that the engine supports its parameters. @throws UsageError */
 export async function parseEngineUrl(scheme: string, address: string): Promise<StoreUrl> {
-  const { urlParameters: extraParameters = [], allowsOtherParameters: forwardsUnknownParameters = false } =
-    engines[scheme]!;
+  const { urlParameters: extraParameters = [], forwardsUnknownParameters = false } = engines[scheme]!;
   const url = await readStoreUrl(address, ['prefix', ...extraParameters], { name: '--store', error: usageError });
   const [unknown] = url.others;
   if (forwardsUnknownParameters || unknown === undefined) return url;
-  const known = [
+  const knownParameters = [
     'prefix',
     ...extraParameters,
     'password-file',
@@ -108,7 +107,9 @@ export async function parseEngineUrl(scheme: string, address: string): Promise<S
     'key-file',
     'servername',
   ];
-  throw usageError(`--store for ${scheme} takes ${known.join(', ')}, each once; found ${unknown.split('=')[0]}`);
+  throw usageError(
+    `--store for ${scheme} takes ${knownParameters.join(', ')}, each once; found ${unknown.split('=')[0]}`,
+  );
 }
 
 /** Converts a store URL to NATS connection options. @throws UsageError */

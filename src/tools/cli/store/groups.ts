@@ -58,17 +58,17 @@ async function discoverOtherGroups(expected: string, transport: Transport, membe
   await using listRequests = new ChannelRequests(transport.channel(GROUPS_CHANNEL), {});
   await using groupRequests = openStateRequests(transport, expected, {});
   const parts = new Map<string, string>();
-  const answered = new Set<string>();
+  const respondedMembers = new Set<string>();
   const askForList = async (id: string): Promise<void> => {
     const list = [await listRequests.request(id, null)].flat();
     for (const { group, part } of list.filter(isPartGroup)) parts.set(group, part);
-    answered.add(id);
+    respondedMembers.add(id);
   };
   // Version 0.2 members cannot list their groups, so also probe the expected group directly.
   const tryExpected = (id: string) => groupRequests.request(id, 'members').then(() => parts.set(expected, ''));
   listRequests.onPeerUp.add((id) => void Promise.allSettled([tryExpected(id), askForList(id)]));
   const isSettled = (id: string): boolean =>
-    answered.has(id) || transport.status().peers.some((peer) => peer.id === id && peer.problem !== undefined);
+    respondedMembers.has(id) || transport.status().peers.some((peer) => peer.id === id && peer.problem !== undefined);
   const deadline = systemClock.now() + DISCOVERY_TIMEOUT_MS;
   while (!parts.has(expected) && !members.every(isSettled) && systemClock.now() < deadline)
     await sleep(systemClock, POLL_MS);

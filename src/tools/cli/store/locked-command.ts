@@ -38,7 +38,7 @@ export async function runLocked(
     throw usageError(
       `${store.engine} may give a lock to two processes after a failover; add --unsafe if that does no harm`,
     );
-  const stopped = shutdownSignal();
+  const stopSignal = shutdownSignal();
   const owner = `process ${process.pid} on ${hostname()}`;
   const name = options.type === 'elect' ? `election/${options.name}` : options.name;
   const onError = (error: unknown): void => {
@@ -48,30 +48,30 @@ export async function runLocked(
   for (;;) {
     let grant: Grant;
     try {
-      grant = await mutex.lock({ timeoutMs: options.waitMs, signal: stopped });
+      grant = await mutex.lock({ timeoutMs: options.waitMs, signal: stopSignal });
     } catch (error) {
-      if (stopped.aborted) return EXIT.signal + constants.signals[stopped.reason as NodeJS.Signals];
+      if (stopSignal.aborted) return EXIT.signal + constants.signals[stopSignal.reason as NodeJS.Signals];
       // A timeout with a cause means that the store failed.
       if (!isQuorateError(error, 'timeout') || error.cause !== undefined) throw error;
-      log(await describeBusy(mutex, options.name, stopped));
+      log(await describeBusy(mutex, options.name, stopSignal));
       return EXIT.busy;
     }
-    const code = await runChild(grant, options, stopped, log);
+    const code = await runChild(grant, options, stopSignal, log);
     await grant.release();
     if (code !== null) return code;
     log(`the lock ${options.name} was lost, and ${options.command[0]} ended`);
-    if (options.type === 'lock' || stopped.aborted) return EXIT.lost;
+    if (options.type === 'lock' || stopSignal.aborted) return EXIT.lost;
   }
 }
 
 /** Returns a message that explains why the lock was not acquired. */
-async function describeBusy(mutex: Mutex, name: string, stopped: AbortSignal): Promise<string> {
-  const timeoutOptions = { clock: systemClock, timeoutMs: HOLDER_TIMEOUT_MS, signal: stopped, what: 'holder' };
+async function describeBusy(mutex: Mutex, name: string, stopSignal: AbortSignal): Promise<string> {
+  const timeoutOptions = { clock: systemClock, timeoutMs: HOLDER_TIMEOUT_MS, signal: stopSignal, what: 'holder' };
   try {
     const holder = await withTimeout(timeoutOptions, (signal) => mutex.holder({ signal }));
     return `another process holds ${name}${holder?.owner ? `: ${holder.owner}` : ''}`;
   } catch (error) {
-    if (!stopped.aborted && !isQuorateError(error, 'timeout')) throw error;
+    if (!stopSignal.aborted && !isQuorateError(error, 'timeout')) throw error;
     return `${name} could not be taken in time, and the store does not say who holds it; check that the store runs`;
   }
 }
@@ -80,7 +80,7 @@ async function describeBusy(mutex: Mutex, name: string, stopped: AbortSignal): P
 async function runChild(
   grant: Grant,
   { command: [file, ...args], name, ttlMs, graceMs }: LockCommand,
-  stopped: AbortSignal,
+  stopSignal: AbortSignal,
   log: (message: string) => void,
 ): Promise<number | null> {
   const env = { ...process.env, QUORATE_LOCK: name, QUORATE_TOKEN: String(grant.token) };
@@ -97,7 +97,7 @@ async function runChild(
     if (child.pid !== undefined) watchdog.watch(ownGroup ? -child.pid : child.pid);
     const ended = waitForExit(child, log);
     const stopChild = (): void => void killChild(child, ownGroup, ended, graceMs);
-    const code = await withAnySignal([grant.signal, stopped], (stop) => {
+    const code = await withAnySignal([grant.signal, stopSignal], (stop) => {
       if (stop.aborted) stopChild();
       return ended.finally(onAbort(stop, stopChild));
     });

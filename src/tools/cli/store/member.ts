@@ -71,7 +71,7 @@ export async function runMember(args: StartCommand, { out, error }: Streams): Pr
   const ended = unlessAborted(failure.promise, stopped).catch((reason: unknown) =>
     stopped.aborted ? null : { reason },
   );
-  const opened: { close(): unknown }[] = [service];
+  const resources: { close(): unknown }[] = [service];
   try {
     for (const group of (member.journal as FileJournal).groupsWithData())
       if (group !== args.service)
@@ -80,17 +80,17 @@ export async function runMember(args: StartCommand, { out, error }: Streams): Pr
         );
     const keyValueStore = 'store' in service ? service.store : service;
     if (args.etcdPort !== null && !('member' in keyValueStore))
-      opened.push(await serveEtcd(keyValueStore, args.etcdPort, args, accessOptions));
+      resources.push(await serveEtcd(keyValueStore, args.etcdPort, args, accessOptions));
     const page = args.http && (await openPage(service, { ...args.http, ...accessOptions }, print));
-    if (page !== null) opened.push(page);
+    if (page !== null) resources.push(page);
     const where = `${id} listens on ${listen ?? address}${page === null ? '' : `, with its page at ${page.url}`}`;
     print({ state: 'started', ...(page !== null && { url: page.url }) }, `${where}; waiting for the others`);
     printChanges(member, print);
-    opened.push({ close: printProblems(member, address, error) });
+    resources.push({ close: printProblems(member, address, error) });
     const failed = await ended;
     if (failed !== null) throw failed.reason;
   } finally {
-    for (const part of opened.reverse()) await part.close();
+    for (const part of resources.reverse()) await part.close();
   }
   print({ state: 'stopped' }, `${id} has stopped`);
 }

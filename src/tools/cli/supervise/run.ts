@@ -140,9 +140,9 @@ async function supervise(path: string, config: Configuration, print: Print, erro
 
 /** Joins the fleet, if there is one, and waits for a signal that stops the agent. */
 async function runUntilSignal(agent: Agent, config: Configuration, watchdog: AbortSignal): Promise<NodeJS.Signals> {
-  const opened = config.fleet && (await openFleet(config.fleet, config.options));
+  const openedFleet = config.fleet && (await openFleet(config.fleet, config.options));
   try {
-    const member = opened?.fleet.join(agent, config.fleet!.host);
+    const member = openedFleet?.fleet.join(agent, config.fleet!.host);
     void pingWatchdog(watchdog);
     notifySystemd('READY=1');
     const signal = await nextSignal('SIGTERM', 'SIGINT', 'SIGUSR2');
@@ -150,7 +150,7 @@ async function runUntilSignal(agent: Agent, config: Configuration, watchdog: Abo
     await member?.close();
     return signal;
   } finally {
-    await opened?.store.close().catch((cause: unknown) => warnOnce({}, 'not-closed', reasonOf(cause)));
+    await openedFleet?.store.close().catch((cause: unknown) => warnOnce({}, 'not-closed', reasonOf(cause)));
   }
 }
 

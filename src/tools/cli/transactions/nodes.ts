@@ -94,14 +94,14 @@ function toJsonLines({ reportsByNode, errorsByNode }: Reports): object[] {
 function reportsText({ reportsByNode, errorsByNode }: Reports): string {
   const waiting: string[][] = [];
   const stuck: string[][] = [];
-  const settled: string[][] = [];
+  const settledRows: string[][] = [];
   for (const [node, report] of reportsByNode) {
     for (const { transaction, role, waitsFor } of report.waiting)
       waiting.push([transaction, node, role, waitsFor.join(', ')]);
     for (const { transaction, decision, attempts, reason } of report.stuck)
       stuck.push([transaction, node, decision, String(attempts), reason]);
     for (const { transaction, settled: manualDecision, decided, at, reason } of report.settlements)
-      settled.push([transaction, node, manualDecision, decided ?? 'not known', new Date(at).toISOString(), reason]);
+      settledRows.push([transaction, node, manualDecision, decided ?? 'not known', new Date(at).toISOString(), reason]);
   }
   const section = (head: readonly string[], rows: readonly string[][]): string[] =>
     rows.length === 0 ? [] : [table([[...head], ...rows.map((row) => row.map(oneLine))])];
@@ -109,7 +109,7 @@ function reportsText({ reportsByNode, errorsByNode }: Reports): string {
     ...(waiting.length === 0 ? ['no transaction waits\n'] : []),
     ...section(['transaction', 'node', 'role', 'waits for'], waiting),
     ...section(['transaction', 'node', 'cannot be', 'attempts', 'reason'], stuck),
-    ...section(['transaction', 'node', 'by hand', 'decision', 'time', 'by whom and why'], settled),
+    ...section(['transaction', 'node', 'by hand', 'decision', 'time', 'by whom and why'], settledRows),
     ...Array.from(errorsByNode, noAnswerText),
   ].join('\n');
 }

@@ -57,7 +57,7 @@ interface ReaderOptions<Data> {
 export class EngineReader<Data> {
   readonly #options: ReaderOptions<Data>;
   readonly #clock: Clock;
-  #lastRead: { readonly problem: string | null; readonly found: Data; readonly at: number } | undefined;
+  #lastRead: { readonly problem: string | null; readonly data: Data; readonly at: number } | undefined;
   #pendingRead: Promise<void> | undefined;
   #cooldownUntil = -Infinity;
 
@@ -90,7 +90,7 @@ export class EngineReader<Data> {
 
   #view(): EngineView & Data {
     const { engine, empty } = this.#options;
-    const { problem, found: data, at } = this.#lastRead ?? { problem: NO_ANSWER_YET, found: empty, at: -Infinity };
+    const { problem, data, at } = this.#lastRead ?? { problem: NO_ANSWER_YET, data: empty, at: -Infinity };
     const ageMs = Math.round(this.#clock.now() - at);
     return ageMs > MAX_AGE_MS
       ? { engine, ageMs: 0, problem: NO_ANSWER_YET, ...empty }
@@ -102,11 +102,11 @@ export class EngineReader<Data> {
     const at = clock.now();
     const timeoutOptions = { clock, what: engine, timeoutMs: READ_TIMEOUT_MS, letsProcessExit: true };
     try {
-      this.#lastRead = { problem: null, found: await withTimeout(timeoutOptions, read), at };
+      this.#lastRead = { problem: null, data: await withTimeout(timeoutOptions, read), at };
       const tookMs = clock.now() - at;
       if (tookMs > WAIT_MS) this.#cooldownUntil = clock.now() + COOLDOWN_FACTOR * tookMs;
     } catch (error) {
-      this.#lastRead = { problem: reasonOf(error), found: empty, at };
+      this.#lastRead = { problem: reasonOf(error), data: empty, at };
     }
   }
 }

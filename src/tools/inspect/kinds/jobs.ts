@@ -109,8 +109,8 @@ export function jobsPart(jobs: Jobs, clock: Clock): Part {
 }
 
 async function readQueues(jobs: Jobs, signal: AbortSignal): Promise<JobsData> {
-  const all = await examineQueues(jobs.engine, signal);
-  const shown = all.sort((a, b) => urgencyOf(b) - urgencyOf(a)).slice(0, MAX_SHOWN);
+  const reports = await examineQueues(jobs.engine, signal);
+  const shown = reports.sort((a, b) => urgencyOf(b) - urgencyOf(a)).slice(0, MAX_SHOWN);
   const limitOf = (state: JobState): number =>
     Math.min(MAX_PER_QUEUE, Math.floor(MAX_SHOWN / shown.filter((report) => report[state] > 0).length));
   const queues = await countInBatches(shown, signal, async (report): Promise<QueueView> => {
@@ -127,7 +127,7 @@ async function readQueues(jobs: Jobs, signal: AbortSignal): Promise<JobsData> {
       ...(await readSchedules(jobs, queue, signal)),
     };
   });
-  return { queues, moreQueues: all.length - queues.length };
+  return { queues, moreQueues: reports.length - queues.length };
 }
 
 function urgencyOf(report: QueueReport): number {

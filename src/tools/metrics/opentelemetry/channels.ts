@@ -65,8 +65,8 @@ const STEP_SPAN_NAMES = { run: 'step', cancel: 'compensate', confirm: 'confirm' 
  * calls of `quorate/rpc`, use {@link callSpans}.
  *
  * Traces continue from client to leader, from `add` to each attempt of a job, from `append` to each attempt at a
- * record, from a saga's start to its steps, and from an outbox with `traces` to the inbox. Requests, proposals and calls
- * to the library's own states get a span only inside a trace, so polls and keep-alives create no spans.
+ * record, from a saga's start to its steps, and from an outbox with `traces` to the inbox. Requests, proposals and
+ * calls to the library's own states get a span only inside a trace, so polls and keep-alives create no spans.
  *
  * @returns a function that stops the tracing
  * @throws InvalidOptionError
@@ -261,7 +261,7 @@ class SpanFactory {
     return typeof traceparent === 'string' ? propagation.extract(ROOT_CONTEXT, { traceparent }) : ROOT_CONTEXT;
   }
 
-  #span({ name, kind, attributes, parent, carrier, recordsError: recordsError = false }: SpanPlan): SpanWrapper {
+  #span({ name, kind, attributes, parent, carrier, recordsError = false }: SpanPlan): SpanWrapper {
     const { context, propagation, trace } = this.#api;
     return async (run) => {
       const span = this.#tracer.startSpan(name, { kind: SPAN_KINDS[kind], attributes }, parent);

@@ -103,10 +103,10 @@ export class Mailbox {
     for (const name of readdirSync(this.#directory)) {
       const id = /^(.*)\.(?:request|taken)$/.exec(name)?.[1];
       if (id === undefined) continue;
-      const taken = join(this.#directory, `${id}.taken`);
-      const request = move(join(this.#directory, name), taken) ? readJson(taken) : null;
+      const claimedPath = join(this.#directory, `${id}.taken`);
+      const request = move(join(this.#directory, name), claimedPath) ? readJson(claimedPath) : null;
       if (request !== null) writeJson(join(this.#directory, `${id}.answer`), handle(request));
-      rmSync(taken, { force: true });
+      rmSync(claimedPath, { force: true });
     }
   }
 }

@@ -200,7 +200,7 @@ export class Changes {
 
   /**
    * Advances the change, based on the members' states. A member that this rollout must not restart is marked with
-   * `stays`. Returns the new record, or the same object if nothing changed.
+   * `isSkipped`. Returns the new record, or the same object if nothing changed.
    */
   next(record: ChangeRecord, members: readonly ChangeMember[]): ChangeRecord {
     const { versions, rollout, deployed } = record;
@@ -215,8 +215,8 @@ export class Changes {
       const { name, program, isAway, hasEnded } = member;
       const [before, after] = [startSpecAtChange(record, deployed, program), startSpecAtChange(record, to, program)];
       const isSame = !isChanging(record, name) && (!before || !after || keyOf(before) === keyOf(after));
-      const stays = isSame || isAway || member.cannotWait === true;
-      return isSame && hasEnded ? [] : [{ ...member, version: changeNumberOf(record, name), stays }];
+      const isSkipped = isSame || isAway || member.cannotWait === true;
+      return isSame && hasEnded ? [] : [{ ...member, version: changeNumberOf(record, name), isSkipped }];
     });
     const before = this.#upgrades.record;
     const after = this.#upgrades.next(participants);

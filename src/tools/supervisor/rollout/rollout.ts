@@ -84,7 +84,7 @@ export interface RolloutMember {
    */
   readonly isAway: boolean;
   /** Whether the rollout skips the member. It still counts towards the majority. */
-  readonly stays?: boolean;
+  readonly isSkipped?: boolean;
   /** Whether the member is exempt from the majority rule, and does not count towards it. */
   readonly stateless?: boolean | undefined;
 }
@@ -225,7 +225,7 @@ export class Rollout {
     now: number,
   ): readonly RolloutAction[] {
     const { to, from } = this.#record;
-    const remaining = members.filter(({ version, stays }) => version !== to && stays !== true);
+    const remaining = members.filter(({ version, isSkipped }) => version !== to && isSkipped !== true);
     const running = upgraded.filter(({ isFinished }) => !isFinished);
     if (running.length > 0 && !this.#isHealthy(running, remaining.length === 0, now)) return [];
     if (remaining.length === 0) {

@@ -63,25 +63,25 @@ export function launch({ directory, command, cwd, env }: Launch): ChildProcess {
 export function findProgram(name: string, cwd: string, path = '/usr/bin:/bin'): string {
   if (!isDirectory(cwd)) throw cannotStart(name, `its directory ${cwd} does not exist (ENOENT)`);
   const searchPath = name.includes('/') ? [''] : path.split(delimiter);
-  let denied = false;
+  let wasDenied = false;
   for (const folder of searchPath) {
     const file = resolve(cwd, folder, name);
     try {
       accessSync(file, constants.X_OK);
       if (!isDirectory(file)) return file;
-      denied = true;
+      wasDenied = true;
     } catch (error) {
-      denied ||= (error as NodeJS.ErrnoException).code === 'EACCES';
+      wasDenied ||= (error as NodeJS.ErrnoException).code === 'EACCES';
     }
   }
   // The name looks like a whole command line, which may contain a secret, so do not repeat it.
-  if (!denied && /[\s=]/.test(name))
+  if (!wasDenied && /[\s=]/.test(name))
     throw cannotStart(
       name,
       'there is no such file (ENOENT); put each argument in its own element of command, and variables in env',
     );
   const where = name.includes('/') ? resolve(cwd, name) : `${name} on the PATH`;
-  if (denied)
+  if (wasDenied)
     throw cannotStart(name, `${where} is not executable (EACCES); set its permissions, or start it as another user`);
   throw cannotStart(name, `there is no ${where} (ENOENT)`);
 }

@@ -69,7 +69,7 @@ export class Run {
 
   /** Waits for the main process to exit, then stops its remaining descendants. Call it only once. */
   async ended(): Promise<Exit> {
-    const exit = await (this.#child === null ? this.#waitForExit() : exitOf(this.#child));
+    const exit = await (this.#child === null ? this.#waitForExit() : waitForChildExit(this.#child));
     if (this.id !== null) await this.#terminate();
     else if (exit.code === NOT_CLAIMED)
       return { ...exit, error: 'was not started: the disk is full, or another agent has taken over its folder' };
@@ -129,7 +129,7 @@ export class Run {
   }
 }
 
-async function exitOf(child: ChildProcess): Promise<Exit> {
+async function waitForChildExit(child: ChildProcess): Promise<Exit> {
   try {
     const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
     return { code, signal };

@@ -102,7 +102,7 @@ export async function exploreFaults(
   signal?.throwIfAborted();
   const timeout = new AbortController();
   onTestTimeout(() => timeout.abort());
-  const { visits, hasFired: wasInjected } = await runWith(scenario, replay, timeout.signal);
+  const { visits, wasInjected } = await runWith(scenario, replay, timeout.signal);
   const points = visits.filter((visit) => visit.pass === 1 && faultsAt(visit).length > 0);
   if (replay !== undefined) {
     if (wasInjected) return coverageOf(points, new Set([replay]), 1);
@@ -120,7 +120,7 @@ export async function exploreFaults(
   const tried = new Set<string>();
   for (const fault of faults) {
     signal?.throwIfAborted();
-    if ((await runWith(scenario, fault, timeout.signal)).hasFired) tried.add(fault);
+    if ((await runWith(scenario, fault, timeout.signal)).wasInjected) tried.add(fault);
   }
   return coverageOf(points, tried, faults.length);
 }
@@ -152,15 +152,15 @@ function rankFaults(visits: readonly Visit[]): string[] {
 }
 
 /**
- * Runs the scenario once, with the named fault or with none. `hasFired` in the result is whether the fault was
+ * Runs the scenario once, with the named fault or with none. `wasInjected` in the result is whether the fault was
  * injected.
  */
 async function runWith(
   scenario: () => unknown,
   name: string | undefined,
   timedOut: AbortSignal,
-): Promise<{ visits: Visit[]; hasFired: boolean }> {
-  const result = { visits: [] as Visit[], hasFired: false };
+): Promise<{ visits: Visit[]; wasInjected: boolean }> {
+  const result = { visits: [] as Visit[], wasInjected: false };
   const passes = new Map<string, number>();
   const plan: FaultPlan = (point) => {
     const { label } = point;
@@ -168,7 +168,7 @@ async function runWith(
     passes.set(label, visit.pass);
     result.visits.push(visit);
     const fault = FAULTS.find((candidate) => nameOf(candidate, visit) === name);
-    result.hasFired ||= fault !== undefined;
+    result.wasInjected ||= fault !== undefined;
     return fault;
   };
   const replay =

@@ -105,18 +105,18 @@ function soonCases(test: ClockTest): ConformanceCase[] {
 function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCase[] {
   return [
     test('never calls a timer within after(), whatever the delay', async (clock, advance) => {
-      let fired = 0;
+      let firedCount = 0;
       for (const ms of [0, -5, -Infinity, 1]) {
         let isInsideCall = true;
         clock.after(ms, () => {
           assert(!isInsideCall, `a timer of ${ms} ms not to fire within the call`);
-          fired++;
+          firedCount++;
         });
-        assertEqual(`timers that fired within after(${ms})`, fired, 0);
+        assertEqual(`timers that fired within after(${ms})`, firedCount, 0);
         isInsideCall = false;
       }
       await advance(10);
-      assertEqual('how many timers fired later', fired, 4);
+      assertEqual('how many timers fired later', firedCount, 4);
     }),
     test('fires once, and not too early', async (clock, advance) => {
       const [start, times] = [clock.now(), [] as number[]];
@@ -126,23 +126,23 @@ function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCas
       assert(times[0]! >= 15 - earlyMs, `a timer of 15 ms to fire at most ${earlyMs} ms early`, times[0]);
     }),
     test('takes delays beyond what platforms know, Infinity among them, for long', async (clock, advance) => {
-      let fired = 0;
-      const cancels = [2 ** 31, 2 ** 32 + 5, Infinity].map((ms) => clock.after(ms, () => fired++));
+      let firedCount = 0;
+      const cancels = [2 ** 31, 2 ** 32 + 5, Infinity].map((ms) => clock.after(ms, () => firedCount++));
       await advance(20);
       for (const cancel of cancels) cancel();
-      assertEqual('how many timers fired at once', fired, 0);
+      assertEqual('how many timers fired at once', firedCount, 0);
     }),
     test('arms timers from within timers, to fire later', async (clock, advance) => {
-      const seen: string[] = [];
+      const firedNames: string[] = [];
       clock.after(1, () => {
-        clock.after(0, () => seen.push('inner'));
-        seen.push('outer');
+        clock.after(0, () => firedNames.push('inner'));
+        firedNames.push('outer');
       });
       await advance(20);
       // If the event loop stalled, the outer timer fired just as the first wait ended, and the inner timer is still
       // pending. So wait again.
       await advance(20);
-      assertEqual('the firing order', seen, ['outer', 'inner']);
+      assertEqual('the firing order', firedNames, ['outer', 'inner']);
     }),
   ];
 }
@@ -189,43 +189,43 @@ function orderCases(test: ClockTest, { orderedTies }: ClockSupports): Conformanc
 function cancelCases(test: ClockTest): ConformanceCase[] {
   return [
     test('fires nothing that was cancelled, however often', async (clock, advance) => {
-      let fired = 0;
-      const cancels = [0, 5, 10].map((ms) => clock.after(ms, () => fired++));
+      let firedCount = 0;
+      const cancels = [0, 5, 10].map((ms) => clock.after(ms, () => firedCount++));
       for (const cancel of [...cancels, ...cancels]) cancel();
       await advance(30);
-      assertEqual('how many timers fired', fired, 0);
+      assertEqual('how many timers fired', firedCount, 0);
     }),
     test('cancels one timer only', async (clock, advance) => {
-      const seen: string[] = [];
-      clock.after(5, () => seen.push('first'));
-      const cancel = clock.after(5, () => seen.push('second'));
-      clock.after(5, () => seen.push('third'));
+      const firedNames: string[] = [];
+      clock.after(5, () => firedNames.push('first'));
+      const cancel = clock.after(5, () => firedNames.push('second'));
+      clock.after(5, () => firedNames.push('third'));
       cancel();
       await advance(30);
-      assertEqual('the timers that fired', seen.sort(), ['first', 'third']);
+      assertEqual('the timers that fired', firedNames.sort(), ['first', 'third']);
     }),
     test('takes a cancel after the timer fired, and within it, for nothing', async (clock, advance) => {
-      let fired = 0;
+      let firedCount = 0;
       const cancel = clock.after(1, () => {
-        fired++;
+        firedCount++;
         cancel();
       });
       await advance(20);
-      clock.after(1, () => fired++);
+      clock.after(1, () => firedCount++);
       cancel();
       await advance(20);
-      assertEqual('how many timers fired', fired, 2);
+      assertEqual('how many timers fired', firedCount, 2);
     }),
     test('cancels a timer that is due, from within another', async (clock, advance) => {
-      let fired = 0;
+      let firedCount = 0;
       const cancels: (() => void)[] = [];
       const cancelAll = (): void => {
-        fired++;
+        firedCount++;
         for (const cancel of cancels) cancel();
       };
       for (let i = 0; i < 3; i++) cancels.push(clock.after(5, cancelAll));
       await advance(30);
-      assertEqual('how many timers fired', fired, 1);
+      assertEqual('how many timers fired', firedCount, 1);
     }),
   ];
 }

@@ -10,7 +10,7 @@ export function claimCases(test: JobTest): ConformanceCase[] {
 }
 
 /** Jobs whose key is the first letter of their id. */
-const keyed = (...ids: string[]) => ids.map((id) => ({ id, key: id[0]! }));
+const keyedJobs = (...ids: string[]) => ids.map((id) => ({ id, key: id[0]! }));
 
 function orderCases(test: JobTest): ConformanceCase[] {
   return [
@@ -54,9 +54,9 @@ function orderCases(test: JobTest): ConformanceCase[] {
       await f.claimNext('urgent');
     }),
     test('puts the next job of a hot key behind those that could start earlier', async (f) => {
-      await f.add(...keyed(...numberedIds(50).map((n) => `h${n}`)));
+      await f.add(...keyedJobs(...numberedIds(50).map((n) => `h${n}`)));
       const first = await f.claimNext('h0');
-      await f.add(...keyed('c0'));
+      await f.add(...keyedJobs('c0'));
       await f.pass();
       await f.finish([first]);
       await f.claimNext('c0');
@@ -68,25 +68,25 @@ function orderCases(test: JobTest): ConformanceCase[] {
 function keyCases(test: JobTest): ConformanceCase[] {
   return [
     test('starts the jobs of a key one at a time in order, whatever their priority', async (f) => {
-      await f.add(...keyed('k9', 'j1'), { id: 'k5', key: 'k', priority: 5 }, 'free1', 'free2');
-      await f.add(...keyed('k1'));
+      await f.add(...keyedJobs('k9', 'j1'), { id: 'k5', key: 'k', priority: 5 }, 'free1', 'free2');
+      await f.add(...keyedJobs('k1'));
       const [first] = await f.claimOnly(['k9', 'j1', 'free1', 'free2']);
       await f.finish([first!]);
       await f.finish(await f.claimOnly(['k5']), 'dead');
       await f.finish(await f.claimOnly(['k1']));
-      await f.add(...keyed('k0'));
+      await f.add(...keyedJobs('k0'));
       await f.claimOnly(['k0']);
     }),
     test('holds back a job that is added while the only other one of its key runs', async (f) => {
-      await f.add(...keyed('k0'));
+      await f.add(...keyedJobs('k0'));
       const running = await f.claimOnly(['k0']);
-      await f.add(...keyed('k1'), 'free');
+      await f.add(...keyedJobs('k1'), 'free');
       await f.claimOnly(['free']);
       await f.finish(running);
       await f.claimOnly(['k1']);
     }),
     test('lets a delay or a retry hold up its key, until the job is removed', async (f) => {
-      await f.add({ id: 'k0', key: 'k', delayMs: HOUR }, ...keyed('k1', 'k2', 'k3', 'k4', 'k5'));
+      await f.add({ id: 'k0', key: 'k', delayMs: HOUR }, ...keyedJobs('k1', 'k2', 'k3', 'k4', 'k5'));
       await f.assertNone({}, HOUR);
       await f.engine.remove(f.queue, ['k0', 'k2']);
       await f.settle(await f.claimNext('k1'), { type: 'retry', delayMs: 0 });
@@ -100,16 +100,20 @@ function keyCases(test: JobTest): ConformanceCase[] {
     }),
     test('starts up to keyConcurrency jobs of a key, in order', async (f) => {
       const limits = { keyConcurrency: 3 };
-      await f.add(...keyed('k0', 'k1', 'k2', 'k3', 'k4'), { id: 'k5', key: 'k', delayMs: HOUR }, ...keyed('k6'));
+      await f.add(
+        ...keyedJobs('k0', 'k1', 'k2', 'k3', 'k4'),
+        { id: 'k5', key: 'k', delayMs: HOUR },
+        ...keyedJobs('k6'),
+      );
       const [first, second, third] = await f.claimOnly(['k0', 'k1', 'k2'], limits);
       await f.settle(first!, { type: 'retry', delayMs: HOUR });
       await f.assertNone(limits);
       await f.finish([third!]);
       await f.finish([second!, ...(await f.claimOnly(['k3'], limits))]);
       await f.claimOnly(['k4'], limits);
-      await f.add(...keyed('j0'));
+      await f.add(...keyedJobs('j0'));
       await f.claimOnly(['j0'], limits);
-      await f.add(...keyed('j1'));
+      await f.add(...keyedJobs('j1'));
       await f.claimOnly(['j1'], limits);
     }),
   ];
@@ -140,10 +144,10 @@ function limitCases(test: JobTest): ConformanceCase[] {
     test('limits the rate of each key, also of one that had no jobs meanwhile', async (f) => {
       const limits = { keyRate: { limit: 2, windowMs: 2 * HOUR } };
       for (const id of ['k0', 'k1']) {
-        await f.add(...keyed(id));
+        await f.add(...keyedJobs(id));
         await f.finish(await f.claimOnly([id], limits));
       }
-      await f.add({ id: 'k2', key: 'k', priority: 1 }, ...keyed('j0'), 'x', 'y', 'z');
+      await f.add({ id: 'k2', key: 'k', priority: 1 }, ...keyedJobs('j0'), 'x', 'y', 'z');
       const [job, ...rest] = await f.claimOnly(['j0', 'x', 'y', 'z'], limits);
       await f.settle(job!, { type: 'retry', delayMs: 0 });
       await f.finish(rest);
@@ -154,7 +158,7 @@ function limitCases(test: JobTest): ConformanceCase[] {
       test(`does not let jobs wait for a former ${name}, and counts on when it comes back`, async (f) => {
         const rateOf = (limit: number, windowMs: number) => ({ [name]: { limit, windowMs } });
         const oldLimits = rateOf(1, 9 * HOUR);
-        await f.add(...keyed('k0', 'k1', 'k2', 'k3', 'k4'));
+        await f.add(...keyedJobs('k0', 'k1', 'k2', 'k3', 'k4'));
         for (const [index, limits] of [oldLimits, {}, rateOf(1, HOUR), rateOf(1_000_000, 9 * HOUR)].entries()) {
           await f.finish([await f.claimNext(`k${index}`, { limits, maxJobs: 1 })]);
           await f.assertNone(oldLimits, 9 * HOUR);
@@ -163,7 +167,7 @@ function limitCases(test: JobTest): ConformanceCase[] {
     ),
     ...(['rate', 'keyRate'] as const).map((name) =>
       test(`starts more jobs as time passes, by ${name}`, async (f) => {
-        await f.add(...keyed('k0', 'k1', 'k2', 'k3'));
+        await f.add(...keyedJobs('k0', 'k1', 'k2', 'k3'));
         const from = await f.now();
         await f.take(4, { limits: { keyConcurrency: 4, [name]: { limit: 2, windowMs: 2 * SHORT_MS } } });
         const tookMs = (await f.now()) - from;
@@ -176,7 +180,7 @@ function limitCases(test: JobTest): ConformanceCase[] {
 function leaseCases(test: JobTest): ConformanceCase[] {
   return [
     test('gives a job whose lease ran out to the next claim first, and refuses its former worker', async (f) => {
-      await f.add(...keyed('k0', 'k1'));
+      await f.add(...keyedJobs('k0', 'k1'));
       const expiredClaim = await f.claimNext('k0', { ttlMs: SHORT_MS });
       await f.settle(expiredClaim, { type: 'renew', ttlMs: SHORT_MS, checkpoint: 'half' });
       await f.add({ id: 'urgent', priority: 9 });

@@ -41,8 +41,8 @@ function queryCases(test: JobTest): ConformanceCase[] {
       await assertCounts({});
     }),
     test('lists each state in pages, and finished jobs newest first', async (f) => {
-      const listed = async (state: 'waiting' | 'running' | 'done' | 'dead') => idsOf((await f.pages(state, 2)).flat());
-      assertEqual('a queue that was never used', await listed('done'), []);
+      const listIds = async (state: 'waiting' | 'running' | 'done' | 'dead') => idsOf((await f.pages(state, 2)).flat());
+      assertEqual('a queue that was never used', await listIds('done'), []);
       await f.add(...numberedIds(9));
       const claimed = await f.claimOnly(numberedIds(9));
       for (const index of [2, 0, 4, 5, 1, 3]) {
@@ -50,10 +50,10 @@ function queryCases(test: JobTest): ConformanceCase[] {
         await f.pass();
       }
       await f.add({ id: 'a', key: 'k' }, { id: 'b', key: 'k' }, { id: 'c', delayMs: HOUR }, parent(f, 'd', 'e'));
-      assertEqual('the done jobs', await listed('done'), ['4', '0', '2']);
-      assertEqual('the dead jobs', await listed('dead'), ['3', '1', '5']);
-      assertEqual('the running jobs', (await listed('running')).sort(), ['6', '7', '8']);
-      assertEqual('the waiting jobs', (await listed('waiting')).sort(), ['a', 'b', 'c', 'd', 'e']);
+      assertEqual('the done jobs', await listIds('done'), ['4', '0', '2']);
+      assertEqual('the dead jobs', await listIds('dead'), ['3', '1', '5']);
+      assertEqual('the running jobs', (await listIds('running')).sort(), ['6', '7', '8']);
+      assertEqual('the waiting jobs', (await listIds('waiting')).sort(), ['a', 'b', 'c', 'd', 'e']);
       const { next } = await f.engine.list(f.queue, { state: 'done', after: null, limit: 2 });
       await f.engine.remove(f.queue, ['4', '0']);
       const { jobs } = await f.engine.list(f.queue, { state: 'done', after: next, limit: 2 });
@@ -142,7 +142,7 @@ function actionCases(test: JobTest): ConformanceCase[] {
 }
 
 function scheduleCases(test: JobTest): ConformanceCase[] {
-  const read = async (f: JobFixture, name: string | null) =>
+  const readSchedules = async (f: JobFixture, name: string | null) =>
     (await f.other.schedules(f.queue, name)).schedules.map(({ name, text }) => [name, text]);
   return [
     test('changes a schedule and adds its jobs in one step, if it is as expected', async (f) => {
@@ -158,9 +158,9 @@ function scheduleCases(test: JobTest): ConformanceCase[] {
       );
       assertEqual('a change to the same value', await change('a', 'a'), true);
       assertEqual('a change that adds an existing job', await change('a', 'b', ...f.jobs('1', '2')), true);
-      assertEqual('the schedule', await read(f, 's'), [['s', 'b']]);
+      assertEqual('the schedule', await readSchedules(f, 's'), [['s', 'b']]);
       assertEqual('removing the schedule', await change('b', null), true);
-      assertEqual('the remaining schedules', await read(f, null), []);
+      assertEqual('the remaining schedules', await readSchedules(f, null), []);
       await f.claimOnly(['1', '2']);
     }),
     test('keeps schedules by queue and name', async (f) => {
@@ -169,14 +169,14 @@ function scheduleCases(test: JobTest): ConformanceCase[] {
         await f.engine.changeSchedule(f.queue, { name, expected: null, text, jobs: [] });
       assertEqual(
         'all schedules',
-        await read(f, null),
+        await readSchedules(f, null),
         ['a', 'b', 'c'].map((name) => [name, text]),
       );
-      assertEqual('the schedules of another queue', await read(f.withQueue('x'), null), []);
+      assertEqual('the schedules of another queue', await readSchedules(f.withQueue('x'), null), []);
       for (const name of ['A', 'a ', '__proto__', '😀']) {
-        assertEqual('a schedule that does not exist', await read(f, name), []);
+        assertEqual('a schedule that does not exist', await readSchedules(f, name), []);
         await f.engine.changeSchedule(f.queue, { name, expected: null, text: name, jobs: [] });
-        assertEqual('a schedule read by name', await read(f, name), [[name, name]]);
+        assertEqual('a schedule read by name', await readSchedules(f, name), [[name, name]]);
       }
     }),
   ];

@@ -55,8 +55,8 @@ export async function checkRenewalUnderLoad(fixture: StoreFixture, waiters: numb
     waiters,
     async (n) => void grants.push(await createMutex(holder, LONG_TTL_MS, `job-${n}`).lock()),
   );
-  const all = Promise.all(grants.map((_, n) => createMutex(waiter, LONG_TTL_MS, `job-${n}`).run(() => {})));
-  all.catch(IGNORE); // awaited below, unless the case fails first
+  const allAcquired = Promise.all(grants.map((_, n) => createMutex(waiter, LONG_TTL_MS, `job-${n}`).run(() => {})));
+  allAcquired.catch(IGNORE); // awaited below, unless the case fails first
   const countQueueEntries = async (): Promise<number> => (await holder.list('locks/job-')).entries.length;
   while ((await countQueueEntries()) < 2 * waiters) await sleep(systemClock, 1000);
   for (const before = ownLock.validUntil; ownLock.validUntil === before; ownLock.requireHeld())
@@ -65,7 +65,7 @@ export async function checkRenewalUnderLoad(fixture: StoreFixture, waiters: numb
   await ownLock.release();
   await createMutex(holder, LONG_TTL_MS).run(() => {});
   await runConcurrently(0, waiters, (n) => grants[n]!.release());
-  await all;
+  await allAcquired;
 }
 
 /** Checks that a due task costs the same number of requests when ten times as many tasks are scheduled for tomorrow. */

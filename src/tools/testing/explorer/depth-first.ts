@@ -37,17 +37,17 @@ export class Expander<State> {
   /** Expands a state into a frame. */
   frame(words: Uint32Array): Frame {
     const { width, successor } = this.#space;
-    let used = 0;
+    let usedWords = 0;
     this.#budget.tick();
     this.#space.expand(words, () => {
       if (!this.#budget.tick()) return;
       this.generated++;
       if (!this.#space.within() || (this.#skipsStutter && this.#space.isStutter(words))) return;
-      while (used + width > this.#buffer.length) this.#enlarge();
-      this.#buffer.set(successor, used);
-      used += width;
+      while (usedWords + width > this.#buffer.length) this.#enlarge();
+      this.#buffer.set(successor, usedWords);
+      usedWords += width;
     });
-    return { words, successors: this.#buffer.slice(0, used), next: 0 };
+    return { words, successors: this.#buffer.slice(0, usedWords), next: 0 };
   }
 
   #enlarge(): void {

@@ -38,8 +38,8 @@ class LivenessSearch<State> {
   readonly #seen = new TupleTable();
   /** For each visited state, its index in `#path`, or `DONE`. */
   readonly #pathIndexes: number[] = [];
-  /** The search stack. `moves` is set once the state is known to have a successor. */
-  readonly #path: { frame: Frame; id: number; moves: boolean }[] = [];
+  /** The search stack. `hasSuccessor` is set once a successor of the state has been found. */
+  readonly #path: { frame: Frame; id: number; hasSuccessor: boolean }[] = [];
 
   constructor(space: StateSpace<State>, holds: (state: State) => boolean, budget: Budget) {
     this.#space = space;
@@ -69,7 +69,7 @@ class LivenessSearch<State> {
 
   /** Backtracks from the last state of the path. If that state is a dead end, returns the path as a counterexample. */
   #leave(): LivenessViolation | null {
-    const { moves: hasSuccessor, id } = this.#path.at(-1)!;
+    const { hasSuccessor, id } = this.#path.at(-1)!;
     if (!hasSuccessor) return { chain: this.#chain(), loopsTo: null };
     this.#path.pop();
     this.#pathIndexes[id] = DONE;
@@ -78,7 +78,7 @@ class LivenessSearch<State> {
 
   #step(words: Uint32Array): LivenessViolation | null {
     const top = this.#path.at(-1)!;
-    top.moves = true;
+    top.hasSuccessor = true;
     const index = this.#enter(words);
     return index === DONE ? null : { chain: this.#chain(), loopsTo: index };
   }
@@ -92,7 +92,7 @@ class LivenessSearch<State> {
     const id = this.#seen.add(words, words.length);
     if (id < knownCount) return this.#pathIndexes[id]!;
     this.#pathIndexes[id] = this.#path.length;
-    this.#path.push({ frame: this.#expander.frame(words), id, moves: false });
+    this.#path.push({ frame: this.#expander.frame(words), id, hasSuccessor: false });
     return DONE;
   }
 

@@ -29,7 +29,7 @@ export interface Symmetry<State> {
  */
 const MAX_ORDERS = 3_628_800;
 /**
- * The minimum number of parts with equal keys for which {@link twinsOf} looks for redundant permutations. With fewer
+ * The minimum number of parts with equal keys for which {@link findTwins} looks for redundant permutations. With fewer
  * parts, trying all permutations is faster.
  */
 const MIN_PARTS_FOR_TWINS = 5;
@@ -50,7 +50,7 @@ export function representative<State>(
 ): State {
   const keys = Array.from({ length: symmetry.size }, (_, part) => symmetry.key?.(state, part) ?? null);
   const parts = keys.map((_, part) => part).sort((a, b) => compareValues(keys[a], keys[b]));
-  const twins = twinsOf(symmetry, state, parts, keys);
+  const twins = findTwins(symmetry, state, parts, keys);
   let smallest: State | undefined;
   forEachOrder(parts, keys, twins, 0, (order) => {
     if (!shouldContinue()) return false;
@@ -71,7 +71,7 @@ function inverse(order: readonly number[]): number[] {
  * Maps each part to its first twin. Two parts are twins if swapping them leaves the state unchanged, so their order is
  * irrelevant. Twins are searched for only where many parts have equal keys.
  */
-function twinsOf<State>(
+function findTwins<State>(
   symmetry: Symmetry<State>,
   state: State,
   parts: readonly number[],

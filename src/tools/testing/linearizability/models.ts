@@ -181,9 +181,9 @@ export function lockModel(): SequentialModel<LockState, LockInput, LockOutput> {
 
 function stepLock(state: LockState, { op, owner }: LockInput, output: LockOutput | undefined): LockState | null {
   if (op === 'release') {
-    const held = state.holder === owner;
-    if (output !== undefined && output !== held) return null;
-    return held ? { ...state, holder: null } : state;
+    const isHolder = state.holder === owner;
+    if (output !== undefined && output !== isHolder) return null;
+    return isHolder ? { ...state, holder: null } : state;
   }
   if (state.holder !== null) return output === undefined || output === null ? state : null;
   if (output === undefined) return { holder: owner, token: state.token + 1 }; // the real token is at least this

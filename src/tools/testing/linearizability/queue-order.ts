@@ -50,18 +50,18 @@ function propagateOrder(
   target: 'enqueueSpan' | 'dequeueSpan',
 ): boolean {
   const byEnd = lifetimes.map((lifetime) => ({ at: lifetime[source].until, span: lifetime[target] })).sort(byTime);
-  const byBegin = lifetimes.map((lifetime) => ({ at: lifetime[source].from, span: lifetime[target] })).sort(byTime);
+  const byStart = lifetimes.map((lifetime) => ({ at: lifetime[source].from, span: lifetime[target] })).sort(byTime);
   let hasChanged = false;
   let [next, latest] = [0, -Infinity];
-  for (const { at, span } of byBegin) {
+  for (const { at, span } of byStart) {
     for (; next < byEnd.length && byEnd[next]!.at < at; next++) latest = Math.max(latest, byEnd[next]!.span.from);
     if (latest <= span.from) continue;
     span.from = latest;
     hasChanged = true;
   }
-  let [last, earliest] = [byBegin.length - 1, Infinity];
+  let [last, earliest] = [byStart.length - 1, Infinity];
   for (const { at, span } of byEnd.reverse()) {
-    for (; last >= 0 && byBegin[last]!.at > at; last--) earliest = Math.min(earliest, byBegin[last]!.span.until);
+    for (; last >= 0 && byStart[last]!.at > at; last--) earliest = Math.min(earliest, byStart[last]!.span.until);
     if (earliest >= span.until) continue;
     span.until = earliest;
     hasChanged = true;
@@ -82,10 +82,10 @@ function byTime(a: Timed, b: Timed): number {
  * such a predecessor's four bounds is later, and not all are equal.
  *
  * Two adjacent values with no certain order can be swapped, provided that the dequeue of each, if any, is known.
- * Suppose y is enqueued at p, and x directly after it at q. Then x can instead be enqueued at max(p, x.put.from), and y
- * at min(q, y.put.until), which is no earlier. Their dequeues can be swapped likewise. No other enqueue or dequeue lies
- * between them, and the queue is still empty wherever it was, except between y and x. So if any valid order exists, one
- * exists in which adjacent values follow this sort order.
+ * Suppose y is enqueued at p, and x directly after it at q. Then x can instead be enqueued at max(p,
+ * x.enqueueSpan.from), and y at min(q, y.enqueueSpan.until), which is no earlier. Their dequeues can be swapped
+ * likewise. No other enqueue or dequeue lies between them, and the queue is still empty wherever it was, except between
+ * y and x. So if any valid order exists, one exists in which adjacent values follow this sort order.
  */
 export function sortLifetimes(lifetimes: readonly ValueLifetime[]): ValueLifetime[] {
   const boundsOf = ({ enqueueSpan, dequeueSpan }: ValueLifetime): readonly number[] => [

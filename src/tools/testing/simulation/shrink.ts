@@ -14,19 +14,19 @@ export function shrink<T>(items: readonly T[], fails: (items: readonly T[]) => b
   let remaining = items;
   let tries = budget;
   for (let size = remaining.length >> 1; size >= 1;) {
-    let removed = false;
+    let hasRemoved = false;
     for (let start = 0; start < remaining.length && tries > 0;) {
       tries--;
       const without = [...remaining.slice(0, start), ...remaining.slice(start + size)];
       if (fails(without)) {
         remaining = without;
-        removed = true;
+        hasRemoved = true;
       } else {
         start += size;
       }
     }
     if (tries === 0) break;
-    if (!removed || size > 1) size >>= 1;
+    if (!hasRemoved || size > 1) size >>= 1;
   }
   return remaining;
 }

@@ -57,7 +57,7 @@ export function streamEngineCases(setup: StreamEngineSetup): readonly Conformanc
         await storage.remove?.();
       }
     });
-  const all = [
+  const caseGroups = [
     recordCases,
     byteCases,
     sizeCases,
@@ -71,5 +71,5 @@ export function streamEngineCases(setup: StreamEngineSetup): readonly Conformanc
     partitionCases,
     removalCases,
   ];
-  return all.flatMap((cases) => cases(test));
+  return caseGroups.flatMap((cases) => cases(test));
 }

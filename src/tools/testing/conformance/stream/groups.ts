@@ -68,7 +68,7 @@ type GroupTest = (
  * Wraps `test` so that each case gets an empty consumer group on a stream with three records in partition 0, and the
  * offsets of those records.
  */
-const inGroup =
+const withConsumerGroup =
   (test: StreamTest): GroupTest =>
   (name, run) =>
     test(name, async (fixture) => {
@@ -80,7 +80,7 @@ const inGroup =
     });
 
 export function groupCases(baseTest: StreamTest): ConformanceCase[] {
-  return [...sharingCases(inGroup(baseTest)), ...operatorCases(inGroup(baseTest))];
+  return [...sharingCases(withConsumerGroup(baseTest)), ...operatorCases(withConsumerGroup(baseTest))];
 }
 
 /**

@@ -205,19 +205,19 @@ export function raceCases(test: StreamTest): ConformanceCase[] {
       };
       const writers = Promise.all(['a', 'b', 'c', 'd'].map(write));
       writers.catch(() => null); // awaited below
-      const seen: string[] = [];
+      const readIds: string[] = [];
       let from = (await fixture.bounds(stream)).start;
       await fixture.until('all records to be read', async () => {
         const page = await fixture.other.read(stream, 0, from);
         from = page.next;
-        return seen.push(...idsOf(page.records)) >= 60;
+        return readIds.push(...idsOf(page.records)) >= 60;
       });
       await writers;
-      await fixture.assertIds(stream, seen);
+      await fixture.assertIds(stream, readIds);
       for (const key of 'abcd')
         assertEqual(
           `the records of ${key}`,
-          seen.filter((id) => id.startsWith(key)),
+          readIds.filter((id) => id.startsWith(key)),
           numberedIds(15, key),
         );
     }),

@@ -11,7 +11,7 @@ type VersionTest = (
   run: (fixture: StreamFixture, stream: StreamInfo) => Promise<void>,
 ) => ConformanceCase;
 
-const versioned =
+const withVersionedStream =
   (test: StreamTest): VersionTest =>
   (name, run) =>
     test(name, async (fixture) => run(fixture, await fixture.open({ versioned: true })), 'versions');
@@ -31,7 +31,7 @@ async function readKey(fixture: StreamFixture, stream: StreamInfo, key: string, 
 }
 
 export function versionCases(baseTest: StreamTest): ConformanceCase[] {
-  const test = versioned(baseTest);
+  const test = withVersionedStream(baseTest);
   return [
     test('the records of each key are counted from 1', async (fixture, stream) => {
       const keys = ['k', 'K', 'k', 'k ', 'k', 'k.*'];
@@ -102,7 +102,7 @@ export function versionCases(baseTest: StreamTest): ConformanceCase[] {
 }
 
 export function keyCases(baseTest: StreamTest): ConformanceCase[] {
-  const test = versioned(baseTest);
+  const test = withVersionedStream(baseTest);
   return [
     test('a long history of a key comes in pages', async (fixture, stream) => {
       const ids = numberedIds(1100);
