@@ -103,7 +103,7 @@ export class Adder {
     for (const request of requests) await request.ready.promise;
     const slow = this.#blockedBySlowLane(requests);
     const fast = requests.filter((request) => !slow.has(request));
-    for (const request of await deliver(this.#link, fast, true)) slow.add(request);
+    for (const request of await deliver(this.#link, fast, { failsOnLock: true })) slow.add(request);
     for (const request of requests.filter((request) => slow.has(request))) {
       for (const key of keysOf(request)) this.#slowKeys.set(key, request);
       this.#lastSlowAdd = this.#enqueue(this.#slowLane, request);
@@ -127,7 +127,7 @@ export class Adder {
   }
 
   async #sendSlow(requests: readonly AddRequest[]): Promise<void> {
-    await deliver(this.#link, requests, false);
+    await deliver(this.#link, requests, { failsOnLock: false });
     for (const request of requests)
       for (const key of keysOf(request)) if (this.#slowKeys.get(key) === request) this.#slowKeys.delete(key);
   }

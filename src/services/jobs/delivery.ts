@@ -50,7 +50,7 @@ export function keysOf({ jobs }: Pick<AddRequest, 'jobs'>): string[] {
 export async function deliver(
   link: JobsLink,
   requests: readonly AddRequest[],
-  failsOnLock: boolean,
+  { failsOnLock }: { readonly failsOnLock: boolean },
 ): Promise<AddRequest[]> {
   const groups = groupByCall(requests);
   while (groups.length > 0) {

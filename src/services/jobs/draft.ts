@@ -1,3 +1,4 @@
+/** Turns an input and its options into a validated job that is ready to be added (a draft). */
 import type { Clock } from '../../base/core/clock.js';
 import { isInstance, sharedSymbol } from '../../base/core/copies.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';

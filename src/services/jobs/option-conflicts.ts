@@ -56,9 +56,9 @@ export class OptionConflicts {
   }
 
   #compare(usage: QueueUsage): void {
-    const { lastValues: configured, worker, hasWarned } = usage;
+    const { lastValues, worker, hasWarned } = usage;
     if (worker === undefined || hasWarned === true) return;
-    const conflicts = [...configured]
+    const conflicts = [...lastValues]
       .filter(([name, value]) => stringify(worker[name]) !== value)
       .map(([name, value]) => `${name} ${stringify(worker[name])} instead of ${value}`);
     if (conflicts.length === 0) return;

@@ -42,9 +42,9 @@ interface Waiter {
 }
 
 /**
- * Given if `keyConcurrency` is above 1. A job with a key must then not return to the queue on a timeout, because a
- * later job of its key could overtake it. Instead, the buffer requests a claim to check that the queue is not paused,
- * and then extends the job's deadline.
+ * Keeps the jobs of a key in order when `keyConcurrency` is above 1. A prefetched job with a key must then not return
+ * to the queue on a timeout, because a later job of its key could overtake it. Instead, the buffer requests a claim to
+ * check that the queue is not paused, and then extends the job's deadline.
  */
 interface KeyOrder {
   readonly requestClaim: () => void;
@@ -99,7 +99,7 @@ export class PrefetchBuffer {
       const waiter = { resolve, deadline: Infinity };
       this.#waiting.set(run, waiter);
       this.#newWaiters.push(waiter);
-      run.onAbort = () => this.#resolve(run, false);
+      run.onAbort = () => this.#endWait(run, { hasSlot: false });
       if (!this.#isSending) this.#fillSlots();
     });
   }
@@ -135,7 +135,7 @@ export class PrefetchBuffer {
   /** Ends the wait of the jobs with these ids, or of all jobs, and returns their runs. */
   dismiss(ids?: ReadonlySet<string>): JobRun[] {
     const runs = [...this.#waiting.keys()].filter((run) => ids?.has(run.stored.id) ?? true);
-    for (const run of runs) this.#resolve(run, false);
+    for (const run of runs) this.#endWait(run, { hasSlot: false });
     return runs;
   }
 
@@ -153,7 +153,7 @@ export class PrefetchBuffer {
       if (now >= deadline) return this.#timeOut();
       if (this.#running.size >= this.#slots) return this.#checkAfter(deadline - now);
       this.#running.set(run, now);
-      this.#resolve(run, true);
+      this.#endWait(run, { hasSlot: true });
     }
   }
 
@@ -163,7 +163,7 @@ export class PrefetchBuffer {
    */
   #timeOut(): void {
     for (const run of this.#waiting.keys())
-      if (this.#keyOrder === undefined || run.stored.key === null) this.#resolve(run, false);
+      if (this.#keyOrder === undefined || run.stored.key === null) this.#endWait(run, { hasSlot: false });
     this.#needsClaim = this.#waiting.size > 0;
     if (this.#needsClaim) this.#keyOrder!.requestClaim();
   }
@@ -177,7 +177,7 @@ export class PrefetchBuffer {
     });
   }
 
-  #resolve(run: JobRun, hasSlot: boolean): void {
+  #endWait(run: JobRun, { hasSlot }: { readonly hasSlot: boolean }): void {
     if (!hasSlot) this.#limit = 0;
     run.onAbort = undefined;
     this.#waiting.get(run)!.resolve(hasSlot);

@@ -53,7 +53,7 @@ export class Sweeper {
   readonly #report: Report;
   readonly #signal: AbortSignal;
   readonly #idle: WakeablePause;
-  #deadDueAt = -Infinity;
+  #nextDeadSweepAt = -Infinity;
 
   constructor(link: JobsLink, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
     this.#link = link;
@@ -84,10 +84,10 @@ export class Sweeper {
     const link = this.#link;
     const { maxAgeMs, maxCount } = this.#rules.keep.dead;
     await sweepAll(link, this.#rules, 'done', this.#signal);
-    if (link.clock.now() < this.#deadDueAt) return;
+    if (link.clock.now() < this.#nextDeadSweepAt) return;
     const count = await sweepAll(link, this.#rules, 'dead', this.#signal);
     // If only their age is limited, dead jobs need sweeping only at the idle interval, however busy the queue is.
-    if (maxCount === MAX_COUNT) this.#deadDueAt = link.clock.now() + Math.min(IDLE_INTERVAL_MS, maxAgeMs);
+    if (maxCount === MAX_COUNT) this.#nextDeadSweepAt = link.clock.now() + Math.min(IDLE_INTERVAL_MS, maxAgeMs);
     if (count <= 0) return;
     const message = `${count} dead jobs were removed, since they exceeded the age or count in keep.dead; handle dead jobs sooner, or raise keep.dead`;
     this.#report(new QuorateError('job-failed', message));

@@ -1,3 +1,4 @@
+/** Encodes and decodes the JSON strings that an engine stores with a job: its input, metadata and outcome. */
 import { QuorateError } from '../../base/core/errors.js';
 import { isError, reasonWithCauses } from '../../base/core/reason.js';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.js';

@@ -58,13 +58,15 @@ export class Worker implements AsyncDisposable {
   readonly #counts = { running: 0, done: 0, retried: 0, dead: 0, lost: 0 };
   readonly #waitSeconds = new Histogram(BUCKET_BOUNDS_SECONDS);
   readonly #runSeconds = new Histogram(BUCKET_BOUNDS_SECONDS);
-  readonly #release: (() => void)[];
+  readonly #cleanups: (() => void)[];
   /** Whether the queue may have had more ready jobs than the last claim returned. */
   #hasMore = true;
   // `#start` recreates these fields when the worker resumes.
   #leases!: Leases;
   #sweeper!: Sweeper;
+  /** Aborts when the worker stops taking jobs. */
   #draining!: AbortController;
+  /** Aborts when draining is over, and pending requests are abandoned. */
   #ended!: AbortController;
   #workLoop!: Promise<void>;
   #isClosed = false;
@@ -99,7 +101,7 @@ export class Worker implements AsyncDisposable {
       report: reporter(reporting, `a handler of the queue ${queue} is stuck`),
     });
     this.#pause = new WakeablePause(clock);
-    this.#release = [
+    this.#cleanups = [
       link.adopt(this),
       link.addWorker({ queue, runs: this.#runs, prefetched: this.#prefetchBuffer }),
       addWork({
@@ -136,7 +138,7 @@ export class Worker implements AsyncDisposable {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#suspend();
-    for (const release of this.#release) release();
+    for (const cleanUp of this.#cleanups) cleanUp();
   }
 
   /** The same as {@link Worker.close}. */
@@ -270,6 +272,7 @@ export class Worker implements AsyncDisposable {
     return jobs.length === maxJobs ? 0 : Math.max(nextInMs ?? Infinity, jobs.length === 0 ? 1 : 0);
   }
 
+  /** Runs a claimed job, and stores the result. `wasLost` says that the lease of the job's previous attempt expired. */
   async #run(run: JobRun, wasLost: boolean): Promise<void> {
     const { key } = run.stored;
     const previous = this.#lastRunByKey.get(key);
@@ -413,8 +416,8 @@ export class Worker implements AsyncDisposable {
     const onStuck = (): void => void this.#markStuck(run);
     // How long to keep waiting for a handler that ignores its abort. A job without a key only occupies a slot of the
     // queue's `concurrency`, and holding that for long could stall the whole queue.
-    const holdMs = key !== null ? maxStuckMs : limits.concurrency === undefined ? 0 : this.#ttlMs;
-    return this.#runner.run({ what: `the job ${id}`, stuckWaitMs: holdMs, onStuck }, start, run);
+    const stuckWaitMs = key !== null ? maxStuckMs : limits.concurrency === undefined ? 0 : this.#ttlMs;
+    return this.#runner.run({ what: `the job ${id}`, stuckWaitMs, onStuck }, start, run);
   }
 
   #resultOfFailure({ stored }: JobRun, thrown: unknown): AttemptResult {

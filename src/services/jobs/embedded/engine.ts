@@ -265,7 +265,8 @@ export class EmbeddedEngine implements Engine.JobEngine {
 
   sweep(queue: string, rule: SweepRule, options?: Parameters<Engine.JobEngine['sweep']>[2]): EngineResult<'sweep'> {
     return this.#call(options, async (state) => {
-      const swept = (await state.hasOutdated(queue, rule)) ? await state.sweep(queue, rule, true) : 0;
+      const withCancelled = true;
+      const swept = (await state.hasOutdated(queue, rule)) ? await state.sweep(queue, rule, withCancelled) : 0;
       if (typeof swept === 'number') return swept; // version 0.3 always returns a number
       options?.onCancelled?.(swept.cancelled);
       return swept.removed;

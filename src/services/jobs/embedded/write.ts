@@ -219,6 +219,7 @@ export class JobWriter {
     else if (isCancelled(this.state, row.number)) history.cancelledBytes += sign * jobBytes(this.state, row);
   }
 
+  /** The index that holds the jobs in this row's state. */
   #indexOf({ state }: Row): WritableState['ready'] {
     return this.state[state === 'waiting' ? 'ready' : state === 'running' ? 'leases' : 'finished'];
   }
@@ -426,14 +427,17 @@ function isUnfinished({ state }: Row): boolean {
   return state === 'waiting' || state === 'running';
 }
 
+/** A job's key in `lines`, the index of each key's unstarted jobs. */
 function orderKeyOf({ queue, key, order }: Row): string {
   return indexKey(queue, key!, sortableInt(order));
 }
 
+/** A job's key in the indexes that are sorted by time: `leases` and `throttled`. */
 function timeKeyOf({ queue, at, order }: Row): string {
   return indexKey(queue, sortableInt(at!) + sortableInt(order));
 }
 
+/** A job's key in the index for its state: `ready`, `leases` or `finished`. */
 function stateKeyOf(row: Row): string {
   const { queue, state, priority, at, order } = row;
   if (state === 'waiting') return indexKey(queue, sortablePriority(priority) + sortableInt(at!) + sortableInt(order));

@@ -31,12 +31,12 @@ export class DefinitionContest {
    */
   #replaceableChecksum: number | undefined;
   /**
-   * The checksum of the stored definition and its `contestedAt` (`mark`), as last read. If only `mark` changes, the
-   * definition was defended.
+   * The stored definition's checksum and `contestedAt`, as last read. If only `contestedAt` changes, the definition was
+   * defended.
    */
-  #lastChallenge: { readonly stored: number; readonly mark: number } | undefined;
+  #lastChallenge: { readonly checksum: number; readonly contestedAt: number } | undefined;
   /** The `contestedAt` of the unanswered challenge, and the local time at which the wait began. */
-  #pendingChallenge: { readonly mark: number; readonly at: number } | undefined;
+  #pendingChallenge: { readonly contestedAt: number; readonly since: number } | undefined;
 
   constructor(name: string, definition: Definition, clock: Clock) {
     this.#name = name;
@@ -64,23 +64,24 @@ export class DefinitionContest {
 
   /** Decides how to update a record that was just read. @throws as {@link redefine} */
   step(record: ScheduleRecord, now: number): Redefinition {
-    const { contestedAt: mark, ...uncontested } = record;
+    const { contestedAt, ...uncontested } = record;
     const { definition, defended, replaced } = record;
     const storedChecksum = checksumOf(definition);
     const pendingChallenge = this.#pendingChallenge;
     this.reset();
-    if (storedChecksum === this.#checksum) return mark === undefined ? {} : { record: uncontested };
+    if (storedChecksum === this.#checksum) return contestedAt === undefined ? {} : { record: uncontested };
     if (definition.runBy === 'workers' || definition.version > this.#definition.version) return {};
     // Compatibility: if `defended` does not match, the definition may come from version 0.3.0, which never answers
     // challenges. Leave it alone for a day.
     if (defended !== storedChecksum && now - (replaced.at(-1)?.[1] ?? record.since) < REMEMBER_MS) return {};
-    if (this.#lastChallenge?.stored === storedChecksum && this.#lastChallenge.mark !== mark)
+    if (this.#lastChallenge?.checksum === storedChecksum && this.#lastChallenge.contestedAt !== contestedAt)
       this.#replaceableChecksum = storedChecksum;
-    this.#lastChallenge = mark === undefined ? undefined : { stored: storedChecksum, mark };
-    if (mark === undefined) return { record: { ...record, contestedAt: now } };
+    this.#lastChallenge = contestedAt === undefined ? undefined : { checksum: storedChecksum, contestedAt };
+    if (contestedAt === undefined) return { record: { ...record, contestedAt: now } };
     if (this.#replaceableChecksum !== storedChecksum) return {};
-    this.#pendingChallenge = pendingChallenge?.mark === mark ? pendingChallenge : { mark, at: this.#clock.now() };
-    if (this.#clock.now() - this.#pendingChallenge.at < DEFENSE_TIMEOUT_MS) return {};
+    this.#pendingChallenge =
+      pendingChallenge?.contestedAt === contestedAt ? pendingChallenge : { contestedAt, since: this.#clock.now() };
+    if (this.#clock.now() - this.#pendingChallenge.since < DEFENSE_TIMEOUT_MS) return {};
     return redefine(this.#name, JSON.stringify(record), this.#definition, now, storedChecksum);
   }
 }

@@ -167,7 +167,8 @@ export class SlotRuns {
       // Check the lock after the record was read. If another replica takes over later and updates the record, this
       // conditional write fails, even in a store that cannot guard writes with a lock.
       grant.requireHeld();
-      return open[3] === token ? open : [slot, 1, (open[2] ?? 0) + 1, token];
+      const [, , attempts, holderToken] = open;
+      return holderToken === token ? open : [slot, 1, (attempts ?? 0) + 1, token];
     };
     const guard = this.#store.caps.guards ? { guard: grant } : {};
     const record = await this.#updateSlot(slot, start, guard);
@@ -187,11 +188,11 @@ export class SlotRuns {
   /** Runs the handler. Returns `false` if `close` interrupted it. @throws SessionLostError */
   async #run({ definition }: ScheduleRecord, slot: number, attempt: number, grant: Grant): Promise<boolean> {
     const { input, overlap } = definition;
-    const holdMs = overlap === 'allow' ? 0 : this.#maxStuckMs;
+    const stuckWaitMs = overlap === 'allow' ? 0 : this.#maxStuckMs;
     const runOptions = {
       what: `the handler of the schedule ${this.#name}`,
       item: `the slot ${isoOf(slot)}`,
-      stuckWaitMs: holdMs,
+      stuckWaitMs,
     };
     const run = new Attempt();
     const slotRun = run.addSignalTo({ slot, input, attempt, token: grant.token });

@@ -79,6 +79,7 @@ export function cronTiming(cron: Pick<Cron, 'nextRun' | 'previousRuns'>): Timing
     between(from, to, keep) {
       const slots = listSlots(from, to);
       if (slots.length > MAX_COUNTED) {
+        // Counting stopped before `to`, so skip ahead to the last `keep` slots.
         const first = cron.previousRuns(keep, dateAt(to + 1)).at(-1);
         slots.push(...listSlots(Math.max(slots.at(-1)!, (first?.getTime() ?? 0) - 1), to));
       }

@@ -75,7 +75,7 @@ async function addInOneStatement(
   if (session.dialect !== 'postgres' || inUserTransaction || !additions.every(isSimple)) return undefined;
   const rows = additions.map((addition) => rowOf(addition, 0));
   const maxSize = Math.min(maxJobs, Number.MAX_SAFE_INTEGER) - rows.length;
-  const { paths, size, parts: sizeRows } = await insertWithinLimit(session, queue, rows, maxSize);
+  const { paths, size, sizeRows } = await insertWithinLimit(session, queue, rows, maxSize);
   if (sizeRows > MAX_SIZE_ROWS) onNeedsCompaction(queue);
   return size > maxSize ? undefined : new Set(paths);
 }

@@ -64,8 +64,8 @@ export async function renew(
 }
 
 /**
- * Applies a worker's reports (renew, retry, done or dead) to the jobs that still belong to its claim. A job's `mark` is
- * a pending cancellation.
+ * Applies a worker's reports (renew, retry, done or dead) to the jobs that still belong to its claim. A job's
+ * `cancelMode` is set if it has a pending cancellation.
  */
 export async function settle(
   session: JobSession,
@@ -84,7 +84,7 @@ export async function settle(
     const entry = entries[index];
     if (entry?.claim !== claim) return false;
     if (entry.stage !== RUNNING) return type !== 'renew';
-    const { seq, mark: cancelMode } = entry;
+    const { seq, cancelMode } = entry;
     const { stage, ms } = transitionOf(settlement);
     const moment = type === 'retry' && settlement.keepsRunAt === true ? raw('run_at') : sql`${session.now} + ${ms}`;
     const columns = { progress, checkpoint, outcome, attempts: isUncounted === true ? ONE_ATTEMPT_LESS : undefined };
@@ -287,7 +287,7 @@ export async function cancel(
   const answers = (await lockJobs(session, queue, ids)).map((entry) => {
     if (entry === undefined || (mode === 'dead' && entry.stage > RUNNING)) return false;
     if (entry.stage === RUNNING && (mode === 'dead' || entry.line !== null)) {
-      if (entry.mark !== 'removed') marks.push({ seq: entry.seq, outcome: CANCEL_MARKS[mode] });
+      if (entry.cancelMode !== 'removed') marks.push({ seq: entry.seq, outcome: CANCEL_MARKS[mode] });
       return 'marked';
     }
     ended.push({ entry, state: mode, columns: { outcome: CANCELLED_OUTCOME } });

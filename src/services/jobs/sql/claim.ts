@@ -73,7 +73,11 @@ interface QueueSummary {
   readonly running: number;
 }
 
-/** Reads a queue's summary, without taking a lock. */
+/**
+ * Reads a queue's summary, without taking a lock.
+ *
+ * @param leasesAfter - `leaseEndsAt` ignores the leases that end at or before this time
+ */
 export async function readSummary(
   session: JobSession,
   queue: string,
@@ -165,7 +169,7 @@ export async function start(session: JobSession, queue: string, claim: Claim): P
   if (summary.isPaused) return NO_JOBS;
   if (summary.hasWakeups && (isLocked || (await session.lockQueue(queue, 'skip'))))
     await processWakeups(session, queue, limits.keyConcurrency ?? 1, now);
-  const hasEnded = (tier: number): Sql => sql`AND tier = ${tier} AND moment <= ${now}`;
+  const isDueInTier = (tier: number): Sql => sql`AND tier = ${tier} AND moment <= ${now}`;
   const lockBatch = (stage: number, columns: Sql, condition: Sql): Promise<JobEntry[]> =>
     session.entries(session.first(MAX_BATCH, session.selectByStage(columns, queue, stage, condition), 'skip'));
   const makeReady = async (condition: Sql): Promise<void> => {
@@ -174,12 +178,12 @@ export async function start(session: JobSession, queue: string, claim: Claim): P
       due.map(({ seq, priority, moment }) => ({ seq, stage: READY, tier: -priority, moment: Math.min(moment, now) })),
     );
   };
-  if (summary.dueAt <= now) await makeReady(hasEnded(0));
-  if (summary.throttledUntil <= now) await makeReady(hasEnded(THROTTLED));
+  if (summary.dueAt <= now) await makeReady(isDueInTier(0));
+  if (summary.throttledUntil <= now) await makeReady(isDueInTier(THROTTLED));
   if (summary.hasOverThrottled) await makeReady(isOverThrottled(session, limits));
   const selector = new JobSelector(session, queue, claim, summary);
   await selector.takeExpired(
-    summary.leaseEndsAt <= now ? await lockBatch(RUNNING, session.entryColumns, hasEnded(0)) : [],
+    summary.leaseEndsAt <= now ? await lockBatch(RUNNING, session.entryColumns, isDueInTier(0)) : [],
   );
   for (let round = 0; round < MAX_ROUNDS && (await selector.takeReady()); round++);
   return selector.end();
@@ -195,7 +199,7 @@ class JobSelector {
   readonly #selectedJobs: JobEntry[] = [];
   readonly #changes: JobChange[] = [];
   /** The taken jobs that are not written yet. */
-  readonly #starts: JobEntry[] = [];
+  readonly #unwrittenStarts: JobEntry[] = [];
   readonly #serials = new Map<number, number>();
   /** The keys that need a wake-up row, because their next job was moved to `HELD`. */
   readonly #keysToWake = new Set<string>();
@@ -313,7 +317,7 @@ class JobSelector {
   #take(entry: JobEntry): void {
     const slots = this.#keySlots.get(entry.line);
     if (slots !== undefined) this.#keySlots.set(entry.line, slots - 1);
-    this.#starts.push(entry);
+    this.#unwrittenStarts.push(entry);
     this.#buckets.charge(entry.line);
     this.#selectedJobs.push(entry);
     this.#bytes += entry.bytes;
@@ -321,7 +325,7 @@ class JobSelector {
 
   async #write(): Promise<void> {
     const { id: claim, ttlMs } = this.#claim;
-    const entries = this.#starts.splice(0);
+    const entries = this.#unwrittenStarts.splice(0);
     for (const [seq, number] of await allocateSerials(this.#session, this.#queue, entries))
       this.#serials.set(seq, number);
     const keylessToken = nextToken(this.#session);

@@ -23,7 +23,7 @@ export type RunChange = <Answer>(
 
 interface ExchangeResult {
   readonly answers: Exchanged['answers'];
-  readonly served: ClaimOutcome | null;
+  readonly claimOutcome: ClaimOutcome | null;
 }
 
 interface QueueCall {
@@ -72,10 +72,10 @@ export class Exchanger {
       ? await this.#claimInOneStatement(call, claim, settlements)
       : { settled: await this.#settleInOneStatement(call, settlements), served: 'settling' };
     const answers = await this.#settleRest(call, settlements, new Set(settled));
-    if (claim === null) return { answers, served: null };
-    if (typeof served !== 'string') return { answers, served };
-    if (served === 'transaction') return { answers, served: await this.#claimInTransaction(call, claim) };
-    return { answers, served: await this.#claim(call, claim, settlements.length > 0) };
+    if (claim === null) return { answers, claimOutcome: null };
+    if (typeof served !== 'string') return { answers, claimOutcome: served };
+    if (served === 'transaction') return { answers, claimOutcome: await this.#claimInTransaction(call, claim) };
+    return { answers, claimOutcome: await this.#claim(call, claim, settlements.length > 0) };
   }
 
   #fitsOneStatement({ isRepeat, limits }: Claim): boolean {

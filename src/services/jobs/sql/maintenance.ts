@@ -87,25 +87,25 @@ export async function sweep(
 }
 
 /**
- * Processes wake-up rows, deletes full buckets, and merges the queue's size deltas into one row. `hasFreed` says
+ * Processes wake-up rows, deletes full buckets, and merges the queue's size deltas into one row. Returns that size, and
  * whether a job was unblocked. With `skip`, does nothing if another transaction holds the queue lock.
  */
 export async function compactQueue(
   session: JobSession,
   queue: string,
   locking: Locking,
-): Promise<{ readonly size: number; readonly hasFreed: boolean } | undefined> {
+): Promise<{ readonly size: number; readonly hasUnblocked: boolean } | undefined> {
   if (!(await session.lockQueue(queue, locking))) return undefined;
-  const hasFreed = await processWakeups(session, queue, 1, await session.time());
+  const hasUnblocked = await processWakeups(session, queue, 1, await session.time());
   await removeFullBuckets(session, queue);
   const sizes = await session.run`${sizesOf(session, queue)} LIMIT ${10 * MAX_BATCH}`;
   const size = sizes.reduce((sum, row) => sum + Number(row['amount']), 0);
-  if (sizes.length < 2) return { size, hasFreed };
+  if (sizes.length < 2) return { size, hasUnblocked };
   await session.delete(
     'sizes',
     'seq',
     sizes.map((row) => Number(row['seq'])),
   );
   await session.insert('sizes', [{ queue, amount: size }]);
-  return { size, hasFreed };
+  return { size, hasUnblocked };
 }

@@ -50,15 +50,15 @@ export function insertInPostgres(
 
 /**
  * Like {@link insertInPostgres}, for rows of one queue whose times are relative to now. Inserts nothing if the queue
- * has more than `maxSize` jobs. Also returns the queue's `size`, and its number of rows in `sizes` as `parts`. Do not
- * use it in a user's transaction.
+ * has more than `maxSize` jobs. Also returns the queue's `size`, and its number of rows in `sizes` as `sizeRows`. Do
+ * not use it in a user's transaction.
  */
 export async function insertWithinLimit(
   session: JobSession,
   queue: string,
   rows: readonly Columns[],
   maxSize: number,
-): Promise<{ readonly paths: string[]; readonly size: number; readonly parts: number }> {
+): Promise<{ readonly paths: string[]; readonly size: number; readonly sizeRows: number }> {
   const { typed, names } = COLUMNS.added;
   const sizes = sql`FROM ${session.table('sizes')} WHERE queue = ${queue}`;
   const source = sql`SELECT ${FROM_NOW} FROM ${recordsOf(rows, typed)}, measured ${SET_LOCK_TIMEOUT} AND size <= ${opaqueParam(maxSize)}`;
@@ -66,7 +66,7 @@ export async function insertWithinLimit(
     await session.run`WITH measured AS (SELECT ${session.now} AS clock, coalesce(sum(amount), 0) AS size, count(*) AS parts ${sizes}),
     ${insertCtes(session, names, source)} SELECT path, size, parts FROM measured LEFT JOIN added ON true ${PREPARED}`;
   const { size, parts } = found[0] ?? {};
-  return { paths: found.flatMap((row) => textOrNull(row['path']) ?? []), size: Number(size), parts: Number(parts) };
+  return { paths: found.flatMap((row) => textOrNull(row['path']) ?? []), size: Number(size), sizeRows: Number(parts) };
 }
 
 const recordsOf = (rows: readonly Columns[], typed: Sql): Sql =>

@@ -1,3 +1,4 @@
+/** The column lists for reading the `jobs` table, and the functions that decode its rows. */
 import type { SqlDialect } from '../../../io/sql/database.js';
 import type { Row } from '../../../io/sql/query.js';
 import { cancelMarkOf, CANCEL_MARKS } from '../engine-parts.js';
@@ -28,7 +29,7 @@ export interface JobEntry {
   /** The size of the job's string payloads; 0 unless the job was read with {@link bytesOf}. */
   readonly bytes: number;
   /** How the running job was cancelled. Only if the job was read with {@link ENTRY_WITH_CANCEL_MARK}. */
-  readonly mark: CancelMode | undefined;
+  readonly cancelMode: CancelMode | undefined;
 }
 
 /**
@@ -45,7 +46,7 @@ export const HAS_CANCEL_MARK = raw(`(outcome IN ('${CANCEL_MARKS.dead}', '${CANC
 
 export const ENTRY_WITH_CANCEL_MARK = sql`${ENTRY_COLUMNS}, CASE WHEN ${HAS_CANCEL_MARK} THEN outcome END AS mark`;
 
-function markOf(row: Row, outcome: string | null): CancelMode | undefined {
+function cancelModeOf(row: Row, outcome: string | null): CancelMode | undefined {
   return Number(row['stage']) === RUNNING ? cancelMarkOf(outcome) : undefined;
 }
 
@@ -64,7 +65,7 @@ export function entryOf(row: Row): JobEntry {
     family: textOrNull(row['family']),
     parent: JSON.parse(textOrNull(row['parent']) ?? 'null') as Parent | null,
     bytes: Number(row['bytes'] ?? 0),
-    mark: markOf(row, textOrNull(row['mark'] ?? null)),
+    cancelMode: cancelModeOf(row, textOrNull(row['mark'] ?? null)),
   };
 }
 
@@ -87,7 +88,7 @@ export const JOB_COLUMNS =
 
 export function jobOf(queue: string, row: Row): StoredJob {
   const outcome = textOrNull(row['outcome']);
-  const cancelled = markOf(row, outcome);
+  const cancelled = cancelModeOf(row, outcome);
   const job = {
     queue,
     id: textOf(row['path']).slice(queue.length + 1),

@@ -47,7 +47,7 @@ export class JobSession extends SqlSession<Table> {
     return Number((await this.run`SELECT ${this.now} AS now`)[0]!['now']);
   }
 
-  /** The columns of an {@link JobEntry}, including its size in `bytes`. */
+  /** The columns of a {@link JobEntry}, including its size in `bytes`. */
   get entryColumns(): Sql {
     return sql`${ENTRY_COLUMNS}, ${bytesOf(this.dialect)}`;
   }

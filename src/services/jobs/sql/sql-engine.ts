@@ -101,12 +101,16 @@ export class SqlEngine implements InternalEngine {
       this.#wakeFor(jobs);
       return added;
     }
-    const added = await this.access.inUserTransaction(query, signal, this.#addOperation(jobs, true));
+    const added = await this.access.inUserTransaction(
+      query,
+      signal,
+      this.#addOperation(jobs, { inUserTransaction: true }),
+    );
     afterCommit(query, () => this.#wakeFor(jobs));
     return added;
   }
 
-  #addOperation(jobs: readonly Engine.NewJob[], inUserTransaction = false): Work<readonly boolean[]> {
+  #addOperation(jobs: readonly Engine.NewJob[], { inUserTransaction = false } = {}): Work<readonly boolean[]> {
     const onNeedsCompaction = (queue: string): void => void this.#compactOnce(queue);
     return (session) => add(session, jobs, { inUserTransaction, lastSizes: this.#sizes, onNeedsCompaction });
   }
@@ -140,7 +144,7 @@ export class SqlEngine implements InternalEngine {
     { signal }: CallOptions = {},
   ): EngineResult<'add'> {
     const added = await this.access.inUserTransaction(query, signal, async (session) => {
-      const answers = await this.#addOperation(jobs.map(withMergeRule), true)(session);
+      const answers = await this.#addOperation(jobs.map(withMergeRule), { inUserTransaction: true })(session);
       await requestMerges(session, jobs);
       return answers;
     });
@@ -166,7 +170,7 @@ export class SqlEngine implements InternalEngine {
     claim: Engine.Claim | null,
     { signal }: CallOptions = {},
   ): EngineResult<'exchange'> {
-    const { answers, served: claimOutcome } = await this.#exchanger.exchange({ queue, signal }, settlements, claim);
+    const { answers, claimOutcome } = await this.#exchanger.exchange({ queue, signal }, settlements, claim);
     const finalSettlements = settlements.filter(({ type }) => type !== 'renew');
     // Wake no other worker if this claim has taken all the jobs that the settlements unblocked.
     const hasClaimedAll = claim !== null && (!hasLimits(claim.limits) || claimOutcome!.claimed.nextInMs === null);
@@ -235,7 +239,7 @@ export class SqlEngine implements InternalEngine {
     const result = await this.access.transaction(signal, (session) => compactQueue(session, queue, locking));
     if (result === undefined) return;
     this.#sizes.set(queue, result.size);
-    if (result.hasFreed) this.#notifier.announce(`ready ${queue}`);
+    if (result.hasUnblocked) this.#notifier.announce(`ready ${queue}`);
   }
 
   /** Compacts a queue in the background, unless a compaction is already in flight. */

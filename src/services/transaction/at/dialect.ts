@@ -160,6 +160,7 @@ export interface Dialect {
   rekeyLock(table: TrackedTable, before: readonly CatalogColumn[]): readonly string[];
   /** Statements that upgrade a lock table created by an earlier release. */
   upgradeLock(table: TrackedTable, before: readonly CatalogColumn[]): readonly string[];
+  /** Statements that change a column's type in the undo table or, with `isLock`, in the lock table. */
   retype(table: string, column: string, type: string, isLock: boolean): readonly string[];
   /** The statements that create the `triggerCount` triggers. Each trigger has `stamp` in its body. */
   createTriggers(query: Query, table: TrackedTable, stamp: string): Promise<readonly string[]>;

@@ -47,7 +47,8 @@ export class Installer {
    * @throws InvalidOptionError
    */
   async find(text: string): Promise<TableName> {
-    const [name, exact] = [parseName(this.#dialect.name, text), parseName(this.#dialect.name, text, true)];
+    const keepsCase = true;
+    const [name, exact] = [parseName(this.#dialect.name, text), parseName(this.#dialect.name, text, keepsCase)];
     if (name.sql === exact.sql) return name;
     return this.#database.connection(async (query) => {
       const exists = async (candidate: TableName): Promise<boolean> =>
@@ -63,7 +64,7 @@ export class Installer {
       await describeTable(dialect, query, name);
       const requirement = await dialect.unmetRequirement(query, name);
       if (requirement !== undefined) throw new InvalidOptionError('table', name.text, requirement);
-      const { family: cascadeTables, warnings } = await this.#collectCascade(query, name);
+      const { cascadeTables, warnings } = await this.#collectCascade(query, name);
       for (const table of cascadeTables) warnings.push(...(await triggerWarnings(dialect, query, table)));
       this.refuseOrWarn(name, warnings);
       return cascadeTables;
@@ -116,8 +117,8 @@ export class Installer {
     warn(this.#options, 'inexact-undo', message);
   }
 
-  /** Collects a table and all installable tables that its changes cascade to (`family`), with their warnings. */
-  async #collectCascade(query: Query, name: TableName): Promise<{ family: TableName[]; warnings: string[] }> {
+  /** Collects a table and all installable tables that its changes cascade to, with their warnings. */
+  async #collectCascade(query: Query, name: TableName): Promise<{ cascadeTables: TableName[]; warnings: string[] }> {
     const dialect = this.#dialect;
     const [cascadeTables, warnings]: [TableName[], string[]] = [[name], []];
     for (const table of cascadeTables) {
@@ -133,7 +134,7 @@ export class Installer {
         }
       }
     }
-    return { family: cascadeTables, warnings };
+    return { cascadeTables, warnings };
   }
 
   /**
@@ -145,7 +146,7 @@ export class Installer {
     if ((await dialect.columns(query, name, 'undo')).length === 0) return { outdated: [], warnings: [] };
     if ((await dialect.columns(query, name, 'table')).length === 0)
       return { outdated: [], warnings: ['it is not found; if it was renamed, call install with its new name'] };
-    const { family: cascadeTables, warnings } = await this.#collectCascade(query, name);
+    const { cascadeTables, warnings } = await this.#collectCascade(query, name);
     const requirement = await dialect.unmetRequirement(query, name);
     if (requirement !== undefined) warnings.push(`it must be ${requirement}`);
     const outdated: TableName[] = [];
@@ -213,7 +214,7 @@ export class Installer {
       for (const column of await alterImages(dialect, query, await describeTable(dialect, query, name)))
         this.warnInexact(name, `its column ${column} is gone, and open branches have values of it`);
       const { table } = await describeTable(dialect, query, name);
-      const { definitions: statements } = await this.#triggersOf(query, table);
+      const { statements } = await this.#buildTriggers(query, table);
       const recordingTriggers = (await this.#dropTriggers(query, name)).filter(({ isBefore }) => !isBefore);
       await runAll(query, statements);
       // Warn now, because a later undo can no longer detect that triggers were missing.
@@ -253,15 +254,15 @@ export class Installer {
     });
   }
 
-  async #triggersOf(query: Query, table: TrackedTable): Promise<{ definitions: string[]; stamp: string }> {
-    const statements = await this.#dialect.createTriggers(query, table, STAMP_PLACEHOLDER);
-    const stamp = `quorate ${digestOf(statements.join())}`;
-    return { definitions: statements.map((text) => text.replace(STAMP_PLACEHOLDER, stamp)), stamp };
+  async #buildTriggers(query: Query, table: TrackedTable): Promise<{ statements: string[]; stamp: string }> {
+    const templates = await this.#dialect.createTriggers(query, table, STAMP_PLACEHOLDER);
+    const stamp = `quorate ${digestOf(templates.join())}`;
+    return { statements: templates.map((text) => text.replace(STAMP_PLACEHOLDER, stamp)), stamp };
   }
 
   async #isCurrent(query: Query, description: TableDescription): Promise<boolean> {
     if (hasChangedColumns(description)) return false;
-    const { stamp } = await this.#triggersOf(query, description.table);
+    const { stamp } = await this.#buildTriggers(query, description.table);
     const triggers = (await this.#dialect.triggers(query, description.table)).filter(isOurs);
     return (
       triggers.length === this.#dialect.triggerCount &&

@@ -45,7 +45,7 @@ export function startupEndFor(
  * @param isRepeatable - `false` if the user forbids another attempt of the step. A `TypeError` then does not count,
  *   since it may come from reading the step's response
  */
-export function isUninitialized(error: unknown, isRepeatable = true): boolean {
+export function isUninitialized(error: unknown, { isRepeatable = true } = {}): boolean {
   return causesOf(error).some((cause) => {
     if (cause instanceof ReferenceError) return /initiali[sz]/.test(cause.message);
     const isBadValue = cause instanceof TypeError || isQuorateError(cause, 'invalid-option');

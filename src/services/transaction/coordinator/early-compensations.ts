@@ -113,21 +113,21 @@ export class EarlyCompensations {
    * Handles a step that ignored its signal and succeeded after the saga had given up on it. Its compensation may already
    * have run and found nothing to undo.
    */
-  async onLateSuccess(step: ExecutedStep, isAborted: boolean): Promise<void> {
+  async onLateSuccess(step: ExecutedStep, gaveUpAfter: 'abort' | 'timeout'): Promise<void> {
     const [{ steps }, { id }] = [this.#host, this.#ledger];
     const mayHaveRun = this.#compensations.has(step) || this.#host.hasEnded();
     if (step.branch.cancel === undefined || !mayHaveRun) return;
     const isRepeat = (other: ExecutedStep): boolean => other.name === step.name && other.cause !== step.cause;
-    const isRepeated = !isAborted && steps.slice(steps.indexOf(step) + 1).some(isRepeat);
+    const isRepeated = gaveUpAfter === 'timeout' && steps.slice(steps.indexOf(step) + 1).some(isRepeat);
     const [problem] = isRepeated
       ? ['it has been repeated since']
-      : (await this.#compensate(step, new AbortController().signal, true)).problems;
+      : (await this.#compensate(step, new AbortController().signal, { isRepeat: true })).problems;
     if (problem === undefined) return;
-    const message = `a step of transaction ${id} succeeded after its ${isAborted ? 'abort' : 'timeout'}, and ${problem}; undo it by hand`;
+    const message = `a step of transaction ${id} succeeded after its ${gaveUpAfter}, and ${problem}; undo it by hand`;
     this.#settings.report.attention(id, message, needsAttentionError(message));
   }
 
-  #compensate(step: ExecutedStep, signal: AbortSignal, isRepeat = false): Promise<FinishResult> {
+  #compensate(step: ExecutedStep, signal: AbortSignal, { isRepeat = false } = {}): Promise<FinishResult> {
     const settings = { ...this.#settings, saga: this.#definition.name, options: this.#definition.options, signal };
     return finishSteps({ cancel: [step], confirm: [], stranded: [], isRepeat }, this.#ledger, settings);
   }

@@ -117,6 +117,7 @@ export class StepErrorCodec {
     return declaredClass[0]?.id ?? null;
   }
 
+  /** Finds a stored class in the option `errors`. If a name is minified, the class's position in the array decides. */
   #findDeclared(stored: ErrorClassId): object | undefined {
     const wanted = 'key' in stored ? stored.key : stored.name;
     const byName = this.#declaredClasses.find(({ id }) => ('key' in id ? id.key : id.name) === wanted)?.prototype;
@@ -143,9 +144,12 @@ export class StepErrorCodec {
   }
 
   store(error: unknown): SerializedStepError {
-    const thrown = this.#store(error, MAX_DEPTH);
+    const thrown = this.#serialize(error, MAX_DEPTH);
     const text = JSON.stringify(thrown);
-    const stored = text.length <= MAX_LENGTH ? (JSON.parse(text) as SerializedStepError) : this.#store(error, 0, true);
+    const stored =
+      text.length <= MAX_LENGTH
+        ? (JSON.parse(text) as SerializedStepError)
+        : this.#serialize(error, 0, { isTooLarge: true });
     if (!isCompleteCopy(this.restore(stored), error)) return { ...stored, isPartial: true };
     return hasBigintsOrDates(stored) ? { ...stored, isPartial: true, isWhole: true } : stored;
   }
@@ -157,8 +161,8 @@ export class StepErrorCodec {
       : undefined;
   }
 
-  #store(error: unknown, depth: number, isTooLarge = false): SerializedStepError {
-    if (!isError(error)) return storedData(toPlainData(error, Math.max(depth, 1)), false);
+  #serialize(error: unknown, depth: number, { isTooLarge = false } = {}): SerializedStepError {
+    if (!isError(error)) return storedData(toPlainData(error, Math.max(depth, 1)), { keepsDates: false });
     const { name, message, cause, errors, details } = error as AggregateError & { readonly details?: unknown };
     const prototype = Object.getPrototypeOf(error) as object;
     const declaredClass = this.#nearestDeclared(prototype);
@@ -174,9 +178,9 @@ export class StepErrorCodec {
       classes: this.#register(prototype),
       ...(isQuorateError(error) && { isQuorate: true }),
       ...(this.#declaredClasses.length > 0 && { listed: declaredClass }),
-      ...storedData(fields, declaredClass !== null),
-      ...(depth > 0 && cause !== undefined && { cause: this.#store(cause, depth - 1) }),
-      ...(hasErrors && { errors: errors.slice(0, MAX_FIELDS).map((inner) => this.#store(inner, 0)) }),
+      ...storedData(fields, { keepsDates: declaredClass !== null }),
+      ...(depth > 0 && cause !== undefined && { cause: this.#serialize(cause, depth - 1) }),
+      ...(hasErrors && { errors: errors.slice(0, MAX_FIELDS).map((inner) => this.#serialize(inner, 0)) }),
     };
   }
 
@@ -232,7 +236,7 @@ function hasBigintsOrDates({ bigints, dates, cause, errors = [] }: SerializedSte
   return (bigints ?? dates) !== undefined || errors.concat(cause ?? []).some(hasBigintsOrDates);
 }
 
-function storedData(data: unknown, keepsDates: boolean): SerializedStepError {
+function storedData(data: unknown, { keepsDates }: { readonly keepsDates: boolean }): SerializedStepError {
   const { value, ...paths } = storedValue(data, keepsDates);
   return { data: value, ...paths };
 }

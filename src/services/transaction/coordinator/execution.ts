@@ -63,13 +63,13 @@ export class Execution {
   #lastCalled: ExecutedStep | undefined;
   /** True if no step was called since the last outcome: the saga function may be awaiting other async work. */
   #mayBeComputing = false;
-  #cancelRelease: Cancel = ignore;
+  #cancelReleaseTimer: Cancel = ignore;
   /**
    * Persists the last step failure once the saga function continues. Past the pivot (the point of no return), an
    * uncaught failure must stay unrecorded so that the step is retried.
    */
   #storeFailure: () => void = ignore;
-  #cancelStoring: Cancel = ignore;
+  #cancelFlushTimer: Cancel = ignore;
   /** Why a replayed error may have sent the saga function down a different path. */
   #replayProblem: string | undefined;
   #isParallel = false;
@@ -207,7 +207,7 @@ export class Execution {
   /** Ends the execution if the function has returned or was interrupted. */
   readonly #checkEnded = (): void => {
     if (this.#isIdle) for (const resolve of this.#idleWaiters.splice(0)) resolve();
-    this.#cancelRelease();
+    this.#cancelReleaseTimer();
     if (this.#hasEnded || this.#isRewinding) return;
     if (!this.waits.isEmpty && this.#output === null) this.#checkWaits();
     if (this.#isIdle && (this.#output ?? this.waits.eventCalls.problem) !== undefined) this.#checkSamePath();
@@ -216,7 +216,7 @@ export class Execution {
       this.#interruption ?? (this.#output === null ? null : ({ type: 'returned', output: this.#output } as const));
     if (end === null || this.#hasEnded || (!this.#isIdle && (end.type === 'pause' || end.type === 'returned'))) return;
     this.#hasEnded = true;
-    this.#cancelStoring();
+    this.#cancelFlushTimer();
     this.waits.close();
     if (this.#output !== null) this.waits.clear();
     const hasContinued = end.type === 'returned' || end.type === 'wait';
@@ -230,11 +230,12 @@ export class Execution {
     if (!this.#outcomeQueue.isIdle || this.#interruption !== null) return;
     if (waits.mayHaveEnded) return void this.#track(() => waits.endFirst());
     if (!this.#isIdle || waits.dueInMs <= MAX_IN_MEMORY_WAIT_MS || this.#pendingPause !== null) return;
+    // The function may be awaiting async work outside a step, so allow time for that before the release.
     const computingMs = waits.areAwaited ? Number(this.#mayBeComputing) * MAX_IN_MEMORY_WAIT_MS : REPLAY_MS;
     const holdMs = Math.max(computingMs, this.#holdMs);
     const release = (): void => void (this.#isIdle && this.interrupt({ type: 'wait' }));
     if (holdMs === 0) this.#interruption = { type: 'wait' };
-    else this.#cancelRelease = onDeadline(this.#settings.clock, holdMs, release);
+    else this.#cancelReleaseTimer = onDeadline(this.#settings.clock, holdMs, release);
   }
 
   /** How long the saga must stay in memory, because only this process can commit its open database transactions. */
@@ -245,7 +246,7 @@ export class Execution {
   #onReturn(value: unknown): void {
     this.#markFollower();
     this.#output = encodeResult('the transaction', value, this.#settings);
-    if (!this.#awaitsStep) this.#cancelStoring();
+    if (!this.#awaitsStep) this.#cancelFlushTimer();
     this.#checkEnded();
   }
 
@@ -373,7 +374,7 @@ export class Execution {
 
   async #begin(step: ExecutedStep, replaces?: string): Promise<void> {
     if (this.#interruption !== null || this.#hasEnded) return;
-    this.#cancelStoring();
+    this.#cancelFlushTimer();
     this.#storeFailure();
     const { cause, label } = step;
     const isRacing = cause !== undefined && this.#awaitedSteps.keys().next().value!.cause !== cause;
@@ -474,8 +475,8 @@ export class Execution {
   #deliverNew(step: ExecutedStep, delivery: Delivery): boolean {
     if (this.#interruption !== null || this.#hasEnded) return false;
     this.#storeFailure();
-    this.#cancelStoring();
-    this.#cancelStoring = this.#settings.clock.after(0, () => {
+    this.#cancelFlushTimer();
+    this.#cancelFlushTimer = this.#settings.clock.after(0, () => {
       this.#storeFailure();
       this.#ledger.flush().catch((error: unknown) => this.#interruptOnError(error));
     });

@@ -304,6 +304,8 @@ export class History {
   progressOf(label: string): StepProgress | undefined {
     const outcome = this.#outcomes.get(label);
     if (outcome !== undefined) return { attempts: 0, effect: effectOf(outcome) };
+    // Find the latest progress that a pause record has for the step. Each claim from `sinceClaim` on that stored no
+    // pause record was lost, and counts as one more attempt.
     let sinceClaim = this.#beginRecords.get(label)?.claim;
     let progress: StepProgress = { attempts: 0, effect: 'none' };
     for (const [claim, { steps }] of this.#pauses) {

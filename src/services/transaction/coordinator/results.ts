@@ -1,3 +1,4 @@
+/** Encodes the results of sagas and steps, and the values of events, as JSON for the store. */
 import type { Outcome } from '../../../base/core/errors.js';
 import { warnOfJsonChange, warnOfJsonLoss } from '../../../base/core/json-loss.js';
 import type { LogOptions } from '../../../base/core/report.js';

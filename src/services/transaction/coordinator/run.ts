@@ -185,11 +185,14 @@ export class SagaRun {
     }
     const isOutOfTime = ledger.state === 'open' && this.#schedule.remainingMs <= 0;
     if (ledger.state !== 'aborting' && (!isOutOfTime || this.#hasOpenPivot)) return this.#execute();
+    // The transaction is aborting or has timed out. Replay its function without running steps (a rewind), to find out
+    // which steps have begun.
     const end = await this.#execution.rewind(this.#inputValue);
     if (end !== null && end.type !== 'returned') return this.#handleEnd(end);
-    if (ledger.state === 'aborting') return this.#finish('aborted', this.#output ?? '{}', end !== null);
+    if (ledger.state === 'aborting')
+      return this.#finish('aborted', this.#output ?? '{}', { hasReturned: end !== null });
     if (end !== null) return this.#commit(end.output);
-    if (!this.#execution.isAtPivot) return this.#abort(this.#timeoutError(), true);
+    if (!this.#execution.isAtPivot) return this.#abort(this.#timeoutError(), { isRewound: true });
     // A pivot may have happened and cannot be undone, so finish it despite the timeout.
     this.#execution = new Execution(this.#definition, ledger, this.#settings);
     if (this.#stopped.signal.aborted) this.stop();
@@ -262,16 +265,16 @@ export class SagaRun {
   async #commit(output: string): Promise<RunEnd> {
     const ledger = this.#ledger;
     const { steps } = this.#execution;
-    const due = steps.filter((step) => needsConfirm(step) || needsCancel(step, true));
+    const due = steps.filter((step) => needsConfirm(step) || needsCancel(step, { isCommit: true }));
     const hasNothingToFinish =
       due.length +
-        strandedSteps(steps, null, true).length +
-        missingHandlerProblems(this.#stepsToFinish, true).length ===
+        strandedSteps(steps, null, { hasReturned: true }).length +
+        missingHandlerProblems(this.#stepsToFinish, { isCommit: true }).length ===
       0;
-    if (hasNothingToFinish) return this.#finish('committed', this.#output ?? output, true);
+    if (hasNothingToFinish) return this.#finish('committed', this.#output ?? output, { hasReturned: true });
     if (ledger.state !== 'open') {
       await ledger.flush();
-      return this.#finish('committed', this.#output ?? output, true);
+      return this.#finish('committed', this.#output ?? output, { hasReturned: true });
     }
     try {
       if (steps.some(isHeld)) await collectVotes(ledger.id, steps);
@@ -282,10 +285,10 @@ export class SagaRun {
     // durable: losing it only repeats their idempotent confirmations.
     const isTwoPhase = due.every(({ branch }) => preparedBranches.has(branch));
     await ledger.write({ state: 'committing', ...(isTwoPhase && { output }), attempts: 0 });
-    return this.#finish('committed', output, true, !isTwoPhase);
+    return this.#finish('committed', output, { hasReturned: true, isDurable: !isTwoPhase });
   }
 
-  async #abort(error: unknown, isRewound = false): Promise<RunEnd> {
+  async #abort(error: unknown, { isRewound = false } = {}): Promise<RunEnd> {
     const [execution, ledger] = [this.#execution, this.#ledger];
     const thrown = StepErrorCodec.of(this.#definition).storeIfListed(error);
     const output = JSON.stringify({
@@ -301,7 +304,7 @@ export class SagaRun {
     // stores. Retry, so that the next replay recalls that result and finds the steps to compensate.
     const needsRecall = ({ branch, hasOutcome }: ExecutedStep): boolean => branch.recall !== undefined && !hasOutcome;
     if (!isRewound && ledger.history.hasGaps && execution.steps.some(needsRecall)) return this.#retryLater(0, null);
-    return this.#finish('aborted', output, false);
+    return this.#finish('aborted', output, { hasReturned: false });
   }
 
   get #stepsToFinish(): StepsToFinish {
@@ -312,20 +315,20 @@ export class SagaRun {
     };
   }
 
+  /** Runs the confirmations and compensations, and then ends the transaction or schedules a retry. */
   async #finish(
     state: 'committed' | 'aborted',
     output: string,
-    hasReturned: boolean,
-    isDurable = true,
+    { hasReturned, isDurable = true }: { readonly hasReturned: boolean; readonly isDurable?: boolean },
   ): Promise<RunEnd> {
     const { options } = this.#definition;
     const [ledger, stepsToFinish, isCommit] = [this.#ledger, this.#stepsToFinish, state === 'committed'];
     const { steps } = stepsToFinish;
     const reason = isCommit ? null : ((JSON.parse(output) as StoredResult).error ?? {});
     const plan = {
-      cancel: steps.filter((step) => needsCancel(step, isCommit)).reverse(),
+      cancel: steps.filter((step) => needsCancel(step, { isCommit })).reverse(),
       confirm: isCommit ? steps.filter(needsConfirm) : [],
-      stranded: strandedSteps(steps, reason, hasReturned),
+      stranded: strandedSteps(steps, reason, { hasReturned }),
     };
     const settings = { saga: this.#definition.name, options, signal: this.#stopped.signal, ...this.#settings };
     const finished = await finishSteps(plan, ledger, settings);
@@ -334,8 +337,9 @@ export class SagaRun {
       ledger.history.hasGaps && ledger.history.run.number === 1
         ? await this.#findUnrecorded(isCommit, finished.problems)
         : [];
-    const missingHandlers = missingHandlerProblems(stepsToFinish, isCommit);
-    if (!isCommit) missingHandlers.push(...unrecorded.map((label) => missingHandlerMessage(label, 'cancel', true)));
+    const missingHandlers = missingHandlerProblems(stepsToFinish, { isCommit });
+    if (!isCommit)
+      missingHandlers.push(...unrecorded.map((label) => missingHandlerMessage(label, 'cancel', { isDone: true })));
     const problems = [...finished.problems, ...missingHandlers];
     const { continuation } = this.#execution;
     if (problems.length === 0 && isCommit && continuation !== undefined) return this.#continue(continuation, finished);

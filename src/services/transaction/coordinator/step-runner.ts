@@ -110,8 +110,9 @@ export class StepRunner {
     if (backoffLeftMs > MAX_IN_MEMORY_WAIT_MS && !this.#mustWaitInMemory(step))
       return void this.#stepsInBackoff.set(step, beginRecord);
     if (backoffLeftMs > 0) await this.#backOff(backoffLeftMs);
-    const work = isPivot(step) || hasTimeout(step) ? null : ledger.jointWorkOf(step.branch);
-    if (work === null || ledger.isResumed)
+    // Set if the step can share one database transaction with the coordinator's own records.
+    const jointWork = isPivot(step) || hasTimeout(step) ? null : ledger.jointWorkOf(step.branch);
+    if (jointWork === null || ledger.isResumed)
       this.#begin(step, { ...beginRecord, untilAgeMs: step.untilAgeMs ?? undefined });
     else if (step.cause !== undefined) ledger.requireState();
     await ledger.flush();
@@ -123,7 +124,7 @@ export class StepRunner {
       step.effect = 'unanswered';
       try {
         const traced = { saga: this.#definition.name, step: step.name, operation: 'run' } as const;
-        return await traceStep(ledger, traced, () => this.#attempt(step, beginRecord, work, context));
+        return await traceStep(ledger, traced, () => this.#attempt(step, beginRecord, jointWork, context));
       } catch (error) {
         if (error instanceof ClaimLostError || error instanceof NotCommittedError) throw error;
         if (host.signal.aborted) return; // the abort may be the only cause of the error
@@ -193,7 +194,7 @@ export class StepRunner {
         if (firstCalls.has(context)) firstCalls.add(timedContext);
         const result = await step.branch.run(timedContext);
         if (timeout.aborted) step.result = result;
-        if (timeout.aborted && step.hasOutcome) await this.#compensations.onLateSuccess(step, false);
+        if (timeout.aborted && step.hasOutcome) await this.#compensations.onLateSuccess(step, 'timeout');
         return result;
       }),
     );
@@ -208,9 +209,9 @@ export class StepRunner {
     const { startupEndsAt, clock } = this.#settings;
     const attemptsLeft = (step.options.maxAttempts ?? Infinity) - step.attempts - 1;
     const isRepeatable = attemptsLeft > 0 && (!isRefusal || isQuorateError(error, 'invalid-option'));
-    if (startupEndsAt === undefined || !isUninitialized(error, isRepeatable)) return false;
+    if (startupEndsAt === undefined || !isUninitialized(error, { isRepeatable })) return false;
     // A `ReferenceError` cannot be caused by bad data, so it does not count towards `maxAttempts`.
-    if (attemptsLeft < Infinity && !isUninitialized(error, false)) {
+    if (attemptsLeft < Infinity && !isUninitialized(error, { isRepeatable: false })) {
       const { timeoutMs, attentionAfter } = this.#definition.options;
       const { ageMs, state } = this.#ledger;
       const sagaLeftMs = state === 'open' ? timeoutMs - ageMs : Infinity;
@@ -246,12 +247,12 @@ export class StepRunner {
   async #attempt(
     step: ExecutedStep,
     beginRecord: StepBeginRecord,
-    work: JointWork | null,
+    jointWork: JointWork | null,
     context: StepContext,
   ): Promise<void> {
-    if (work !== null) {
+    if (jointWork !== null) {
       try {
-        return await this.#runInSharedTransaction(step, beginRecord, work, context);
+        return await this.#runInSharedTransaction(step, beginRecord, jointWork, context);
       } catch (error) {
         if (!isQuorateError(error, 'commit-unknown')) throw error;
         firstCalls.delete(context);
@@ -268,11 +269,11 @@ export class StepRunner {
       this.#encode(step, await runObserved(this.#settings.clock, activity, () => this.#runWithDeadline(step, context)));
     const value = await run().catch((error: unknown) => {
       // The attempt in the shared transaction above may have committed, even though this retry failed.
-      if (work === null || isFinal(error)) throw error;
+      if (jointWork === null || isFinal(error)) throw error;
       throw new QuorateError('commit-unknown', fullReasonOf(error), { cause: error, outcome: 'unknown' });
     });
     this.#host.done(step, value);
-    if (this.#host.isAbandoned()) await this.#compensations.onLateSuccess(step, true);
+    if (this.#host.isAbandoned()) await this.#compensations.onLateSuccess(step, 'abort');
   }
 
   /**
@@ -282,7 +283,7 @@ export class StepRunner {
   #runInSharedTransaction(
     step: ExecutedStep,
     beginRecord: StepBeginRecord,
-    work: JointWork,
+    jointWork: JointWork,
     context: StepContext,
   ): Promise<void> {
     const [ledger, host] = [this.#ledger, this.#host];
@@ -301,7 +302,7 @@ export class StepRunner {
         resolve(host.done(step, value));
         return written;
       };
-      const committed = work.run(context, beforeCommit).then(() => {
+      const committed = jointWork.run(context, beforeCommit).then(() => {
         ledger.committed();
         if (!isDelivered) resolve(host.done(step, value!));
       });

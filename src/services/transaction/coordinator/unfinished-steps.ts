@@ -14,17 +14,22 @@ export interface StepsToFinish {
   readonly history: History;
 }
 
+/** Whether the transaction commits or aborts. */
+interface Decision {
+  readonly isCommit: boolean;
+}
+
 /**
  * Whether a step must be compensated. An abort compensates every step that may have had an effect; a commit only the
  * failed ones.
  */
-export function needsCancel({ effect, branch }: ExecutedStep, isCommit: boolean): boolean {
+export function needsCancel({ effect, branch }: ExecutedStep, { isCommit }: Decision): boolean {
   return branch.cancel !== undefined && effect !== 'none' && !(isCommit && effect === 'done');
 }
 
 /** Whether a step has failed and may have had an effect, so that it is compensated before the saga continues. */
 export function needsEarlyCancel(step: ExecutedStep): boolean {
-  return step.hasOutcome && needsCancel(step, true);
+  return step.hasOutcome && needsCancel(step, { isCommit: true });
 }
 
 export function needsConfirm({ effect, branch }: ExecutedStep): boolean {
@@ -45,10 +50,10 @@ export function isInDoubt({ effect, branch }: ExecutedStep): boolean {
 export function strandedSteps(
   steps: readonly ExecutedStep[],
   reason: Partial<StoredError> | null,
-  hasReturned: boolean,
+  { hasReturned }: { readonly hasReturned: boolean },
 ): ExecutedStep[] {
   const isExternalAbort = reason?.code === 'time-limit' || reason?.code === 'aborted-by-operator';
-  const undoesOthers = reason !== null && steps.some((step) => needsCancel(step, false));
+  const undoesOthers = reason !== null && steps.some((step) => needsCancel(step, { isCommit: false }));
   return steps.filter((step) => {
     const { branch, effect, label } = step;
     if (branch.cancel !== undefined || !mayHaveHappened(effect)) return false;
@@ -66,7 +71,10 @@ export function strandedSteps(
  * function cannot perform. A step's stored duties say whether it had a confirmation or a compensation, or was a pivot,
  * which cannot be undone.
  */
-export function missingHandlerProblems({ steps, uncalledLabels, history }: StepsToFinish, isCommit: boolean): string[] {
+export function missingHandlerProblems(
+  { steps, uncalledLabels, history }: StepsToFinish,
+  { isCommit }: Decision,
+): string[] {
   const problemsOf = (label: string, step?: ExecutedStep): string[] => {
     const effect = step?.effect ?? history.progressOf(label)!.effect;
     const operation = isCommit && effect === 'done' ? 'confirm' : 'cancel';
@@ -74,7 +82,7 @@ export function missingHandlerProblems({ steps, uncalledLabels, history }: Steps
     const wasPivot = operation === 'cancel' && duties.includes('pivot') && mayHaveHappened(effect);
     const isDue = effect !== 'none' && (duties.includes(operation) || (wasPivot && !(step && isPivot(step))));
     if (!isDue || step?.branch[operation] !== undefined || history.isFinished(operation, label)) return [];
-    return [missingHandlerMessage(label, operation, effect === 'done')];
+    return [missingHandlerMessage(label, operation, { isDone: effect === 'done' })];
   };
   return [
     ...uncalledLabels.flatMap((label) => problemsOf(label)),
@@ -83,7 +91,11 @@ export function missingHandlerProblems({ steps, uncalledLabels, history }: Steps
 }
 
 /** The message for a step that the current function cannot confirm or compensate. */
-export function missingHandlerMessage(label: string, operation: 'confirm' | 'cancel', isDone: boolean): string {
+export function missingHandlerMessage(
+  label: string,
+  operation: 'confirm' | 'cancel',
+  { isDone }: { readonly isDone: boolean },
+): string {
   const [status, verb] = [isDone ? 'was' : 'may have been', operation === 'cancel' ? 'undo' : 'confirm'];
   return `${label} ${status} done, and its function cannot ${verb} it now: ${verb} it yourself, or run the earlier function`;
 }

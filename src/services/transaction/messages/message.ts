@@ -1,3 +1,4 @@
+/** The types, tracing channels and helpers that the outbox, the inbox and notifications share. */
 import { warnIfErrorReturned } from '../../../base/core/check-response.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';

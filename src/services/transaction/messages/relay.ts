@@ -115,6 +115,7 @@ export class Relay implements AsyncDisposable {
   readonly #stuckKeys = new Set<string>();
   readonly #receivers: ReceiverTracker;
   #retriesReadAt = -Infinity;
+  /** When to query next for the messages of other lanes; see `LANE_SEARCH_DELAY`. */
   #nextSearchAt = -Infinity;
   #readCount = 0;
   /** Whether there may be more messages than were read. */
@@ -271,12 +272,12 @@ export class Relay implements AsyncDisposable {
     );
     this.#hasMore = !capacity.fresh || fresh.length === BATCH_SIZE;
     if (fresh.length === BATCH_SIZE) this.wake();
-    for (const message of fresh) this.#enqueue(message, readNumber, false);
-    for (const message of retries) this.#enqueue(message, readNumber, true);
+    for (const message of fresh) this.#enqueue(message, readNumber, { isSuspect: false });
+    for (const message of retries) this.#enqueue(message, readNumber, { isSuspect: true });
     this.#startQueuedGroups();
     if (this.#work.laneOf !== undefined && retries.length === BATCH_SIZE) {
       const suspects = [...this.#groups.values()].filter(({ isSuspect }) => isSuspect);
-      await this.#readOtherLanes(new Set(suspects.map(({ lane }) => lane!)), true);
+      await this.#readOtherLanes(new Set(suspects.map(({ lane }) => lane!)), { retries: true });
     }
     return fresh.length + retries.length + busy.length === 0;
   }
@@ -291,7 +292,7 @@ export class Relay implements AsyncDisposable {
     );
     for (const { key } of surplus) this.#groups.delete(key);
     const startedAt = this.#clock.now();
-    const count = lanes.length < MAX_READ_AHEAD ? await this.#readOtherLanes(new Set(lanes), false) : 0;
+    const count = lanes.length < MAX_READ_AHEAD ? await this.#readOtherLanes(new Set(lanes), { retries: false }) : 0;
     if (count === BATCH_SIZE) return this.wake();
     const now = this.#clock.now();
     const pauseMs = Math.max(LANE_SEARCH_DELAY.factor * (now - startedAt), LANE_SEARCH_DELAY.minMs);
@@ -299,7 +300,7 @@ export class Relay implements AsyncDisposable {
   }
 
   /** Queues a batch of first attempts or of retries from outside `lanes`. @returns the number of messages */
-  async #readOtherLanes(lanes: ReadonlySet<string>, retries: boolean): Promise<number> {
+  async #readOtherLanes(lanes: ReadonlySet<string>, { retries }: { readonly retries: boolean }): Promise<number> {
     const busy = [...this.#groups.values()].filter(({ lane }) => !lanes.has(lane!)).map(({ key }) => key);
     const wanted = { fresh: !retries, retries };
     const batch = await this.#table.take(this.#leases.open, [...busy, ...this.#stuckKeys], BATCH_SIZE, wanted, [
@@ -308,12 +309,12 @@ export class Relay implements AsyncDisposable {
     // Filter again, because the SQL prefix match may fail in a database with a different character set. That would
     // queue messages twice.
     const messages = [...batch.fresh, ...batch.retries].filter((message) => !lanes.has(this.#work.laneOf!(message)));
-    for (const message of messages) this.#enqueue(message, this.#readCount, retries);
+    for (const message of messages) this.#enqueue(message, this.#readCount, { isSuspect: retries });
     this.#startQueuedGroups();
     return messages.length;
   }
 
-  #enqueue(message: StoredMessage, readNumber: number, isSuspect: boolean): void {
+  #enqueue(message: StoredMessage, readNumber: number, { isSuspect }: { readonly isSuspect: boolean }): void {
     const key = this.#table.groupOf(message);
     const lane = this.#work.laneOf?.(message);
     const group = this.#groups.get(key) ?? { key, lane, messages: [], read: readNumber, isSuspect };

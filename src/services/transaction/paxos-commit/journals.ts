@@ -26,14 +26,14 @@ export function watchJournals(pc: PaxosCommit, identity: number): void {
     state.journal = identity;
     write(pc, identityRecord(identity));
   }
-  for (const to of options.acceptors) sendIdentity(pc, to, true);
+  for (const to of options.acceptors) sendIdentity(pc, to, { wantsReply: true });
 }
 
 /**
  * Sends this journal's identity to a node, in an `ended` message that names no real transaction. `sendDurably` attaches
  * the identity, and `asks` requests the receiver's identity in return.
  */
-function sendIdentity(pc: PaxosCommit, to: NodeId, wantsReply: boolean): void {
+function sendIdentity(pc: PaxosCommit, to: NodeId, { wantsReply }: { readonly wantsReply: boolean }): void {
   sendDurably(pc, to, { type: 'ended', transaction: NO_TRANSACTION, heuristic: null, asks: wantsReply });
 }
 
@@ -46,7 +46,7 @@ export function recordJournalIdentity(
   const { journals } = pc.state;
   if (journals === undefined) return;
   if (journal !== undefined && pc.options.acceptors.includes(from)) journals.known[from] = journal;
-  if (wantsReply === true) sendIdentity(pc, from, false);
+  if (wantsReply === true) sendIdentity(pc, from, { wantsReply: false });
 }
 
 /**
@@ -57,7 +57,7 @@ export function forgetJournal(pc: PaxosCommit, acceptor: NodeId, isUp: boolean):
   if (journals === undefined) return;
   delete journals.known[acceptor];
   journals.askAt = -Infinity;
-  if (isUp) sendIdentity(pc, acceptor, true);
+  if (isUp) sendIdentity(pc, acceptor, { wantsReply: true });
 }
 
 /**
@@ -69,7 +69,7 @@ export function currentJournals(pc: PaxosCommit): Pick<Roles, 'journals'> {
   if (journals === undefined) return {};
   if (now >= journals.askAt) {
     journals.askAt = now + options.leaderTimeoutMs;
-    for (const to of options.acceptors) sendIdentity(pc, to, true);
+    for (const to of options.acceptors) sendIdentity(pc, to, { wantsReply: true });
   }
   return { journals: [...options.acceptors].sort().map((id) => journals.known[id] ?? null) };
 }

@@ -272,7 +272,7 @@ class Subscription {
     try {
       message = parseDelivery(delivery);
     } catch (error) {
-      return this.#fail(delivery, error, 1, true);
+      return this.#fail(delivery, error, { attempt: 1, isDead: true });
     }
     const handled: Promise<unknown> = this.#keyLocks
       .run(message.key ?? delivery, undefined, () => this.#handle(delivery, message))
@@ -308,7 +308,7 @@ class Subscription {
         const uncounted = failures - attempt;
         const verdict = decideRetry(error, failures, { ...this.#settings, maxAttempts: maxAttempts + uncounted });
         const isDead = hasReachedHandler && verdict.isDead;
-        this.#fail(delivery, error, attempt, isDead);
+        this.#fail(delivery, error, { attempt, isDead });
         if (isDead) return;
         if (hasReachedHandler) attempt++;
         await sleepInBackground(clock, verdict.backoffMs, this.#stopping.signal);
@@ -316,7 +316,7 @@ class Subscription {
     }
   }
 
-  #fail(delivery: AmqpMessage, error: unknown, attempt: number, isDead: boolean): void {
+  #fail(delivery: AmqpMessage, error: unknown, { attempt, isDead }: Pick<FailedDelivery, 'attempt' | 'isDead'>): void {
     const { content, properties } = delivery;
     this.#settings.reportMessage(error, { id: textOf(properties.messageId) ?? null, attempt, isDead, content });
     if (isDead) this.#settle(() => this.#session.channel.reject(delivery, false));

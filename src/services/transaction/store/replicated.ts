@@ -117,7 +117,7 @@ function hasPages(calls: StateCalls): calls is StateCalls & PageCalls {
 }
 
 function readHistories(calls: StateCalls, ids: readonly string[]): Promise<TransactionHistory[]> {
-  return withFallback(hasPages(calls) ? readPages(calls, ids, true) : undefined, async () => {
+  return withFallback(hasPages(calls) ? readPages(calls, ids, { withSteps: true }) : undefined, async () => {
     const found: TransactionHistory[] = [];
     for (const id of ids) found.push(...(await calls.get([id]))); // several histories may not fit in one message
     return found;
@@ -125,7 +125,7 @@ function readHistories(calls: StateCalls, ids: readonly string[]): Promise<Trans
 }
 
 async function listInPages(calls: PageCalls, stuck: boolean, limit: number): Promise<TransactionRecord[]> {
-  const found = await readPages(calls, await calls.listIds(stuck, limit), false);
+  const found = await readPages(calls, await calls.listIds(stuck, limit), { withSteps: false });
   const isStillListed = ({ state, problem }: TransactionRecord): boolean =>
     !hasEnded(state) && (!stuck || problem !== null);
   return found.filter(isStillListed).map(({ steps: _, ...record }) => record);
@@ -136,7 +136,11 @@ async function listInPages(calls: PageCalls, stuck: boolean, limit: number): Pro
  * transaction's record was read is missed. Only a `restart` between two pages removes steps; the record then has a
  * stale token, so the store rejects any write based on it.
  */
-async function readPages(calls: PageCalls, ids: readonly string[], withSteps: boolean): Promise<TransactionHistory[]> {
+async function readPages(
+  calls: PageCalls,
+  ids: readonly string[],
+  { withSteps }: { readonly withSteps: boolean },
+): Promise<TransactionHistory[]> {
   const found: (TransactionRecord & { readonly steps: StepRecord[] })[] = [];
   let remaining = ids;
   let fromStep: string | null = null;

@@ -174,7 +174,12 @@ export class XaBranches {
     return endBranch(this.#fence, { ...id, signal }, decision, () => this.#endPrepared(id, decision));
   }
 
-  /** @returns whether the prepared branch was found */
+  /**
+   * Ends a prepared branch on the connection that prepared it, if that is still pinned, and otherwise on any
+   * connection.
+   *
+   * @returns whether the prepared branch was found
+   */
   async #endPrepared(id: BranchId, decision: 'commit' | 'abort'): Promise<boolean> {
     if (await this.#pinned?.end(keyOf(id), (query) => this.#engine.end(query, id, decision, true))) return true;
     try {

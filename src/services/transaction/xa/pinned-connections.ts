@@ -24,8 +24,8 @@ export const CLOSING_MS = 20;
 
 interface PinnedConnection {
   readonly query: Query;
-  /** @param isEnded - whether the branch is gone, so that the connection can be used again */
-  readonly release: (isEnded: boolean) => void;
+  /** `isEnded` says whether the branch is gone, so that the connection can be used again. */
+  readonly release: (branch: { readonly isEnded: boolean }) => void;
   readonly cancelTimer: () => void;
 }
 
@@ -100,17 +100,17 @@ export class PinnedConnections {
   /** Holds the connection for up to `PIN_MS`. Resolves with whether the branch ended on it in that time. */
   #pin(key: string, query: Query): Promise<boolean> {
     return new Promise((resolve) => {
-      const release = (isEnded: boolean): void => {
+      const release = ({ isEnded }: { readonly isEnded: boolean }): void => {
         if (!isEnded) this.#markClosing(key);
         resolve(isEnded);
       };
       const { clock } = this.#database;
       const cancelTimer = onDeadline(clock, PIN_MS, () => {
         this.#cooldownUntil = clock.now() + COOLDOWN_MS;
-        this.#take(key)?.release(false);
+        this.#take(key)?.release({ isEnded: false });
       });
       // Release any connection still pinned by an earlier attempt, whose branch was ended elsewhere.
-      this.#take(key)?.release(false);
+      this.#take(key)?.release({ isEnded: false });
       this.#pinned.set(key, { query, release, cancelTimer });
     });
   }
@@ -135,7 +135,7 @@ export class PinnedConnections {
   async end(key: string, end: (query: Query) => Promise<boolean>): Promise<boolean> {
     const pinned = this.#take(key);
     const isEnded = pinned !== undefined && (await end(pinned.query).catch(() => false));
-    pinned?.release(isEnded);
+    pinned?.release({ isEnded });
     const closing = this.#closing.get(key);
     if (closing !== undefined) await holdProcessUntil(this.#database.clock, closing);
     return isEnded;

@@ -49,5 +49,5 @@ it.each<[Error, boolean, boolean]>([
   [new TypeError('the field is not nullable'), false, false],
   [new Error('the account is undefined'), false, false],
 ])('for the error "%s", `isUninitialized` returns %s, or %s if the step cannot be repeated', (error, ...expected) => {
-  expect([isUninitialized(error), isUninitialized(error, false)]).toEqual(expected);
+  expect([isUninitialized(error), isUninitialized(error, { isRepeatable: false })]).toEqual(expected);
 });
