@@ -164,7 +164,7 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'a handler that returns because of its signal commits',
     suite: 'test/services/transaction/rabbitmq/rabbitmq.test.ts',
     file: 'services/transaction/rabbitmq/consumer.ts',
-    find: 'signal.throwIfAborted(); // the handler may have returned early',
+    find: 'signal.throwIfAborted(); // an aborted handler may have returned early, so do not commit',
     replace: '',
   },
 ];
