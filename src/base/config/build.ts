@@ -42,7 +42,7 @@ export async function buildSettings<Value>(
   // (`draft.read`) until no new name appears.
   let draft = await buildDraft(copies, schema, names);
   while (await names.learn(schema, draft.read)) draft = await buildDraft(copies, schema, names);
-  const { layers, result, read: input, references, suspicions: likelyMistakes } = draft;
+  const { layers, result, read: input, references, likelyMistakes } = draft;
   const reportProblem = collectInto(problems, layers);
   if (result.issues !== undefined) {
     for (const issue of result.issues) {
@@ -100,7 +100,7 @@ interface Draft<Value> extends CoercedResult<Value> {
   readonly layers: readonly NamedLayer[];
   readonly references: ReferenceResolver;
   /** Likely mistakes, which are reported as warnings. */
-  readonly suspicions: ConfigProblem[];
+  readonly likelyMistakes: ConfigProblem[];
 }
 
 /**
@@ -140,7 +140,7 @@ async function buildDraft<Value>(
   const rename = (value: unknown, path: Path): unknown => names.rename(value, reportProblem, path);
   const checked = await validateCoercing(schema, rename(settings, []) as ConfigValues, rename);
   throwIfAny(problems);
-  return { ...checked, layers, references, suspicions: likelyMistakes };
+  return { ...checked, layers, references, likelyMistakes };
 }
 
 /**

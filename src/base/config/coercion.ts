@@ -1,7 +1,7 @@
 /**
  * Converts settings that arrive as strings, such as environment variables, to the types that the schema expects. A
  * Standard Schema does not expose its types, so this works by trial and error: each rejected string is replaced by its
- * candidate values (`readings`) in turn, until the schema accepts one.
+ * candidate values in turn, until the schema accepts one.
  */
 import type { SchemaIssue, SchemaResult, StandardSchema } from '../core/standard-schema.js';
 import type { ConfigValues } from './source.js';
@@ -22,7 +22,7 @@ const BOOLEANS: Readonly<Record<string, boolean>> = {
 /** The coercion attempts for one string that the schema rejects. */
 interface CoercionAttempts {
   /** The candidate values: the string itself, then its possible coercions. */
-  readonly readings: readonly unknown[];
+  readonly candidates: readonly unknown[];
   /** The schema's error message for each candidate tried so far. */
   readonly errorMessages: string[];
 }
@@ -43,7 +43,7 @@ export function coercionsOf(value: unknown): unknown[] {
     value,
     ...(isExact ? [number] : []),
     ...(Object.hasOwn(BOOLEANS, lower) ? [BOOLEANS[lower]] : []),
-    ...(/^[[{]/.test(text) ? jsonOf(text) : []),
+    ...(/^[[{]/.test(text) ? parseJsonCandidates(text) : []),
     text === '' ? [] : text.split(',').map((item) => item.trim()),
   ];
 }
@@ -55,7 +55,7 @@ export function coercionsOf(value: unknown): unknown[] {
  * (the last). Such similar messages suggest a type mismatch, so the error for the number 99999 (the second candidate),
  * "too large", is more helpful.
  */
-function bestForError({ readings: candidates, errorMessages }: CoercionAttempts): unknown {
+function bestForError({ candidates, errorMessages }: CoercionAttempts): unknown {
   const [first = '', last = ''] = [errorMessages[0], errorMessages.at(-1)];
   const commonPrefixLength = Array.from(first).findIndex((letter, i) => letter !== last[i]);
   const isAboutType = commonPrefixLength < 0 || commonPrefixLength > first.length / 2;
@@ -69,7 +69,7 @@ const LITERAL = /"(?:[^"\\]|\\.)*"?|[\d.e+-]+/gi;
  * Parses JSON into a list of zero or one candidates. Unsafe integers, such as long ids, become strings to avoid
  * rounding.
  */
-function jsonOf(text: string): unknown[] {
+function parseJsonCandidates(text: string): unknown[] {
   const isRounded = (literal: string): boolean => /^-?\d+$/.test(literal) && !Number.isSafeInteger(Number(literal));
   try {
     return [JSON.parse(text.replace(LITERAL, (literal) => (isRounded(literal) ? `"${literal}"` : literal)))];
@@ -113,11 +113,11 @@ export async function validateCoercing<Output>(
     let hasChanged = false;
     for (const [key, issue] of issuesByPath) {
       const path = pathOf(issue);
-      const trial = trials.get(key) ?? { readings: coercionsOf(valueAt(input, path)), errorMessages: [] };
+      const trial = trials.get(key) ?? { candidates: coercionsOf(valueAt(input, path)), errorMessages: [] };
       trials.set(key, trial);
       const tried = trial.errorMessages.push(issue.message);
-      if (trial.readings.length === 1 || tried > trial.readings.length) continue;
-      const candidate = tried < trial.readings.length ? trial.readings[tried] : bestForError(trial);
+      if (trial.candidates.length === 1 || tried > trial.candidates.length) continue;
+      const candidate = tried < trial.candidates.length ? trial.candidates[tried] : bestForError(trial);
       input = replaceAt(input, path, rename(candidate, path));
       hasChanged = true;
     }
@@ -146,20 +146,20 @@ async function coerceGroup(schema: StandardSchema, input: unknown, group: Path):
   if (typeof value === 'string') return undefined;
   const strings = stringsIn(value, group).map(([path, text]) => ({
     path,
-    readings: likeliestFirst(coercionsOf(text)),
+    candidates: likeliestFirst(coercionsOf(text)),
   }));
   if (strings.length === 0) return undefined;
   const isInGroup = (issue: SchemaIssue): boolean => group.every((name, i) => (pathOf(issue)[i] ?? name) === name);
   let budget = MAX_COMBINATIONS;
   for (let changes = 0; changes <= strings.length; changes++) {
     for (const combination of combinations(
-      strings.map(({ readings: candidates }) => candidates),
+      strings.map(({ candidates }) => candidates),
       changes,
     )) {
       if (budget-- === 0) return undefined;
       const replaceAt = createReplacer();
       const tried = strings.reduce(
-        (all, { path }, i) => replaceAt(all, path, combination.get(i) ?? strings[i]!.readings[0]),
+        (all, { path }, i) => replaceAt(all, path, combination.get(i) ?? strings[i]!.candidates[0]),
         input,
       );
       const { issues } = await tryValidate(schema, tried);

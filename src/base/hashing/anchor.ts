@@ -1,7 +1,7 @@
 /**
  * AnchorHash maps keys to a fixed range of numbered buckets, and rehashes a key whose bucket has been removed. The base
  * class `BucketHash` maps buckets to nodes: its method `checked` validates the node list, and its methods `name` and
- * `nameAll` assign buckets to nodes.
+ * `assignSavedBuckets` assign buckets to nodes.
  */
 import { InvalidOptionError } from '../core/errors.js';
 import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
@@ -83,7 +83,7 @@ export class AnchorHash extends BucketHash {
     // An empty instance has all buckets removed. Restore them, then repeat the state's removals in order.
     for (let bucket = 0; bucket < savedState.buckets; bucket++) hash.addBucket();
     for (const bucket of savedState.removed) hash.removeBucket(bucket);
-    hash.nameAll(savedState);
+    hash.assignSavedBuckets(savedState);
     return hash;
   }
 

@@ -125,7 +125,7 @@ export abstract class BucketHash implements ConsistentHash {
   }
 
   /** Assigns the working buckets of a saved state to its nodes, in order. @internal */
-  protected nameAll({ buckets, nodes, removed }: BucketState): void {
+  protected assignSavedBuckets({ buckets, nodes, removed }: BucketState): void {
     const removedBuckets = new Set(removed);
     for (let bucket = 0, next = 0; bucket < buckets; bucket++)
       if (!removedBuckets.has(bucket)) this.name(bucket, nodes[next++]!);

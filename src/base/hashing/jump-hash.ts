@@ -2,7 +2,7 @@ import { checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
 import { jumpOfHash } from './jump.js';
 import { hashKey32, type KeyHash } from './key.js';
-import { LaidOut, type Layout } from './layout-hash.js';
+import { LayoutHash, type Layout } from './layout-hash.js';
 import { rankByRehashing } from './mix.js';
 
 /** Options of {@link JumpHash}. */
@@ -26,7 +26,7 @@ export interface JumpHashOptions {
  *
  * @throws InvalidOptionError
  */
-export class JumpHash extends LaidOut {
+export class JumpHash extends LayoutHash {
   constructor(nodes: NodesLike = [], options: JumpHashOptions = {}) {
     super(checkOptions('options', options).hash ?? hashKey32);
     checkOptionKeysLite('JumpHash', options, 'hash');
@@ -39,8 +39,8 @@ export class JumpHash extends LaidOut {
   }
 
   /**
-   * Builds the lookup functions for the base class `LaidOut`, which manages the node list: `first` returns the index of
-   * the node that owns a hash, and `preferred` ranks several nodes for it.
+   * Builds the lookup functions for the base class `LayoutHash`, which manages the node list: `first` returns the index
+   * of the node that owns a hash, and `preferred` ranks several nodes for it.
    *
    * @internal
    */

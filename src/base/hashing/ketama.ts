@@ -45,9 +45,9 @@ export class KetamaRing extends Ring {
     this.#md5 = md5;
   }
 
-  /** Validates a node before it is added. `takenWith` returns the number of nodes after the change. @internal */
+  /** Validates a node before it is added. `usedCapacityWith` returns the number of nodes after the change. @internal */
   protected override admit(node: string, weight: number): void {
-    checkNumber('number of nodes', this.takenWith(node, weight), { min: 0, max: MAX_NODES });
+    checkNumber('number of nodes', this.usedCapacityWith(node, weight), { min: 0, max: MAX_NODES });
   }
 
   /** Returns the number of MD5 digests for each node. Each digest yields four virtual nodes. @internal */

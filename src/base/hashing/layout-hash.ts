@@ -25,9 +25,9 @@ const EMPTY: Layout = { first: () => 0, preferred: () => [] };
  * left out.
  *
  * A subclass implements `layOut`. To enforce a size limit, it overrides the validation hook `admit`, and calls
- * `takenWith` for the size after the change; `room` gives the size of one node.
+ * `usedCapacityWith` for the size after the change; `capacityCost` gives the size of one node.
  */
-export abstract class LaidOut implements ConsistentHash {
+export abstract class LayoutHash implements ConsistentHash {
   /** The weight of each node. Not a `#private` field, so that `console.log` shows it. @internal */
   private readonly weightsByNode = new Map<string, number>();
   readonly #hash: LookupHash;
@@ -66,13 +66,13 @@ export abstract class LaidOut implements ConsistentHash {
     if (this.weightsByNode.get(node) === weight) return;
     checkNode([node, weight]);
     this.admit(node, weight);
-    this.#usedCapacity = this.takenWith(node, weight);
+    this.#usedCapacity = this.usedCapacityWith(node, weight);
     this.weightsByNode.set(node, weight);
     this.#layout = null;
   }
 
   remove(node: string): boolean {
-    this.#usedCapacity = this.takenWith(node, 0);
+    this.#usedCapacity = this.usedCapacityWith(node, 0);
     if (!this.weightsByNode.delete(node)) return false;
     this.#layout = null;
     return true;
@@ -84,7 +84,7 @@ export abstract class LaidOut implements ConsistentHash {
    *
    * @internal
    */
-  protected room(weight: number): number {
+  protected capacityCost(weight: number): number {
     return weight > 0 ? 1 : 0;
   }
 
@@ -93,8 +93,8 @@ export abstract class LaidOut implements ConsistentHash {
    *
    * @internal
    */
-  protected takenWith(node: string, weight: number): number {
-    return this.#usedCapacity - this.room(this.weightsByNode.get(node) ?? 0) + this.room(weight);
+  protected usedCapacityWith(node: string, weight: number): number {
+    return this.#usedCapacity - this.capacityCost(this.weightsByNode.get(node) ?? 0) + this.capacityCost(weight);
   }
 
   get(key: KeyLike): string | undefined {

@@ -1,13 +1,13 @@
 /**
- * Maglev hashing: a key's hash selects a slot in a lookup table, and each slot holds a node. The base class `LaidOut`
- * manages the node list, and calls `layOut` to rebuild the table after a change.
+ * Maglev hashing: a key's hash selects a slot in a lookup table, and each slot holds a node. The base class
+ * `LayoutHash` manages the node list, and calls `layOut` to rebuild the table after a change.
  */
 import { InvalidOptionError } from '../core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { checkSync } from '../core/callback-results.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
-import { LaidOut, type Layout } from './layout-hash.js';
+import { LayoutHash, type Layout } from './layout-hash.js';
 import { mix32 } from './mix.js';
 
 const MAX_TABLE_SIZE = 0x100_0000;
@@ -58,7 +58,7 @@ export interface MaglevOptions {
  *
  * @throws InvalidOptionError
  */
-export class Maglev extends LaidOut {
+export class Maglev extends LayoutHash {
   /** How many slots the table has. */
   readonly tableSize: number;
   readonly #permutation: (node: string, tableSize: number) => MaglevPermutation;
@@ -74,13 +74,13 @@ export class Maglev extends LaidOut {
   }
 
   /**
-   * Throws if there would be more nodes than table slots, or if the node's permutation is invalid. `takenWith` returns
-   * the node count including this node.
+   * Throws if there would be more nodes than table slots, or if the node's permutation is invalid. `usedCapacityWith`
+   * returns the node count including this node.
    *
    * @internal
    */
   protected override admit(node: string, weight: number): void {
-    const count = this.takenWith(node, weight);
+    const count = this.usedCapacityWith(node, weight);
     if (count > this.tableSize) {
       const allowed = `a prime of at least ${count}, the number of nodes, and ideally 100 times as large`;
       throw new InvalidOptionError('tableSize', this.tableSize, allowed);
@@ -197,7 +197,7 @@ export class TurnSchedule {
   /** The nodes that are due in each turn. */
   readonly #nodesByTurn = new Map<number, number[]>();
   /** All nodes. With equal weights, each takes a slot in every turn. */
-  readonly #all: readonly number[];
+  readonly #allNodes: readonly number[];
   readonly #hasEqualWeights: boolean;
 
   constructor(weights: readonly number[], slots: number) {
@@ -205,14 +205,14 @@ export class TurnSchedule {
     this.#lastTurn = slots;
     this.#maxWeight = weights.reduce((a, b) => Math.max(a, b));
     this.#thresholds = new Float64Array(weights.length);
-    this.#all = [...weights.keys()];
+    this.#allNodes = [...weights.keys()];
     this.#hasEqualWeights = weights.every((weight) => weight === this.#maxWeight);
   }
 
   /** The nodes that take a slot in this turn, ascending. Call it for turns 1, 2, 3 and so on. */
   nodesAt(turn: number): readonly number[] {
-    if (this.#hasEqualWeights) return this.#all;
-    const nodes = turn === 1 ? this.#all : this.#nodesByTurn.get(turn)!.sort((a, b) => a - b);
+    if (this.#hasEqualWeights) return this.#allNodes;
+    const nodes = turn === 1 ? this.#allNodes : this.#nodesByTurn.get(turn)!.sort((a, b) => a - b);
     this.#nodesByTurn.delete(turn);
     for (const node of nodes) this.#reschedule(node, turn);
     return nodes;

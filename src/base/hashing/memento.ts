@@ -1,7 +1,7 @@
 /**
  * MementoHash maps keys to numbered buckets with jump hashing, and rehashes a key whose bucket has been removed. The
  * base class `BucketHash` maps buckets to nodes: its method `checked` validates the node list, and its methods `name`
- * and `nameAll` assign buckets to nodes.
+ * and `assignSavedBuckets` assign buckets to nodes.
  */
 import { checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.js';
@@ -56,7 +56,7 @@ export class MementoHash extends BucketHash {
     const hash = new MementoHash([], options);
     hash.#bucketCount = savedState.buckets;
     for (const bucket of savedState.removed) hash.#markRemoved(bucket);
-    hash.nameAll(savedState);
+    hash.assignSavedBuckets(savedState);
     return hash;
   }
 

@@ -43,14 +43,18 @@ export class NginxRing extends Ring {
   }
 
   /** How much a node counts towards the ring's size limit: its weight. @internal */
-  protected override room(weight: number): number {
+  protected override capacityCost(weight: number): number {
     return weight;
   }
 
-  /** Throws if the node's weight, or the resulting total weight of all nodes (`takenWith`), is too high. @internal */
+  /**
+   * Throws if the node's weight, or the resulting total weight of all nodes (`usedCapacityWith`), is too high.
+   *
+   * @internal
+   */
   protected override admit(node: string, weight: number): void {
     checkNumber(`weight of ${node}`, weight, { min: 0, max: MAX_WEIGHT });
-    const total = this.takenWith(node, weight);
+    const total = this.usedCapacityWith(node, weight);
     if (total <= MAX_TOTAL_WEIGHT) return;
     const allowed = `at most ${MAX_TOTAL_WEIGHT - total + weight}, given the other weights`;
     const remedy = 'divide all weights by the same number, here and in nginx';

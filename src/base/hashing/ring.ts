@@ -1,6 +1,6 @@
 /**
- * Hash rings. The base class `LaidOut` manages the node list. It calls `admit` to validate each new node, and `layOut`
- * to rebuild the ring after a change.
+ * Hash rings. The base class `LayoutHash` manages the node list. It calls `admit` to validate each new node, and
+ * `layOut` to rebuild the ring after a change.
  */
 import { sum } from '../core/arithmetic.js';
 import { InvalidOptionError } from '../core/errors.js';
@@ -8,7 +8,7 @@ import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.
 import { warnOnce } from '../core/report.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
-import { LaidOut, type Layout } from './layout-hash.js';
+import { LayoutHash, type Layout } from './layout-hash.js';
 import { hashSequence } from './hash-sequence.js';
 import { PointCache, type PointList, type Points } from './points.js';
 
@@ -21,7 +21,7 @@ export const MAX_POINTS = 2 ** 26;
  *
  * @group Inner
  */
-export abstract class Ring extends LaidOut {
+export abstract class Ring extends LayoutHash {
   readonly #pointCache = new PointCache();
   #ringLayout: RingLayout | null = null;
 
@@ -164,13 +164,13 @@ export class HashRing extends Ring {
   }
 
   /**
-   * Throws if adding this node would exceed the maximum number of virtual nodes. `takenWith` returns the node count
-   * including this node.
+   * Throws if adding this node would exceed the maximum number of virtual nodes. `usedCapacityWith` returns the node
+   * count including this node.
    *
    * @internal
    */
   protected override admit(node: string, weight: number): void {
-    const count = this.takenWith(node, weight);
+    const count = this.usedCapacityWith(node, weight);
     const max = Math.floor(MAX_POINTS / count);
     if (this.#pointsPerNode > max)
       throw new InvalidOptionError('pointsPerNode', this.#pointsPerNode, `at most ${max} for ${count} nodes`);

@@ -119,7 +119,7 @@ class SloppyCall<Answer> {
   readonly #freeFallbacks: NodeId[];
   readonly #writes: HomeWrite<Answer>[] = [];
   /** The writes that need another fallback, oldest first. */
-  readonly #waiting = new Set<HomeWrite<Answer>>();
+  readonly #awaitingFallback = new Set<HomeWrite<Answer>>();
 
   constructor(
     request: Parameters<typeof sloppyQuorum<Answer>>[0],
@@ -134,7 +134,7 @@ class SloppyCall<Answer> {
     this.#fallbacks = fallbacks;
     this.#freeFallbacks = [...fallbacks];
     const quorumOptions = pickOptions(options, 'clock timeoutMs signal stopRest');
-    this.quorum = new GatherCall((home, signal) => this.#writeFor(home, signal), homes, quorumOptions);
+    this.quorum = new GatherCall((home, signal) => this.#startWrite(home, signal), homes, quorumOptions);
     const onDecided = (): void => {
       if (options.stopRest) for (const write of this.#writes) this.#stop(write);
       this.#assignFallbacks();
@@ -146,7 +146,7 @@ class SloppyCall<Answer> {
     return Math.max(1, this.#deadline - this.#clock.now());
   }
 
-  #writeFor(home: NodeId, signal: AbortSignal): Promise<Held<Answer>> {
+  #startWrite(home: NodeId, signal: AbortSignal): Promise<Held<Answer>> {
     const write = new HomeWrite<Answer>(home);
     this.#writes.push(write);
     onAbort(signal, () => {
@@ -162,7 +162,7 @@ class SloppyCall<Answer> {
   #hedgeLater(write: HomeWrite<Answer>): void {
     write.cancelHedge ??= onDeadline(this.#clock, this.#options.hedgeAfterMs ?? this.#remainingMs / 2, () => {
       write.cancelHedge = undefined;
-      this.#waiting.add(write);
+      this.#awaitingFallback.add(write);
       this.#assignFallbacks();
     });
   }
@@ -208,7 +208,7 @@ class SloppyCall<Answer> {
     if (write.isOpen) {
       if (error.no.has(member)) write.no.set(member, error.no.get(member));
       else write.unknown.set(member, error.unknown.get(member));
-      if (write.calls.size === 0) this.#waiting.add(write);
+      if (write.calls.size === 0) this.#awaitingFallback.add(write);
     }
     this.#assignFallbacks();
   }
@@ -218,10 +218,10 @@ class SloppyCall<Answer> {
    * become free or the quorum is decided.
    */
   #assignFallbacks(): void {
-    for (const write of this.#waiting) {
+    for (const write of this.#awaitingFallback) {
       const fallback = this.#freeFallbacks.shift();
       if (fallback !== undefined) {
-        this.#waiting.delete(write);
+        this.#awaitingFallback.delete(write);
         write.reservedFallbacks.add(fallback);
         this.#ask(write, fallback);
       } else if (
@@ -256,6 +256,6 @@ class SloppyCall<Answer> {
     write.isOpen = false;
     write.cancelHedge?.();
     for (const call of write.calls.values()) call.unref();
-    this.#waiting.delete(write);
+    this.#awaitingFallback.delete(write);
   }
 }

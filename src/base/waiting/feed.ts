@@ -23,7 +23,7 @@ export class Feed<Value> implements AsyncIterableIterator<Value> {
   /** The last value that was read, as JSON. */
   #lastJson: string | undefined;
   #state: 'open' | 'ended' | { readonly reason: unknown } = 'open';
-  #change: Deferred | undefined;
+  #nextChange: Deferred | undefined;
 
   constructor(options: FeedOptions<Value>) {
     const { signal } = (this.#options = options);
@@ -33,8 +33,8 @@ export class Feed<Value> implements AsyncIterableIterator<Value> {
 
   /** Wakes the reader, because the value may have changed. */
   changed(): void {
-    this.#change?.resolve();
-    this.#change = undefined;
+    this.#nextChange?.resolve();
+    this.#nextChange = undefined;
   }
 
   /** Ends the iteration, because the source has closed. */
@@ -55,7 +55,7 @@ export class Feed<Value> implements AsyncIterableIterator<Value> {
         this.#lastJson = json;
         return { done: false, value: value! };
       }
-      await (this.#change ??= deferred()).promise;
+      await (this.#nextChange ??= deferred()).promise;
     }
     if (this.#state !== 'ended') throw this.#state.reason;
     return { done: true, value: undefined };

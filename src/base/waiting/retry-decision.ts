@@ -99,12 +99,7 @@ export interface RetryDecision {
  */
 export function decideRetry(thrown: unknown, attempt: number, rules: RetryRules, random?: () => number): RetryDecision {
   const { maxAttempts = Infinity, retriesFinal = false, pausesMs } = rules;
-  const {
-    isFinal,
-    retryAfterMs = 0,
-    requestedDelayMs,
-    isCutOff: wasInterruptedByShutdown = false,
-  } = retryHintsOf(thrown);
+  const { isFinal, retryAfterMs = 0, requestedDelayMs, wasInterruptedByShutdown = false } = retryHintsOf(thrown);
   const plannedMs = pausesMs?.[Math.min(attempt, pausesMs.length) - 1] ?? backOffMs(rules, attempt, random);
   if (wasInterruptedByShutdown && !isFinal)
     return { isDead: false, backoffMs: SHUTDOWN_BACKOFF_MS, postponeMs: SHUTDOWN_BACKOFF_MS };
@@ -124,7 +119,7 @@ interface RetryHints {
   /** The delay that a {@link RetryLaterError} requested. */
   readonly requestedDelayMs?: number | undefined;
   /** Compatibility: whether the handler failed only because it called a component that was closed during shutdown. */
-  readonly isCutOff?: boolean;
+  readonly wasInterruptedByShutdown?: boolean;
 }
 
 function retryHintsOf(thrown: unknown): RetryHints {
@@ -134,7 +129,7 @@ function retryHintsOf(thrown: unknown): RetryHints {
       isFinal: causes.some((cause) => isQuorateError(cause, 'final')),
       retryAfterMs: retryAfterOf(thrown),
       requestedDelayMs: retryAfterOf(causes.find((cause) => RETRY_LATER in cause)),
-      isCutOff: isProcessStopping() && causes.some((cause) => isQuorateError(cause, 'closed')),
+      wasInterruptedByShutdown: isProcessStopping() && causes.some((cause) => isQuorateError(cause, 'closed')),
     };
   } catch {
     return { isFinal: false }; // a getter on the error threw

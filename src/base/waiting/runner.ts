@@ -157,7 +157,7 @@ interface RunnerOptions {
   /** Receives the errors about stuck handlers. */
   readonly report: Report;
   /** Creates the abort reason for a timeout. @defaultValue a `TimeoutError` */
-  readonly tooLong?: (what: string, lastError: unknown) => Error;
+  readonly createTimeoutError?: (what: string, lastError: unknown) => Error;
 }
 
 /** Options of one attempt. */
@@ -227,7 +227,7 @@ export class Runner {
   }
 
   async #run(attemptOptions: AttemptOptions, call: (attempt: Attempt) => unknown, attempt: Attempt): Promise<unknown> {
-    const { clock, timeoutMs, tooLong: createTimeoutError, name, warnOnce } = this.#options;
+    const { clock, timeoutMs, createTimeoutError, name, warnOnce } = this.#options;
     const { what, signal } = attemptOptions;
     if (signal?.aborted === true) attempt.abort(signal.reason);
     attempt.throwIfAborted();

@@ -62,8 +62,8 @@ let mayBeRaisedAgain = false;
  * With an app, call `stopOnSignals(() => app.close())`: the app drains all its work before it closes its engine.
  *
  * If the program has its own handler for the signal, that handler runs once and may end the process. If it does so by
- * raising the signal again, as Nest does, the parts finish stopping first. A process that still runs 30 s (`exitAfterMs`)
- * after the parts have stopped is ended.
+ * raising the signal again, as Nest does, the parts finish stopping first. A process that still runs 30 s
+ * (`exitAfterMs`) after the parts have stopped is ended.
  *
  * @returns a function that unregisters `stop`
  * @throws InvalidOptionError
@@ -177,9 +177,9 @@ function ignoreClosed(error: unknown): void {
  * only if there is no other listener.
  */
 function countPassiveHandlers(): number {
-  type Counted = Readonly<Record<PropertyKey, { readonly count?: number } | undefined>>;
-  const version3 = (process as unknown as Counted)['__signal_exit_emitter__'];
-  const version4 = (globalThis as unknown as Counted)[Symbol.for('signal-exit emitter')];
+  type SignalExitEmitters = Readonly<Record<PropertyKey, { readonly count?: number } | undefined>>;
+  const version3 = (process as unknown as SignalExitEmitters)['__signal_exit_emitter__'];
+  const version4 = (globalThis as unknown as SignalExitEmitters)[Symbol.for('signal-exit emitter')];
   return (version3?.count ?? 0) + (version4?.count ?? 0);
 }
 

@@ -74,7 +74,7 @@ export function linkAbort(controller: AbortController, signals: readonly (AbortS
  */
 const retained = new WeakMap<object, object>();
 /* eslint-disable no-restricted-globals -- only links that nobody can observe any more are collected */
-let unlinker: FinalizationRegistry<WeakRef<Cancel>> | undefined;
+let unlinkRegistry: FinalizationRegistry<WeakRef<Cancel>> | undefined;
 
 /**
  * Whether a value is a `Response`, a stream or its reader. Sockets are excluded, because a socket outlives its call.
@@ -120,10 +120,10 @@ export function linkAbortToBody(result: unknown, controller: AbortController, si
     unlink(); // this reference also keeps `unlink` alive for as long as the signal
     target.deref()?.abort(signal.reason);
   });
-  unlinker ??= new FinalizationRegistry((collected) => collected.deref()?.());
+  unlinkRegistry ??= new FinalizationRegistry((collected) => collected.deref()?.());
   // Remove the abort listener once the controller is garbage-collected. The registry holds `unlink` weakly: `unlink`
   // references the signal, whose other listeners could reference the result and so prevent its collection.
-  unlinker.register(controller, new WeakRef(unlink));
+  unlinkRegistry.register(controller, new WeakRef(unlink));
 }
 /* eslint-enable no-restricted-globals */
 

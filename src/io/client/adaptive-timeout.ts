@@ -8,7 +8,7 @@ export class AdaptiveTimeout {
   readonly #clock: Clock;
   readonly #baseMs: number;
   readonly #maxMs: number;
-  #raised = { ms: 0, until: -Infinity };
+  #raisedTimeout = { ms: 0, until: -Infinity };
 
   constructor(clock: Clock, baseMs: number, maxMs = Infinity) {
     this.#clock = clock;
@@ -26,11 +26,12 @@ export class AdaptiveTimeout {
       const now = this.#clock.now();
       // Raise the timeout by at most a factor of two, since a process pause can inflate the measured duration.
       const ms = Math.min(2 * (now - start), 2 * timeoutMs, this.#maxMs);
-      if (ms > this.#baseMs) this.#raised = { ms: Math.max(ms, this.#timeoutAt(now)), until: now + RAISED_FOR_MS };
+      if (ms > this.#baseMs)
+        this.#raisedTimeout = { ms: Math.max(ms, this.#timeoutAt(now)), until: now + RAISED_FOR_MS };
     }
   }
 
   #timeoutAt(now: number): number {
-    return now < this.#raised.until ? this.#raised.ms : this.#baseMs;
+    return now < this.#raisedTimeout.until ? this.#raisedTimeout.ms : this.#baseMs;
   }
 }

@@ -7,13 +7,13 @@ import { allFailedError, redisError, rawMessageOf } from './errors.js';
 export interface Redirect {
   readonly host: string;
   /** True for `ASK`: the slot is migrating, and only this call is redirected. */
-  readonly isOnce: boolean;
+  readonly isAsk: boolean;
 }
 
 /** Parses a redirection. Returns `null` for other errors. @param responder - the node that replied */
 export function redirectOf(error: unknown, responder: string): Redirect | null {
   const [, kind, host, port] = /^(MOVED|ASK) \d+ (\S*):(\d+)/.exec(rawMessageOf(error)) ?? [];
-  return kind === undefined ? null : { host: hostOf(host!, port!, responder), isOnce: kind === 'ASK' };
+  return kind === undefined ? null : { host: hostOf(host!, port!, responder), isAsk: kind === 'ASK' };
 }
 
 /** A row of `CLUSTER SLOTS`. */
@@ -63,7 +63,7 @@ export class Cluster {
     } catch (error) {
       const redirect = redirectOf(error, host);
       if (redirect === null) throw redisError(error, 'failed');
-      return redirect.isOnce ? host : redirect.host;
+      return redirect.isAsk ? host : redirect.host;
     }
   }
 

@@ -46,9 +46,9 @@ export class RedisConnections {
   #host = '';
   #operations: Connection | null = null;
   /** The previous operations connection, which may still have calls in flight. */
-  #draining: Connection | null = null;
+  #drainingConnection: Connection | null = null;
   /** The connection to the node that is importing the slot during a migration. */
-  #importing: { readonly host: string; readonly connection: Connection } | null = null;
+  #importingNode: { readonly host: string; readonly connection: Connection } | null = null;
   #isOpen = true;
 
   constructor(Client: RedisClient, options: RedisConnectionsOptions) {
@@ -120,18 +120,18 @@ export class RedisConnections {
         const message = `Redis: ${rawMessageOf(error)}; use redis+cluster:// for a cluster`;
         throw new QuorateError('wrong-server', message);
       }
-      if (redirect.isOnce) return this.#sendToImporting(redirect.host, signal, send);
+      if (redirect.isAsk) return this.#sendToImporting(redirect.host, signal, send);
       if (connection === this.#operations) this.#connect(redirect.host);
       throw error;
     }
   }
 
   #sendToImporting(host: string, signal: AbortSignal, send: Send): Promise<unknown> {
-    if (this.#importing?.host !== host || !this.#importing.connection.acceptsCalls) {
-      this.#importing?.connection.close();
-      this.#importing = { host, connection: new Connection((closeSignal) => this.#open(host, closeSignal)) };
+    if (this.#importingNode?.host !== host || !this.#importingNode.connection.acceptsCalls) {
+      this.#importingNode?.connection.close();
+      this.#importingNode = { host, connection: new Connection((closeSignal) => this.#open(host, closeSignal)) };
     }
-    return this.#importing.connection.run(signal, async (client) => {
+    return this.#importingNode.connection.run(signal, async (client) => {
       const [asking, reply] = await Promise.allSettled([client.asking(), send(client)]);
       if (reply.status === 'fulfilled') return reply.value;
       throw asking.status === 'rejected' ? asking.reason : reply.reason;
@@ -148,10 +148,10 @@ export class RedisConnections {
    * @param knownHost - the primary's address, if a server has just reported it
    */
   #connect(knownHost?: string): Connection {
-    this.#draining?.close();
-    this.#draining = this.#operations;
-    this.#draining?.closeWhenIdle();
-    this.#importing?.connection.closeWhenIdle();
+    this.#drainingConnection?.close();
+    this.#drainingConnection = this.#operations;
+    this.#drainingConnection?.closeWhenIdle();
+    this.#importingNode?.connection.closeWhenIdle();
     return (this.#operations = new Connection(async (signal) => {
       const host = knownHost ?? (await (this.#sentinels ?? this.#cluster)?.locate(signal)) ?? '';
       if (host !== this.#host) this.#hints.end();
@@ -180,7 +180,8 @@ export class RedisConnections {
 
   close(): void {
     this.#isOpen = false;
-    for (const connection of [this.#operations, this.#draining, this.#importing?.connection]) connection?.close();
+    for (const connection of [this.#operations, this.#drainingConnection, this.#importingNode?.connection])
+      connection?.close();
     this.#hints.end();
     this.#sentinels?.close();
   }

@@ -81,12 +81,16 @@ export function postgresDatabase(pool: PgPool | PostgresPool, settings: Database
   if (typeof inner.reserve === 'function') {
     const connect = postgresConnector(pool as PostgresPool);
     const isOld = warnIfOldPostgres(pool);
-    return registerPool(pool, databaseOf('postgres', connect, settings), isOld ? undefined : sharedPool(size, connect));
+    return registerPool(
+      pool,
+      createDatabase('postgres', connect, settings),
+      isOld ? undefined : sharedPool(size, connect),
+    );
   }
   checkMethod(pool, 'connect', 'a pool of pg, or what the package postgres returns');
   const connect = pgConnector(pool as PgPool);
   const connectExtra: Connect = async () => connectOnce(copyPgPool(inner), pgConnector);
-  return registerPool(pool, databaseOf('postgres', connect, settings), sharedPool(size, connect, connectExtra));
+  return registerPool(pool, createDatabase('postgres', connect, settings), sharedPool(size, connect, connectExtra));
 }
 
 /** Returns the function that reserves connections of a `postgres` pool. */
@@ -155,12 +159,12 @@ const withNoChain = (text: string): string =>
  */
 export function mysqlDatabase(pool: MysqlPool, settings: DatabaseSettings = {}): Database {
   checkMethod(pool, 'getConnection', 'a pool of mysql2/promise or mariadb');
-  const connectorOf = (source: MysqlPool): Connect =>
+  const createConnector = (source: MysqlPool): Connect =>
     mysqlConnector(source, (...warning) => database.warnOnce(...warning));
-  const connect = connectorOf(pool);
-  const database = databaseOf('mysql', connect, settings);
+  const connect = createConnector(pool);
+  const database = createDatabase('mysql', connect, settings);
   const inner = (pool as { readonly pool?: Partial<DriverPool> }).pool;
-  const connectExtra: Connect = async () => connectOnce(copyMysqlPool(inner as DriverPool), connectorOf);
+  const connectExtra: Connect = async () => connectOnce(copyMysqlPool(inner as DriverPool), createConnector);
   const shared = sharedPool(inner?.config?.connectionLimit, connect, connectExtra);
   return registerPool(pool, database, shared);
 }
@@ -216,11 +220,15 @@ export function sqliteDatabase(handle: SqliteHandle, settings: DatabaseSettings 
     };
     return { driver: handle, query, release };
   };
-  const database = databaseOf('sqlite', connect, settings);
+  const database = createDatabase('sqlite', connect, settings);
   return database;
 }
 
-function databaseOf(dialect: SqlDialect, connect: DatabaseOptions['connect'], settings: DatabaseSettings): Database {
+function createDatabase(
+  dialect: SqlDialect,
+  connect: DatabaseOptions['connect'],
+  settings: DatabaseSettings,
+): Database {
   checkOptionKeys(`${dialect}Database`, settings, SHARED_OPTION_KEYS);
   return new Database({ ...pickOptions({ ...settings }, SHARED_OPTION_KEYS), dialect, connect });
 }

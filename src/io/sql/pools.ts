@@ -105,11 +105,11 @@ function copyPool(pool: DriverPool, options: object, event: string): DriverPool 
 /** Acquires one connection from a temporary pool. Releasing the connection closes the pool. */
 export async function connectOnce(
   pool: Pick<DriverPool, 'end'>,
-  connectorOf: (pool: never) => Connect,
+  createConnector: (pool: never) => Connect,
 ): Promise<SqlConnection> {
   const end = (): void => void pool.end().catch(() => {}); // the connection may be gone
   try {
-    const connection = await connectorOf(pool as never)();
+    const connection = await createConnector(pool as never)();
     return {
       ...connection,
       release(isBroken) {

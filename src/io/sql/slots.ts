@@ -15,7 +15,7 @@ export class Slots {
    */
   readonly #freeTags: string[] = [];
   #used = 0;
-  #pauses = 0;
+  #pauseCount = 0;
 
   constructor(size: number) {
     this.#size = size;
@@ -59,18 +59,18 @@ export class Slots {
 
   /** Admits only renewals until `work` has ended. */
   async pauseFor<Result>(work: Promise<Result>): Promise<Result> {
-    this.#pauses++;
+    this.#pauseCount++;
     try {
       return await work;
     } finally {
-      this.#pauses--;
+      this.#pauseCount--;
       this.#admitAll();
     }
   }
 
   #admitAll(): void {
     this.#admit(this.#waitingRenewals, this.#size);
-    if (this.#pauses === 0) this.#admit(this.#waitingCalls, this.#size > 2 ? this.#size - 1 : this.#size);
+    if (this.#pauseCount === 0) this.#admit(this.#waitingCalls, this.#size > 2 ? this.#size - 1 : this.#size);
   }
 
   #admit(queue: Set<() => void>, limit: number): void {

@@ -38,7 +38,7 @@ const MIN_PACKET_BYTES = 16 * 1024 ** 2;
 const RESET_MYSQL =
   'SET SESSION wait_timeout = @quorate_silence, innodb_lock_wait_timeout = @quorate_row_wait, sql_safe_updates = @quorate_safe';
 
-const sequenceOf =
+const runInSequence =
   (...statements: readonly string[]) =>
   async (query: Query): Promise<void> => {
     for (const text of statements) await query(text);
@@ -51,26 +51,26 @@ const IS_ASYNC_COMMIT = "current_setting('synchronous_commit') = 'off'";
  * it is off.
  */
 const postgresBounds = ({ isDurable = false }): TransactionBounds => ({
-  begin: sequenceOf(
+  begin: runInSequence(
     'BEGIN ISOLATION LEVEL READ COMMITTED',
     // JIT compilation takes far longer than running any of our statements.
     `SELECT ${SET_IDLE_TIMEOUT}, set_config('jit', 'off', true),
       CASE WHEN ${isDurable} AND ${IS_ASYNC_COMMIT} THEN set_config('synchronous_commit', 'on', true) END`,
   ),
-  end: sequenceOf('COMMIT'),
-  undo: sequenceOf('ROLLBACK'),
+  end: runInSequence('COMMIT'),
+  undo: runInSequence('ROLLBACK'),
 });
 
 const BOUNDS: Readonly<Record<'mysql' | 'sqlite', TransactionBounds | undefined>> = {
   mysql: {
-    begin: sequenceOf(
+    begin: runInSequence(
       `SET @quorate_silence = @@wait_timeout, @quorate_row_wait = @@innodb_lock_wait_timeout, @quorate_safe = @@sql_safe_updates,
         SESSION wait_timeout = ${IDLE_TIMEOUT_S}, innodb_lock_wait_timeout = 1, sql_safe_updates = 0`,
       'SET TRANSACTION ISOLATION LEVEL READ COMMITTED',
       'START TRANSACTION',
     ),
-    end: sequenceOf('COMMIT', RESET_MYSQL),
-    undo: sequenceOf('ROLLBACK', RESET_MYSQL),
+    end: runInSequence('COMMIT', RESET_MYSQL),
+    undo: runInSequence('ROLLBACK', RESET_MYSQL),
   },
   sqlite: undefined,
 };

@@ -69,13 +69,13 @@ export function checkName(option: string, name: string): string {
 }
 
 /** The option `table` of a class that has no other option. @throws InvalidOptionError */
-export function tableOf(call: string, options: { readonly table?: string }, defaultName: string): string {
+export function readTableOption(call: string, options: { readonly table?: string }, defaultName: string): string {
   const { table = defaultName } = checkOptionKeys(call, checkOptions('options', options), 'table');
   return table;
 }
 
 /** The option `limit` of a call that lists rows. @throws InvalidOptionError */
-export function limitOf(call: string, options: { readonly limit?: number }): number {
+export function readLimitOption(call: string, options: { readonly limit?: number }): number {
   const { limit = 100 } = checkOptionKeys(call, options, 'limit');
   return checkNumber('limit', limit, { min: 1 });
 }

@@ -4,7 +4,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { checkOptionKeys } from '../../base/core/options.js';
 import type { ChannelOptions } from '../../base/core/transport.js';
 import type { Counters } from './counters.js';
-import { isChannelName, MAX_CHANNEL_NAME_LENGTH, type Port } from './port.js';
+import { isChannelName, MAX_CHANNEL_NAME_LENGTH, type LocalChannel } from './port.js';
 
 /** The limit on channels with a listener. Far more than programs need; it only bounds leaks. */
 const MAX_LISTENING = 65_536;
@@ -13,10 +13,10 @@ const MAX_LISTENING = 65_536;
 const MAX_IDLE = 255;
 
 /**
- * A transport's channels by name; `Port` is the class that implements a channel. A channel without a listener may be
- * evicted, but its holder can still send on it and listen again.
+ * A transport's channels by name. A channel without a listener may be evicted, but its holder can still send on it and
+ * listen again.
  */
-export class Channels<Channel extends Port> {
+export class Channels<Channel extends LocalChannel> {
   readonly #create: (name: string) => Channel;
   readonly #refused: Counters;
   readonly #listening = new Map<string, Channel>();

@@ -1,7 +1,7 @@
 import type { Codec } from '../../base/core/codec.js';
 import { warn, type LogOptions } from '../../base/core/report.js';
 import type { ChannelSupport } from '../../base/core/transport.js';
-import { Port, type PortHost } from './port.js';
+import { LocalChannel, type ChannelHost } from './port.js';
 
 /** The codecs of a transport. */
 export interface Codecs {
@@ -10,13 +10,13 @@ export interface Codecs {
   readonly codecs: Readonly<Record<string, Codec>>;
 }
 
-/** A transport channel (`Port`) with the codec of its messages. */
-export class CodecPort extends Port {
+/** A transport channel with the codec of its messages. */
+export class CodecChannel extends LocalChannel {
   readonly #defaultCodec: Codec;
   #channelCodec: Codec | null;
   #hasWarned = false;
 
-  constructor(name: string, supports: ChannelSupport, host: PortHost, { codec, codecs }: Codecs) {
+  constructor(name: string, supports: ChannelSupport, host: ChannelHost, { codec, codecs }: Codecs) {
     super(name, supports, host);
     this.#defaultCodec = codec;
     this.#channelCodec = Object.hasOwn(codecs, name) ? codecs[name]! : null;

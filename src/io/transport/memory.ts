@@ -90,7 +90,7 @@ export class MemoryNetwork {
       codec: options.codec ?? null,
       maxQueuedMessages: checkNumber('maxQueuedMessages', options.maxQueuedMessages ?? 65_536, { min: 1 }),
       nodes: this.#nodes,
-      linked: (a, b) => this.#nodes.has(a) && this.#nodes.has(b) && !this.#disconnected.has(pair(a, b)),
+      areConnected: (a, b) => this.#nodes.has(a) && this.#nodes.has(b) && !this.#disconnected.has(pair(a, b)),
     };
   }
 

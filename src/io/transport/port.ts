@@ -3,22 +3,19 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { Channel, ChannelListener, ChannelSupport, DropReason } from '../../base/core/transport.js';
 import { inMicrotask } from '../../base/core/microtask.js';
 
-/**
- * What a {@link Port} needs from the transport that it belongs to. A port is the local end of a named channel, and is
- * unrelated to network ports.
- */
-export interface PortHost {
+/** What a {@link LocalChannel} needs from the transport that it belongs to. */
+export interface ChannelHost {
   /** The registry of channels that have a listener. See `Channels`. */
   readonly channels: {
-    attach(port: Port): void;
-    detach(port: Port): void;
+    attach(channel: LocalChannel): void;
+    detach(channel: LocalChannel): void;
   };
   /** The peers that are currently connected. */
   connectedPeers(): Iterable<NodeId>;
   /** See `Channel.trySend`. */
-  trySend(port: Port, to: NodeId, message: unknown): DropReason | null;
+  trySend(channel: LocalChannel, to: NodeId, message: unknown): DropReason | null;
   /** See `Channel.maxBytesTo`. */
-  maxBytesTo(to: NodeId, port: Port): number | undefined;
+  maxBytesTo(to: NodeId, channel: LocalChannel): number | undefined;
   /** See `Channel.advisedBytesTo`. */
   advisedBytesTo?(to: NodeId): number;
 }
@@ -37,17 +34,17 @@ export function isChannelName(value: unknown): value is string {
  * The `Channel` implementation shared by all built-in transports. It has at most one listener, which also learns of
  * peers that connected earlier.
  */
-export class Port implements Channel {
+export class LocalChannel implements Channel {
   readonly name: string;
   readonly supports: ChannelSupport;
-  readonly #host: PortHost;
+  readonly #host: ChannelHost;
   #listener: ChannelListener | null = null;
   /**
    * Whether the listener has received the initial peers. Peer events are suppressed until then, to avoid duplicates.
    */
   #hasAnnouncedPeers = false;
 
-  constructor(name: string, supports: ChannelSupport, host: PortHost) {
+  constructor(name: string, supports: ChannelSupport, host: ChannelHost) {
     this.name = name;
     this.supports = supports;
     this.#host = host;

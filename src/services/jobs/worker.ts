@@ -97,7 +97,7 @@ export class Worker implements AsyncDisposable {
       warnOnce: createWarnOnce(reporting),
       clock,
       timeoutMs,
-      tooLong: (what) => timeoutError(what, timeoutMs),
+      createTimeoutError: (what) => timeoutError(what, timeoutMs),
       report: reporter(reporting, `a handler of the queue ${queue} is stuck`),
     });
     this.#pause = new WakeablePause(clock);

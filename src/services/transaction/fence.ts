@@ -11,7 +11,7 @@ import type { Database } from '../../io/sql/database.js';
 import { classifySqlError } from '../../io/sql/errors.js';
 import { changedRows, type DriverQuery, type Query } from '../../io/sql/query.js';
 import { statement, type Statement } from '../../io/sql/statement.js';
-import { checkName, inAppSchema, SqlTable, tableOf } from '../../io/sql/table.js';
+import { checkName, inAppSchema, SqlTable, readTableOption } from '../../io/sql/table.js';
 import { stringifyValue, valueOf, type StoredValue } from './stored-value.js';
 
 /**
@@ -80,7 +80,7 @@ export class BranchFence {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: BranchFenceOptions = {}) {
-    const name = tableOf('BranchFence', options, 'quorate_fence');
+    const name = readTableOption('BranchFence', options, 'quorate_fence');
     const { dialect } = database;
     this.database = database;
     this.#table = new SqlTable(database, inAppSchema(database, name), (types) => [

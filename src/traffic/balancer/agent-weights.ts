@@ -116,7 +116,7 @@ const MAX_REMOVED = 10_000;
 export class AgentWeights {
   readonly #balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>;
   readonly #servers = new Map<string, ServerWithAgent>();
-  readonly #removed = new Map<string, AgentSettings>();
+  readonly #removedSettings = new Map<string, AgentSettings>();
 
   /** @throws InvalidOptionError */
   constructor(balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>) {
@@ -137,11 +137,14 @@ export class AgentWeights {
   /** Adds a server to the balancer, or changes its configured weight. @throws InvalidOptionError */
   add(node: string, weight = 1): void {
     checkNode(node, weight);
-    const before = this.#servers.get(node) ?? { ...(this.#removed.get(node) ?? DEFAULT_SETTINGS), available: true };
+    const before = this.#servers.get(node) ?? {
+      ...(this.#removedSettings.get(node) ?? DEFAULT_SETTINGS),
+      available: true,
+    };
     const server = withEffectiveWeight({ ...before, weight });
     this.#balancer.add(node, server.appliedWeight);
     this.#servers.set(node, server);
-    this.#removed.delete(node);
+    this.#removedSettings.delete(node);
     if (!isAvailable(server)) this.#balancer.setAvailable(node, false);
   }
 
@@ -150,8 +153,8 @@ export class AgentWeights {
     const server = this.#servers.get(node);
     if (server === undefined) return;
     this.#servers.delete(node);
-    this.#removed.set(node, server);
-    evictOldest(this.#removed, MAX_REMOVED);
+    this.#removedSettings.set(node, server);
+    evictOldest(this.#removedSettings, MAX_REMOVED);
     this.#balancer.remove?.(node);
   }
 

@@ -15,7 +15,8 @@ export interface Balancer<Context = void> {
   readonly nodes: readonly string[];
   /**
    * How the strategy uses weights. It is set only if layers must not adjust the weights often. `ignored`: weights have
-   * no effect. `whole`: weights must be whole numbers. `placed`: weights decide which keys a server gets.
+   * no effect. `whole`: weights must be whole numbers. `placed`: the strategy hashes a key of each request, and
+   * weights decide which keys a server gets.
    *
    * @defaultValue undefined: weights may be any numbers and change at any time
    */

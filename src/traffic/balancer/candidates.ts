@@ -26,7 +26,7 @@ export function candidatesOf<M extends Member>(strategy: TakesView & { size: num
  * Picks one of the candidates by smooth weighted round robin. Weighted strategies use it for retries, and when the
  * scheduled server is full. It keeps separate state (`credit`), so these picks do not disturb the main schedule.
  */
-export function takeTurn<M extends Member>(candidates: readonly M[]): M {
+export function pickByCredit<M extends Member>(candidates: readonly M[]): M {
   const total = candidates.reduce((sum, { weight }) => sum + weight, 0);
   for (const member of candidates) member.credit += member.weight / total;
   const best = candidates.reduce((a, b) => (b.credit > a.credit ? b : a));

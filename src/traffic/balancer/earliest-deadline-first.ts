@@ -1,5 +1,5 @@
 import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { candidatesOf, takeTurn } from './candidates.js';
+import { candidatesOf, pickByCredit } from './candidates.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, drawRandom } from './checks.js';
 import { UncountedMembers, type UncountedMember } from './members.js';
@@ -65,7 +65,7 @@ export class EarliestDeadlineFirst extends UncountedMembers {
     const active = this.active();
     // Bypass the schedule if the request has restrictions (`pickView`), or the scheduled server is unavailable.
     const scheduled = this.pickView === undefined ? active[this.#advance()] : undefined;
-    return (scheduled?.reasons === 0 ? scheduled : takeTurn(candidatesOf(this, active))).lease();
+    return (scheduled?.reasons === 0 ? scheduled : pickByCredit(candidatesOf(this, active))).lease();
   }
 
   /** Returns the index of the server with the earliest deadline, and moves its deadline one step later. */

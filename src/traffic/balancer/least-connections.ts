@@ -62,7 +62,7 @@ export class LeastConnections extends Members<TimestampedMember> {
     return member;
   }
 
-  /** Rebuilds the tree, and each server's index, after the server list changes. @internal */
+  /** Rebuilds the tree after the server list changes, and stores each server's index in its `place`. @internal */
   protected override changed(active: readonly TimestampedMember[]): void {
     const { length } = active;
     this.#servers = active;

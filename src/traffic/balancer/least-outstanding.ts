@@ -57,7 +57,7 @@ export class LeastOutstanding extends Members<IndexedMember> {
     return new IndexedMember(node, order, this);
   }
 
-  /** Rebuilds the tree, and each server's index, after the server list changes. @internal */
+  /** Rebuilds the tree after the server list changes, and stores each server's index in its `place`. @internal */
   protected override changed(active: readonly IndexedMember[]): void {
     const { length } = active;
     this.#next =

@@ -17,7 +17,7 @@ export abstract class Member {
   available = true;
   /** A bit mask of the reasons why the server cannot be picked; 0 if it can be picked. */
   reasons: Reasons = 0;
-  /** The server's running score in the fallback weighted round robin (`takeTurn`). */
+  /** The server's running score in the fallback weighted round robin (`pickByCredit`). */
   credit = 0;
   /** The number of open requests, if the strategy counts them. */
   inFlight = 0;
@@ -49,7 +49,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
    * Removed servers that still have open requests. If such a server is added back, those requests count towards its
    * load again.
    */
-  readonly #leaving = new Map<string, M>();
+  readonly #removedWithRequests = new Map<string, M>();
   #nextOrder = 0;
   /** The cached list of active servers. Undefined after a change; `null` if there are none. */
   #active: readonly M[] | undefined | null;
@@ -128,11 +128,11 @@ export abstract class Members<M extends Member, Context = void> implements Balan
 
   #register(node: string): M {
     let member = this.member(node, this.#nextOrder++);
-    const before = this.#leaving.get(node);
+    const before = this.#removedWithRequests.get(node);
     if (before) {
       // Reuse the object, since open leases point to it, but keep only its count of requests.
       member = Object.assign(before, member, { inFlight: before.inFlight });
-      this.#leaving.delete(node);
+      this.#removedWithRequests.delete(node);
     }
     this.revision++;
     this.#members.set(node, member);
@@ -144,8 +144,8 @@ export abstract class Members<M extends Member, Context = void> implements Balan
     if (!member) return false;
     this.#members.delete(node);
     if (member.inFlight > 0) {
-      this.#leaving.set(node, member);
-      member.idle = () => this.#leaving.delete(node);
+      this.#removedWithRequests.set(node, member);
+      member.idle = () => this.#removedWithRequests.delete(node);
     }
     this.revision++;
     this.#active = undefined;

@@ -38,7 +38,7 @@ export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?
   /** If the balancer is full, frees capacity by removing servers that are not in the new list. */
   const add = (node: string, weight: number): void => {
     for (;;) {
-      const change = snapshotOf(balancer, node);
+      const change = createUndoRecord(balancer, node);
       try {
         balancer.add(node, weight);
         changes.push(change);
@@ -49,7 +49,7 @@ export function replaceValidNodes(balancer: HasNodes, nodes: NodesLike, skipped?
         if (!fits) throw error;
       }
       const evictedNode = leaving.pop()!;
-      changes.push(snapshotOf(balancer, evictedNode));
+      changes.push(createUndoRecord(balancer, evictedNode));
       balancer.remove(evictedNode);
     }
   };
@@ -80,7 +80,7 @@ interface UndoRecord extends Partial<NodeState> {
   readonly node: string;
 }
 
-function snapshotOf(balancer: HasNodes, node: string): UndoRecord {
+function createUndoRecord(balancer: HasNodes, node: string): UndoRecord {
   const { weight, available } = balancer.stateOf?.(node) ?? {};
   return weight === undefined || available === undefined ? { node } : { node, weight, available };
 }

@@ -1,5 +1,5 @@
 import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { candidatesOf, canPick, takeTurn } from './candidates.js';
+import { candidatesOf, canPick, pickByCredit } from './candidates.js';
 import { NoNodeError, type Lease, type NodesLike } from './balancer.js';
 import { checkFunction, drawRandom } from './checks.js';
 import { hasEqualWeights, indexAfter, UncountedMembers, type Member } from './members.js';
@@ -68,7 +68,7 @@ export class WeightedRoundRobin extends RoundRobin {
 
   override pick(): Lease {
     const active = this.active();
-    return this.#hasEqualWeights ? super.pick() : takeTurn(candidatesOf(this, active)).lease();
+    return this.#hasEqualWeights ? super.pick() : pickByCredit(candidatesOf(this, active)).lease();
   }
 
   /** @internal */

@@ -1,7 +1,7 @@
 import { greatestCommonDivisor } from '../../base/core/arithmetic.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
-import { candidatesOf, takeTurn } from './candidates.js';
+import { candidatesOf, pickByCredit } from './candidates.js';
 import type { Lease, NodesLike } from './balancer.js';
 import { checkFunction, checkNode, drawRandom } from './checks.js';
 import { Members, UncountedMember } from './members.js';
@@ -78,7 +78,7 @@ export class StaticRoundRobin extends Members<UncountedMember> {
       if (member.reasons === 0) return member.lease();
     }
     // The request has restrictions (`pickView`), or the scheduled server is unavailable, so bypass the table.
-    return takeTurn(candidatesOf(this, active)).lease();
+    return pickByCredit(candidatesOf(this, active)).lease();
   }
 
   /** @internal */

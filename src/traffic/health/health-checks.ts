@@ -152,7 +152,7 @@ const HEALTH_CHECKS_KEYS = `check isHealthy intervalMs firstCheckWithinMs fastIn
 
 type Settings = Required<Omit<HealthChecksOptions, 'check' | 'isHealthy' | 'onError' | 'log' | 'random' | 'clock'>>;
 
-function settingsOf(options: Partial<HealthChecksOptions>): Settings {
+function resolveSettings(options: Partial<HealthChecksOptions>): Settings {
   const { intervalMs = 2000, timeoutMs = 5000, healthyThreshold = 2, unhealthyThreshold = 3, jitter = 0.1 } = options;
   const { fastIntervalMs = intervalMs, downIntervalMs = intervalMs, firstCheckWithinMs = intervalMs } = options;
   const { initiallyHealthy = true, firstDecides = false, maxConcurrent = 100, maxNodes = 10_000 } = options;
@@ -213,7 +213,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #check: HealthCheck;
   readonly #report: Report<[node: string]>;
   /** Servers whose current outage has already been reported to `onError` or `log`. */
-  readonly #reported = new WeakSet<ServerState>();
+  readonly #reportedDown = new WeakSet<ServerState>();
   readonly #settings: Settings;
   readonly #random: () => number;
   readonly #clock: Clock;
@@ -222,7 +222,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #recoveryListeners = new Listeners<[node: string]>();
   readonly #passedCheckListeners = new Listeners<[node: string]>();
   /** Servers that wait for their check, oldest first. */
-  readonly #due = new Set<ServerState>();
+  readonly #dueServers = new Set<ServerState>();
   readonly #failureFromResult: (checkResult: unknown) => Error | null;
   /** When the next check of each server is due, if checks start on demand. */
   #dueAt: WeakMap<ServerState, number> | undefined;
@@ -236,7 +236,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     this.#failureFromResult = createResultInterpreter(createWarnOnce(options));
     this.#check = combineChecks(options);
     this.#report = reporter(options, 'a health check failed', (node: string) => ({ node }));
-    this.#settings = settingsOf(options);
+    this.#settings = resolveSettings(options);
     this.#random = checkRandom(options.random);
     this.#clock = checkClock(options.clock);
   }
@@ -274,7 +274,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     const server = this.#nodes.get(node);
     if (server === undefined) return false;
     this.#nodes.delete(node);
-    this.#due.delete(server);
+    this.#dueServers.delete(server);
     server.cancel();
     if (!server.healthy) this.#listeners.emit(node, true);
     return true;
@@ -311,7 +311,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   /** Ends all checks. Each server keeps its last known health. Safe to call twice. */
   async close(): Promise<void> {
     this.#closed = true;
-    this.#due.clear();
+    this.#dueServers.clear();
     for (const server of this.#nodes.values()) server.cancel();
   }
 
@@ -336,7 +336,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
         // it.
         server.cancel();
         dueAt.set(server, now + this.#settings.timeoutMs + this.#settings.intervalMs);
-        this.#due.add(server);
+        this.#dueServers.add(server);
       }
       this.#startDueChecks();
     };
@@ -348,7 +348,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       return void this.#dueAt.set(server, this.#clock.now() + ms);
     }
     server.cancel = this.#clock.after(ms, () => {
-      this.#due.add(server);
+      this.#dueServers.add(server);
       this.#startDueChecks();
     });
   }
@@ -356,9 +356,9 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   /** Starts due checks, up to `maxConcurrent`. */
   #startDueChecks(): void {
     if (this.#closed) return;
-    for (const server of this.#due) {
+    for (const server of this.#dueServers) {
       if (this.#runningChecks >= this.#settings.maxConcurrent) return;
-      this.#due.delete(server);
+      this.#dueServers.delete(server);
       this.#runningChecks++;
       this.#run(server);
     }
@@ -420,9 +420,9 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   #reportIfDown(server: ServerState, wasHealthy: boolean): void {
     const { node, healthy, failures, error } = server;
     if (isResourceExhausted(error)) return this.#report(error, node);
-    if (healthy) return void this.#reported.delete(server);
-    if (this.#reported.has(server) || !(wasHealthy || failures >= this.#settings.unhealthyThreshold)) return;
-    this.#reported.add(server);
+    if (healthy) return void this.#reportedDown.delete(server);
+    if (this.#reportedDown.has(server) || !(wasHealthy || failures >= this.#settings.unhealthyThreshold)) return;
+    this.#reportedDown.add(server);
     this.#report(error, node);
   }
 

@@ -53,7 +53,7 @@ export class RestartRunner {
   readonly #clock: Clock;
   readonly #report: Report<[node: string, call: string]>;
   readonly #warnOnce: WarnOnce;
-  readonly #times: Readonly<Record<keyof RollingRestartOptions & `${string}Ms`, number>>;
+  readonly #durations: Readonly<Record<keyof RollingRestartOptions & `${string}Ms`, number>>;
 
   constructor(nodes: readonly string[], actions: RestartActions, options: RollingRestartOptions) {
     this.#nodes = nodes;
@@ -63,7 +63,7 @@ export class RestartRunner {
     const fieldsOf = (node: string, call: string): Record<string, string> => ({ node, call });
     this.#report = reporter<[string, string]>(options, 'a call in a rolling restart failed', fieldsOf);
     this.#warnOnce = createWarnOnce(options);
-    this.#times = {
+    this.#durations = {
       noticeMs: checkNumber('noticeMs', options.noticeMs ?? 5000, { min: 0 }),
       idleDeadlineMs: checkNumber('idleDeadlineMs', options.idleDeadlineMs ?? 30_000, { min: 0 }),
       healthyDeadlineMs: checkNumber('healthyDeadlineMs', options.healthyDeadlineMs ?? 60_000, { min: 1 }),
@@ -91,7 +91,7 @@ export class RestartRunner {
   /** Restarts a node. @throws StepError, the reason of the signal */
   async restartNode(node: string, done: number, total: number, mode: RestartMode): Promise<void> {
     const actions = this.#actions;
-    const { healthyDeadlineMs, settleMs } = this.#times;
+    const { healthyDeadlineMs, settleMs } = this.#durations;
     const rollingBack = mode !== 'restart';
     const signal = rollingBack ? undefined : this.#options.signal;
     const step = (name: RestartStep, action: () => unknown): Promise<void> => {
@@ -99,7 +99,7 @@ export class RestartRunner {
       return runStep(node, name, action);
     };
     const timed = (name: RestartStep, action: () => unknown): Promise<void> =>
-      step(name, () => this.#withTimeout(this.#times.stepDeadlineMs, `the step "${name}" of ${node}`, action));
+      step(name, () => this.#withTimeout(this.#durations.stepDeadlineMs, `the step "${name}" of ${node}`, action));
     const admit = async (): Promise<void> => {
       await timed('admit', () => actions.admit?.(node));
       if (actions.admit) this.drained.delete(node);
@@ -157,14 +157,14 @@ export class RestartRunner {
       if (error === undefined) return;
       const remainingMs = deadline - this.#clock.now();
       if (remainingMs <= 0) throw error;
-      await sleepInBackground(this.#clock, Math.min(this.#times.pollMs, remainingMs), signal);
+      await sleepInBackground(this.#clock, Math.min(this.#durations.pollMs, remainingMs), signal);
     }
   }
 
   async #findUnhealthyPeerError(node: string): Promise<Error | undefined> {
     for (const other of this.#nodes) {
       if (other === node) continue;
-      const { healthy, cause } = await this.#checkHealth(other, this.#times.stepDeadlineMs);
+      const { healthy, cause } = await this.#checkHealth(other, this.#durations.stepDeadlineMs);
       if (!healthy)
         return new Error(`${other} is not healthy; repair it first, or set requireOthers to false`, { cause });
     }
@@ -173,23 +173,23 @@ export class RestartRunner {
 
   /** Waits until the server is idle, the deadline passes, or the signal aborts. */
   async #untilIdle(node: string, signal: AbortSignal | undefined): Promise<void> {
-    await sleepInBackground(this.#clock, this.#times.noticeMs, signal);
-    const deadline = this.#clock.now() + this.#times.idleDeadlineMs;
+    await sleepInBackground(this.#clock, this.#durations.noticeMs, signal);
+    const deadline = this.#clock.now() + this.#durations.idleDeadlineMs;
     for (;;) {
       const remainingMs = deadline - this.#clock.now();
       if (remainingMs <= 0 || signal?.aborted) return;
       const description = `the call inFlight(${node})`;
-      const inFlight = await this.#withTimeout(this.#times.stepDeadlineMs, description, () =>
+      const inFlight = await this.#withTimeout(this.#durations.stepDeadlineMs, description, () =>
         this.#actions.inFlight?.(node),
       );
       if (String(inFlight).trim() === '0') return; // the count may be a string, such as a response body
-      await sleepInBackground(this.#clock, Math.min(this.#times.pollMs, remainingMs), signal);
+      await sleepInBackground(this.#clock, Math.min(this.#durations.pollMs, remainingMs), signal);
     }
   }
 
   /** Waits until the node has been healthy for `settleMs`. The deadline applies only while it is unhealthy. */
   async #untilHealthy(node: string): Promise<void> {
-    const { healthyDeadlineMs } = this.#times;
+    const { healthyDeadlineMs } = this.#durations;
     await this.#untilCheckPasses(node, this.#clock.now() + healthyDeadlineMs);
     let deadline: number | undefined; // set only once, so that a crash-looping server eventually times out
     for (;;) {
@@ -211,26 +211,26 @@ export class RestartRunner {
       // The deadline cuts the last check short, so an earlier error is more informative.
       lastError = now < deadline ? cause : (lastError ?? cause);
       if (now >= deadline)
-        throw new TimeoutError(`waiting for ${node} to be healthy`, this.#times.healthyDeadlineMs, {
+        throw new TimeoutError(`waiting for ${node} to be healthy`, this.#durations.healthyDeadlineMs, {
           cause: lastError,
         });
-      await sleep(this.#clock, Math.min(this.#times.pollMs, deadline - now));
+      await sleep(this.#clock, Math.min(this.#durations.pollMs, deadline - now));
     }
   }
 
   /** Checks a healthy node for `settleMs`, or until a check fails. Returns the last result. */
   async #settle(node: string): Promise<Health> {
-    const settledAt = this.#clock.now() + this.#times.settleMs;
+    const settledAt = this.#clock.now() + this.#durations.settleMs;
     let health: Health = { healthy: true };
     while (health.healthy && this.#clock.now() < settledAt) {
-      await sleep(this.#clock, Math.min(this.#times.pollMs, this.#times.settleMs));
-      health = await this.#checkHealth(node, this.#times.healthyDeadlineMs);
+      await sleep(this.#clock, Math.min(this.#durations.pollMs, this.#durations.settleMs));
+      health = await this.#checkHealth(node, this.#durations.healthyDeadlineMs);
     }
     return health;
   }
 
   async #isHealthy(node: string): Promise<boolean> {
-    return (await this.#checkHealth(node, this.#times.stepDeadlineMs)).healthy;
+    return (await this.#checkHealth(node, this.#durations.stepDeadlineMs)).healthy;
   }
 
   /** Calls `isHealthy` once. An error or a timeout counts as unhealthy. */

@@ -30,9 +30,9 @@ export class HttpAttempts {
   readonly #pool: ServerPool;
   readonly #request: RetryableRequest;
   readonly #tracker: AttemptTracker<HttpRequest>;
-  readonly #failed: FailedAttempt[] = [];
+  readonly #failedAttempts: FailedAttempt[] = [];
   /** Servers that got the request, and did not answer in time. */
-  readonly #timedOut = new Set<string>();
+  readonly #timedOutServers = new Set<string>();
   #mayHaveTakenEffect = false;
 
   /** @param deadline - when the request times out, by the pool's clock */
@@ -76,12 +76,12 @@ export class HttpAttempts {
   ): ServerLease | undefined | Promise<ServerLease | undefined> {
     if (notSent) this.#tracker.unreachable.add(lease.server.url);
     this.#mayHaveTakenEffect ||= !notSent;
-    if (!notSent && isQuorateError(error, 'timeout')) this.#timedOut.add(lease.server.url);
+    if (!notSent && isQuorateError(error, 'timeout')) this.#timedOutServers.add(lease.server.url);
     this.#recordFailure(lease, error);
     if (!(notSent ? this.#request.canRepeat : isRepeatable(this.#request))) return undefined;
-    if (this.#pool.queue !== undefined && this.#timedOut.size === 0)
+    if (this.#pool.queue !== undefined && this.#timedOutServers.size === 0)
       return this.#nextServer(() => this.#tracker.tryOther()) ?? this.#waitForServer(signal);
-    return this.#nextServer(() => this.#tracker.tryOther() ?? this.#tracker.tryOther(this.#timedOut));
+    return this.#nextServer(() => this.#tracker.tryOther() ?? this.#tracker.tryOther(this.#timedOutServers));
   }
 
   /**
@@ -113,12 +113,12 @@ export class HttpAttempts {
   /** The error to throw if no server responded. It omits the query string, which may contain secrets. */
   error(): NoAnswerError {
     const request = `${this.#request.method} ${this.#request.url.split('?', 1)[0]}`;
-    return new NoAnswerError(request, this.#failed, this.#mayHaveTakenEffect ? 'unknown' : 'failed');
+    return new NoAnswerError(request, this.#failedAttempts, this.#mayHaveTakenEffect ? 'unknown' : 'failed');
   }
 
   #recordFailure({ server }: ServerLease, error: unknown): void {
     server.lastError = error;
-    this.#failed.push({ server: server.url, error });
+    this.#failedAttempts.push({ server: server.url, error });
   }
 
   /**

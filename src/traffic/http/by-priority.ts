@@ -16,7 +16,7 @@ export class ByPriority<Context> extends Grouped<number, Context> {
 
   pick(context: Context): Lease {
     this.#levels ??= [...this.groups].sort((a, b) => a.key - b.key);
-    return this.firstOf(this.#levels, context);
+    return this.pickFromFirst(this.#levels, context);
   }
 
   protected keyOf(node: string): number {

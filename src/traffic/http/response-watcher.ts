@@ -88,9 +88,12 @@ export class FetchAttempt {
 export class ResponseWatcher {
   readonly #clock: Clock;
   /** Responses that are not being read, each with the time at which its server stops counting as busy. */
-  readonly #unread = new Map<FetchAttempt, number>();
+  readonly #unreadResponses = new Map<FetchAttempt, number>();
   readonly #deadlines: Deadlines<FetchAttempt>;
-  /** The original prototype of the last response. `#wrappedPrototype` is reused as long as responses have this prototype. */
+  /**
+   * The original prototype of the last response. `#wrappedPrototype` is reused as long as responses have this
+   * prototype.
+   */
   #originalPrototype: object | null = null;
   #wrappedPrototype: object | null = null;
 
@@ -98,8 +101,8 @@ export class ResponseWatcher {
     this.#clock = clock;
     this.#deadlines = new Deadlines({
       clock,
-      count: () => this.#unread.size,
-      isOpen: (attempt, deadline) => this.#unread.get(attempt) === deadline,
+      count: () => this.#unreadResponses.size,
+      isOpen: (attempt, deadline) => this.#unreadResponses.get(attempt) === deadline,
       expire: (attempt) => this.#expire(attempt),
     });
   }
@@ -120,13 +123,13 @@ export class ResponseWatcher {
   /** Starts or restarts the timer for an unread body. */
   startUnreadTimer(attempt: FetchAttempt): void {
     const deadline = this.#clock.now() + UNREAD_MS;
-    this.#unread.set(attempt, deadline);
+    this.#unreadResponses.set(attempt, deadline);
     this.#deadlines.add(attempt, deadline);
   }
 
   /** Stops the timer, because the body is being read or has ended. */
   stopUnreadTimer(attempt: FetchAttempt): void {
-    this.#unread.delete(attempt);
+    this.#unreadResponses.delete(attempt);
     this.#deadlines.delete(attempt);
   }
 
@@ -139,7 +142,7 @@ export class ResponseWatcher {
   /** Stops waiting for unread bodies. */
   close(): void {
     this.#deadlines.close();
-    for (const attempt of this.#unread.keys()) this.#expire(attempt);
+    for (const attempt of this.#unreadResponses.keys()) this.#expire(attempt);
   }
 }
 

@@ -20,7 +20,7 @@ import {
   untilAborted,
 } from '../balancer/endpoints/follow-endpoints.js';
 import type { HttpRequest } from '../balancer/keys/http-request.js';
-import { budgetOf, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.js';
+import { resolveBudget, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.js';
 import { HealthGate } from '../balancer/layers/health-gate.js';
 import { OutlierEjection } from '../balancer/layers/outlier-ejection.js';
 import { queues, type ServerQueue } from '../balancer/layers/server-queue.js';
@@ -142,7 +142,7 @@ export class ServerPool<Context = HttpRequest> {
     const now = (): number => clock.now();
     const autoDrainMs = checkNumber('autoDrainMs', options.autoDrainMs ?? Infinity, DURATION_RANGE);
     const budget = options.budget ?? options.retryBudget;
-    this.budget = budgetOf(this, clock, budget);
+    this.budget = resolveBudget(this, clock, budget);
     this.defaults = defaultLimits({ maxAttempts: options.maxAttempts, budget });
     this.#hasDefaultMaxEjected = ejection !== false && ejection?.maxEjected === undefined;
     this.#usesPriorities = options.balancer === undefined;
@@ -150,7 +150,7 @@ export class ServerPool<Context = HttpRequest> {
     this.#name = name;
     this.#parseName = parseName;
     // The server list is normally rotated at random, so that clients start on different servers. Disable that for a
-    // hashing balancer (`placed`), whose key mapping may depend on the order.
+    // balancer that hashes keys (its `weighting` is `placed`), since its key mapping may depend on the order.
     this.#random = options.balancer?.weighting === 'placed' ? () => 0 : random;
     const priorityOf = (url: string): number => this.#priorities.get(url) ?? 0;
     let balancer = (options.balancer ?? new ByPriority(() => strategy(clock), priorityOf)) as Balancer<Context>;

@@ -128,11 +128,11 @@ export class ServerLease implements OpenListItem {
 export class ServerSet {
   readonly #servers = new Map<string, PooledServer>();
   /** Removed servers whose requests are still open. */
-  readonly #leaving = new Set<PooledServer>();
+  readonly #removedWithRequests = new Set<PooledServer>();
   readonly #balancer: Balancer<never>;
   readonly #checks: HealthChecks | undefined;
   /** URLs of removed servers, oldest first. */
-  readonly #removed = new Set<string>();
+  readonly #removedUrls = new Set<string>();
   readonly #clock: Clock;
   readonly #autoDrainMs: number;
 
@@ -155,7 +155,7 @@ export class ServerSet {
     if (server === undefined) this.#servers.set(url, new PooledServer(url, weight));
     else server.weight = weight;
     this.#checks?.add(url);
-    this.#removed.delete(url);
+    this.#removedUrls.delete(url);
     if (server === undefined) this.#updateAutoDrain(url);
   }
 
@@ -164,11 +164,11 @@ export class ServerSet {
     const server = this.#servers.get(url);
     if (server === undefined) return;
     this.#servers.delete(url);
-    this.#leaving.add(server);
-    void server.whenIdle().then(() => this.#leaving.delete(server));
+    this.#removedWithRequests.add(server);
+    void server.whenIdle().then(() => this.#removedWithRequests.delete(server));
     this.#checks?.remove(url);
-    this.#removed.add(url);
-    if (this.#removed.size > MAX_REMOVED) this.#removed.delete(this.#removed.values().next().value!);
+    this.#removedUrls.add(url);
+    if (this.#removedUrls.size > MAX_REMOVED) this.#removedUrls.delete(this.#removedUrls.values().next().value!);
     this.#updateAutoDrain(url);
   }
 
@@ -199,7 +199,7 @@ export class ServerSet {
 
   #setDraining(url: string, isDraining: boolean): PooledServer[] {
     const servers = this.#withUrl(url);
-    if (servers.length === 0 && !this.#removed.has(url))
+    if (servers.length === 0 && !this.#removedUrls.has(url))
       throw new InvalidOptionError('server', url, `one of ${this.nodes.join(', ')}`);
     for (const server of servers) server.isDraining = isDraining;
     setReasons(this.#balancer, url, isDraining ? DRAINED : 0);
@@ -208,7 +208,7 @@ export class ServerSet {
 
   /** Resolves when no request is open, not even on a removed server. */
   async whenIdle(): Promise<void> {
-    await Promise.all([...this.all(), ...this.#leaving].map((server) => server.whenIdle()));
+    await Promise.all([...this.all(), ...this.#removedWithRequests].map((server) => server.whenIdle()));
   }
 
   /** Reorders the servers to match `list`, regardless of the order in which they were added. */
@@ -232,6 +232,8 @@ export class ServerSet {
 
   /** All entries for a URL. There are several if a server was removed with open requests and then added again. */
   #withUrl(url: string): PooledServer[] {
-    return [this.#servers.get(url), ...this.#leaving].filter((server): server is PooledServer => server?.url === url);
+    return [this.#servers.get(url), ...this.#removedWithRequests].filter(
+      (server): server is PooledServer => server?.url === url,
+    );
   }
 }

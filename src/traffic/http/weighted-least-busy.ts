@@ -1,5 +1,5 @@
 import { observeLease, type Lease, type NodesLike } from '../balancer/balancer.js';
-import { candidatesOf, takeTurn } from '../balancer/candidates.js';
+import { candidatesOf, pickByCredit } from '../balancer/candidates.js';
 import { hasEqualWeights, type Member } from '../balancer/members.js';
 import { NginxLeastConnections, type SmoothMember } from '../balancer/nginx-least-connections.js';
 import type { StallDetector } from './stall-detector.js';
@@ -20,7 +20,7 @@ const MIN_RELATIVE_WEIGHT = 1 / 3;
 export class WeightedLeastBusy extends NginxLeastConnections {
   #hasEqualWeights = true;
   /** The servers whose last request failed. */
-  #failing = new Set<Member>();
+  #failingServers = new Set<Member>();
   readonly #stalls: StallDetector | undefined;
 
   /** @param stalls - detects hung servers, for which a substitute of any weight is allowed */
@@ -36,41 +36,41 @@ export class WeightedLeastBusy extends NginxLeastConnections {
         ? this.leastBusyOf(this.pickView === undefined ? active : candidatesOf(this, active))
         : this.#choose(candidatesOf(this, active));
     const lease = observeLease(member.lease(), (result) => {
-      if (result?.failed === true) this.#failing.add(member);
-      else if (result?.aborted !== true) this.#failing.delete(member);
+      if (result?.failed === true) this.#failingServers.add(member);
+      else if (result?.aborted !== true) this.#failingServers.delete(member);
     });
     return this.#hasEqualWeights || this.#stalls === undefined ? lease : this.#stalls.watch(member, lease);
   }
 
   /** Whether plain least connections could prefer a failing server to a busy one. */
   #mayFavorFailing(active: readonly Member[]): boolean {
-    const failing = this.#failing;
+    const failing = this.#failingServers;
     return (
       failing.size > 0 && active.some((member) => failing.has(member)) && active.some(({ inFlight }) => inFlight > 0)
     );
   }
 
   /**
-   * Returns the least busy server with the same weight as `scheduled`, the server that round robin chose. Failing servers are
-   * never substitutes. If `scheduled` itself is failing, it is replaced only by a server that is less busy.
+   * Returns the least busy server with the same weight as `scheduled`, the server that round robin chose. Failing
+   * servers are never substitutes. If `scheduled` itself is failing, it is replaced only by a server that is less busy.
    */
   #leastBusyPeer(scheduled: SmoothMember, candidates: readonly SmoothMember[]): SmoothMember {
-    const limit = this.#failing.has(scheduled) ? scheduled.inFlight : Infinity;
+    const limit = this.#failingServers.has(scheduled) ? scheduled.inFlight : Infinity;
     const peers = candidates.filter(
-      (peer) => peer.weight === scheduled.weight && peer.inFlight < limit && !this.#failing.has(peer),
+      (peer) => peer.weight === scheduled.weight && peer.inFlight < limit && !this.#failingServers.has(peer),
     );
     return peers.length === 0 ? scheduled : this.leastBusyOf(peers);
   }
 
   #choose(candidates: readonly SmoothMember[]): SmoothMember {
-    const scheduled = this.#leastBusyPeer(takeTurn(candidates), candidates);
+    const scheduled = this.#leastBusyPeer(pickByCredit(candidates), candidates);
     const { weight } = scheduled;
     const minWeight = this.#stalls?.hasStalled(scheduled) ? 0 : MIN_RELATIVE_WEIGHT * weight;
     const canTakeOver = (other: Member): boolean =>
       other.weight > minWeight &&
       // The margin of one request on each side keeps small counts from looking like overload.
       (scheduled.inFlight - 1) / weight > (OVERLOAD_FACTOR * (other.inFlight + 1)) / other.weight &&
-      !this.#failing.has(other);
+      !this.#failingServers.has(other);
     const substitutes = candidates.filter(canTakeOver);
     return substitutes.length === 0 ? scheduled : this.leastBusyOf(substitutes);
   }
@@ -79,6 +79,6 @@ export class WeightedLeastBusy extends NginxLeastConnections {
   protected override changed(active: readonly SmoothMember[]): void {
     super.changed(active);
     this.#hasEqualWeights = hasEqualWeights(active);
-    this.#failing = new Set(active.filter((member) => this.#failing.has(member)));
+    this.#failingServers = new Set(active.filter((member) => this.#failingServers.has(member)));
   }
 }

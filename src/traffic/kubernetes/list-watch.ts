@@ -48,8 +48,8 @@ const RESUMABLE = ['unreachable', 'connection-lost', 'rate-limited'];
 /** Keeps a cache of objects up to date: lists them, then watches from the list's `resourceVersion`. */
 export class ListWatch<Cache extends ObjectCache> {
   readonly #settings: ListWatchSettings<Cache>;
-  /** The cache (`copy`) and its `resourceVersion`; `undefined` if a new list is needed. */
-  #state: { readonly copy: Cache; version: string } | undefined;
+  /** The cache and its `resourceVersion`; `undefined` if a new list is needed. */
+  #state: { readonly cache: Cache; version: string } | undefined;
   /** The number of watch attempts since a watch last stayed open (see `STABLE_MS`). The backoff grows with it. */
   #rounds = 0;
 
@@ -96,7 +96,7 @@ export class ListWatch<Cache extends ObjectCache> {
       for (const item of items ?? []) cache.put(metadataOf(call, item, 'name'), fieldsOf(item));
       const continueToken = fieldsOf(metadata)['continue'];
       if (typeof continueToken !== 'string' || continueToken === '') {
-        this.#state = { copy: cache, version: metadataOf(call, page, 'resourceVersion') };
+        this.#state = { cache, version: metadataOf(call, page, 'resourceVersion') };
         return onChange(cache);
       }
       call = { ...call, query: { ...baseQuery, continue: continueToken } };
@@ -140,11 +140,11 @@ export class ListWatch<Cache extends ObjectCache> {
       throw errorOfResponse(call, typeof code === 'number' ? code : 500, object);
     }
     const version = metadataOf(call, object, 'resourceVersion');
-    if (type === 'ADDED' || type === 'MODIFIED') state.copy.put(metadataOf(call, object, 'name'), fieldsOf(object));
-    else if (type === 'DELETED') state.copy.delete(metadataOf(call, object, 'name'));
+    if (type === 'ADDED' || type === 'MODIFIED') state.cache.put(metadataOf(call, object, 'name'), fieldsOf(object));
+    else if (type === 'DELETED') state.cache.delete(metadataOf(call, object, 'name'));
     else if (type !== 'BOOKMARK') throw malformedAnswer(call, 'has an event of an unknown type');
     state.version = version;
-    if (type !== 'BOOKMARK') this.#settings.onChange(state.copy);
+    if (type !== 'BOOKMARK') this.#settings.onChange(state.cache);
   }
 }
 

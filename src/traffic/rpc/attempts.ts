@@ -129,7 +129,7 @@ export class Attempts implements Waiter {
   /** Waits for a server that is not full. */
   async #sendQueued(): Promise<void> {
     const { key, timeoutMs, signal } = this.#call;
-    const limit = timeoutMs === Infinity ? { signal } : { timeoutMs: wholeMs(timeoutMs), signal };
+    const limit = timeoutMs === Infinity ? { signal } : { timeoutMs: toWireTimeout(timeoutMs), signal };
     this.#queueTime = new QueueTime(this.#options.clock);
     const lease = await this.#queueTime.measure(this.#options.balancer.acquire!(key, limit));
     this.#sendFirst(lease, this.#remainingMs);
@@ -266,7 +266,7 @@ export class Attempts implements Waiter {
 }
 
 /** Rounds and caps a timeout so that it can be sent. */
-export function wholeMs(remainingMs: number): number {
+export function toWireTimeout(remainingMs: number): number {
   return Math.min(Math.ceil(remainingMs), MAX_TIMEOUT_MS);
 }
 

@@ -87,7 +87,7 @@ export class Budget {
     return this.#waiting.size;
   }
 
-  heldBy(call: BudgetHolder): number {
+  reservedBytes(call: BudgetHolder): number {
     return this.#reservations.get(call)?.bytes ?? 0;
   }
 
@@ -103,7 +103,7 @@ export class Budget {
 
   /** Whether the call may reserve memory beyond the budget, up to `OVERDRAFT_FACTOR` times its size. */
   mayExceed(call: BudgetHolder): boolean {
-    return this.heldBy(call) > 0 || this.#isWithinShare(call, OVERDRAFT_FACTOR * this.maxBytes - this.#bytes);
+    return this.reservedBytes(call) > 0 || this.#isWithinShare(call, OVERDRAFT_FACTOR * this.maxBytes - this.#bytes);
   }
 
   /** Waits until `mayExceed` is true, and then reserves bytes. `release` also ends the wait. */
@@ -136,7 +136,7 @@ export class Budget {
 
   /** Sets how many bytes the call holds. */
   take(call: BudgetHolder, bytes: number): void {
-    this.#adjustTotals(call, bytes - this.heldBy(call));
+    this.#adjustTotals(call, bytes - this.reservedBytes(call));
     this.#reservations.set(call, { movedBytes: 0, idleSeconds: 0, ...this.#reservations.get(call), bytes });
     this.#scheduleCheck();
   }
@@ -153,7 +153,7 @@ export class Budget {
   release(call: BudgetHolder): void {
     this.#endWait(call);
     if (!this.#reservations.has(call)) return;
-    this.#adjustTotals(call, -this.heldBy(call));
+    this.#adjustTotals(call, -this.reservedBytes(call));
     this.#reservations.delete(call);
     this.#serveWaiting();
     if (this.#reservations.size > 0) return;

@@ -137,7 +137,7 @@ export class ServedCall implements CallContext, ObservableCall {
   #unwatch: (() => void) | null = null;
   #observers: CallEndListener[] | null = null;
   #isEnded = false;
-  /** How long the handler may continue after its caller has stopped waiting; set by `outlastCaller`. */
+  /** How long the handler may continue after its caller has stopped waiting; set by `setGracePeriod`. */
   #graceMs = 0;
   #alwaysGetsGrace = false;
   #cancelGrace: Cancel | null = null;
@@ -233,7 +233,7 @@ export class ServedCall implements CallContext, ObservableCall {
   }
 
   /** Lets the handler continue for `graceMs` after its caller has stopped waiting. */
-  outlastCaller(graceMs: number, when: 'always' | 'after-timeout'): void {
+  setGracePeriod(graceMs: number, when: 'always' | 'after-timeout'): void {
     this.#graceMs = graceMs;
     this.#alwaysGetsGrace = when === 'always';
     // Creating the controller subscribes to the caller's signal, so that we see whether the caller cancels or times
@@ -245,7 +245,7 @@ export class ServedCall implements CallContext, ObservableCall {
    * Called when the server closes. Cancels an `after-timeout` grace period: it only lets a retry collect the result
    * from this server's memory, which is no longer possible.
    */
-  serverCloses(): void {
+  onServerClose(): void {
     if (this.#alwaysGetsGrace) return;
     this.#graceMs = 0;
     if (this.#cancelGrace !== null) this.abort(this.#timeoutError());

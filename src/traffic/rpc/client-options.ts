@@ -1,7 +1,7 @@
 import { checkList, checkNumber } from '../../base/core/options.js';
 import { createWarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
-import { budgetOf } from '../balancer/layers/attempts.js';
+import { resolveBudget } from '../balancer/layers/attempts.js';
 import { TwoChoicesByWeight } from '../balancer/power-of-two-choices.js';
 import type { AttemptsOptions } from './attempts.js';
 import type { RpcClientOptions } from './client.js';
@@ -36,6 +36,6 @@ export function checkClientOptions(
     hedgeMs: hedgeMs === undefined ? undefined : checkNumber('hedgeMs', hedgeMs, { min: 0, integer: false }),
     middleware: checkList('middleware', options.middleware ?? [], 'functions'),
     codecs: checkCodecs(options.codecs),
-    budget: budgetOf(client, clock, options.budget),
+    budget: resolveBudget(client, clock, options.budget),
   };
 }

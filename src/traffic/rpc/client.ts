@@ -79,7 +79,7 @@ export class RpcClient implements AsyncDisposable {
   readonly #addresses: TransportAddresses;
   readonly #servers: RpcServerList;
   /** Builds the call settings for a service, which may have its own codec. */
-  readonly #settingsWith: (serviceCodec: CallCodec | undefined) => ClientSettings;
+  readonly #createSettings: (serviceCodec: CallCodec | undefined) => ClientSettings;
 
   /** @throws InvalidOptionError */
   constructor(options: RpcClientOptions) {
@@ -97,7 +97,7 @@ export class RpcClient implements AsyncDisposable {
     }
     this.#endpoint.addClient(this);
     const defaultSender = new TransportSender(this.#endpoint, codecs, settings);
-    this.#settingsWith = (serviceCodec) => {
+    this.#createSettings = (serviceCodec) => {
       const sender =
         serviceCodec === undefined
           ? defaultSender
@@ -113,7 +113,7 @@ export class RpcClient implements AsyncDisposable {
    * reuse them.
    */
   service<M extends Methods>(definition: ServiceDefinition<M>): ServiceClient<M> {
-    return serviceClient(definition, this.#settingsWith((Object(definition) as ServiceDefinition).codec));
+    return serviceClient(definition, this.#createSettings((Object(definition) as ServiceDefinition).codec));
   }
 
   /** Called when a server announces that it stops soon and wants no further calls. @internal */

@@ -94,7 +94,7 @@ export abstract class MessageReader {
   get #needsMemory(): boolean {
     const { quota } = this.#limits;
     const { bufferedBytes } = this.#framing;
-    return bufferedBytes > SMALL_BYTES && quota !== undefined && bufferedBytes > quota.budget.heldBy(quota);
+    return bufferedBytes > SMALL_BYTES && quota !== undefined && bufferedBytes > quota.budget.reservedBytes(quota);
   }
 
   /** Runs a parsing step and records any error. Messages parsed before the error remain readable. */

@@ -89,7 +89,7 @@ export interface Route {
 }
 
 /** The routes of all methods, by `service/method` and by their names in `.proto` files. @throws InvalidOptionError */
-export function routesOf(
+export function buildRoutes(
   implementations: readonly Implementation[],
   middleware: readonly Middleware<CallContext>[],
   codecs: readonly CallCodec[],
@@ -100,7 +100,7 @@ export function routesOf(
       const path = `${service.name}/${name}`;
       if (routes.has(path)) throw new InvalidOptionError('services', path, 'listed only once');
       const bound = handlers[name]!.bind(handlers) as Handler<CallContext>;
-      const steps = outputStepsOf(service, method, path);
+      const steps = buildOutputSteps(service, method, path);
       const handler = steps
         ? withOutputSteps(steps, method, bound, middleware)
         : compose(middleware, withValidation(method, bound));
@@ -161,7 +161,11 @@ interface OutputSteps {
   readonly format: (output: unknown, call: ServedCall) => unknown;
 }
 
-function outputStepsOf(service: ServiceDefinition, { output: schema }: Method, path: string): OutputSteps | undefined {
+function buildOutputSteps(
+  service: ServiceDefinition,
+  { output: schema }: Method,
+  path: string,
+): OutputSteps | undefined {
   if (service.parseOutput === 'server') {
     const check = (output: unknown): unknown => parseOutput(schema, output);
     return {

@@ -34,7 +34,7 @@ import { Endpoint, LEAVING } from './endpoint.js';
 import { errorForCaller } from './errors.js';
 import { compose, isRecorder, type Middleware } from './middleware.js';
 import { OpenCalls } from './open-calls.js';
-import { routesOf, type Implementation, type Route } from './routes.js';
+import { buildRoutes, type Implementation, type Route } from './routes.js';
 import type { StreamLink } from './streams/link.js';
 import { parseCall, type ParsedCall } from './wire.js';
 
@@ -138,7 +138,7 @@ export class RpcServer implements AsyncDisposable {
   /** The peers that have called, per transport. Shutdown waits longer for their acknowledgement. */
   readonly #callers = new Map<Endpoint, Set<NodeId>>();
   /** The peers that were sent a shutdown notice and have not called since. Empty while the server is open. */
-  readonly #notified = new Map<Endpoint, Set<NodeId>>();
+  readonly #notifiedPeers = new Map<Endpoint, Set<NodeId>>();
   readonly #stopping = new AbortController();
   #idle: Deferred | null = null;
   #pruneAt = PRUNE_THRESHOLD;
@@ -158,7 +158,7 @@ export class RpcServer implements AsyncDisposable {
     this.warnOnce = createWarnOnce(options);
     this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
     this.routes = redirectWarnings(this.warnOnce, () =>
-      routesOf(services, this.middleware, checkCodecs(options.codecs)),
+      buildRoutes(services, this.middleware, checkCodecs(options.codecs)),
     );
     this.#callsWithSignals = new OpenCalls(this.clock);
   }
@@ -267,7 +267,7 @@ export class RpcServer implements AsyncDisposable {
     const call = parseCall(body, caller);
     const callers = this.#callers.get(endpoint);
     if (callers?.has(caller.from) === false) this.#addCaller(callers, caller.from, endpoint);
-    if (this.#state !== 'open') this.#notified.get(endpoint)?.delete(caller.from);
+    if (this.#state !== 'open') this.#notifiedPeers.get(endpoint)?.delete(caller.from);
     if (call.type === undefined && call.stream === undefined)
       return this.answerBy(endpoint.deliver, call.path, call.input, call);
     const { deliver, input, streams, codecs } = redirectWarnings(this.warnOnce, () => this.#open(call, endpoint));
@@ -372,16 +372,16 @@ export class RpcServer implements AsyncDisposable {
 
   async #close(timeoutMs: number): Promise<void> {
     this.#state = 'closing';
-    for (const endpoint of this.#callers.keys()) this.#notified.set(endpoint, new Set());
+    for (const endpoint of this.#callers.keys()) this.#notifiedPeers.set(endpoint, new Set());
     const firstRound = await Promise.all(this.#notifyPeers()); // calls are still served during this round
     this.#state = 'closed';
     this.#idle = deferred();
     this.#stopping.abort(new ClosedError('the RPC server', { outcome: 'unknown' }));
-    for (const call of this.#callsWithSignals) call.serverCloses();
+    for (const call of this.#callsWithSignals) call.onServerClose();
     if (this.#running > 0) await waitAtMost({ clock: this.clock, timeoutMs }, this.#idle.promise);
     this.#callsWithSignals.close((call) => call.abort(new ClosedError('the RPC server', { outcome: 'unknown' })));
     for (const { endpoint, id, mayRepeat } of firstRound) {
-      if (mayRepeat && this.#callers.get(endpoint)!.has(id)) this.#notified.get(endpoint)!.delete(id);
+      if (mayRepeat && this.#callers.get(endpoint)!.has(id)) this.#notifiedPeers.get(endpoint)!.delete(id);
     }
     for (let round = 0; round < NOTICE_ROUNDS; round++) await Promise.all(this.#notifyPeers());
   }
@@ -393,7 +393,7 @@ export class RpcServer implements AsyncDisposable {
    * transport closes.
    */
   #notifyPeers(): Promise<Notice>[] {
-    return [...this.#notified].flatMap(([endpoint, notified]) => {
+    return [...this.#notifiedPeers].flatMap(([endpoint, notified]) => {
       if (!endpoint.isServedBy(this)) return [];
       const callers = this.#callers.get(endpoint)!;
       const peers = [...new Set([...callers, ...endpoint.connected()])].filter((id) => !notified.has(id));

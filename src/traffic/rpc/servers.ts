@@ -53,7 +53,7 @@ export class RpcServerList {
   readonly #addresses: ServerAddresses;
   readonly #clock: Clock;
   readonly #stop = new AbortController();
-  readonly #avoided = new Map<NodeId, Cancel>();
+  readonly #avoidedServers = new Map<NodeId, Cancel>();
   /**
    * The consecutive failures of each server. `undefined` if the user supplied the balancer, in which case failing
    * servers are not ejected.
@@ -151,38 +151,38 @@ export class RpcServerList {
    * failure ejects it again.
    */
   failed(id: NodeId): void {
-    if (this.#failures === undefined || this.#stop.signal.aborted || this.#avoided.has(id)) return;
+    if (this.#failures === undefined || this.#stop.signal.aborted || this.#avoidedServers.has(id)) return;
     const failures = (this.#failures.get(id) ?? 0) + 1;
     this.#failures.set(id, failures);
     if (failures < MAX_FAILURES) return;
     const { nodes } = this.#balancer;
-    const used = nodes.filter((node) => !this.#avoided.has(node)).length;
+    const used = nodes.filter((node) => !this.#avoidedServers.has(node)).length;
     if (used - 1 >= nodes.length / 2) this.avoid(id);
   }
 
   /** Stops sending calls to a server for {@link AVOID_MS}. */
   avoid(id: NodeId): void {
     if (!this.#balancer.nodes.includes(id)) return;
-    this.#avoided.get(id)?.();
+    this.#avoidedServers.get(id)?.();
     this.#balancer.setAvailable(id, false);
     const cancel = this.#clock.after(AVOID_MS, () => this.#restore(id));
-    this.#avoided.set(id, cancel);
+    this.#avoidedServers.set(id, cancel);
   }
 
   /** Restores all avoided servers when no other is available, since they may have restarted. */
   readonly restoreAll = (): void => {
-    for (const id of this.#avoided.keys()) this.#restore(id);
+    for (const id of this.#avoidedServers.keys()) this.#restore(id);
   };
 
   #restore(id: NodeId): void {
-    this.#avoided.get(id)?.();
-    this.#avoided.delete(id);
+    this.#avoidedServers.get(id)?.();
+    this.#avoidedServers.delete(id);
     this.#balancer.setAvailable(id, true);
   }
 
   close(): void {
     this.#stop.abort();
-    for (const cancel of this.#avoided.values()) cancel();
+    for (const cancel of this.#avoidedServers.values()) cancel();
   }
 }
 

@@ -6,7 +6,7 @@ import type { Transport } from '../../base/core/transport.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import type { Waiter } from '../../io/requests/request.js';
 import { tracesRequests } from '../../io/requests/traced.js';
-import { MIN_TIMEOUT_MS, wholeMs, type Attempt, type AttemptsOptions, type AttemptSender } from './attempts.js';
+import { MIN_TIMEOUT_MS, toWireTimeout, type Attempt, type AttemptsOptions, type AttemptSender } from './attempts.js';
 import { decodeOutput, encodeValue, withWarnings, type CallCodec } from './codecs.js';
 import { streamsInput, streamsOutput } from './contract.js';
 import type { Endpoint } from './endpoint.js';
@@ -40,7 +40,7 @@ export class TransportSender implements AttemptSender {
 
   begin({ to, input, call, leftMs: remainingMs, signal }: Attempt, waiter: Waiter): boolean {
     if (call.stream !== 'none' || this.#negotiation !== undefined || tracesRequests()) return false;
-    const timeoutMs = wholeMs(remainingMs);
+    const timeoutMs = toWireTimeout(remainingMs);
     redirectWarnings(this.#warnOnce, () => {
       const body: CallBody = [call.head.with(call.metadata), checkSurrogates(input ?? null), timeoutMs];
       this.#endpoint.requests.begin(to, body, { timeoutMs, signal }, waiter);
@@ -58,7 +58,7 @@ export class TransportSender implements AttemptSender {
     const [endpoint, negotiation] = [this.#endpoint, this.#negotiation];
     const { metadata, stream } = call;
     const codecs = negotiation?.choose(to, call);
-    const options = { timeoutMs: wholeMs(remainingMs), signal };
+    const options = { timeoutMs: toWireTimeout(remainingMs), signal };
     const value = streamsInput(stream) ? null : (input ?? null);
     const sent = codecs === undefined ? checkSurrogates(value) : encodeValue(codecs.input, value);
     const body: CallBody = [(codecs ?? call).head.with(metadata), sent, options.timeoutMs];

@@ -65,4 +65,8 @@ export const RENAMES: readonly Rename[] = [
     exports: { packDates: 'packTypes', unpackDates: 'unpackTypes' },
   },
   { file: 'traffic/balancer/layers/server-queue.ts', exports: { waitsFor: 'tagWithWaitKey' } },
+  { file: 'io/transport/port.ts', exports: { Port: 'LocalChannel' } },
+  { file: 'io/transport/worker/packet.ts', exports: { packetOf: 'createPacket' } },
+  { file: 'io/storage/file/backup.ts', exports: { backupSourceOf: 'collectBackupSource' } },
+  { file: 'traffic/resilience/fleet/redis-rate-limiter.ts', exports: { redisStoreOf: 'createRedisStore' } },
 ];

@@ -15,7 +15,7 @@ import {
   backUp,
   copyAttachedFiles,
   copyJournal,
-  backupSourceOf,
+  collectBackupSource,
   writeBackup,
 } from '../../../src/io/storage/file/backup.js';
 import { freeze, type DirectoryAccess } from '../../../src/io/storage/file/frozen-files.js';
@@ -165,7 +165,9 @@ describe('backupFileJournal', () => {
     const { directory, contents } = await prepare();
     const layer = new ForgetfulFileLayer(seededRandom(seed));
     await layer.makeDirectory('/backup');
-    await withFrozenJournal(directory, async (store) => copyJournal(await backupSourceOf(store), '/backup', layer));
+    await withFrozenJournal(directory, async (store) =>
+      copyJournal(await collectBackupSource(store), '/backup', layer),
+    );
     layer.powerLoss();
     const store = await load('/backup', { layer, names: await layer.list('/backup') });
     const all = { signal: undefined, refuse: () => undefined };
@@ -198,7 +200,7 @@ describe('backupFileJournal', () => {
     const { root, directory } = await prepare();
     const expected = (await inspectFileJournal(directory)).groups.map((group) => ({ ...group, lastIndex: 42 }));
     const written = withFrozenJournal(directory, async (store) =>
-      writeBackup(await backupSourceOf(store), expected, join(root, 'backup'), nodeFileLayer),
+      writeBackup(await collectBackupSource(store), expected, join(root, 'backup'), nodeFileLayer),
     );
     await expect(written).rejects.toThrow('the copy differs from the original');
   });

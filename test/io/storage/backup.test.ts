@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { backupSourceOf, writeBackup } from '../../../src/io/storage/file/backup.js';
+import { collectBackupSource, writeBackup } from '../../../src/io/storage/file/backup.js';
 import { buildReport, withFrozenJournal } from '../../../src/io/storage/file/inspect.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
 import { source } from './records.js';
@@ -11,7 +11,7 @@ it('a backup succeeds when the source lists its groups in another order than the
   for (const group of ['a', 'b']) await journal.checkpoint(group, source('state'), { keepFrom: 1, carry: [] });
   const report = await withFrozenJournal(journal.directory, async (store, files) => {
     const { groups } = await buildReport(store, files);
-    return writeBackup(await backupSourceOf(store), [...groups].reverse(), target, nodeFileLayer);
+    return writeBackup(await collectBackupSource(store), [...groups].reverse(), target, nodeFileLayer);
   });
   expect(report.groups).toHaveLength(2);
 });
@@ -23,7 +23,7 @@ it('a backup fails when a group of the copy differs from the source', async () =
   const { groups } = await withFrozenJournal(journal.directory, (store, files) => buildReport(store, files));
   await journal.checkpoint('a', source('another state'), { keepFrom: 1, carry: [] });
   const backup = withFrozenJournal(journal.directory, async (store) =>
-    writeBackup(await backupSourceOf(store), groups, target, nodeFileLayer),
+    writeBackup(await collectBackupSource(store), groups, target, nodeFileLayer),
   );
   await expect(backup).rejects.toMatchObject({ code: 'journal-corrupt' });
 });

@@ -6,14 +6,14 @@ export const storageMutants: readonly Mutant[] = [
     name: 'a journal opens although it is shorter than when it was closed',
     suite: 'test/io/storage/file-journal-length.test.ts',
     file: 'io/storage/file/recovery.ts',
-    find: '  await checkEnd(store);',
+    find: '  await checkEnd(journal);',
     replace: '',
   },
   {
     name: 'a quiet group is never asked for a checkpoint',
     suite: 'test/io/storage/file-journal-reclaim.test.ts',
     file: 'io/storage/file/checkpoint-writer.ts',
-    find: 'requestCheckpoints(store, plan.group);',
+    find: 'requestCheckpoints(journal, plan.group);',
     replace: '',
   },
   {
@@ -27,8 +27,8 @@ export const storageMutants: readonly Mutant[] = [
     name: 'a file journal releases its lock before truncating the last segment',
     suite: 'test/io/storage/file-journal-open.test.ts',
     file: 'io/storage/file/file-journal.ts',
-    find: '    await this.#store.closeFiles();\n    await this.#unlock();',
-    replace: '    await this.#unlock();\n    await this.#store.closeFiles();',
+    find: '    await this.#state.closeFiles();\n    await this.#unlock();',
+    replace: '    await this.#unlock();\n    await this.#state.closeFiles();',
   },
   {
     name: 'the files of a backup are not synced',
@@ -48,7 +48,7 @@ export const storageMutants: readonly Mutant[] = [
     name: 'a backup is not verified against its source',
     suite: 'test/io/storage/backup.system.test.ts',
     file: 'io/storage/file/backup.ts',
-    find: 'if (summaryOf(actual.groups) === summaryOf(expected)) return actual;',
+    find: 'if (serializeGroups(actual.groups) === serializeGroups(expected)) return actual;',
     replace: 'if (expected) return actual;',
   },
   {
@@ -84,7 +84,7 @@ export const storageMutants: readonly Mutant[] = [
     suite: 'test/io/storage/file-journal-formats.system.test.ts',
     file: 'io/storage/file/recovery.ts',
     find: '    if (older !== undefined) superseded.push(older);',
-    replace: '    if (older !== undefined) await store.fileLayer.remove(join(store.directory, older));',
+    replace: '    if (older !== undefined) await journal.fileLayer.remove(join(journal.directory, older));',
   },
   {
     name: 'a torn write is truncated before the other checks have passed',
@@ -97,9 +97,9 @@ export const storageMutants: readonly Mutant[] = [
     name: 'temporary files of a newer version are removed',
     suite: 'test/io/storage/file-journal-formats.system.test.ts',
     file: 'io/storage/file/open.ts',
-    find: '  const store = new JournalState(',
+    find: '  const state = new JournalState(',
     replace:
-      '  for (const name of temporaryFiles) await fileLayer.remove(join(directory, name));\n  const store = new JournalState(',
+      '  for (const name of temporaryFiles) await fileLayer.remove(join(directory, name));\n  const state = new JournalState(',
   },
   {
     name: 'a checkpoint does not wait for the records that it covers',
@@ -112,7 +112,7 @@ export const storageMutants: readonly Mutant[] = [
     name: 'a checkpoint frees files before it is recorded in the metadata',
     suite: 'test/io/storage/file-journal-open.test.ts',
     file: 'io/storage/file/checkpoint-writer.ts',
-    find: '      await writeMetadata(store.fileLayer, join(store.directory, METADATA_NAME), store.currentMetadata());\n',
+    find: '      await writeMetadata(journal.fileLayer, join(journal.directory, METADATA_NAME), journal.currentMetadata());\n',
     replace: '',
   },
   {
@@ -224,15 +224,15 @@ export const storageMutants: readonly Mutant[] = [
     name: 'the file of a checkpoint that failed stays open',
     suite: 'test/io/storage/file-journal-files.test.ts',
     file: 'io/storage/file/checkpoint-writer.ts',
-    find: 'await Promise.allSettled([file.close(), store',
-    replace: 'await Promise.allSettled([store',
+    find: 'await Promise.allSettled([file.close(), journal',
+    replace: 'await Promise.allSettled([journal',
   },
   {
     name: 'a failed checkpoint blocks all later checkpoints',
     suite: 'test/io/storage/file-journal-files.test.ts',
     file: 'io/storage/file/file-journal.ts',
-    find: '    try {\n      await this.#checkpoints.write(state, chunks, options);\n    } finally {\n      state.checkpointing = false;\n    }',
-    replace: '    await this.#checkpoints.write(state, chunks, options);\n    state.checkpointing = false;',
+    find: '    try {\n      await this.#checkpoints.write(groupState, chunks, options);\n    } finally {\n      groupState.checkpointing = false;\n    }',
+    replace: '    await this.#checkpoints.write(groupState, chunks, options);\n    groupState.checkpointing = false;',
   },
   {
     name: 'a checkpoint started during close blocks the close',
@@ -245,7 +245,7 @@ export const storageMutants: readonly Mutant[] = [
     name: 'files stay open when a journal cannot be opened',
     suite: 'test/io/storage/file-journal-files.test.ts',
     file: 'io/storage/file/open.ts',
-    find: '    await store.closeFiles();\n',
+    find: '    await state.closeFiles();\n',
     replace: '',
   },
   {

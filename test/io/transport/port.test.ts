@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { Port } from '../../../src/io/transport/port.js';
+import { LocalChannel } from '../../../src/io/transport/port.js';
 
 /** A channel with three connected peers. */
-function open(): Port {
-  return new Port(
+function open(): LocalChannel {
+  return new LocalChannel(
     'c',
     { ordered: true, maxBytes: 100 },
     {

@@ -6,7 +6,7 @@ import {
   acknowledgement,
   packedBytes,
   PacketKind,
-  packetOf,
+  createPacket,
   PacketWriter,
 } from '../../../src/io/transport/worker/packet.js';
 
@@ -19,7 +19,7 @@ function setUp() {
   const node = openPortTransport({ id: 'a', cluster: 'test', ports, onConnectionProblem() {} });
   onTestFinished(() => node.close());
   const hello = { version: 1, cluster: 'test', id: 'b', to: 'a', maxMessageBytes: 100, answer: true, features: [] };
-  const greet = () => port.emit('message', packetOf(PacketKind.hello, encodeHello(hello)));
+  const greet = () => port.emit('message', createPacket(PacketKind.hello, encodeHello(hello)));
   return { node, port, greet, channel: node.channel('c') };
 }
 

@@ -13,7 +13,7 @@ import { encodeHello, type Hello } from '../../../src/io/transport/worker/hello.
 import {
   acknowledgement,
   PacketKind,
-  packetOf,
+  createPacket,
   PacketReader,
   PacketWriter,
 } from '../../../src/io/transport/worker/packet.js';
@@ -82,7 +82,7 @@ class RawPeer {
 /** Builds a hello in the original format, with optional field overrides. */
 function hello(fields: Record<string, unknown> = {}): Uint8Array {
   const base = { version: 1, cluster: 'test', id: 'x', to: 'a', maxMessageBytes: 1 << 20, answer: false };
-  return packetOf(PacketKind.hello, encodeHello({ ...base, ...fields } as Hello));
+  return createPacket(PacketKind.hello, encodeHello({ ...base, ...fields } as Hello));
 }
 
 function packet(body: Uint8Array, channel = 'c'): Uint8Array {
@@ -113,7 +113,11 @@ describe('refused message ports', () => {
     ['for a message that cannot be decoded', 'malformed', packet(Uint8Array.of(0xc1))],
     ['for a message that is one byte too large', 'malformed', packet(codec.encode(new Uint8Array(1022)))],
     ['for acknowledging packets that are not in flight', 'malformed', acknowledgement(2)],
-    ['for being refused by the other side', 'refused-by-peer', packetOf(PacketKind.refused, Buffer.from('cluster'))],
+    [
+      'for being refused by the other side',
+      'refused-by-peer',
+      createPacket(PacketKind.refused, Buffer.from('cluster')),
+    ],
   ];
 
   const check = async (reason: string, packets: readonly unknown[]): Promise<void> => {
@@ -145,7 +149,7 @@ describe('refused message ports', () => {
   it("reports the peer's refusal reason, with control characters replaced", async () => {
     const errors: QuorateError[] = [];
     const rawPeer = new RawPeer(openNode('a', { onConnectionProblem: (error) => errors.push(error) }));
-    rawPeer.post(packetOf(PacketKind.refused, Buffer.from('cluster\u0007')));
+    rawPeer.post(createPacket(PacketKind.refused, Buffer.from('cluster\u0007')));
     await rawPeer.closed;
     expect(errors[0]!.message).toContain('the reason it gave is: cluster?');
   });

@@ -80,7 +80,7 @@ it('a call that is released while it waits gets no memory later', async () => {
   budget.release(cancelled);
   budget.release(first);
   await reserved;
-  expect([budget.heldBy(cancelled), budget.waiting]).toEqual([0, 0]);
+  expect([budget.reservedBytes(cancelled), budget.waiting]).toEqual([0, 0]);
 });
 
 it('a stalled call is evicted only once another connection waits', async () => {
@@ -88,7 +88,7 @@ it('a stalled call is evicted only once another connection waits', async () => {
   const [first, second] = [holding(50), holding(50)];
   void budget.reserve(call(first.connection), 10);
   await clock.run(7000);
-  expect([budget.heldBy(first), budget.heldBy(second)]).toEqual([50, 0]);
+  expect([budget.reservedBytes(first), budget.reservedBytes(second)]).toEqual([50, 0]);
 });
 
 it('a stalled response is evicted after a minute, and not before', async () => {
@@ -117,7 +117,7 @@ it('a call loses its memory reservation unless it transfers 16 KiB within each s
     budget.recordProgress(trickling, 1);
     await clock.run(1000);
   }
-  expect([budget.heldBy(steady), budget.heldBy(trickling)]).toEqual([200, 0]);
+  expect([budget.reservedBytes(steady), budget.reservedBytes(trickling)]).toEqual([200, 0]);
 });
 
 it('growing a reservation does not postpone its eviction', async () => {

@@ -128,7 +128,7 @@ describe("a handler's grace period", () => {
     [400, 100, true],
   ])('with a timeout of %i ms, is skipped if the caller cancels %i ms early: %s', (timeoutMs, earlyMs, isSkipped) => {
     const { clock, caller, call } = setUp(timeoutMs);
-    call.outlastCaller(1000, 'after-timeout');
+    call.setGracePeriod(1000, 'after-timeout');
     clock.advance(timeoutMs - earlyMs);
     caller.abort();
     expect(call.signal.aborted).toBe(isSkipped);
@@ -137,7 +137,7 @@ describe("a handler's grace period", () => {
 
   it('does not apply to an early cancellation if the signal is first read after the deadline', () => {
     const { clock, caller, call } = setUp();
-    call.outlastCaller(1000, 'after-timeout');
+    call.setGracePeriod(1000, 'after-timeout');
     caller.abort();
     clock.advance(100);
     expect(call.signal.aborted).toBe(true);
@@ -145,10 +145,10 @@ describe("a handler's grace period", () => {
 
   it('in the mode `always` survives an early cancellation and a closing server', () => {
     const { clock, caller, call } = setUp();
-    call.outlastCaller(1000, 'always');
+    call.setGracePeriod(1000, 'always');
     const { signal } = call;
     caller.abort();
-    call.serverCloses();
+    call.onServerClose();
     clock.advance(999);
     expect(signal.aborted).toBe(false);
     clock.advance(1);
@@ -157,14 +157,14 @@ describe("a handler's grace period", () => {
 
   it('in the mode `always` is included in `timeLeftMs`, but does not delay `isAbandoned`', () => {
     const { clock, call } = setUp();
-    call.outlastCaller(1000, 'always');
+    call.setGracePeriod(1000, 'always');
     clock.advance(100);
     expect([call.timeLeftMs, call.isAbandoned]).toEqual([970, true]);
   });
 
   it('leaves no timer when a call ends after both a cancellation and its deadline', () => {
     const { clock, caller, call } = setUp();
-    call.outlastCaller(1000, 'always');
+    call.setGracePeriod(1000, 'always');
     const { signal } = call;
     caller.abort();
     clock.advance(100);
@@ -176,8 +176,8 @@ describe("a handler's grace period", () => {
 
 it('a closing server lets a call with a grace period run until its deadline, and no longer', () => {
   const { clock, call } = setUp();
-  call.outlastCaller(1000, 'after-timeout');
-  call.serverCloses();
+  call.setGracePeriod(1000, 'after-timeout');
+  call.onServerClose();
   clock.advance(69);
   expect(call.signal.aborted).toBe(false);
   clock.advance(3);
@@ -187,7 +187,7 @@ it('a closing server lets a call with a grace period run until its deadline, and
 it('a signal that was read before a grace period was granted still aborts', () => {
   const { caller, call } = setUp();
   const { signal } = call;
-  call.outlastCaller(1000, 'after-timeout');
+  call.setGracePeriod(1000, 'after-timeout');
   caller.abort();
   expect(signal.aborted).toBe(true);
   call.end('ok', undefined);
@@ -195,7 +195,7 @@ it('a signal that was read before a grace period was granted still aborts', () =
 
 it('a signal first read during the grace period is aborted when the server has closed', () => {
   const { caller, signals, call } = setUp();
-  call.outlastCaller(1000, 'always');
+  call.setGracePeriod(1000, 'always');
   caller.abort();
   const { signal } = call;
   signals.close((open) => open.abort('closed'));

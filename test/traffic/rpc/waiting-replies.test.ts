@@ -45,7 +45,7 @@ describe('a response that waits for the send queue', () => {
   it('holds memory from the budget only until it is sent', async () => {
     const { clock, add, take } = open();
     add('x'.repeat(1000), 10);
-    const held = () => (take.mock.contexts[0] as Budget).heldBy(take.mock.calls[0]![0]);
+    const held = () => (take.mock.contexts[0] as Budget).reservedBytes(take.mock.calls[0]![0]);
     expect(held()).toBeGreaterThan(1000);
     await clock.run(100);
     expect(held()).toBe(0);

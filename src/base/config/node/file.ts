@@ -17,7 +17,7 @@ import { parseJson } from './json.js';
 import { withLikelyCause, LineError, type ParsedFile } from './lines.js';
 import { readTextFile } from './text-file.js';
 import { parseToml } from './toml.js';
-import { checkVariables, settingsOf, type VariablesOptions } from './variables.js';
+import { checkVariables, variablesToSettings, type VariablesOptions } from './variables.js';
 import { parseYaml } from './yaml.js';
 
 /**
@@ -151,7 +151,7 @@ async function parseText(text: string, format: ConfigFormat, options: VariablesO
   const definitions = groupByName(
     parsed.map((variable) => [variable.name, { template: templateOf(variable), line: variable.line }]),
   );
-  const { values, variableOf } = settingsOf(
+  const { values, variableOf } = variablesToSettings(
     Object.fromEntries(parsed.map((variable) => [variable.name, templateOf(variable)])),
     options,
   );

@@ -11,7 +11,7 @@ export async function parseToml(text: string): Promise<ParsedFile> {
   const { parse, TomlError } = await loadToml();
   try {
     let lines: LineIndex | undefined;
-    return { values: parse(text), lineOf: (path) => (lines ??= linesOf(text, parse)).get(path) };
+    return { values: parse(text), lineOf: (path) => (lines ??= indexLines(text, parse)).get(path) };
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
     // Keep only the first line of the message. The rest quotes the file.
@@ -27,7 +27,7 @@ const MAX_REPARSED_CHARS = 10_000_000;
  * Finds the line number of each setting, for error messages. The parser reports no positions, so this reparses the file
  * one statement at a time. O(file size), or more with multi-line statements.
  */
-function linesOf(text: string, parse: Parse): LineIndex {
+function indexLines(text: string, parse: Parse): LineIndex {
   const index = new LineIndex();
   const record = (path: Path, value: unknown, line: number): void => {
     if (index.get(path) === undefined) index.set(path, line);
@@ -44,7 +44,7 @@ function linesOf(text: string, parse: Parse): LineIndex {
     const values = tryParse(statement, parse);
     if (values === undefined) continue; // the statement continues on the next line
     const isTable = /^\s*\[/.test(statement);
-    if (isTable) table = tableOf(values, /^\s*\[\[/.test(statement), arrayIndexes);
+    if (isTable) table = resolveTablePath(values, /^\s*\[\[/.test(statement), arrayIndexes);
     record(table, isTable ? null : values, first + 1);
     first = last + 1;
   }
@@ -59,7 +59,7 @@ function tryParse(statement: string, parse: Parse): unknown {
  * Returns the path that a parsed table header selects. `[a.b]` selects a table, and `[[a.b]]` a new item of an array.
  * `arrayIndexes` tracks the index of the latest item of each array.
  */
-function tableOf(header: unknown, isArrayItem: boolean, arrayIndexes: Map<string, number>): Path {
+function resolveTablePath(header: unknown, isArrayItem: boolean, arrayIndexes: Map<string, number>): Path {
   const path: string[] = [];
   for (let [part] = entriesOf(header); part !== undefined; [part] = entriesOf(part[1])) {
     path.push(part[0]);

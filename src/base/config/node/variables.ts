@@ -43,7 +43,7 @@ export function checkVariables(options: VariablesOptions): VariablesOptions {
 }
 
 /** Converts variables to settings by their names. @throws ConfigError if two variables define the same setting */
-export function settingsOf(
+export function variablesToSettings(
   variables: Readonly<Record<string, string | undefined>>,
   { prefix, names = {} }: VariablesOptions,
 ): SettingVariables {
@@ -112,7 +112,7 @@ export function environment(options: EnvironmentOptions = {}): ConfigSource {
       const userVariables = Object.entries(variables).filter(
         ([name]) => !links.has(name) || Object.hasOwn(names, name),
       );
-      const { values, variableOf } = settingsOf(Object.fromEntries(userVariables), checked);
+      const { values, variableOf } = variablesToSettings(Object.fromEntries(userVariables), checked);
       return { values, placeOf: variableOf, variableOf, variables };
     },
   };

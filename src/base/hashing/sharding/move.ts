@@ -36,7 +36,7 @@ export function orderedMovesBetween(shard: number, before: readonly string[], af
 }
 
 /** Rearranges the nodes that appear in `order` into that order. All other nodes keep their positions. */
-export function inOrder(nodes: readonly string[], order: Iterable<string>): string[] {
+export function reorder(nodes: readonly string[], order: Iterable<string>): string[] {
   const listed = new Set(order);
   const sorted = [...listed].filter((node) => nodes.includes(node));
   return nodes.map((node) => (listed.has(node) ? sorted.shift()! : node));
@@ -49,7 +49,7 @@ export function inOrder(nodes: readonly string[], order: Iterable<string>): stri
  */
 export function applyMove(nodes: readonly string[], move: Move): string[] {
   const moved = replaceNode(nodes, move);
-  return move.nodeOrder === undefined ? moved : inOrder(moved, checkList('nodeOrder', move.nodeOrder, 'names'));
+  return move.nodeOrder === undefined ? moved : reorder(moved, checkList('nodeOrder', move.nodeOrder, 'names'));
 }
 
 function replaceNode(nodes: readonly string[], { shard, from, to }: Move): string[] {

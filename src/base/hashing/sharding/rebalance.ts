@@ -176,7 +176,7 @@ class PlacementSolver {
 
   /** Chooses each shard's nodes from its candidates. Returns null if the candidates allow no fair plan. */
   #solve(candidates: readonly Candidates[]): string[][] | null {
-    const network = this.#networkFor(candidates);
+    const network = this.#createNetwork(candidates);
     const { links, optional } = this.#connect(
       network,
       this.#shufflesCandidates ? candidates.map(shuffleCandidates) : candidates,
@@ -199,7 +199,7 @@ class PlacementSolver {
     });
   }
 
-  #networkFor(candidates: readonly Candidates[]): FlowNetwork {
+  #createNetwork(candidates: readonly Candidates[]): FlowNetwork {
     const [shards, nodeCount] = [candidates.length, this.#nodes.length];
     const zoneVertexCount = sum(candidates.map(({ size }) => size));
     const pairs = sum(candidates.map((zones) => sum(Array.from(zones.values(), ({ length }) => length))));

@@ -2,7 +2,7 @@ import { groupBy } from '../../collections/grouped.js';
 import { sum } from '../../core/arithmetic.js';
 import { InvalidOptionError } from '../../core/errors.js';
 import { checkList, checkNumber, checkOptionKeysLite } from '../../core/options.js';
-import { inOrder, type Move } from './move.js';
+import { reorder, type Move } from './move.js';
 import { MAX_REPLICAS } from './shard-map-json.js';
 import { checkMap, type ShardMap } from './shard-map.js';
 
@@ -34,8 +34,8 @@ export interface RebalancerStatus {
   readonly running: readonly MoveStep[];
   readonly finished: number;
   /**
-   * Moves in which a step failed `maxAttempts` times, and moves whose old replica stays because another copy of the same
-   * shard was abandoned. They are not retried.
+   * Moves in which a step failed `maxAttempts` times, and moves whose old replica stays because another copy of the
+   * same shard was abandoned. They are not retried.
    */
   readonly abandoned: readonly Move[];
 }
@@ -78,7 +78,7 @@ export class Rebalancer {
   readonly #running = new Map<string, PendingMove>();
   readonly #abandoned: Move[] = [];
   readonly #waiting: PendingMove[] = [];
-  readonly #incomplete = new Map<number, IncompleteShard>();
+  readonly #incompleteShards = new Map<number, IncompleteShard>();
   readonly #target: ShardMap;
   #finished: number;
   #map: ShardMap;
@@ -98,7 +98,7 @@ export class Rebalancer {
     const additions = moves.filter(({ to }) => to !== null);
     for (const [id, { length: missingReplicas }] of groupBy(additions, ({ shard }) => shard)) {
       const fitsAllReplicas = map.shard(id)!.nodes.length + missingReplicas <= MAX_REPLICAS;
-      this.#incomplete.set(id, { missingReplicas, isAbandoned: false, fitsAllReplicas, deferredRemovals: [] });
+      this.#incompleteShards.set(id, { missingReplicas, isAbandoned: false, fitsAllReplicas, deferredRemovals: [] });
     }
     for (const move of moves) {
       const step = firstStep(move);
@@ -109,8 +109,8 @@ export class Rebalancer {
   }
 
   /**
-   * The map with all finished steps applied. Moves that only change the order of nodes need no step and are applied from
-   * the start, so publish this map first if the plan has any.
+   * The map with all finished steps applied. Moves that only change the order of nodes need no step and are applied
+   * from the start, so publish this map first if the plan has any.
    */
   get map(): ShardMap {
     return this.#map;
@@ -147,13 +147,13 @@ export class Rebalancer {
    * @throws InvalidOptionError for a step that is not running
    */
   finished(step: MoveStep): ShardMap {
-    const { move } = this.#stop(step);
+    const { move } = this.#removeRunning(step);
     const { shard, from } = move;
     const before = this.#map.shard(shard)!.nodes;
     const nodes = step.type === 'add' ? withReplica(before, step.node, from) : before.filter((node) => node !== from);
     const target = this.#target.shard(shard)!.nodes;
     const isComplete = target.every((node) => nodes.includes(node));
-    this.#map = this.#map.assign(shard, isComplete ? inOrder(nodes, target) : nodes);
+    this.#map = this.#map.assign(shard, isComplete ? reorder(nodes, target) : nodes);
     if (step.type === 'add') this.#onReplicaAdded(step, move);
     else this.#finished++;
     return this.#map;
@@ -166,14 +166,16 @@ export class Rebalancer {
    * @throws InvalidOptionError for a step that is not running
    */
   failed(step: MoveStep): void {
-    const pending = this.#stop(step);
+    const pending = this.#removeRunning(step);
     if (pending.attempts < this.#limits.maxAttempts) this.#waiting.push(pending);
     else this.#abandon(pending);
   }
 
   /** The waiting, running, finished and abandoned moves. */
   status(): RebalancerStatus {
-    const deferredCount = sum(Array.from(this.#incomplete.values(), ({ deferredRemovals }) => deferredRemovals.length));
+    const deferredCount = sum(
+      Array.from(this.#incompleteShards.values(), ({ deferredRemovals }) => deferredRemovals.length),
+    );
     return {
       waiting: this.#waiting.length + deferredCount,
       running: Array.from(this.#running.values(), ({ step }) => step),
@@ -187,9 +189,9 @@ export class Rebalancer {
    * replicas are freed soon.
    */
   #onReplicaAdded(step: MoveStep, move: Move): void {
-    const shard = this.#incomplete.get(move.shard)!;
+    const shard = this.#incompleteShards.get(move.shard)!;
     if (--shard.missingReplicas === 0) {
-      this.#incomplete.delete(move.shard);
+      this.#incompleteShards.delete(move.shard);
       this.#waiting.unshift(...shard.deferredRemovals);
     }
     if (move.from === null) {
@@ -205,7 +207,7 @@ export class Rebalancer {
    * the only copy in its zone. Returns false if the removal may start now.
    */
   #deferRemoval(removal: PendingMove): boolean {
-    const shard = this.#incomplete.get(removal.move.shard);
+    const shard = this.#incompleteShards.get(removal.move.shard);
     if (shard === undefined || !shard.fitsAllReplicas) return false;
     if (shard.isAbandoned) this.#abandoned.push(removal.move);
     else shard.deferredRemovals.push(removal);
@@ -215,12 +217,12 @@ export class Rebalancer {
   #abandon({ move, step }: PendingMove): void {
     this.#abandoned.push(move);
     if (step.type === 'remove') return;
-    const shard = this.#incomplete.get(move.shard)!;
+    const shard = this.#incompleteShards.get(move.shard)!;
     shard.isAbandoned = true;
     for (const removal of shard.deferredRemovals.splice(0)) this.#abandoned.push(removal.move);
   }
 
-  #stop(step: MoveStep): PendingMove {
+  #removeRunning(step: MoveStep): PendingMove {
     const key = keyOf(step);
     const pending = this.#running.get(key);
     if (pending === undefined) throw new InvalidOptionError('step', key, 'a step from next() that is still running');

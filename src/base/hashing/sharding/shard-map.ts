@@ -87,7 +87,7 @@ export class ShardMap {
     checkNumber('count', count, { min: 1, max: MAX_SHARDS });
     checkNumber('seed', seed, { min: 0, max: 2 ** 32 - 1 });
     const partition = new HashPartition(count, seed);
-    return new ShardMap(1, partition, shardsOf(partition, new Array<readonly string[]>(count).fill([])));
+    return new ShardMap(1, partition, createShards(partition, new Array<readonly string[]>(count).fill([])));
   }
 
   /**
@@ -104,7 +104,7 @@ export class ShardMap {
       if (compareKeys(starts[i - 1]!, checkSplitKey('split key', starts[i]!)) >= 0)
         throw new InvalidOptionError('split key', starts[i], 'greater than the previous key, in UTF-8 order');
     const partition = new RangePartition([...starts], [...starts.keys()], starts.length);
-    return new ShardMap(1, partition, shardsOf(partition, new Array<readonly string[]>(starts.length).fill([])));
+    return new ShardMap(1, partition, createShards(partition, new Array<readonly string[]>(starts.length).fill([])));
   }
 
   /**
@@ -115,7 +115,7 @@ export class ShardMap {
   static from(value: unknown): ShardMap {
     if (value instanceof ShardMap) return value;
     const { epoch, partition, replicas } = parseShardMap(isInstance(value, ShardMap) ? value.toJSON() : value);
-    return new ShardMap(epoch, partition, shardsOf(partition, replicas));
+    return new ShardMap(epoch, partition, createShards(partition, replicas));
   }
 
   /** The nodes of all shards, in ascending order. O(shards). */
@@ -246,7 +246,7 @@ export class ShardMap {
   }
 }
 
-function shardsOf(partition: Partition, replicas: readonly (readonly string[])[]): readonly Shard[] {
+function createShards(partition: Partition, replicas: readonly (readonly string[])[]): readonly Shard[] {
   const shard = (nodes: readonly string[], index: number): Shard =>
     freezeShard({ id: partition.idAt(index), nodes, range: partition.rangeAt(index) });
   return Object.freeze(replicas.map(shard));

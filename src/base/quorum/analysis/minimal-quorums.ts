@@ -48,7 +48,7 @@ export function minimalQuorums(system: QuorumSystem, options: MinimalQuorumsOpti
 export function minimalSets(system: QuorumSystem, limit: number): Positions[] {
   const positions = new Map(system.members.map((member, i) => [member, i]));
   const budget = new StepBudget(limit);
-  const candidates = candidatesOf(system, positions, limit, budget);
+  const candidates = findCandidates(system, positions, limit, budget);
   const unique = new Map(candidates.map((set) => [set.join(), set]));
   const values = new Float64Array(system.members.length);
   const isMinimal = (set: Positions): boolean => {
@@ -79,7 +79,7 @@ interface Combination {
  * occur only if a member is named twice or a part is empty. Parts are added one at a time, and duplicates are dropped
  * after each.
  */
-function candidatesOf(
+function findCandidates(
   part: Part,
   positions: ReadonlyMap<NodeId, number>,
   limit: number,
@@ -89,7 +89,7 @@ function candidatesOf(
   const { threshold, parts, weights } = part;
   // Add the heaviest parts first. The part that reaches the threshold is then the lightest, so no part is redundant.
   const order = weights.map((_, i) => i).sort((a, b) => weights[b]! - weights[a]!);
-  const choices = order.map((i) => candidatesOf(parts[i]!, positions, limit, budget));
+  const choices = order.map((i) => findCandidates(parts[i]!, positions, limit, budget));
   const remainingWeight = new Array<number>(order.length + 1).fill(0);
   for (let at = order.length - 1; at >= 0; at--) remainingWeight[at] = remainingWeight[at + 1]! + weights[order[at]!]!;
   const found = new Map<string, Positions>();

@@ -141,8 +141,8 @@ async function throwNoStrategy(problem: Problem): Promise<never> {
     if (least <= limits[measure]! * (1 + 1e-9)) continue;
     throw new NoStrategyError(measure, `limits.${measure} is ${limits[measure]}; it must be at least ${least}`);
   }
-  const together = limitedMeasures.map((measure) => `limits.${measure} ${limits[measure]}`).join(' and ');
-  throw new NoStrategyError(null, `no strategy meets ${together} together; raise one of them`);
+  const limitList = limitedMeasures.map((measure) => `limits.${measure} ${limits[measure]}`).join(' and ');
+  throw new NoStrategyError(null, `no strategy meets ${limitList} together; raise one of them`);
 }
 
 /** The validated options. */
@@ -177,9 +177,9 @@ interface MeasuredColumn extends Pick<Column, 'coefficients'> {
 
 /** The strategy that minimizes one measure, or null if no strategy meets the limits. */
 async function findStrategy(problem: Problem, optimize: Measure, limits: Problem['limits']): Promise<Strategy | null> {
-  const kinds = kindsOf(problem);
+  const kinds = requestKindsOf(problem);
   const { columns, rows } = buildProgram(problem, kinds, optimize === 'load' || limits.load !== undefined);
-  const unit = unitsOf(problem);
+  const unit = measureScales(problem);
   const definedLimits = Object.entries(limits).filter(([measure]) => limits[measure as Measure] !== undefined);
   const limited = definedLimits.map(([measure, max], i) => ({
     measure: measure as Measure,
@@ -201,7 +201,7 @@ async function findStrategy(problem: Problem, optimize: Measure, limits: Problem
   return new Strategy({ system, members, reads: reads!, ...(writes === undefined ? {} : { writes }) });
 }
 
-function kindsOf({ system, workloads, ...problem }: Problem): RequestKind[] {
+function requestKindsOf({ system, workloads, ...problem }: Problem): RequestKind[] {
   const reads = meanFraction(workloads);
   const kind = (quorumSystem: QuorumSystem, share: number, loadAt: RequestKind['loadAt']): RequestKind => {
     return { system: quorumSystem, quorums: quorumsOf(quorumSystem, problem), share, loadAt };
@@ -228,7 +228,7 @@ function quorumsOf(
 }
 
 /** The scale of each measure in the linear program, chosen to keep the coefficients near 1. */
-function unitsOf({ capacities, latenciesMs }: Problem): Record<Measure, number> {
+function measureScales({ capacities, latenciesMs }: Problem): Record<Measure, number> {
   const highest = Math.max(...Array.from(capacities.values(), ({ read, write }) => Math.max(read, write)), 0);
   const slowest = Math.max(...(latenciesMs?.values() ?? []), 0);
   return { load: 1 / (highest || 1), network: 1, latencyMs: slowest || 1 };
@@ -246,7 +246,7 @@ function buildProgram(
 ): { columns: MeasuredColumn[]; rows: Row[] } {
   const { ids, capacities, latenciesMs } = problem;
   const workloads = hasLoads ? problem.workloads : [];
-  const unit = unitsOf(problem);
+  const unit = measureScales(problem);
   const latencies = Object.fromEntries(latenciesMs ?? []);
   const positions = new Map(ids.map((member, i) => [member, i]));
   const loadRow = (k: number, member: NodeId): number => kinds.length + k * ids.length + positions.get(member)!;

@@ -41,7 +41,7 @@ export class CheckpointCipher {
     const { head: header, key } = this.#keys.derive(KEY_PURPOSE);
     yield joinBytes([SEALED, header]);
     let frameIndex = 0;
-    for await (const { frame, isLast } of framesOf(chunks, FRAME_BYTES)) {
+    for await (const { frame, isLast } of splitIntoFrames(chunks, FRAME_BYTES)) {
       const cipher = createCipheriv('aes-256-gcm', key, nonceOf(frameIndex++, isLast)).setAAD(
         Buffer.from(group, 'latin1'),
       );
@@ -58,7 +58,7 @@ export class CheckpointCipher {
       return;
     }
     let frameIndex = 0;
-    for await (const frame of framesOf(rest, SEALED_FRAME_BYTES)) {
+    for await (const frame of splitIntoFrames(rest, SEALED_FRAME_BYTES)) {
       const plaintext = this.#openFrame(group, header, frame, frameIndex++);
       if (plaintext.length > 0) yield plaintext;
     }
@@ -139,7 +139,7 @@ async function readExactly(
 }
 
 /** Splits a stream into frames of `length` bytes. Always yields a final frame, which may be shorter or empty. */
-async function* framesOf(chunks: AsyncIterable<Uint8Array>, length: number): AsyncGenerator<Frame, void, void> {
+async function* splitIntoFrames(chunks: AsyncIterable<Uint8Array>, length: number): AsyncGenerator<Frame, void, void> {
   let buffered: Uint8Array[] = [];
   let total = 0;
   for await (const chunk of chunks) {

@@ -48,12 +48,12 @@ export function backupFileJournal(directory: string, target: string): Promise<Jo
 /** Like {@link backupFileJournal}, but with a custom file layer. */
 export async function backUp(directory: string, target: string, fileLayer: FileLayer): Promise<JournalReport> {
   const to = checkDirectory('target', target);
-  return withFrozenJournal(checkDirectory('directory', directory), async (store, files) => {
-    if (store.metadata.takenAt !== undefined) {
-      throw unusableDirectory(store.directory, 'it is a backup itself; copy it like any other directory');
+  return withFrozenJournal(checkDirectory('directory', directory), async (journal, files) => {
+    if (journal.metadata.takenAt !== undefined) {
+      throw unusableDirectory(journal.directory, 'it is a backup itself; copy it like any other directory');
     }
-    const { groups } = await reportWithRecords(store, files);
-    return writeBackup(await backupSourceOf(store), groups, to, fileLayer);
+    const { groups } = await reportWithRecords(journal, files);
+    return writeBackup(await collectBackupSource(journal), groups, to, fileLayer);
   });
 }
 
@@ -62,11 +62,11 @@ export async function backUpTruncated(directory: string, target: string): Promis
   const to = checkDirectory('target', target);
   return withFrozenJournal(
     checkDirectory('directory', directory),
-    async (store, frozen) => {
-      const { metadata, files } = await backupSourceOf(store);
+    async (journal, frozen) => {
+      const { metadata, files } = await collectBackupSource(journal);
       const manifests = manifestsIn(frozen.names); // left out, so that damaged record files do not fail verification
       const source = { metadata, files: files.filter(({ name }) => !manifests.includes(name)) };
-      return writeBackup(source, (await buildReport(store, frozen)).groups, to, nodeFileLayer);
+      return writeBackup(source, (await buildReport(journal, frozen)).groups, to, nodeFileLayer);
     },
     { acceptTruncated: true },
   );
@@ -82,27 +82,27 @@ export interface BackupSource {
  * Collects the files to back up from a journal whose segments have been verified. This includes stubs, the placeholder
  * files for freed segments.
  */
-export async function backupSourceOf(store: JournalState): Promise<BackupSource> {
+export async function collectBackupSource(journal: JournalState): Promise<BackupSource> {
   const fileOf = (path: string, file: OpenFile, bytes: number): SourceFile => ({
     name: basename(path),
     bytes,
     read: (target, position) => file.read(target, position),
   });
-  const files = store.segments
+  const files = journal.segments
     .filter((segment) => segment.stub || segment.end > segment.base)
     .map(({ path, file, fileBytes }) => fileOf(path, file, fileBytes));
-  for (const { checkpoint } of store.groups.values()) {
+  for (const { checkpoint } of journal.groups.values()) {
     if (checkpoint !== undefined) files.push(fileOf(checkpoint.path, checkpoint.file, await checkpoint.file.size()));
   }
-  return { metadata: store.finalMetadata(), files: [...files, ...(await openAttachedFiles(store))] };
+  return { metadata: journal.finalMetadata(), files: [...files, ...(await openAttachedFiles(journal))] };
 }
 
 /**
  * Copies a backup's attached stream record files into the directory of a journal that is bootstrapped from the backup.
  */
 export function copyAttachedFiles(backup: string, to: string, fileLayer: FileLayer): Promise<void> {
-  return withFrozenJournal(checkDirectory('directory', backup), async (store) => {
-    const files = await openAttachedFiles(store);
+  return withFrozenJournal(checkDirectory('directory', backup), async (journal) => {
+    const files = await openAttachedFiles(journal);
     for (const file of files) await copyFile(fileLayer, file, join(to, file.name));
     if (files.length > 0) await fileLayer.syncDirectory(to, 'segment-directory');
   });
@@ -119,7 +119,7 @@ export async function writeBackup(
   try {
     await copyJournal(source, to, fileLayer);
     const actual = await inspectFileJournal(to);
-    if (summaryOf(actual.groups) === summaryOf(expected)) return actual;
+    if (serializeGroups(actual.groups) === serializeGroups(expected)) return actual;
     throw corruption(to, 0, 'the copy differs from the original');
   } catch (error) {
     await removeCopy(to, created);
@@ -131,7 +131,7 @@ export async function writeBackup(
  * Serializes the group reports for comparison. They are sorted first, because their order comes from the directory
  * listing, which Bun does not sort.
  */
-function summaryOf(groups: JournalReport['groups']): string {
+function serializeGroups(groups: JournalReport['groups']): string {
   return JSON.stringify(groups.map((group) => JSON.stringify(group)).sort());
 }
 
@@ -157,8 +157,8 @@ export interface JournalBackup extends AsyncDisposable {
  */
 export async function openJournalBackup(directory: string): Promise<JournalBackup> {
   const path = checkDirectory('directory', directory);
-  const { store, files } = await openFrozenJournal(path);
-  const { cluster, node, takenAt } = store.metadata;
+  const { journal, files } = await openFrozenJournal(path);
+  const { cluster, node, takenAt } = journal.metadata;
   const close = (): Promise<void> => files.close();
   if (takenAt === undefined) {
     await close();
@@ -167,7 +167,7 @@ export async function openJournalBackup(directory: string): Promise<JournalBacku
       'it is a journal, not a backup; make a backup with quorate journal backup DIRECTORY TARGET, and restore that',
     );
   }
-  return { cluster, node, takenAt, close, replay: () => replay(store), [Symbol.asyncDispose]: close };
+  return { cluster, node, takenAt, close, replay: () => replay(journal), [Symbol.asyncDispose]: close };
 }
 
 /** Creates a directory, or checks that it is empty. Resolves to whether it was created. */

@@ -27,12 +27,12 @@ const SYNC_BUCKETS_SECONDS = doubling(0.000125, 17);
  * together. One batch fills while another is written; more queue up if the disk falls behind.
  */
 export class BatchWriter {
-  readonly #store: JournalState;
+  readonly #journal: JournalState;
   readonly #limits: FileJournalLimits;
   /** The batches that are not durable yet, oldest first. The first may be in flight; the last is being filled. */
   readonly #batches: Batch[] = [];
   /** A written batch, kept for reuse. */
-  #spare: Batch | undefined;
+  #spareBatch: Batch | undefined;
   /** The batch that is being written. */
   #inFlight: Batch | undefined;
   /** Resolves when nothing is left to write; undefined while the writer is idle. */
@@ -40,10 +40,10 @@ export class BatchWriter {
   /** How long the disk took to write batches and make them durable. */
   readonly syncSeconds = new Histogram(SYNC_BUCKETS_SECONDS);
 
-  constructor(store: JournalState, limits: FileJournalLimits) {
-    this.#store = store;
+  constructor(journal: JournalState, limits: FileJournalLimits) {
+    this.#journal = journal;
     this.#limits = limits;
-    this.#beginBatch(store.end);
+    this.#beginBatch(journal.end);
   }
 
   /** Bytes that are not durable yet. */
@@ -53,22 +53,22 @@ export class BatchWriter {
 
   /** The position after the last accepted record. */
   get end(): number {
-    return this.#filling.end;
+    return this.#fillingBatch.end;
   }
 
   /** Queues records in order, and resolves when they are durable. If it throws, no record was accepted. */
   append(records: readonly JournalRecord[]): Promise<void> {
-    checkRecords(records, (group) => this.#store.group(group));
+    checkRecords(records, (group) => this.#journal.group(group));
     this.#chargeQuotas(records);
     if (records.length === 0) return this.drained(this.end);
     for (const [i, record] of records.entries()) this.#enqueue(record, i > 0);
     this.#running ??= this.#run();
-    return this.#filling.finished.promise;
+    return this.#fillingBatch.finished.promise;
   }
 
   /** Resolves when all accepted records before `position` are durable. */
   async drained(position: number): Promise<void> {
-    if (position > this.#store.end) await this.#batches.findLast(({ start }) => start < position)?.finished.promise;
+    if (position > this.#journal.end) await this.#batches.findLast(({ start }) => start < position)?.finished.promise;
   }
 
   /** Resolves when no write is in flight. Call it once the journal has stopped accepting records. Never rejects. */
@@ -78,20 +78,20 @@ export class BatchWriter {
 
   /** Rejects all pending appends after the journal has stopped. A write in flight may still reach the disk. */
   abandon(): void {
-    const { failure, alreadyFailedError: refusal } = this.#store;
+    const { failure, alreadyFailedError: refusal } = this.#journal;
     for (const batch of this.#batches) {
       const mayBeStored = batch === this.#inFlight || batch.continuesAppend;
       if (batch.length > 0) batch.finish(mayBeStored ? failure : refusal); // an empty batch has no waiters
     }
   }
 
-  get #filling(): Batch {
+  get #fillingBatch(): Batch {
     return this.#batches.at(-1)!;
   }
 
   #beginBatch(start: number, continues = false): void {
-    const batch = this.#spare ?? new Batch();
-    this.#spare = undefined;
+    const batch = this.#spareBatch ?? new Batch();
+    this.#spareBatch = undefined;
     batch.reset(start, continues);
     this.#batches.push(batch);
   }
@@ -101,11 +101,12 @@ export class BatchWriter {
     const { maxQueuedBytes } = this.#limits;
     let count = 0;
     for (const record of records) {
-      const group = this.#store.group(record.group);
+      const group = this.#journal.group(record.group);
       group.queuedBytes += frameSize(record);
       count++;
       if (group.quotaError === undefined && group.queuedBytes <= maxQueuedBytes) continue;
-      for (const counted of records.slice(0, count)) this.#store.group(counted.group).queuedBytes -= frameSize(counted);
+      for (const counted of records.slice(0, count))
+        this.#journal.group(counted.group).queuedBytes -= frameSize(counted);
       throw this.#refuse(records, group.quotaError ?? quotaError(records, record.group, maxQueuedBytes));
     }
   }
@@ -115,7 +116,7 @@ export class BatchWriter {
    * to the error. Otherwise a smaller record that still fits would be stored after a gap.
    */
   #refuse(records: readonly JournalRecord[], error: Error): Error {
-    const groups = records.map((record) => this.#store.group(record.group));
+    const groups = records.map((record) => this.#journal.group(record.group));
     for (const group of groups) group.quotaError = error;
     inMicrotask(() => {
       for (const group of groups) group.quotaError = undefined;
@@ -124,35 +125,35 @@ export class BatchWriter {
   }
 
   #enqueue(record: JournalRecord, continues: boolean): void {
-    const group = this.#store.group(record.group);
-    const { length, end } = this.#filling;
+    const group = this.#journal.group(record.group);
+    const { length, end } = this.#fillingBatch;
     if (length > 0 && length + frameSize(record) > MAX_BATCH_BYTES) this.#beginBatch(end, continues);
     if (record.index > 0) {
       group.next = group.proposedNext;
-      group.lastEntryPosition = this.#filling.end;
+      group.lastEntryPosition = this.#fillingBatch.end;
     }
-    this.#filling.add(record, group, this.#store.salt);
+    this.#fillingBatch.add(record, group, this.#journal.salt);
   }
 
   async #run(): Promise<void> {
     // Appends that are made in the same turn join the first batch.
     await Promise.resolve();
     for (let batch = this.#batches[0]!; batch.length > 0; batch = this.#batches[0]!) {
-      if (this.#store.failure !== undefined) break;
-      if (batch === this.#filling) this.#beginBatch(batch.end);
+      if (this.#journal.failure !== undefined) break;
+      if (batch === this.#fillingBatch) this.#beginBatch(batch.end);
       this.#inFlight = batch;
       await this.#commit(batch);
       this.#inFlight = undefined;
       this.#batches.shift();
-      this.#spare = batch;
+      this.#spareBatch = batch;
     }
-    if (this.#store.failure !== undefined) this.abandon();
+    if (this.#journal.failure !== undefined) this.abandon();
     this.#running = undefined;
   }
 
   /** Writes and syncs a batch. After a failure, the journal accepts no more writes. */
   async #commit(batch: Batch): Promise<void> {
-    const { directory, segments } = this.#store;
+    const { directory, segments } = this.#journal;
     const last = segments.at(-1);
     const isFull = last === undefined || last.stub || last.fileBytes >= this.#limits.segmentBytes;
     const path = isFull ? segmentPath(directory, batch.start) : last.path;
@@ -163,7 +164,7 @@ export class BatchWriter {
       this.syncSeconds.add((clock.now() - begunAt) / 1000);
       batch.finish();
     } catch (error) {
-      batch.finish(this.#store.fail(error, path));
+      batch.finish(this.#journal.fail(error, path));
     }
   }
 
@@ -195,7 +196,7 @@ export class BatchWriter {
    * take the file's existence as proof that the previous segment is complete.
    */
   async #beginSegment(path: string, batch: Batch): Promise<Segment> {
-    const { fileLayer, directory, metadata, segments } = this.#store;
+    const { fileLayer, directory, metadata, segments } = this.#journal;
     const file = await fileLayer.open(path, 'create', true);
     const segment = new Segment(path, { base: batch.start, end: batch.start, stub: false }, file);
     try {

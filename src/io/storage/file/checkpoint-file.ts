@@ -162,12 +162,12 @@ export class CheckpointDataWriter {
   }
 
   async #flush(): Promise<void> {
-    const endsStep = (this.#written + this.#filled) % SYNC_BYTES === 0;
-    if (endsStep) await this.#syncing;
+    const isSyncDue = (this.#written + this.#filled) % SYNC_BYTES === 0;
+    if (isSyncDue) await this.#syncing;
     await this.#file.write(this.#batch.subarray(0, this.#filled), this.#written);
     this.#written += this.#filled;
     this.#filled = 0;
-    if (!endsStep) return;
+    if (!isSyncDue) return;
     this.#syncing = this.#file.sync('checkpoint-file');
     this.#syncing.catch(() => undefined); // the error surfaces when it is awaited
   }

@@ -28,20 +28,20 @@ interface CheckpointPlan {
 
 /** Writes checkpoints and frees what they supersede. */
 export class CheckpointWriter {
-  readonly #store: JournalState;
+  readonly #journal: JournalState;
   readonly #batches: BatchWriter;
   readonly #running = new Set<Promise<void>>();
   /** One per running checkpoint. Lets `stop` interrupt the wait for the next chunk. */
-  readonly #sources = new Set<Interruptible>();
+  readonly #chunkWaits = new Set<Interruptible>();
   /** The reason passed to `stop`. Once set, checkpoints no longer wait for chunks. */
   #stopReason: Error | undefined;
   /** Serializes space reclamation, which rewrites the metadata and modifies the segment list. */
   #reclaiming: Promise<void> = Promise.resolve();
   /** The paths of superseded checkpoints that are still on the disk. */
-  readonly #superseded = new Set<string>();
+  readonly #supersededPaths = new Set<string>();
 
-  constructor(store: JournalState, batches: BatchWriter) {
-    this.#store = store;
+  constructor(journal: JournalState, batches: BatchWriter) {
+    this.#journal = journal;
     this.#batches = batches;
   }
 
@@ -62,37 +62,37 @@ export class CheckpointWriter {
   /** Aborts checkpoints that are waiting for chunks, and resolves when no checkpoint is in progress. */
   async stop(reason: Error): Promise<void> {
     this.#stopReason = reason;
-    for (const source of this.#sources) source.end(reason);
+    for (const source of this.#chunkWaits) source.end(reason);
     await Promise.allSettled(this.#running);
   }
 
   async #write(plan: CheckpointPlan, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const store = this.#store;
-    const path = checkpointPath(store.directory, plan.group.name, plan.sequence);
-    const file = await this.#changeTemporaryFile(() => store.fileLayer.open(path + TEMPORARY_SUFFIX, 'create'));
+    const journal = this.#journal;
+    const path = checkpointPath(journal.directory, plan.group.name, plan.sequence);
+    const file = await this.#changeTemporaryFile(() => journal.fileLayer.open(path + TEMPORARY_SUFFIX, 'create'));
     let old: CheckpointFile | undefined;
     try {
       const footer = await this.#writeFile(file, plan, chunks);
       const checkpoint = new CheckpointFile(path, footer, file);
-      old = await store.changeFiles(() => this.#commit(plan.group, checkpoint, plan.options.keepFrom), path);
+      old = await journal.changeFiles(() => this.#commit(plan.group, checkpoint, plan.options.keepFrom), path);
     } catch (error) {
       // Remove the temporary file; the previous checkpoint stays current. After a disk error the journal has failed,
       // and only reopening it shows which checkpoint is current.
-      await Promise.allSettled([file.close(), store.fileLayer.remove(path + TEMPORARY_SUFFIX)]);
+      await Promise.allSettled([file.close(), journal.fileLayer.remove(path + TEMPORARY_SUFFIX)]);
       throw error;
     }
     await this.#reclaim(old);
-    requestCheckpoints(store, plan.group);
+    requestCheckpoints(journal, plan.group);
   }
 
   /** Like `changeFiles`, but a lack of space fails only the checkpoint: no stored data depends on this file yet. */
   async #changeTemporaryFile<T>(operation: () => Promise<T>): Promise<T> {
-    const store = this.#store;
-    if (store.failure !== undefined) throw store.failure;
+    const journal = this.#journal;
+    if (journal.failure !== undefined) throw journal.failure;
     try {
       return await operation();
     } catch (error) {
-      throw checkpointSpaceError(store.directory, error) ?? store.fail(error);
+      throw checkpointSpaceError(journal.directory, error) ?? journal.fail(error);
     }
   }
 
@@ -103,7 +103,7 @@ export class CheckpointWriter {
     // The footer describes all earlier appends as durable, so wait for them.
     await this.#batches.drained(plan.boundary);
     return this.#changeTemporaryFile(async () => {
-      const footer = await data.finish(footerOf(plan), this.#store.metadata.format);
+      const footer = await data.finish(buildFooter(plan), this.#journal.metadata.format);
       await file.sync('checkpoint-file');
       return footer;
     });
@@ -113,7 +113,7 @@ export class CheckpointWriter {
   async #copy(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>, data: CheckpointDataWriter): Promise<void> {
     const iterator = Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
     const source = new Interruptible();
-    this.#sources.add(source);
+    this.#chunkWaits.add(source);
     if (this.#stopReason !== undefined) source.end(this.#stopReason);
     try {
       for (;;) {
@@ -127,13 +127,13 @@ export class CheckpointWriter {
       void Promise.resolve(iterator.return?.()).catch(() => undefined);
       throw error;
     } finally {
-      this.#sources.delete(source);
+      this.#chunkWaits.delete(source);
     }
   }
 
   /** Makes the checkpoint current, and returns the checkpoint that it supersedes. */
   async #commit(group: GroupState, checkpoint: CheckpointFile, keepFrom: number): Promise<CheckpointFile | undefined> {
-    const { fileLayer, directory } = this.#store;
+    const { fileLayer, directory } = this.#journal;
     await fileLayer.rename(checkpoint.path + TEMPORARY_SUFFIX, checkpoint.path);
     await fileLayer.syncDirectory(directory, 'checkpoint-directory');
     const old = group.checkpoint;
@@ -151,20 +151,20 @@ export class CheckpointWriter {
    * postpones the remaining steps until the next checkpoint, which leaves the disk as a crash at that step would.
    */
   #reclaim(old: CheckpointFile | undefined): Promise<void> {
-    const store = this.#store;
+    const journal = this.#journal;
     const run = async (): Promise<void> => {
-      if (old !== undefined) this.#superseded.add(old.path);
-      await writeMetadata(store.fileLayer, join(store.directory, METADATA_NAME), store.currentMetadata());
-      for (const path of this.#superseded) {
-        await store.fileLayer.remove(path);
-        this.#superseded.delete(path);
+      if (old !== undefined) this.#supersededPaths.add(old.path);
+      await writeMetadata(journal.fileLayer, join(journal.directory, METADATA_NAME), journal.currentMetadata());
+      for (const path of this.#supersededPaths) {
+        await journal.fileLayer.remove(path);
+        this.#supersededPaths.delete(path);
       }
-      await reclaim(store);
+      await reclaim(journal);
     };
     const postponeIfInUse = (error: unknown): void => {
       if (!(error instanceof FileInUseError)) throw error;
     };
-    const reclaimed = this.#reclaiming.then(() => store.changeFiles(() => run().catch(postponeIfInUse)));
+    const reclaimed = this.#reclaiming.then(() => journal.changeFiles(() => run().catch(postponeIfInUse)));
     this.#reclaiming = reclaimed.catch(() => undefined);
     return reclaimed;
   }
@@ -174,7 +174,7 @@ export class CheckpointWriter {
  * Builds the footer, including the records to carry over. It keeps the entries from `keepFrom` on that were appended
  * before the call and still exist.
  */
-function footerOf(plan: CheckpointPlan): Omit<CheckpointFooter, 'size' | 'blocks'> {
+function buildFooter(plan: CheckpointPlan): Omit<CheckpointFooter, 'size' | 'blocks'> {
   const { group, options, sequence, boundary } = plan;
   const { entries } = group;
   const last = entries.first + entries.countBefore(boundary) - 1;

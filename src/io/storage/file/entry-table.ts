@@ -17,7 +17,7 @@ export class EntryTable {
   #count = 0;
   #first = 1;
   /** Whether a snapshot shares the arrays, in which case filled slots must not be overwritten. */
-  #shared = false;
+  #isShared = false;
 
   /** The index of the first entry; meaningless if the table is empty. */
   get first(): number {
@@ -59,7 +59,7 @@ export class EntryTable {
     this.#first = first;
     this.#start = 0;
     this.#count = last - first + 1;
-    this.#shared = false;
+    this.#isShared = false;
     const capacity = Math.max(MIN_CAPACITY, this.#count);
     this.#positions = new Float64Array(capacity).fill(MISSING, 0, this.#count);
     this.#sizes = new Uint32Array(capacity);
@@ -102,7 +102,7 @@ export class EntryTable {
 
   /** Returns a read-only, copy-on-write snapshot. O(1); the next overwrite copies the arrays. */
   snapshot(): EntryTable {
-    this.#shared = true;
+    this.#isShared = true;
     const copy = new EntryTable();
     copy.#positions = this.#positions;
     copy.#sizes = this.#sizes;
@@ -113,7 +113,7 @@ export class EntryTable {
   }
 
   #truncate(count: number): void {
-    if (this.#shared) this.#reallocate(this.#positions.length);
+    if (this.#isShared) this.#reallocate(this.#positions.length);
     this.#count = count;
   }
 
@@ -126,6 +126,6 @@ export class EntryTable {
     this.#sizes = new Uint32Array(newCapacity);
     this.#sizes.set(sizes);
     this.#start = 0;
-    this.#shared = false;
+    this.#isShared = false;
   }
 }

@@ -37,7 +37,7 @@ export interface FileJournalStatus {
  * guarantees.
  */
 export class FileJournal implements Journal {
-  readonly #store: JournalState;
+  readonly #state: JournalState;
   readonly #batches: BatchWriter;
   readonly #checkpoints: CheckpointWriter;
   readonly #limits: FileJournalLimits;
@@ -50,17 +50,17 @@ export class FileJournal implements Journal {
   #closing: Promise<void> | undefined;
 
   /** @internal */
-  constructor(store: JournalState, limits: FileJournalLimits, unlock: () => Promise<void>) {
-    this.#store = store;
+  constructor(state: JournalState, limits: FileJournalLimits, unlock: () => Promise<void>) {
+    this.#state = state;
     this.#limits = limits;
-    this.#batches = new BatchWriter(store, limits);
-    this.#checkpoints = new CheckpointWriter(store, this.#batches);
+    this.#batches = new BatchWriter(state, limits);
+    this.#checkpoints = new CheckpointWriter(state, this.#batches);
     this.#unlock = unlock;
   }
 
   /** The directory, as an absolute path. */
   get directory(): string {
-    return this.#store.directory;
+    return this.#state.directory;
   }
 
   /**
@@ -70,7 +70,7 @@ export class FileJournal implements Journal {
    * @internal
    */
   groupsWithData(): string[] {
-    const used = [...this.#store.groups.values()].filter(
+    const used = [...this.#state.groups.values()].filter(
       ({ checkpoint, entries, unindexed }) =>
         checkpoint !== undefined || entries.last > 1 || (entries.last === 0 && unindexed.last >= unindexed.first),
     );
@@ -79,7 +79,7 @@ export class FileJournal implements Journal {
 
   /** The current size of the journal. O(segments). */
   status(): FileJournalStatus {
-    const { segments } = this.#store;
+    const { segments } = this.#state;
     return {
       segments: segments.length,
       segmentBytes: segments.reduce((sum, segment) => sum + segment.fileBytes, 0),
@@ -111,9 +111,9 @@ export class FileJournal implements Journal {
   async read(group: string, from: number, to: number, options: ReadOptions = {}): Promise<JournalRecord[]> {
     this.#checkUsable();
     const { maxBytes, signal } = checkRead(group, from, to, options);
-    const state = this.#store.groups.get(group);
-    if (state === undefined) return [];
-    return readEntries(this.#store, state, { from, to, maxBytes, signal });
+    const groupState = this.#state.groups.get(group);
+    if (groupState === undefined) return [];
+    return readEntries(this.#state, groupState, { from, to, maxBytes, signal });
   }
 
   /**
@@ -123,7 +123,7 @@ export class FileJournal implements Journal {
   replay(options: ReplayOptions = {}): AsyncGenerator<ReplayItem, void, void> {
     const { group, signal } = checkReplay(options);
     const checked = { signal, refuse: () => this.#checkUsable() };
-    return group === undefined ? replay(this.#store, checked) : replayGroup(this.#store, group, checked);
+    return group === undefined ? replay(this.#state, checked) : replayGroup(this.#state, group, checked);
   }
 
   /**
@@ -135,19 +135,19 @@ export class FileJournal implements Journal {
   async checkpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): Promise<void> {
     this.#checkUsable();
     checkCheckpoint(group, chunks, options);
-    const state = this.#store.group(group);
-    if (state.checkpointing) {
+    const groupState = this.#state.group(group);
+    if (groupState.checkpointing) {
       throw new QuorateError(
         'checkpoint-under-way',
         `Group ${group} has a checkpoint under way; wait until it is written`,
       );
     }
-    state.checkpointing = true;
-    state.wantedCheckpoint = null;
+    groupState.checkpointing = true;
+    groupState.wantedCheckpoint = null;
     try {
-      await this.#checkpoints.write(state, chunks, options);
+      await this.#checkpoints.write(groupState, chunks, options);
     } finally {
-      state.checkpointing = false;
+      groupState.checkpointing = false;
     }
   }
 
@@ -156,13 +156,13 @@ export class FileJournal implements Journal {
    * otherwise `null`. O(1).
    */
   wantedCheckpoint(group: string): Pick<CheckpointOptions, 'keepFrom'> | null {
-    return this.#store.groups.get(group)?.wantedCheckpoint ?? null;
+    return this.#state.groups.get(group)?.wantedCheckpoint ?? null;
   }
 
   /** @internal */
   claimFinalCheckpoint(): boolean {
     const before = this.#claimedSegment;
-    this.#claimedSegment = this.#store.segments.at(-1)?.base ?? 0;
+    this.#claimedSegment = this.#state.segments.at(-1)?.base ?? 0;
     return this.#claimedSegment > before;
   }
 
@@ -170,7 +170,7 @@ export class FileJournal implements Journal {
   async readCheckpoint(group: string, offset: number, maxBytes: number): Promise<CheckpointPiece | null> {
     this.#checkUsable();
     checkCheckpointRead(group, offset, maxBytes);
-    const checkpoint = this.#store.groups.get(group)?.checkpoint;
+    const checkpoint = this.#state.groups.get(group)?.checkpoint;
     if (checkpoint === undefined) return null;
     checkpoint.retain();
     try {
@@ -204,7 +204,7 @@ export class FileJournal implements Journal {
     const { clock, closeTimeoutMs } = this.#limits;
     const released = this.#release().then(() => true);
     if (await waitAtMost({ clock, timeoutMs: closeTimeoutMs }, released)) return;
-    const failure = this.#store.fail(stalledError(this.#store.directory, closeTimeoutMs));
+    const failure = this.#state.fail(stalledError(this.#state.directory, closeTimeoutMs));
     this.#batches.abandon();
     throw failure;
   }
@@ -213,13 +213,13 @@ export class FileJournal implements Journal {
     await Promise.all([this.#batches.idle(), this.#checkpoints.stop(new ClosedError('The journal'))]);
     // Record the journal's length, but do not fail the close if the disk is full. Without the length, the next open
     // recovers as after a crash.
-    await this.#store.recordEnd().catch(() => undefined);
-    await this.#store.closeFiles();
+    await this.#state.recordEnd().catch(() => undefined);
+    await this.#state.closeFiles();
     await this.#unlock();
   }
 
   #checkUsable(): void {
     if (this.#closing !== undefined) throw new ClosedError('The journal');
-    if (this.#store.alreadyFailedError !== undefined) throw this.#store.alreadyFailedError;
+    if (this.#state.alreadyFailedError !== undefined) throw this.#state.alreadyFailedError;
   }
 }

@@ -59,13 +59,13 @@ export async function inspectFileJournal(directory: string): Promise<JournalRepo
 }
 
 /** Like {@link buildReport}, but also verifies the attached record files. */
-export async function reportWithRecords(store: JournalState, files: FrozenFiles): Promise<JournalReport> {
-  const journal = await buildReport(store, files);
-  const attached = await openAttachedFiles(store);
-  if (attached.length === 0) return journal;
+export async function reportWithRecords(journal: JournalState, files: FrozenFiles): Promise<JournalReport> {
+  const report = await buildReport(journal, files);
+  const attached = await openAttachedFiles(journal);
+  if (attached.length === 0) return report;
   const bytes = attached.reduce((sum, file) => sum + file.bytes, 0);
-  const isVerified = await verifyAttached(store.directory, attached);
-  return { ...journal, bytes: journal.bytes + bytes, records: { bytes, isVerified } };
+  const isVerified = await verifyAttached(journal.directory, attached);
+  return { ...report, bytes: report.bytes + bytes, records: { bytes, isVerified } };
 }
 
 interface LoadOptions {
@@ -77,11 +77,11 @@ interface LoadOptions {
 export async function openFrozenJournal(
   directory: string,
   options?: LoadOptions,
-): Promise<{ store: JournalState; files: FrozenFiles }> {
+): Promise<{ journal: JournalState; files: FrozenFiles }> {
   let files: FrozenFiles | undefined;
   try {
     files = await freeze(directory);
-    return { store: await load(directory, files, options), files };
+    return { journal: await load(directory, files, options), files };
   } catch (error) {
     await files?.close();
     throw openFailure(directory, error);
@@ -91,12 +91,12 @@ export async function openFrozenJournal(
 /** Runs `use` on a point-in-time view of a journal. */
 export async function withFrozenJournal<T>(
   directory: string,
-  use: (store: JournalState, files: FrozenFiles) => Promise<T>,
+  use: (journal: JournalState, files: FrozenFiles) => Promise<T>,
   options?: LoadOptions,
 ): Promise<T> {
-  const { store, files } = await openFrozenJournal(directory, options);
+  const { journal, files } = await openFrozenJournal(directory, options);
   try {
-    return await use(store, files);
+    return await use(journal, files);
   } finally {
     await files.close();
   }
@@ -110,19 +110,19 @@ export async function load(
 ): Promise<JournalState> {
   const name = names.includes(BACKUP_NAME) ? BACKUP_NAME : METADATA_NAME;
   const metadata = await readMetadata(layer, join(directory, name));
-  const store = new JournalState(layer, directory, acceptTruncated ? { ...metadata, minEnd: 0 } : metadata);
-  await recover(store, names);
-  return store;
+  const journal = new JournalState(layer, directory, acceptTruncated ? { ...metadata, minEnd: 0 } : metadata);
+  await recover(journal, names);
+  return journal;
 }
 
 /** Summarizes a journal whose segments have been verified, and verifies its checkpoints. */
 export async function buildReport(
-  store: JournalState,
+  journal: JournalState,
   { truncations }: Pick<FrozenFiles, 'truncations'>,
 ): Promise<JournalReport> {
-  const unindexedCounts = await countUnindexed(store);
-  const { cluster, node, takenAt = null } = store.metadata;
-  const groups = [...store.groups.values()].map(({ name, entries, checkpoint }): JournalGroupReport => {
+  const unindexedCounts = await countUnindexed(journal);
+  const { cluster, node, takenAt = null } = journal.metadata;
+  const groups = [...journal.groups.values()].map(({ name, entries, checkpoint }): JournalGroupReport => {
     const empty = entries.last < entries.first;
     return {
       group: name,
@@ -133,16 +133,16 @@ export async function buildReport(
         checkpoint === undefined ? null : { sequence: checkpoint.footer.sequence, bytes: checkpoint.footer.size },
     };
   });
-  const bytes = store.segments.reduce((sum, segment) => sum + segment.fileBytes, 0);
+  const bytes = journal.segments.reduce((sum, segment) => sum + segment.fileBytes, 0);
   const checkpointBytes = groups.reduce((sum, { checkpoint }) => sum + (checkpoint?.bytes ?? 0), 0);
   const unfinished = truncations.at(-1) ?? null;
-  return { directory: store.directory, cluster, node, takenAt, groups, bytes: bytes + checkpointBytes, unfinished };
+  return { directory: journal.directory, cluster, node, takenAt, groups, bytes: bytes + checkpointBytes, unfinished };
 }
 
 /** How many records with index 0 each group has. Reads checkpoints too, which verifies them. */
-async function countUnindexed(store: JournalState): Promise<Map<string, number>> {
+async function countUnindexed(journal: JournalState): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
-  for await (const item of replay(store)) {
+  for await (const item of replay(journal)) {
     if (item.type === 'checkpoint') {
       for await (const _ of item.chunks);
     } else if (item.record.index === 0) {

@@ -32,15 +32,15 @@ export async function openFileJournal(options: FileJournalOptions): Promise<File
   await withOpenErrors(directory, () => fileLayer.makeDirectory(directory));
   const unlock = await withOpenErrors(directory, () => fileLayer.lock(directory));
   try {
-    const store = await withOpenErrors(directory, () => openStore(checked));
-    return new FileJournal(store, checked, unlock);
+    const state = await withOpenErrors(directory, () => loadState(checked));
+    return new FileJournal(state, checked, unlock);
   } catch (error) {
     await unlock();
     throw error;
   }
 }
 
-async function openStore(options: CheckedFileJournalOptions): Promise<JournalState> {
+async function loadState(options: CheckedFileJournalOptions): Promise<JournalState> {
   const { directory, fileLayer } = options;
   const allNames = await fileLayer.list(directory);
   if (allNames.includes(BACKUP_NAME)) throw backupOpenedError(directory);
@@ -48,12 +48,12 @@ async function openStore(options: CheckedFileJournalOptions): Promise<JournalSta
   const temporaryFiles = allNames.filter(
     (name) => name.endsWith(TEMPORARY_SUFFIX) && isJournalFile(name.replace(TEMPORARY_SUFFIX, '')),
   );
-  const store = new JournalState(fileLayer, directory, await loadOrCreateMetadata(options, names));
+  const state = new JournalState(fileLayer, directory, await loadOrCreateMetadata(options, names));
   try {
-    await recover(store, names, temporaryFiles);
-    return store;
+    await recover(state, names, temporaryFiles);
+    return state;
   } catch (error) {
-    await store.closeFiles();
+    await state.closeFiles();
     throw error;
   }
 }

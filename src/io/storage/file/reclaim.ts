@@ -19,19 +19,19 @@ const MIN_PINNED_SEGMENTS = 4;
  *
  * Only durable records count: an entry in flight has not replaced anything yet.
  */
-export async function reclaim(store: JournalState): Promise<void> {
-  for (const run of unneededRuns(store)) await replaceByStub(store, run);
+export async function reclaim(journal: JournalState): Promise<void> {
+  for (const run of unneededRuns(journal)) await replaceByStub(journal, run);
 }
 
 /**
  * After a checkpoint of one group, requests a checkpoint from each other group where that would free more bytes than it
  * writes. Otherwise each small write of a quiet group would keep a whole segment of a busy group on the disk.
  */
-export function requestCheckpoints(store: JournalState, checkpointedGroup: GroupState): void {
+export function requestCheckpoints(journal: JournalState, checkpointedGroup: GroupState): void {
   checkpointedGroup.wantedCheckpoint = null;
-  const groups = [...store.groups.values()];
+  const groups = [...journal.groups.values()];
   if (groups.length === 1) return;
-  const sparse = store.segments.slice(0, -1).filter((segment) => isSparse(groups, segment));
+  const sparse = journal.segments.slice(0, -1).filter((segment) => isSparse(groups, segment));
   for (const group of groups) if (group !== checkpointedGroup) group.wantedCheckpoint = checkpointToFree(group, sparse);
 }
 
@@ -54,10 +54,10 @@ function checkpointToFree(group: GroupState, sparse: readonly Segment[]): GroupS
 }
 
 /** Returns the runs of adjacent segments that hold no live records. */
-function unneededRuns(store: JournalState): Segment[][] {
+function unneededRuns(journal: JournalState): Segment[][] {
   const runs: Segment[][] = [[]];
-  for (const segment of store.segments.slice(0, -1)) {
-    if (segment.stub || !isNeeded(store.groups.values(), segment)) runs.at(-1)!.push(segment);
+  for (const segment of journal.segments.slice(0, -1)) {
+    if (segment.stub || !isNeeded(journal.groups.values(), segment)) runs.at(-1)!.push(segment);
     else runs.push([]);
   }
   // Skip a run that is already a single stub with no cleanup pending.
@@ -79,13 +79,13 @@ function isNeeded(groups: Iterable<GroupState>, segment: Segment): boolean {
  * Replaces adjacent segments with one stub. The stub is renamed over the first segment, and the other segments are
  * removed only once that rename is durable. If a file is in use, the next call finishes the work.
  */
-async function replaceByStub(store: JournalState, run: readonly Segment[]): Promise<void> {
-  const { fileLayer, directory } = store;
+async function replaceByStub(journal: JournalState, run: readonly Segment[]): Promise<void> {
+  const { fileLayer, directory } = journal;
   const [first, last] = [run[0]!, run.at(-1)!];
   const file = await fileLayer.open(first.path + TEMPORARY_SUFFIX, 'create');
   const stub = new Segment(first.path, { base: first.base, end: last.end, stub: true }, file);
   try {
-    await file.write(encodeSegmentHeader(store.metadata.format, first.base, last.end), 0);
+    await file.write(encodeSegmentHeader(journal.metadata.format, first.base, last.end), 0);
     await file.sync('stub-file');
   } catch (error) {
     await Promise.allSettled([stub.release(), fileLayer.remove(first.path + TEMPORARY_SUFFIX)]);
@@ -93,7 +93,7 @@ async function replaceByStub(store: JournalState, run: readonly Segment[]): Prom
   }
   const paths = run.flatMap(({ path, pendingPaths }) => pendingPaths ?? path);
   stub.pendingPaths = paths;
-  store.segments.splice(store.segments.indexOf(first), run.length, stub);
+  journal.segments.splice(journal.segments.indexOf(first), run.length, stub);
   try {
     for (const segment of run) await segment.release(); // Windows cannot replace an open file
     await fileLayer.rename(first.path + TEMPORARY_SUFFIX, first.path);

@@ -115,14 +115,18 @@ interface EntryRange {
 }
 
 /** Reads durable entries; see `read` of a journal. */
-export async function readEntries(store: JournalState, group: GroupState, range: EntryRange): Promise<JournalRecord[]> {
+export async function readEntries(
+  journal: JournalState,
+  group: GroupState,
+  range: EntryRange,
+): Promise<JournalRecord[]> {
   const locations = locationsOf(group, range);
   const [from, to] = [locations[0]?.position ?? 0, locations.at(-1)?.position ?? 0];
-  const segments = store.segments.filter(({ base, end }) => base <= to && end > from);
+  const segments = journal.segments.filter(({ base, end }) => base <= to && end > from);
   const release = retainAll(segments);
   const records: JournalRecord[][] = [];
   try {
-    for await (const read of readRecordsAt(segments, locations, store.salt, range.signal)) records.push(read);
+    for await (const read of readRecordsAt(segments, locations, journal.salt, range.signal)) records.push(read);
   } finally {
     await release();
   }

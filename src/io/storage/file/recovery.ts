@@ -32,21 +32,21 @@ const COPY_BYTES = 1024 * 1024;
  * caller reads it.
  */
 export async function recover(
-  store: JournalState,
+  journal: JournalState,
   names: readonly string[],
   unfinished: readonly string[] = [],
 ): Promise<void> {
-  await store.fileLayer.syncDirectory(store.directory, 'recovered-directory');
-  const superseded = [...(await loadCheckpoints(store, names)), ...(await loadSegments(store, names))];
-  const last = store.segments.at(-1);
+  await journal.fileLayer.syncDirectory(journal.directory, 'recovered-directory');
+  const superseded = [...(await loadCheckpoints(journal, names)), ...(await loadSegments(journal, names))];
+  const last = journal.segments.at(-1);
   let batchStart = 0;
-  for (const segment of store.segments) {
-    if (!segment.stub) batchStart = await loadFrames(store, segment, segment === last);
+  for (const segment of journal.segments) {
+    if (!segment.stub) batchStart = await loadFrames(journal, segment, segment === last);
   }
-  for (const group of store.groups.values()) checkGroup(store, group);
-  await checkEnd(store);
-  for (const name of [...unfinished, ...superseded]) await store.fileLayer.remove(join(store.directory, name));
-  if (last?.stub === false) await repairTail(last, batchStart, store.metadata.format);
+  for (const group of journal.groups.values()) checkGroup(journal, group);
+  await checkEnd(journal);
+  for (const name of [...unfinished, ...superseded]) await journal.fileLayer.remove(join(journal.directory, name));
+  if (last?.stub === false) await repairTail(last, batchStart, journal.metadata.format);
 }
 
 /** Whether a file belongs to the journal. Other files in the directory are left alone. */
@@ -63,7 +63,7 @@ export function isAttached(name: string): boolean {
 }
 
 /** Loads the newest checkpoint of each group. Returns the file names of superseded checkpoints, for removal. */
-async function loadCheckpoints(store: JournalState, names: readonly string[]): Promise<string[]> {
+async function loadCheckpoints(journal: JournalState, names: readonly string[]): Promise<string[]> {
   const newest = new Map<string, { readonly name: string; readonly sequence: number }>();
   const superseded: string[] = [];
   for (const name of names) {
@@ -75,11 +75,11 @@ async function loadCheckpoints(store: JournalState, names: readonly string[]): P
     const older = isNewer ? other?.name : name;
     if (older !== undefined) superseded.push(older);
   }
-  requireCheckpoints(store, newest);
+  requireCheckpoints(journal, newest);
   for (const { name } of newest.values()) {
-    const checkpoint = await openCheckpoint(store.fileLayer, join(store.directory, name));
+    const checkpoint = await openCheckpoint(journal.fileLayer, join(journal.directory, name));
     const { first, last, next } = checkpoint.footer;
-    const group = store.group(checkpoint.footer.group);
+    const group = journal.group(checkpoint.footer.group);
     group.checkpoint = checkpoint;
     group.entries.reserve(first, last);
     group.next = next ?? Infinity;
@@ -88,9 +88,9 @@ async function loadCheckpoints(store: JournalState, names: readonly string[]): P
 }
 
 /** Checks that each checkpoint listed in the metadata, or a newer one, still exists. */
-function requireCheckpoints(store: JournalState, newest: ReadonlyMap<string, { readonly sequence: number }>): void {
-  for (const [group, sequence] of Object.entries(store.metadata.checkpoints)) {
-    const path = checkpointPath(store.directory, group, sequence);
+function requireCheckpoints(journal: JournalState, newest: ReadonlyMap<string, { readonly sequence: number }>): void {
+  for (const [group, sequence] of Object.entries(journal.metadata.checkpoints)) {
+    const path = checkpointPath(journal.directory, group, sequence);
     const found = newest.get(parseCheckpointName(basename(path))?.group ?? '');
     if (found !== undefined && found.sequence >= sequence) continue;
     throw missingFile(path, `group ${group} had this checkpoint, and neither it nor a newer one is there`);
@@ -101,21 +101,21 @@ function requireCheckpoints(store: JournalState, newest: ReadonlyMap<string, { r
  * Opens the segments, which must be contiguous. Returns the file names of segments that a stub (a header-only file that
  * stands in for freed segments) has already replaced.
  */
-async function loadSegments(store: JournalState, names: readonly string[]): Promise<string[]> {
+async function loadSegments(journal: JournalState, names: readonly string[]): Promise<string[]> {
   const superseded: string[] = [];
   const bases = names.map(segmentBase).filter((base) => base !== undefined);
   bases.sort((a, b) => a - b);
   let expected = 0;
   for (const base of bases) {
-    const path = segmentPath(store.directory, base);
-    const previous = store.segments.at(-1);
+    const path = segmentPath(journal.directory, base);
+    const previous = journal.segments.at(-1);
     if (base < expected && previous?.stub === true) {
       superseded.push(basename(path));
       continue;
     }
-    if (base !== expected) throw await brokenChainError(store, previous, path, base);
-    const segment = await openSegment(store, base, base === bases.at(-1));
-    store.segments.push(segment);
+    if (base !== expected) throw await brokenChainError(journal, previous, path, base);
+    const segment = await openSegment(journal, base, base === bases.at(-1));
+    journal.segments.push(segment);
     expected = segment.end;
   }
   return superseded;
@@ -125,15 +125,15 @@ async function loadSegments(store: JournalState, names: readonly string[]): Prom
  * The error for segments that are not contiguous: the previous segment has the wrong length, or a segment is missing.
  */
 async function brokenChainError(
-  store: JournalState,
+  journal: JournalState,
   previous: Segment | undefined,
   path: string,
   base: number,
 ): Promise<Error> {
   const expected = previous?.end ?? 0;
-  const missing = missingFile(segmentPath(store.directory, expected), `the next segment there is ${basename(path)}`);
+  const missing = missingFile(segmentPath(journal.directory, expected), `the next segment there is ${basename(path)}`);
   if (previous === undefined) return missing;
-  const scanner = new RecordScanner(previous, { from: previous.base, end: expected, salt: store.salt });
+  const scanner = new RecordScanner(previous, { from: previous.base, end: expected, salt: journal.salt });
   let next = previous.stub ? 'end' : scanner.next();
   while (next !== 'end' && next !== 'bad') {
     if (next === 'more') await scanner.fill();
@@ -144,9 +144,9 @@ async function brokenChainError(
   return corruption(previous.path, offset, `it does not end where ${basename(path)} begins`);
 }
 
-async function openSegment(store: JournalState, base: number, isLast: boolean): Promise<Segment> {
-  const path = segmentPath(store.directory, base);
-  const file = await store.fileLayer.open(path, 'update', true);
+async function openSegment(journal: JournalState, base: number, isLast: boolean): Promise<Segment> {
+  const path = segmentPath(journal.directory, base);
+  const file = await journal.fileLayer.open(path, 'update', true);
   try {
     const header = Buffer.alloc(SEGMENT_HEADER_BYTES);
     await file.read(header, 0);
@@ -154,7 +154,7 @@ async function openSegment(store: JournalState, base: number, isLast: boolean): 
     const isStub = stubEnd !== undefined && stubEnd >= 0;
     const end = isStub ? stubEnd : Math.max(base, base + (await file.size()) - SEGMENT_HEADER_BYTES);
     const segment = new Segment(path, { base, end, stub: isStub }, file);
-    if (stubEnd === undefined) await dropTornHeader(store, segment, isLast);
+    if (stubEnd === undefined) await dropTornHeader(journal, segment, isLast);
     return segment;
   } catch (error) {
     await file.close();
@@ -166,8 +166,8 @@ async function openSegment(store: JournalState, base: number, isLast: boolean): 
  * Handles an invalid segment header. If a crash tore the header of the last segment, the segment is emptied, including
  * the first batch, which was written with the header. Anything else throws as corruption.
  */
-async function dropTornHeader(store: JournalState, segment: Segment, isLast: boolean): Promise<void> {
-  const range = { from: segment.base, end: segment.end, salt: store.salt };
+async function dropTornHeader(journal: JournalState, segment: Segment, isLast: boolean): Promise<void> {
+  const range = { from: segment.base, end: segment.end, salt: journal.salt };
   const isTorn =
     isLast && (await hasUnwrittenBytes(segment, 0, SEGMENT_HEADER_BYTES)) && (await isTornWrite(segment, range));
   if (!isTorn) throw corruption(segment.path, 0, 'its header is damaged');
@@ -175,17 +175,17 @@ async function dropTornHeader(store: JournalState, segment: Segment, isLast: boo
 }
 
 /** Indexes a segment's frames, and returns the start position of its last batch. */
-async function loadFrames(store: JournalState, segment: Segment, isLast: boolean): Promise<number> {
-  const scanner = new RecordScanner(segment, { from: segment.base, end: segment.end, salt: store.salt });
+async function loadFrames(journal: JournalState, segment: Segment, isLast: boolean): Promise<number> {
+  const scanner = new RecordScanner(segment, { from: segment.base, end: segment.end, salt: journal.salt });
   let batchStart = segment.base;
   for (let next = scanner.next(); next !== 'end'; next = scanner.next()) {
     if (next === 'bad') {
-      await dropTornTail(store, segment, scanner.position, isLast);
+      await dropTornTail(journal, segment, scanner.position, isLast);
       break;
     } else if (next === 'more') {
       await scanner.fill();
     } else {
-      indexFrame(store, segment, next);
+      indexFrame(journal, segment, next);
       batchStart = next.batchStart;
     }
   }
@@ -200,9 +200,9 @@ async function loadFrames(store: JournalState, segment: Segment, isLast: boolean
  * overwritten by an entry at the same or a lower index. So an entry whose predecessor is missing is obsolete too, and
  * is skipped. Before a checkpoint's boundary, the last frame for each kept index wins.
  */
-function indexFrame(store: JournalState, segment: Segment, frame: Frame): void {
+function indexFrame(journal: JournalState, segment: Segment, frame: Frame): void {
   const { index, position, size } = frame;
-  const group = store.group(frame.group);
+  const group = journal.group(frame.group);
   if (index === 0) {
     if (position >= group.boundary) group.unindexed.put(group.unindexed.last + 1, position, size);
   } else if (position < group.boundary) {
@@ -211,13 +211,13 @@ function indexFrame(store: JournalState, segment: Segment, frame: Frame): void {
   } else if (index <= group.next) {
     if (group.entries.accepts(index)) group.entries.put(index, position, size);
     group.next = index + 1;
-  } else if (!store.segments.some((other) => other.stub)) {
+  } else if (!journal.segments.some((other) => other.stub)) {
     throw corruption(segment.path, segment.offsetOf(position), `the entry before entry ${index} is missing`);
   }
 }
 
-async function dropTornTail(store: JournalState, segment: Segment, position: number, isLast: boolean): Promise<void> {
-  const range = { from: position, end: segment.end, salt: store.salt };
+async function dropTornTail(journal: JournalState, segment: Segment, position: number, isLast: boolean): Promise<void> {
+  const range = { from: position, end: segment.end, salt: journal.salt };
   if (!isLast || !(await isTornWrite(segment, range))) {
     const problem = 'a record there is damaged or has an unknown format, and a crash cannot have caused this';
     throw corruption(segment.path, segment.offsetOf(position), problem);
@@ -255,16 +255,16 @@ async function checkEnd({ metadata, segments, directory, end }: JournalState): P
   const next = segmentPath(directory, end);
   const last = segments.at(-1);
   if (last === undefined || last.stub) throw missingFile(next, `${problem}. ${remedy}`);
-  const looksWhole = last.end > last.base && (await last.file.size()) === last.fileBytes;
-  const why = looksWhole ? `was truncated, or ${basename(next)} is missing` : 'was truncated or damaged';
+  const looksComplete = last.end > last.base && (await last.file.size()) === last.fileBytes;
+  const why = looksComplete ? `was truncated, or ${basename(next)} is missing` : 'was truncated or damaged';
   throw corruption(last.path, last.fileBytes, `${problem}. This file ${why}. ${remedy}`);
 }
 
-function checkGroup(store: JournalState, group: GroupState): void {
+function checkGroup(journal: JournalState, group: GroupState): void {
   if (group.checkpoint === undefined) return;
   const { path, footer } = group.checkpoint;
-  if (footer.boundary > store.end) {
-    const nextSegmentPath = segmentPath(store.directory, store.end);
+  if (footer.boundary > journal.end) {
+    const nextSegmentPath = segmentPath(journal.directory, journal.end);
     throw missingFile(nextSegmentPath, `${basename(path)} needs the records up to position ${footer.boundary}`);
   }
   const missing = group.entries.firstMissing();

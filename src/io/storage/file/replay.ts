@@ -29,20 +29,22 @@ interface ReplayOptions {
  * cost microseconds per record.
  */
 export async function* replay(
-  store: JournalState,
+  journal: JournalState,
   options: ReplayOptions = {},
 ): AsyncGenerator<ReplayItem, void, void> {
   options.refuse?.();
   const groups = new Map<string, GroupView>();
-  for (const { name, boundary, entries, checkpoint } of store.groups.values()) {
+  for (const { name, boundary, entries, checkpoint } of journal.groups.values()) {
     groups.set(name, { boundary, entries: entries.snapshot(), checkpoint });
   }
-  const segments = store.segments.filter((segment) => !segment.stub).map((segment) => ({ segment, end: segment.end }));
-  const release = retainAll(store.files());
+  const segments = journal.segments
+    .filter((segment) => !segment.stub)
+    .map((segment) => ({ segment, end: segment.end }));
+  const release = retainAll(journal.files());
   try {
     for (const { checkpoint } of groups.values()) yield* checkpoint?.items(options.signal) ?? [];
     for (const { segment, end } of segments) {
-      const scanner = new RecordScanner(segment, { from: segment.base, end, salt: store.salt });
+      const scanner = new RecordScanner(segment, { from: segment.base, end, salt: journal.salt });
       for (let next = scanner.next(); next !== 'end'; next = scanner.next()) {
         if (next === 'more') {
           options.signal?.throwIfAborted();
@@ -72,20 +74,20 @@ function isLive(frame: Frame, group: GroupView | undefined): boolean {
 
 /** Like `replay`, but reads only one group's records, using the in-memory index. */
 export async function* replayGroup(
-  store: JournalState,
+  journal: JournalState,
   name: string,
   { signal, refuse: checkUsable }: ReplayOptions,
 ): AsyncGenerator<ReplayItem, void, void> {
   checkUsable?.();
-  const group = store.groups.get(name);
+  const group = journal.groups.get(name);
   if (group === undefined) return;
   const { checkpoint } = group;
   const locations = mergeLocations(group.entries.snapshot(), group.unindexed.snapshot());
-  const segments = store.segments.filter((segment) => !segment.stub);
+  const segments = journal.segments.filter((segment) => !segment.stub);
   const release = retainAll(checkpoint === undefined ? segments : [...segments, checkpoint]);
   try {
     yield* checkpoint?.items(signal) ?? [];
-    for await (const records of readRecordsAt(segments, locations, store.salt, signal)) {
+    for await (const records of readRecordsAt(segments, locations, journal.salt, signal)) {
       for (const { index, data } of records) {
         yield { type: 'record', record: { group: name, index, data: data.slice() } };
       }

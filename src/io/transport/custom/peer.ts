@@ -42,7 +42,7 @@ export class Peer {
    * The inferred size limit: the smallest size refused, a size likely to be accepted, and the count of consecutive
    * refusals.
    */
-  #limit: (FailedSend & { readonly advisedBytes: number; readonly refusals: number }) | null = null;
+  #sizeLimit: (FailedSend & { readonly advisedBytes: number; readonly refusals: number }) | null = null;
   #largestSent = 0;
 
   constructor(id: NodeId) {
@@ -60,26 +60,28 @@ export class Peer {
 
   /** The size to which protocols should limit their batches. */
   get advisedBytes(): number {
-    return this.#limit?.advisedBytes ?? Infinity;
+    return this.#sizeLimit?.advisedBytes ?? Infinity;
   }
 
   /**
    * Whether a message of this size should be dropped unsent, because the peer has recently and repeatedly rejected that
    * size. This expires, in case the peer's limit was raised.
    */
-  refuses(bytes: number): boolean {
-    return this.#limit !== null && bytes >= this.#limit.bytes && this.#recentRefusals() >= REFUSALS_FOR_LIMIT;
+  exceedsKnownLimit(bytes: number): boolean {
+    return this.#sizeLimit !== null && bytes >= this.#sizeLimit.bytes && this.#recentRefusals() >= REFUSALS_FOR_LIMIT;
   }
 
   #recentRefusals(): number {
-    return this.#limit !== null && performance.now() - this.#limit.at < PROBLEM_RETENTION_MS ? this.#limit.refusals : 0;
+    return this.#sizeLimit !== null && performance.now() - this.#sizeLimit.at < PROBLEM_RETENTION_MS
+      ? this.#sizeLimit.refusals
+      : 0;
   }
 
   recordSuccess(bytes: number): void {
     this.isDown = false;
     this.#largestSent = Math.max(this.#largestSent, bytes);
     if (this.#failure !== null && bytes >= this.#failure.bytes) this.#failure = null;
-    if (this.#limit !== null && bytes >= this.#limit.bytes) this.#limit = null;
+    if (this.#sizeLimit !== null && bytes >= this.#sizeLimit.bytes) this.#sizeLimit = null;
   }
 
   /**
@@ -90,7 +92,7 @@ export class Peer {
     const previous = this.problem === undefined ? null : this.#failure;
     const wasReported = previous?.isReported === true;
     const shouldReport = previous === null || (!isExpected && !wasReported);
-    const isKnownLimit = isTooLarge && this.#limit !== null;
+    const isKnownLimit = isTooLarge && this.#sizeLimit !== null;
     this.counts.dropped++;
     this.isDown = !isTooLarge;
     this.#failure = {
@@ -104,9 +106,9 @@ export class Peer {
   }
 
   #lowerLimit(refusedBytes: number): void {
-    const bytes = Math.min(refusedBytes, this.#limit?.bytes ?? Infinity);
+    const bytes = Math.min(refusedBytes, this.#sizeLimit?.bytes ?? Infinity);
     if (this.#largestSent >= bytes) this.#largestSent = 0; // the peer has lowered its limit
     const advisedBytes = Math.min(this.advisedBytes, Math.max(Math.floor(bytes / 2), this.#largestSent));
-    this.#limit = { bytes, at: performance.now(), advisedBytes, refusals: this.#recentRefusals() + 1 };
+    this.#sizeLimit = { bytes, at: performance.now(), advisedBytes, refusals: this.#recentRefusals() + 1 };
   }
 }

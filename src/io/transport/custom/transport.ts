@@ -11,9 +11,9 @@ import type {
   TransportStatus,
 } from '../../../base/core/transport.js';
 import { Channels } from '../channels.js';
-import { CodecPort } from '../codec-port.js';
+import { CodecChannel } from '../codec-port.js';
 import { Counters } from '../counters.js';
-import type { Port, PortHost } from '../port.js';
+import type { LocalChannel, ChannelHost } from '../port.js';
 import { AddressCheck, ECHO_CHANNEL, PROBE_CHANNEL } from './address-check.js';
 import {
   damagedProblem,
@@ -54,9 +54,9 @@ const MIN_CHARGED_BYTES = 4096;
  * The transport that `createTransport` returns. It sends packets through the user's `send` function, and routes
  * received packets to channels.
  */
-export class CustomNode implements CustomTransport, PortHost {
+export class CustomNode implements CustomTransport, ChannelHost {
   readonly id: NodeId;
-  readonly channels: Channels<CodecPort>;
+  readonly channels: Channels<CodecChannel>;
   readonly #options: CheckedOptions;
   readonly #refused = new Counters();
   readonly #dropped: DroppedPackets;
@@ -78,7 +78,7 @@ export class CustomNode implements CustomTransport, PortHost {
     this.#addresses = new Map(options.addresses);
     this.#userAddresses = new Map(options.addresses);
     const supports = { ordered: false, maxBytes: options.maxMessageBytes };
-    this.channels = new Channels(this.#refused, (name) => new CodecPort(name, supports, this, options));
+    this.channels = new Channels(this.#refused, (name) => new CodecChannel(name, supports, this, options));
   }
 
   get address(): string | null {
@@ -86,9 +86,9 @@ export class CustomNode implements CustomTransport, PortHost {
   }
 
   channel(name: string, options?: ChannelOptions): Channel {
-    const port = this.channels.open(name, options);
-    port.setCodecIfUnset(options?.codec);
-    return port;
+    const channel = this.channels.open(name, options);
+    channel.setCodecIfUnset(options?.codec);
+    return channel;
   }
 
   setAddress(id: NodeId, address: string | null, options?: { readonly stored?: boolean }): void {
@@ -114,11 +114,11 @@ export class CustomNode implements CustomTransport, PortHost {
     if (packet.body.length > maxMessageBytes) return this.#drop('too-large', oversizedProblem(packet, maxMessageBytes));
     if (packet.channel === PROBE_CHANNEL) return this.#echo(packet);
     if (packet.channel === ECHO_CHANNEL) return this.#peers.get(packet.from)?.addressCheck?.recordEcho(packet.body);
-    const port = this.channels.listening(packet.channel);
-    if (port === null) return;
+    const channel = this.channels.listening(packet.channel);
+    if (channel === null) return;
     let message: unknown;
     try {
-      message = port.codec.decode(packet.body);
+      message = channel.codec.decode(packet.body);
     } catch {
       return this.#drop('malformed', unreadableProblem(packet));
     }
@@ -126,7 +126,7 @@ export class CustomNode implements CustomTransport, PortHost {
     const peer = this.#recordSender(packet);
     peer.counts.received++;
     peer.addressCheck?.recordPacket();
-    port.deliver(packet.from, message);
+    channel.deliver(packet.from, message);
   }
 
   #recordSender({ from, replyTo }: Packet): Peer {
@@ -217,7 +217,7 @@ export class CustomNode implements CustomTransport, PortHost {
     return this.close();
   }
 
-  // The PortHost methods, which channels call.
+  // The ChannelHost methods, which channels call.
 
   /** Always empty: this transport has no connections, so listeners get no peer events. */
   connectedPeers(): Iterable<NodeId> {
@@ -232,20 +232,20 @@ export class CustomNode implements CustomTransport, PortHost {
     return this.#peers.get(to)?.advisedBytes ?? Infinity;
   }
 
-  trySend(port: Port, to: NodeId, message: unknown): DropReason | null {
+  trySend(channel: LocalChannel, to: NodeId, message: unknown): DropReason | null {
     if (this.#closing !== null) return 'closed';
     const address = this.#addressOf(to);
     if (address === undefined) return 'unreachable';
     const { maxMessageBytes, maxQueuedBytes } = this.#options;
-    const body = (port as CodecPort).encode(message);
+    const body = (channel as CodecChannel).encode(message);
     const peer = this.#peer(to);
     const { counts } = peer;
-    const isTooLarge = body.length > maxMessageBytes || peer.refuses(body.length);
+    const isTooLarge = body.length > maxMessageBytes || peer.exceedsKnownLimit(body.length);
     if (isTooLarge || counts.queuedBytes >= maxQueuedBytes) {
       counts.dropped++;
       return isTooLarge ? 'too-large' : 'queue-full';
     }
-    const packet = this.#encode(to, port.name, body);
+    const packet = this.#encode(to, channel.name, body);
     void this.#sendPacket(packet, body.length, peer, address);
     return null;
   }

@@ -71,7 +71,7 @@ export class GossipKeyring implements Keyring {
    * @throws InvalidOptionError
    */
   constructor(secrets: Secret | readonly Secret[]) {
-    const keys = checkSecrets(secrets, MAX_KEYS).map(keyOf);
+    const keys = checkSecrets(secrets, MAX_KEYS).map(deriveKey);
     this.#keys = [...new Map(keys.map((key) => [key.id, key])).values()];
   }
 
@@ -90,7 +90,7 @@ export class GossipKeyring implements Keyring {
   }
 
   add(secret: Secret): string {
-    const key = keyOf(secret);
+    const key = deriveKey(secret);
     if (this.find(key.id) !== undefined) return key.id;
     if (this.#keys.length >= MAX_KEYS) {
       throw new OverloadedError('the keyring', `${MAX_KEYS} keys, so remove those that are not in use`);
@@ -115,7 +115,7 @@ export class GossipKeyring implements Keyring {
   }
 }
 
-function keyOf(secret: unknown): Key {
+function deriveKey(secret: unknown): Key {
   const trimmed = trimSecret(checkSecret(secret));
   const derive = (label: string): Buffer => createHmac('sha256', trimmed).update(`${PURPOSE} ${label}`).digest();
   return { id: derive('id').toString('hex', 0, KEY_ID_BYTES), material: derive('key') };

@@ -43,7 +43,7 @@ export class PacketSocket {
     socket.on('end', () => this.end());
     socket.on('timeout', () => (this.#canSend && !socket.connecting ? this.end() : this.destroy()));
     socket.on('error', () => {}); // `close` follows
-    socket.on('close', () => this.#stop());
+    socket.on('close', () => this.#stopSending());
   }
 
   get canSend(): boolean {
@@ -61,7 +61,7 @@ export class PacketSocket {
   }
 
   /** Half-closes the socket after `idleMs` of inactivity, and destroys it after a second such period. */
-  closeAfter(idleMs: number): void {
+  setIdleTimeout(idleMs: number): void {
     this.#socket.setTimeout(idleMs);
   }
 
@@ -82,7 +82,7 @@ export class PacketSocket {
   /** Half-closes the socket after flushing. Data from the peer still arrives. */
   end(): void {
     if (!this.#canSend) return;
-    this.#stop();
+    this.#stopSending();
     this.#socket.end();
     this.#socket.setTimeout(this.#socket.timeout ?? 0); // restarts the idle timer
   }
@@ -100,7 +100,7 @@ export class PacketSocket {
     cancel();
   }
 
-  #stop(): void {
+  #stopSending(): void {
     this.#canSend = false;
     this.#listener.ended(this);
   }

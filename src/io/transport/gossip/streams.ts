@@ -22,10 +22,10 @@ const MAX_GREETING_BYTES = 1024;
 /** How long `close` tries to send what is queued, in milliseconds. */
 const CLOSE_GRACE_MS = 200;
 
-type StreamLimits = CheckedGossipOptions & { readonly maxFrameBytes: number };
+type GossipConnectionLimits = CheckedGossipOptions & { readonly maxFrameBytes: number };
 
 /** The transport callbacks that {@link GossipConnections} needs. */
-export interface StreamsOwner {
+export interface GossipConnectionsOwner {
   /** Returns the encoded greeting that starts a connection. */
   encodeGreeting(to: NodeId): Buffer;
   /** Decodes and authenticates a packet. If it is rejected, counts the reason and returns `null`. */
@@ -46,9 +46,9 @@ interface DialedConnection {
  */
 export class GossipConnections {
   readonly #server: Server;
-  readonly #limits: StreamLimits;
+  readonly #limits: GossipConnectionLimits;
   readonly #refused: Counters;
-  readonly #owner: StreamsOwner;
+  readonly #owner: GossipConnectionsOwner;
   readonly #sockets = new Set<PacketSocket>();
   readonly #dialed = new Map<NodeId, DialedConnection>();
   /** The newest incoming connection of each peer, by the id that it claims. */
@@ -58,7 +58,7 @@ export class GossipConnections {
   #acceptedCount = 0;
 
   /** @param server - a server that is already listening, created with `allowHalfOpen` */
-  constructor(server: Server, limits: StreamLimits, refused: Counters, owner: StreamsOwner) {
+  constructor(server: Server, limits: GossipConnectionLimits, refused: Counters, owner: GossipConnectionsOwner) {
     this.#server = server;
     this.#limits = limits;
     this.#refused = refused;
@@ -110,8 +110,8 @@ export class GossipConnections {
     const connection = connect({ host: to.address, port: to.port, allowHalfOpen: true, noDelay: true });
     const socket = this.#add(connection, maxFrameBytes);
     socket.peer = id;
-    socket.closeAfter(handshakeTimeoutMs);
-    connection.once('connect', () => socket.closeAfter(idleTimeoutMs));
+    socket.setIdleTimeout(handshakeTimeoutMs);
+    connection.once('connect', () => socket.setIdleTimeout(idleTimeoutMs));
     this.#dialed.set(id, { socket, to });
     socket.send(this.#owner.encodeGreeting(id), () => {});
     return socket;
@@ -143,7 +143,7 @@ export class GossipConnections {
     connection.setNoDelay(true);
     const socket = this.#add(connection, MAX_GREETING_BYTES);
     this.#unidentified.add(socket);
-    socket.closeAfter(this.#limits.handshakeTimeoutMs);
+    socket.setIdleTimeout(this.#limits.handshakeTimeoutMs);
   }
 
   #add(connection: Socket, maxFrameBytes: number): PacketSocket {
@@ -173,7 +173,7 @@ export class GossipConnections {
     this.#unidentified.delete(socket);
     socket.peer = from;
     socket.maxFrameBytes = this.#limits.maxFrameBytes;
-    socket.closeAfter(2 * this.#limits.idleTimeoutMs); // twice as long, so that the dialing side times out first
+    socket.setIdleTimeout(2 * this.#limits.idleTimeoutMs); // twice as long, so that the dialing side times out first
     if (socket.canSend) this.#accepted.set(from, socket);
   }
 

@@ -1,7 +1,6 @@
 /**
  * The gossip transport: UDP for small messages and TCP for large ones, on the same port. A `question` packet asks a
- * node for its id, and a `greeting` packet starts each connection. `Port` classes implement channels, and are unrelated
- * to network ports.
+ * node for its id, and a `greeting` packet starts each connection.
  */
 import type { RemoteInfo } from 'node:dgram';
 import { isIP, type Server } from 'node:net';
@@ -11,7 +10,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import type { Channel, ChannelOptions, DropReason, Transport } from '../../../base/core/transport.js';
 import { checkSignal } from '../../../base/waiting/index.js';
-import { CodecPort } from '../codec-port.js';
+import { CodecChannel } from '../codec-port.js';
 import { MAX_CHANNEL_NAME_LENGTH } from '../port.js';
 import { DatagramNode } from '../udp/datagram-node.js';
 import type { UdpPeer } from '../udp/peers.js';
@@ -22,7 +21,7 @@ import type { Keyring } from './keyring.js';
 import { largestOverhead, type CheckedGossipOptions } from './options.js';
 import { encodePacket, parsePacket, type Packet, type PacketKind } from './packet.js';
 import { IdentityProbes } from './identity-probes.js';
-import { GossipConnections, type StreamsOwner } from './streams.js';
+import { GossipConnections, type GossipConnectionsOwner } from './streams.js';
 
 /** A transport for large groups, made by `openGossipTransport`. */
 export interface GossipTransport extends Transport {
@@ -43,14 +42,14 @@ export interface GossipTransport extends Transport {
 }
 
 /** A channel that can be set to send all messages over connections instead of datagrams. */
-class GossipPort extends CodecPort {
+class GossipChannel extends CodecChannel {
   stream = false;
 }
 
 const EMPTY = new Uint8Array(0);
 
 /** Sends small messages as datagrams, and makes connections when they are needed. */
-export class GossipNode extends DatagramNode<GossipPort> implements GossipTransport, StreamsOwner {
+export class GossipNode extends DatagramNode<GossipChannel> implements GossipTransport, GossipConnectionsOwner {
   readonly keyring: Keyring | null;
   readonly #options: CheckedGossipOptions;
   readonly #envelope: Envelope;
@@ -74,10 +73,10 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
   }
 
   override channel(name: string, options: ChannelOptions = {}): Channel {
-    const port = this.channels.open(name, options);
-    port.setCodecIfUnset(options.codec);
-    port.stream ||= options.stream === true;
-    return port;
+    const channel = this.channels.open(name, options);
+    channel.setCodecIfUnset(options.codec);
+    channel.stream ||= options.stream === true;
+    return channel;
   }
 
   async identify(address: string, options: { readonly signal?: AbortSignal } = {}): Promise<NodeId> {
@@ -101,12 +100,12 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
     await super.release();
   }
 
-  protected send(port: GossipPort, peer: UdpPeer, message: unknown): DropReason | null {
-    const body = port.encode(message);
-    if (body.length > port.supports.maxBytes) return 'too-large';
-    const bytes = this.#encode('message', peer.id, port.name, body);
-    const endpoint = port.stream || bytes.length > this.#options.maxDatagramBytes ? null : peer.endpoint();
-    return endpoint === null ? this.#connections.send(peer, bytes) : this.post(peer, endpoint, bytes);
+  protected send(channel: GossipChannel, peer: UdpPeer, message: unknown): DropReason | null {
+    const body = channel.encode(message);
+    if (body.length > channel.supports.maxBytes) return 'too-large';
+    const bytes = this.#encode('message', peer.id, channel.name, body);
+    const endpoint = channel.stream || bytes.length > this.#options.maxDatagramBytes ? null : peer.endpoint();
+    return endpoint === null ? this.#connections.send(peer, bytes) : this.postDatagram(peer, endpoint, bytes);
   }
 
   #encode(kind: PacketKind, to: NodeId, channel: string, body: Uint8Array): Buffer {
@@ -131,7 +130,7 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
     if (answer !== null) this.#sendDatagram(from, this.#encode('answer', packet.from, '', answer));
   }
 
-  // The StreamsOwner methods, which connections call.
+  // The GossipConnectionsOwner methods, which connections call.
 
   encodeGreeting(to: NodeId): Buffer {
     return this.#encode('greeting', to, '', EMPTY);
@@ -157,10 +156,10 @@ export class GossipNode extends DatagramNode<GossipPort> implements GossipTransp
     return from === this.id && kind !== 'answer' ? 'own-id' : null;
   }
 
-  protected makePort(name: string): GossipPort {
+  protected createChannel(name: string): GossipChannel {
     const { id, cluster, keyring, maxDatagramBytes, maxMessageBytes } = this.#options;
     const maxPayloadBytes = maxDatagramBytes - largestOverhead(cluster, id, name, keyring !== null);
     const supports = { ordered: false, maxBytes: maxMessageBytes, maxDatagramBytes: maxPayloadBytes };
-    return new GossipPort(name, supports, this, this.#options);
+    return new GossipChannel(name, supports, this, this.#options);
   }
 }

@@ -12,7 +12,7 @@ import type {
 import { inMicrotask } from '../../../base/core/microtask.js';
 import { Channels } from '../channels.js';
 import { Counters } from '../counters.js';
-import { Port, type PortHost } from '../port.js';
+import { LocalChannel, type ChannelHost } from '../port.js';
 import { DeliveryQueue, type MemoryPacket } from './outbox.js';
 
 /** The state shared by all nodes of a `MemoryNetwork`. */
@@ -24,7 +24,7 @@ export interface MemoryNetworkCore {
   readonly maxQueuedMessages: number;
   readonly nodes: Map<NodeId, MemoryNode>;
   /** Whether messages flow between two nodes now. */
-  linked(a: NodeId, b: NodeId): boolean;
+  areConnected(a: NodeId, b: NodeId): boolean;
 }
 
 /** A node's state for one peer. */
@@ -38,17 +38,17 @@ interface MemoryPeer {
 }
 
 /** A channel with an optional codec. If that is `null`, the network's codec is used. */
-class MemoryPort extends Port {
+class MemoryChannel extends LocalChannel {
   codec: Codec | null = null;
 }
 
 /** The transport of one node of a `MemoryNetwork`. */
-export class MemoryNode implements Transport, PortHost {
+export class MemoryNode implements Transport, ChannelHost {
   readonly id: NodeId;
   readonly maxMessageBytes: number;
   readonly features: readonly string[];
   readonly #network: MemoryNetworkCore;
-  readonly channels: Channels<MemoryPort>;
+  readonly channels: Channels<MemoryChannel>;
   /** All other nodes on the network. */
   readonly #peers = new Map<NodeId, MemoryPeer>();
   readonly #refused = new Counters();
@@ -59,13 +59,13 @@ export class MemoryNode implements Transport, PortHost {
     this.features = features;
     this.#network = network;
     const supports = { ordered: true, maxBytes: maxMessageBytes };
-    this.channels = new Channels(this.#refused, (name) => new MemoryPort(name, supports, this));
+    this.channels = new Channels(this.#refused, (name) => new MemoryChannel(name, supports, this));
   }
 
   channel(name: string, options: ChannelOptions = {}): Channel {
-    const port = this.channels.open(name, options);
-    port.codec ??= this.#network.codec === null ? null : (options.codec ?? null);
-    return port;
+    const channel = this.channels.open(name, options);
+    channel.codec ??= this.#network.codec === null ? null : (options.codec ?? null);
+    return channel;
   }
 
   /** Checks the id; all nodes of the network are reached without an address. */
@@ -94,12 +94,12 @@ export class MemoryNode implements Transport, PortHost {
     return this.close();
   }
 
-  trySend(port: Port, to: NodeId, message: unknown): DropReason | null {
+  trySend(channel: LocalChannel, to: NodeId, message: unknown): DropReason | null {
     const peer = this.#peers.get(to);
     if (peer === undefined) return this.#isOpen ? 'unreachable' : 'closed';
-    const codec = (port as MemoryPort).codec ?? this.#network.codec;
+    const codec = (channel as MemoryChannel).codec ?? this.#network.codec;
     const content = codec === null ? message : codec.encode(message);
-    const dropped = this.#enqueue(peer.outbox, to, { channel: port.name, content });
+    const dropped = this.#enqueue(peer.outbox, to, { channel: channel.name, content });
     if (dropped === null) peer.sent++;
     else peer.dropped++;
     return dropped;
@@ -149,18 +149,18 @@ export class MemoryNode implements Transport, PortHost {
 
   /** Receives a message from another node of the network. */
   receive(from: NodeId, packet: MemoryPacket): void {
-    const port = this.channels.listening(packet.channel);
-    if (port === null) return;
+    const channel = this.channels.listening(packet.channel);
+    if (channel === null) return;
     let message = packet.content;
     try {
-      const codec = port.codec ?? this.#network.codec;
+      const codec = channel.codec ?? this.#network.codec;
       if (codec !== null) message = codec.decode(packet.content as Uint8Array);
     } catch {
       this.#refused.add('malformed');
       return;
     }
     this.#peers.get(from)!.received++;
-    port.deliver(from, message);
+    channel.deliver(from, message);
   }
 
   get #isOpen(): boolean {
@@ -168,7 +168,7 @@ export class MemoryNode implements Transport, PortHost {
   }
 
   #isLinked(id: NodeId): boolean {
-    return this.#isOpen && this.#network.linked(this.id, id);
+    return this.#isOpen && this.#network.areConnected(this.id, id);
   }
 
   #peerStatus(id: NodeId, peer: MemoryPeer): PeerStatus {

@@ -1,14 +1,14 @@
 /**
  * On a connection, a frame identifies its channel by a one-byte number instead of by name. This file assigns those
- * numbers. A port is the local end of a channel.
+ * numbers.
  */
-import { CodecPort } from '../codec-port.js';
+import { CodecChannel } from '../codec-port.js';
 
 /** The highest channel number. A number takes one byte, and 0 is reserved for control frames. */
 const MAX_NUMBER = 255;
 
 /** A channel that may have a number. */
-export class NumberedPort extends CodecPort {
+export class NumberedChannel extends CodecChannel {
   /** The number that {@link ChannelNumbers} last assigned to this channel. */
   number = 0;
 }
@@ -16,7 +16,7 @@ export class NumberedPort extends CodecPort {
 /** A channel name announced by the peer, with the cached local channel that last listened to it. */
 export interface InboundChannel {
   readonly name: string;
-  port: NumberedPort | null;
+  localChannel: NumberedChannel | null;
 }
 
 /**
@@ -24,22 +24,22 @@ export interface InboundChannel {
  * number is reassigned, and must be announced to each peer again before use.
  */
 export class ChannelNumbers {
-  readonly #holders: (NumberedPort | undefined)[] = [];
+  readonly #channelsByNumber: (NumberedChannel | undefined)[] = [];
   #lastAssigned = 0;
 
   /** A channel's current number. It can change when numbers are reassigned. */
-  numberOf(channel: NumberedPort): number {
-    if (this.#holders[channel.number] !== channel) this.#assign(channel);
+  numberOf(channel: NumberedChannel): number {
+    if (this.#channelsByNumber[channel.number] !== channel) this.#assign(channel);
     return channel.number;
   }
 
   /** Assigns the next number whose channel has no listener, or simply the next number if all have listeners. */
-  #assign(channel: NumberedPort): void {
+  #assign(channel: NumberedChannel): void {
     for (let tries = 0; tries <= MAX_NUMBER; tries++) {
       this.#lastAssigned = (this.#lastAssigned % MAX_NUMBER) + 1;
-      if (this.#holders[this.#lastAssigned]?.hasListener !== true) break;
+      if (this.#channelsByNumber[this.#lastAssigned]?.hasListener !== true) break;
     }
     channel.number = this.#lastAssigned;
-    this.#holders[this.#lastAssigned] = channel;
+    this.#channelsByNumber[this.#lastAssigned] = channel;
   }
 }

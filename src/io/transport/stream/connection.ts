@@ -101,9 +101,9 @@ export class Connection {
   readonly #parser: FrameParser;
   #streamClosed = false;
   readonly #stopAwaitingHello: Cancel;
-  #filling = new SendBuffer();
-  #flushing = new SendBuffer();
-  #writing = false;
+  #fillingBuffer = new SendBuffer();
+  #flushingBuffer = new SendBuffer();
+  #isWriting = false;
   #flushScheduled = false;
   /** How many messages wait for a write. */
   #queuedMessages = 0;
@@ -112,7 +112,7 @@ export class Connection {
   /** `null` until the connection is open. */
   #liveness: Liveness | null = null;
   /** The channel names announced to the peer, by channel number. */
-  readonly #announced: string[] = [];
+  readonly #announcedChannels: string[] = [];
   readonly #inbound: (InboundChannel | undefined)[] = [];
 
   constructor(
@@ -168,7 +168,7 @@ export class Connection {
 
   /** Bytes that were accepted for sending and have not been handed to the system. */
   get queuedBytes(): number {
-    return this.#filling.used + (this.#writing ? this.#flushing.used : 0);
+    return this.#fillingBuffer.used + (this.#isWriting ? this.#flushingBuffer.used : 0);
   }
 
   /** Whether the other side answers pings. */
@@ -195,7 +195,7 @@ export class Connection {
   /** Sends a frame of the handshake. */
   sendControl(body: Uint8Array): void {
     if (this.ended) return;
-    this.#filling.append(CONTROL, body);
+    this.#fillingBuffer.append(CONTROL, body);
     this.#scheduleFlush();
   }
 
@@ -230,8 +230,8 @@ export class Connection {
     if (this.ended || maxMessageBytes === null) return 'unreachable';
     if (body.length > maxMessageBytes) return 'too-large';
     if (this.queuedBytes + body.length + LENGTH_BYTES + 1 > this.#limits.maxQueuedBytes) return 'queue-full';
-    if (this.#announced[channel] !== name) this.#announce(channel, name);
-    this.#filling.append(channel, body);
+    if (this.#announcedChannels[channel] !== name) this.#announceChannel(channel, name);
+    this.#fillingBuffer.append(channel, body);
     this.#liveness?.sent();
     if (++this.#queuedMessages === EARLY_FLUSH_MESSAGES) this.#flush();
     else this.#scheduleFlush();
@@ -285,12 +285,12 @@ export class Connection {
     }
   }
 
-  #announce(channel: number, name: string): void {
-    this.#announced[channel] = name;
+  #announceChannel(channel: number, name: string): void {
+    this.#announcedChannels[channel] = name;
     const body = new Uint8Array(1 + name.length); // names are ASCII
     body[0] = channel;
     for (let i = 0; i < name.length; i++) body[i + 1] = name.charCodeAt(i);
-    this.#filling.append(CONTROL, body);
+    this.#fillingBuffer.append(CONTROL, body);
   }
 
   /**
@@ -298,26 +298,26 @@ export class Connection {
    * many connections feed one (measured: equal within noise), because frames accumulate during a write anyway.
    */
   #scheduleFlush(): void {
-    if (this.#flushScheduled || this.#writing) return;
+    if (this.#flushScheduled || this.#isWriting) return;
     this.#flushScheduled = true;
     inMicrotask(this.#flush);
   }
 
   readonly #flush = (): void => {
     this.#flushScheduled = false;
-    if (this.#writing || this.#streamClosed || this.#filling.used === 0) return;
-    const buffer = this.#filling;
+    if (this.#isWriting || this.#streamClosed || this.#fillingBuffer.used === 0) return;
+    const buffer = this.#fillingBuffer;
     this.#queuedMessages = 0;
     this.#unansweredBytes = 0;
-    this.#filling = this.#flushing;
-    this.#flushing = buffer;
-    this.#writing = true;
+    this.#fillingBuffer = this.#flushingBuffer;
+    this.#flushingBuffer = buffer;
+    this.#isWriting = true;
     this.#stream.write(buffer.view(), this.#onWritten);
   };
 
   readonly #onWritten = (): void => {
-    this.#flushing.clear();
-    this.#writing = false;
+    this.#flushingBuffer.clear();
+    this.#isWriting = false;
     this.#flush();
   };
 
@@ -358,7 +358,7 @@ export class Connection {
     const channel = bytes[1] ?? 0;
     const name = bytes.length <= 256 ? String.fromCharCode(...bytes.subarray(2)) : '';
     if (channel === 0 || !isChannelName(name)) this.refuse('malformed', 'the name of a channel is wrong');
-    else this.#inbound[channel] = { name, port: null };
+    else this.#inbound[channel] = { name, localChannel: null };
   }
 
   #end(refusal: ConnectionRefusedError | null): void {
@@ -378,8 +378,8 @@ export class Connection {
   /** Flushes the queue even if a write is in flight, half-closes the stream, and destroys it after `graceMs`. */
   #closeGracefully(graceMs: number): void {
     const stream = this.#stream;
-    if (this.#filling.used > 0) stream.write(this.#filling.view(), () => {});
-    this.#filling = new SendBuffer();
+    if (this.#fillingBuffer.used > 0) stream.write(this.#fillingBuffer.view(), () => {});
+    this.#fillingBuffer = new SendBuffer();
     void this.closed.then(systemClock.after(graceMs, () => stream.destroy()));
     stream.end();
   }

@@ -75,9 +75,9 @@ export class Handshake {
   /** The reason that the peer gave for refusing this node. Untrusted. */
   peerRefusalReason: string | null = null;
   readonly #local: LocalIdentity;
-  readonly #dialed: NodeId | null;
+  readonly #dialedId: NodeId | null;
   readonly #certificate: () => PeerCertificate | null;
-  #expected: HandshakeFrame['type'] | 'nothing' = 'hello';
+  #expectedFrame: HandshakeFrame['type'] | 'nothing' = 'hello';
   #localHello: Uint8Array | null = null;
   #remoteHello: Hello | null = null;
   #transcript: Transcript | null = null;
@@ -88,7 +88,7 @@ export class Handshake {
    */
   constructor(self: LocalIdentity, dialed: NodeId | null, certificate: () => PeerCertificate | null) {
     this.#local = self;
-    this.#dialed = dialed;
+    this.#dialedId = dialed;
     this.#certificate = certificate;
   }
 
@@ -106,8 +106,8 @@ export class Handshake {
 
   /** Handles a frame from the peer. Returns a promise only if a proof must be computed. Never rejects. */
   receive(body: Uint8Array): Verdict | Promise<Verdict> {
-    const expected = this.#expected;
-    this.#expected = 'nothing';
+    const expected = this.#expectedFrame;
+    this.#expectedFrame = 'nothing';
     let frame: HandshakeFrame;
     try {
       frame = parseHandshakeFrame(body);
@@ -133,13 +133,13 @@ export class Handshake {
     if (prover === null && certificate === null) this.claimedId = hello.id;
     const mismatch =
       findIncompatibility({ version: PROTOCOL_VERSION, cluster: this.#local.cluster }, hello) ??
-      findMismatch(this.#local, hello, this.#dialed) ??
+      findMismatch(this.#local, hello, this.#dialedId) ??
       findCertificateMismatch(hello.id, certificate) ??
       compareSecrets(prover !== null, hello.nonce !== null);
     if (mismatch !== null) return this.#refuse(mismatch.reason, mismatch.detail);
     if (prover === null) return { type: 'accepted', hello };
-    this.#expected = 'proof';
-    if (this.#dialed !== null) {
+    this.#expectedFrame = 'proof';
+    if (this.#dialedId !== null) {
       this.#transcript = { dialer: this.#localHello!, acceptor: body };
       return { type: 'continue', send: [] };
     }
@@ -150,15 +150,15 @@ export class Handshake {
 
   async #onProof(proof: Uint8Array): Promise<Verdict> {
     const prover = this.#local.prover!;
-    if (!(await prover.verify(this.#dialed === null ? 'dialer' : 'acceptor', this.#transcript!, proof))) {
+    if (!(await prover.verify(this.#dialedId === null ? 'dialer' : 'acceptor', this.#transcript!, proof))) {
       return this.#refuse(
         'unauthenticated',
         'its proof is wrong: it has another secret, or replays a recorded handshake',
       );
     }
-    if (this.#dialed === null) return { type: 'accepted', hello: this.#remoteHello! };
+    if (this.#dialedId === null) return { type: 'accepted', hello: this.#remoteHello! };
     const verdict = await this.#prove(prover, 'dialer', []);
-    this.#expected = 'welcome';
+    this.#expectedFrame = 'welcome';
     this.hasSentLastFrame = true;
     return verdict;
   }
@@ -191,7 +191,7 @@ export class Handshake {
   #refuse(
     reason: RefusalReason,
     detail: string,
-    notifyPeer = this.#dialed === null || this.#local.prover !== null,
+    notifyPeer = this.#dialedId === null || this.#local.prover !== null,
   ): Refusal {
     return { type: 'refused', reason, detail, notifyPeer };
   }

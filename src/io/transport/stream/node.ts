@@ -5,9 +5,9 @@ import { systemClock } from '../../../base/core/system.js';
 import type { Channel, ChannelOptions, DropReason, Transport, TransportStatus } from '../../../base/core/transport.js';
 import { checkSignal, WaitingCalls, holdProcessUntil } from '../../../base/waiting/index.js';
 import { Channels } from '../channels.js';
-import type { Port, PortHost } from '../port.js';
+import type { LocalChannel, ChannelHost } from '../port.js';
 import type { StreamConnector } from './byte-stream.js';
-import { ChannelNumbers, NumberedPort, type InboundChannel } from './channel-numbers.js';
+import { ChannelNumbers, NumberedChannel, type InboundChannel } from './channel-numbers.js';
 import { PeerConnections, type PeerConnectionsListener } from './peer-connections.js';
 import type { CheckedStreamOptions } from './options.js';
 import type { Peer } from './peer.js';
@@ -25,10 +25,10 @@ export interface StreamTransport extends Transport {
 }
 
 /** A node's stream transport: routes messages between its channels and its peer connections. */
-export class StreamNode implements StreamTransport, PortHost, PeerConnectionsListener {
+export class StreamNode implements StreamTransport, ChannelHost, PeerConnectionsListener {
   readonly id: NodeId;
   readonly address: string | null;
-  readonly channels: Channels<NumberedPort>;
+  readonly channels: Channels<NumberedChannel>;
   readonly #numbers = new ChannelNumbers();
   readonly #connector: StreamConnector;
   readonly #connections: PeerConnections;
@@ -41,7 +41,10 @@ export class StreamNode implements StreamTransport, PortHost, PeerConnectionsLis
     this.#connector = connector;
     this.#connections = new PeerConnections(options, connector, this);
     const supports = { ordered: true, maxBytes: options.maxFrameBytes - 1 };
-    this.channels = new Channels(this.#connections.refused, (name) => new NumberedPort(name, supports, this, options));
+    this.channels = new Channels(
+      this.#connections.refused,
+      (name) => new NumberedChannel(name, supports, this, options),
+    );
     connector.listen(
       (stream) => this.#connections.accept(stream),
       (error) => {
@@ -53,9 +56,9 @@ export class StreamNode implements StreamTransport, PortHost, PeerConnectionsLis
   }
 
   channel(name: string, options: ChannelOptions = {}): Channel {
-    const port = this.channels.open(name, options);
-    port.setCodecIfUnset(options.codec);
-    return port;
+    const channel = this.channels.open(name, options);
+    channel.setCodecIfUnset(options.codec);
+    return channel;
   }
 
   setAddress(id: NodeId, address: string | null): void {
@@ -90,19 +93,19 @@ export class StreamNode implements StreamTransport, PortHost, PeerConnectionsLis
     return this.close();
   }
 
-  // The PortHost methods, which channels call.
+  // The ChannelHost methods, which channels call.
 
   *connectedPeers(): Iterable<NodeId> {
     for (const peer of this.#connections.peers.values()) if (peer.connection !== null) yield peer.id;
   }
 
-  trySend(port: Port, to: NodeId, message: unknown): DropReason | null {
+  trySend(channel: LocalChannel, to: NodeId, message: unknown): DropReason | null {
     const peer = this.#connections.peers.get(to);
     let dropped: DropReason | null = this.#closing === null ? 'unreachable' : 'closed';
     if (peer === undefined) return dropped;
     if (peer.connection !== null) {
-      const body = (port as NumberedPort).encode(message);
-      dropped = peer.connection.send(this.#numbers.numberOf(port as NumberedPort), port.name, body);
+      const body = (channel as NumberedChannel).encode(message);
+      dropped = peer.connection.send(this.#numbers.numberOf(channel as NumberedChannel), channel.name, body);
       if (dropped === null) peer.sentBytes += body.length;
     }
     if (dropped === null) peer.sent++;
@@ -117,19 +120,20 @@ export class StreamNode implements StreamTransport, PortHost, PeerConnectionsLis
   // The PeerConnectionsListener methods.
 
   message(peer: Peer, inbound: InboundChannel, body: Uint8Array): void {
-    const port = inbound.port?.hasListener === true ? inbound.port : this.channels.listening(inbound.name);
-    inbound.port = port;
-    if (port === null) return;
+    const channel =
+      inbound.localChannel?.hasListener === true ? inbound.localChannel : this.channels.listening(inbound.name);
+    inbound.localChannel = channel;
+    if (channel === null) return;
     let message: unknown;
     try {
-      message = port.codec.decode(body);
+      message = channel.codec.decode(body);
     } catch (error) {
       peer.connection?.refuse('malformed', `a message on channel ${inbound.name} is malformed`, error);
       return;
     }
     peer.received++;
     peer.receivedBytes += body.length;
-    port.deliver(peer.id, message);
+    channel.deliver(peer.id, message);
   }
 
   notify(id: NodeId, up: boolean): void {

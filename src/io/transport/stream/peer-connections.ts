@@ -73,8 +73,8 @@ export class PeerConnections implements ConnectionOwner {
 
   /** Accepts an incoming stream. */
   accept(stream: ByteStream): void {
-    const full = this.#acceptedCount >= this.#options.maxConnections;
-    if (this.#closed || (full && !this.#evictUnidentified())) {
+    const isFull = this.#acceptedCount >= this.#options.maxConnections;
+    if (this.#closed || (isFull && !this.#evictUnidentified())) {
       stream.destroy();
       const detail = `${this.#acceptedCount} connections are open, which is the limit`;
       this.#report(new ConnectionRefusedError('too-many-connections', stream.remote, detail), stream.host, true);
@@ -115,7 +115,7 @@ export class PeerConnections implements ConnectionOwner {
     if (peer.address === target) return;
     peer.address = target;
     peer.problem = null;
-    peer.hasMoved = true;
+    peer.hasNewAddress = true;
     if (target !== null) peer.connection?.ping();
     this.#redial(peer);
   }
@@ -143,7 +143,7 @@ export class PeerConnections implements ConnectionOwner {
     }
     if (peer?.attempt === connection && connection.pongCount === 0) peer.connectMs = performance.now() - peer.dialedAt;
     if (mismatch !== null) connection.refuse(mismatch.reason, mismatch.detail); // before sending any hello
-    else if (!peer?.connection || peer.hasMoved || connection.pongCount >= PONGS_TO_REPLACE) {
+    else if (!peer?.connection || peer.hasNewAddress || connection.pongCount >= PONGS_TO_REPLACE) {
       connection.sendControl(connection.handshake.start(dialed));
     } else if (peer.connection.supportsPing) connection.ping();
     // The peer does not support pings, so a successful connect is the only evidence that it is alive.
@@ -177,7 +177,7 @@ export class PeerConnections implements ConnectionOwner {
     const source = connection.dialedId ?? connection.handshake.claimedId ?? connection.host;
     if (refusal !== null) this.#report(refusal, source, isUnidentified || !isMisconfiguration(problem));
     if (connection.hello !== null) this.#onLost(connection, connection.hello.id);
-    else if (connection.dialedId !== null) this.#attemptFailed(connection, connection.dialedId);
+    else if (connection.dialedId !== null) this.#onAttemptFailed(connection, connection.dialedId);
     this.#recordProblem(connection, problem);
   }
 
@@ -204,7 +204,7 @@ export class PeerConnections implements ConnectionOwner {
     this.#reconcile(peer);
   }
 
-  #attemptFailed(connection: Connection, id: NodeId): void {
+  #onAttemptFailed(connection: Connection, id: NodeId): void {
     const peer = this.peers.get(id);
     if (peer?.attempt !== connection) return;
     peer.attempt = null;
@@ -255,7 +255,7 @@ export class PeerConnections implements ConnectionOwner {
     });
     await untilClosed(connection, signal);
     cancelTimeout();
-    if (!signal.aborted && !connection.wasConnected) this.#onUnreachable(peer, connection.error);
+    if (!signal.aborted && !connection.wasConnected) this.#checkSilentPeerAfterFailedDial(peer, connection.error);
     if (peer.isResponsive) return 'stop';
     if (hasTimedOut && !signal.aborted) this.#probeConnectTime(peer, peer.address);
     const why = connection.error === null ? '' : ` (${reasonOf(connection.error)})`;
@@ -314,7 +314,7 @@ export class PeerConnections implements ConnectionOwner {
    * Handles a failed dial to a connected but silent peer that does not support pings. ECONNREFUSED shows that its
    * machine is reachable, so the old connection is kept. Any other failure closes that connection.
    */
-  #onUnreachable({ connection }: Peer, error: (Error & { readonly code?: string }) | null): void {
+  #checkSilentPeerAfterFailedDial({ connection }: Peer, error: (Error & { readonly code?: string }) | null): void {
     if (connection === null || connection.supportsPing) return;
     if (error?.code === 'ECONNREFUSED') connection.markReachable();
     else connection.refuse('silent', 'it is silent, and cannot be reached again');
@@ -361,7 +361,7 @@ export class PeerConnections implements ConnectionOwner {
     peer.connection = connection;
     peer.features = hello.features;
     const isNewClash = peer.recordIncarnation(hello.incarnation, performance.now());
-    peer.hasMoved = false;
+    peer.hasNewAddress = false;
     connection.open(hello, performance.now());
     if (connection.dialedId === null) connection.sendControl(connection.handshake.acceptance());
     this.#logThrottle.connected(hello.id);

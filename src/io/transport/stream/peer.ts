@@ -20,7 +20,7 @@ export class Peer {
   /** The address to dial; `null` if only the peer dials. */
   address: string | null = null;
   /** Whether the address has changed since the peer connected. */
-  hasMoved = false;
+  hasNewAddress = false;
   /** The open connection that carries messages. */
   connection: Connection | null = null;
   /** When the peer was last dialed, in monotonic milliseconds. */

@@ -32,22 +32,22 @@ export class Authenticator {
   /** @param now - monotonic milliseconds */
   constructor(secrets: readonly [Uint8Array, ...Uint8Array[]], now: () => number = systemNow) {
     const [first, ...others] = secrets;
-    this.#keys = [keyOf(first), ...others.map(keyOf)];
-    this.#variantKeys = secrets.flatMap(secretVariants).map(keyOf);
+    this.#keys = [deriveKey(first), ...others.map(deriveKey)];
+    this.#variantKeys = secrets.flatMap(secretVariants).map(deriveKey);
     this.#now = now;
   }
 
   /** Fills in the tag at the end of a datagram. */
   sign(datagram: Uint8Array): void {
     const end = datagram.length - TAG_BYTES;
-    datagram.set(tagOf(this.#keys[0], datagram.subarray(0, end)), end);
+    datagram.set(computeTag(this.#keys[0], datagram.subarray(0, end)), end);
   }
 
   /** Whether the trailing tag is valid. Comparisons run in constant time. */
   verify(datagram: Uint8Array): boolean {
     const end = datagram.length - TAG_BYTES;
     const [content, tag] = [datagram.subarray(0, end), datagram.subarray(end)];
-    const matches = (key: KeyObject): boolean => timingSafeEqual(tagOf(key, content), tag);
+    const matches = (key: KeyObject): boolean => timingSafeEqual(computeTag(key, content), tag);
     return this.#keys.some(matches) || this.#tryVariants(matches);
   }
 
@@ -60,10 +60,10 @@ export class Authenticator {
   }
 }
 
-function keyOf(secret: Uint8Array): KeyObject {
+function deriveKey(secret: Uint8Array): KeyObject {
   return createSecretKey(createHmac('sha256', secret).update(PURPOSE).digest());
 }
 
-function tagOf(key: KeyObject, bytes: Uint8Array): Uint8Array {
+function computeTag(key: KeyObject, bytes: Uint8Array): Uint8Array {
   return createHmac('sha256', key).update(bytes).digest().subarray(0, TAG_BYTES);
 }

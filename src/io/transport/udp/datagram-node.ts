@@ -3,9 +3,9 @@ import { parseAddress } from '../../../base/core/address.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import type { Channel, ChannelOptions, DropReason, Transport, TransportStatus } from '../../../base/core/transport.js';
 import { Channels } from '../channels.js';
-import type { CodecPort } from '../codec-port.js';
+import type { CodecChannel } from '../codec-port.js';
 import { Counters } from '../counters.js';
-import type { Port, PortHost } from '../port.js';
+import type { LocalChannel, ChannelHost } from '../port.js';
 import type { AddressedMessage } from './datagram.js';
 import type { CheckedOptions } from './options.js';
 import { PeerTable, type UdpPeer } from './peers.js';
@@ -14,12 +14,11 @@ import type { Endpoint, AddressResolver } from './target.js';
 
 /**
  * The base class of the UDP and gossip transports: the channels and peers of one node, and a socket for datagrams.
- * `NodePort` is the class that implements the subclass's channels; it is unrelated to UDP ports.
  */
-export abstract class DatagramNode<NodePort extends CodecPort> implements Transport, PortHost {
+export abstract class DatagramNode<NodeChannel extends CodecChannel> implements Transport, ChannelHost {
   readonly id: NodeId;
   readonly address: string;
-  readonly channels: Channels<NodePort>;
+  readonly channels: Channels<NodeChannel>;
   protected readonly refused = new Counters();
   readonly #options: Omit<CheckedOptions, 'secrets'>;
   readonly #socket: Socket;
@@ -35,7 +34,7 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
     this.#options = options;
     this.#socket = socket;
     this.#resolver = resolver;
-    this.channels = new Channels(this.refused, (name) => this.makePort(name));
+    this.channels = new Channels(this.refused, (name) => this.createChannel(name));
     this.#peers = new PeerTable(options.maxLearnedPeers, () => this.refused.add('peer-evicted'));
     socket.on('message', (bytes, from) => this.isOpen && this.receive(bytes, from));
     socket.on('error', (error) => {
@@ -46,9 +45,9 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
   }
 
   channel(name: string, options?: ChannelOptions): Channel {
-    const port = this.channels.open(name, options);
-    port.ignoreCodec(options?.codec, this.#options);
-    return port;
+    const channel = this.channels.open(name, options);
+    channel.ignoreCodec(options?.codec, this.#options);
+    return channel;
   }
 
   setAddress(id: NodeId, address: string | null): void {
@@ -74,17 +73,17 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
     return this.close();
   }
 
-  // The PortHost methods, which channels call.
+  // The ChannelHost methods, which channels call.
 
   /** Always empty, since there are no lasting connections. */
   connectedPeers(): Iterable<NodeId> {
     return [];
   }
 
-  trySend(port: Port, to: NodeId, message: unknown): DropReason | null {
+  trySend(channel: LocalChannel, to: NodeId, message: unknown): DropReason | null {
     const peer = this.#peers.get(to);
     if (peer === undefined) return this.isOpen ? 'unreachable' : 'closed';
-    const dropped = this.isOpen ? this.send(port as NodePort, peer, message) : 'closed';
+    const dropped = this.isOpen ? this.send(channel as NodeChannel, peer, message) : 'closed';
     if (dropped !== null) peer.dropped++;
     return dropped;
   }
@@ -93,15 +92,15 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
    * Returns this node's own message size limit, since peers do not announce theirs; `undefined` if the peer is
    * unreachable.
    */
-  maxBytesTo(to: NodeId, port: Port): number | undefined {
+  maxBytesTo(to: NodeId, channel: LocalChannel): number | undefined {
     const isReachable = this.isOpen && (this.#peers.get(to)?.endpoint() ?? null) !== null;
-    return isReachable ? port.supports.maxBytes : undefined;
+    return isReachable ? channel.supports.maxBytes : undefined;
   }
 
   // Hooks and helpers for subclasses.
 
-  protected abstract makePort(name: string): NodePort;
-  protected abstract send(port: NodePort, peer: UdpPeer, message: unknown): DropReason | null;
+  protected abstract createChannel(name: string): NodeChannel;
+  protected abstract send(channel: NodeChannel, peer: UdpPeer, message: unknown): DropReason | null;
   /**
    * Handles an incoming datagram. It must never reply to a rejected datagram, because the source address may be
    * spoofed.
@@ -117,7 +116,7 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
   }
 
   /** Sends a datagram and updates the peer's counters. Returns the reason if it was dropped, otherwise `null`. */
-  protected post(peer: UdpPeer, { address, port }: Endpoint, bytes: Uint8Array): DropReason | null {
+  protected postDatagram(peer: UdpPeer, { address, port }: Endpoint, bytes: Uint8Array): DropReason | null {
     const { length } = bytes;
     if (this.#queuedBytes + length > this.#options.maxQueuedBytes) return 'queue-full';
     peer.sent++;
@@ -135,18 +134,18 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
   }
 
   /** Decodes a message and hands it to its channel. @param source - where it came from, if it was a datagram */
-  protected accept({ from, channel, body }: AddressedMessage, source: Endpoint | null): void {
+  protected accept({ from, channel: name, body }: AddressedMessage, source: Endpoint | null): void {
     const peer = this.#peers.markSeen(from, source, performance.now());
-    const port = this.channels.listening(channel);
-    if (port === null) return;
+    const channel = this.channels.listening(name);
+    if (channel === null) return;
     let message: unknown;
     try {
-      message = port.codec.decode(body);
+      message = channel.codec.decode(body);
     } catch {
       return this.refused.add('malformed');
     }
     peer.received++;
     peer.receivedBytes += body.length;
-    port.deliver(peer.id, message);
+    channel.deliver(peer.id, message);
   }
 }

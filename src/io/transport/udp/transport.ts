@@ -1,6 +1,6 @@
 import type { RemoteInfo } from 'node:dgram';
 import type { DropReason, Transport } from '../../../base/core/transport.js';
-import { CodecPort } from '../codec-port.js';
+import { CodecChannel } from '../codec-port.js';
 import { Authenticator } from './authenticator.js';
 import { DatagramNode } from './datagram-node.js';
 import { encodeDatagram, parseDatagram, type Datagram } from './datagram.js';
@@ -38,10 +38,10 @@ export type DatagramRefusal =
   | 'no-listener';
 
 /**
- * The UDP transport, which sends each message as one datagram. The base class owns the socket: its `post` sends a
- * datagram, and its `accept` delivers a received message to its channel (a `CodecPort`).
+ * The UDP transport, which sends each message as one datagram. The base class owns the socket: its `postDatagram` sends
+ * a datagram, and its `accept` delivers a received message to its channel.
  */
-export class UdpNode extends DatagramNode<CodecPort> implements UdpTransport {
+export class UdpNode extends DatagramNode<CodecChannel> implements UdpTransport {
   readonly #options: CheckedOptions;
   readonly #authenticator: Authenticator | null;
 
@@ -51,22 +51,22 @@ export class UdpNode extends DatagramNode<CodecPort> implements UdpTransport {
     this.#authenticator = options.secrets === null ? null : new Authenticator(options.secrets);
   }
 
-  protected makePort(name: string): CodecPort {
+  protected createChannel(name: string): CodecChannel {
     const { id, cluster, secrets, maxDatagramBytes } = this.#options;
     const maxBytes = maxDatagramBytes - largestOverhead(cluster, id, name, secrets !== null);
-    return new CodecPort(name, { ordered: false, maxBytes }, this, this.#options);
+    return new CodecChannel(name, { ordered: false, maxBytes }, this, this.#options);
   }
 
-  protected send(port: CodecPort, peer: UdpPeer, message: unknown): DropReason | null {
+  protected send(channel: CodecChannel, peer: UdpPeer, message: unknown): DropReason | null {
     const endpoint = peer.endpoint();
     if (endpoint === null) return 'unreachable';
-    const body = port.encode(message);
-    if (body.length > port.supports.maxBytes) return 'too-large';
+    const body = channel.encode(message);
+    if (body.length > channel.supports.maxBytes) return 'too-large';
     const { id, cluster } = this.#options;
     const tagged = this.#authenticator !== null;
-    const bytes = encodeDatagram({ cluster, from: id, to: peer.id, channel: port.name, tagged }, body);
+    const bytes = encodeDatagram({ cluster, from: id, to: peer.id, channel: channel.name, tagged }, body);
     this.#authenticator?.sign(bytes);
-    return this.post(peer, endpoint, bytes);
+    return this.postDatagram(peer, endpoint, bytes);
   }
 
   protected receive(bytes: Buffer, from: RemoteInfo): void {

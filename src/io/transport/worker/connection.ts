@@ -12,7 +12,7 @@ import { ConnectionRefusedError, type RefusalReason } from '../stream/refusal.js
 import { encodeHello, findMismatch, parseHello, PROTOCOL_VERSION, type Hello } from './hello.js';
 import { openPort, type MessagePortLike, type OpenPort } from './message-port.js';
 import type { CheckedOptions } from './options.js';
-import { acknowledgement, packedBytes, PacketKind, packetOf, PacketReader, PacketWriter } from './packet.js';
+import { acknowledgement, packedBytes, PacketKind, createPacket, PacketReader, PacketWriter } from './packet.js';
 
 /**
  * The limit on packets in flight to a peer; further messages are batched. A few packets keep both threads busy. With
@@ -104,7 +104,7 @@ export class PortConnection {
   /** Closes the port because of data received from the peer, and sends the peer the reason. */
   refuse(reason: RefusalReason, detail: string, cause?: unknown): void {
     if (this.#ended) return;
-    this.#port.post(packetOf(PacketKind.refused, encoder.encode(reason)));
+    this.#port.post(createPacket(PacketKind.refused, encoder.encode(reason)));
     this.#end(new ConnectionRefusedError(reason, this.peer, detail, cause));
   }
 
@@ -112,7 +112,7 @@ export class PortConnection {
   close(): void {
     if (this.#ended) return;
     if (this.#writer.bufferedBytes > 0) this.#port.post(this.#writer.take(this.#pendingAcks));
-    this.#port.post(packetOf(PacketKind.bye));
+    this.#port.post(createPacket(PacketKind.bye));
     this.#end(null);
   }
 
@@ -197,7 +197,7 @@ export class PortConnection {
   };
 
   #sendHello(isReply: boolean): void {
-    this.#port.post(packetOf(PacketKind.hello, encodeHello(this.#localHello(isReply))));
+    this.#port.post(createPacket(PacketKind.hello, encodeHello(this.#localHello(isReply))));
   }
 
   #localHello(isReply: boolean): Hello {

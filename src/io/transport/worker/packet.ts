@@ -31,7 +31,7 @@ export function packedBytes(channel: string, body: Uint8Array): number {
 }
 
 /** Builds a packet of any kind except `messages`. */
-export function packetOf(kind: number, content: Uint8Array = new Uint8Array(0)): Uint8Array<ArrayBuffer> {
+export function createPacket(kind: number, content: Uint8Array = new Uint8Array(0)): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(1 + content.length);
   bytes[0] = kind;
   bytes.set(content, 1);

@@ -5,9 +5,9 @@ import { systemClock } from '../../../base/core/system.js';
 import type { Channel, ChannelOptions, DropReason, Transport, TransportStatus } from '../../../base/core/transport.js';
 import { checkSignal, WaitingCalls } from '../../../base/waiting/index.js';
 import { Channels } from '../channels.js';
-import { CodecPort } from '../codec-port.js';
+import { CodecChannel } from '../codec-port.js';
 import { Counters } from '../counters.js';
-import type { Port, PortHost } from '../port.js';
+import type { LocalChannel, ChannelHost } from '../port.js';
 import type { ConnectionRefusedError } from '../stream/refusal.js';
 import { PortConnection, type ConnectionOwner } from './connection.js';
 import { checkPort, type MessagePortLike } from './message-port.js';
@@ -34,15 +34,12 @@ export interface PortTransport extends Transport {
   connected(id: NodeId, options?: { readonly signal?: AbortSignal }): Promise<void>;
 }
 
-/**
- * The transport over message ports, with one connection per peer. The types `Port`, `CodecPort` and `PortHost` refer to
- * channels, not to message ports.
- */
-export class PortNode implements PortTransport, PortHost, ConnectionOwner {
+/** The transport over message ports, with one connection per peer. */
+export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
   readonly id: NodeId;
   readonly #options: CheckedOptions;
   readonly #refused = new Counters();
-  readonly channels: Channels<CodecPort>;
+  readonly channels: Channels<CodecChannel>;
   readonly #waiters = new WaitingCalls();
   /** One connection for each port that is still in use. */
   readonly #connections = new Map<NodeId, PortConnection>();
@@ -52,7 +49,7 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
     this.id = options.id;
     this.#options = options;
     const supports = { ordered: true, maxBytes: options.maxMessageBytes };
-    this.channels = new Channels(this.#refused, (name) => new CodecPort(name, supports, this, options));
+    this.channels = new Channels(this.#refused, (name) => new CodecChannel(name, supports, this, options));
     for (const [peer, port] of options.ports) this.connect(peer, port);
   }
 
@@ -70,9 +67,9 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
   }
 
   channel(name: string, options?: ChannelOptions): Channel {
-    const port = this.channels.open(name, options);
-    port.ignoreCodec(options?.codec, this.#options);
-    return port;
+    const channel = this.channels.open(name, options);
+    channel.ignoreCodec(options?.codec, this.#options);
+    return channel;
   }
 
   /** Checks the id; nodes are reached by ports, and addresses are not used. */
@@ -101,16 +98,18 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
     return this.close();
   }
 
-  // The PortHost methods, which channels call.
+  // The ChannelHost methods, which channels call.
 
   *connectedPeers(): Iterable<NodeId> {
     for (const { peer, isOpen } of this.#connections.values()) if (isOpen) yield peer;
   }
 
-  trySend(port: Port, to: NodeId, message: unknown): DropReason | null {
+  trySend(channel: LocalChannel, to: NodeId, message: unknown): DropReason | null {
     const connection = this.#connections.get(to);
     if (connection === undefined) return this.#closing === null ? 'unreachable' : 'closed';
-    const dropped = connection.isOpen ? connection.send(port.name, (port as CodecPort).encode(message)) : 'unreachable';
+    const dropped = connection.isOpen
+      ? connection.send(channel.name, (channel as CodecChannel).encode(message))
+      : 'unreachable';
     if (dropped === null) connection.sent++;
     else connection.dropped++;
     return dropped;
@@ -127,18 +126,18 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
     this.channels.notify(peer, true);
   }
 
-  message(connection: PortConnection, channel: string, body: Uint8Array): void {
-    const port = this.channels.listening(channel);
-    if (port === null) return;
+  message(connection: PortConnection, name: string, body: Uint8Array): void {
+    const channel = this.channels.listening(name);
+    if (channel === null) return;
     let message: unknown;
     try {
-      message = port.codec.decode(body);
+      message = channel.codec.decode(body);
     } catch (error) {
       connection.refuse('malformed', `a message on channel ${channel} is malformed`, error);
       return;
     }
     connection.received++;
-    port.deliver(connection.peer, message);
+    channel.deliver(connection.peer, message);
   }
 
   ended(connection: PortConnection, refusal: ConnectionRefusedError | null): void {

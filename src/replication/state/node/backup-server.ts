@@ -1,7 +1,7 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { MalformedError, QuorateError } from '../../../base/core/errors.js';
 import type { SourceFile } from '../../../io/storage/file/attached.js';
-import { backupSourceOf, type BackupSource } from '../../../io/storage/file/backup.js';
+import { collectBackupSource, type BackupSource } from '../../../io/storage/file/backup.js';
 import type { FileJournal } from '../../../io/storage/file/file-journal.js';
 import { openFrozenJournal, buildReport, type JournalReport } from '../../../io/storage/file/inspect.js';
 import type { ServeBackup } from '../cluster/service.js';
@@ -64,12 +64,12 @@ export class BackupServer {
     if (this.#open.size + this.#opening >= MAX_BACKUPS)
       throw new QuorateError('overloaded', `${MAX_BACKUPS} backups are being taken; wait until one has ended`);
     this.#opening++;
-    const { store, files } = await openFrozenJournal(this.#journal.directory).finally(() => this.#opening--);
+    const { journal, files } = await openFrozenJournal(this.#journal.directory).finally(() => this.#opening--);
     const id = crypto.randomUUID();
     try {
-      const source = await backupSourceOf(store);
+      const source = await collectBackupSource(journal);
       this.#open.set(id, { source, close: () => files.close(), cancelExpiry: () => {} });
-      const { groups } = await buildReport(store, files);
+      const { groups } = await buildReport(journal, files);
       if (this.#isClosed) throw new QuorateError('not-served', 'the member is being closed; ask another one');
       this.#touch(id);
       return { id, metadata: source.metadata, files: source.files.map(({ name, bytes }) => ({ name, bytes })), groups };

@@ -108,7 +108,14 @@ export class Consumer implements AsyncDisposable {
       new TimeoutError(`the handler of the group ${group}`, timeoutMs, { cause });
     const name = `the handler of the group ${group} of the stream ${stream}`;
     const warnOnce = createWarnOnce(reporting);
-    const runner = new Runner({ name, warnOnce, clock, timeoutMs, tooLong: timeoutError, report: this.#report });
+    const runner = new Runner({
+      name,
+      warnOnce,
+      clock,
+      timeoutMs,
+      createTimeoutError: timeoutError,
+      report: this.#report,
+    });
     this.#processor = new RecordProcessor({
       link,
       stream,

@@ -3,7 +3,7 @@ import { trace } from '../../../io/requests/traced.js';
 import type { Database } from '../../../io/sql/database.js';
 import { inHandlerShare } from '../../../io/sql/handler-share.js';
 import type { DriverQuery, Query } from '../../../io/sql/query.js';
-import { checkName, tableOf } from '../../../io/sql/table.js';
+import { checkName, readTableOption } from '../../../io/sql/table.js';
 import { BranchFence, type FencedOperation } from '../fence.js';
 import { traced } from './message.js';
 
@@ -41,7 +41,7 @@ export class Inbox {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: InboxOptions = {}) {
-    const table = tableOf('Inbox', options, 'quorate_inbox');
+    const table = readTableOption('Inbox', options, 'quorate_inbox');
     this.#fence = new BranchFence(database, { table });
   }
 

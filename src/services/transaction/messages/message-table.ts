@@ -13,7 +13,14 @@ import type { DriverQuery, Row } from '../../../io/sql/query.js';
 import { afterCommit } from '../../../io/sql/statements.js';
 import { scopeToCall } from '../../../io/sql/pool-share.js';
 import { statement } from '../../../io/sql/statement.js';
-import { checkName, inAppSchema, limitOf, SqlTable, storableReason, type ColumnTypes } from '../../../io/sql/table.js';
+import {
+  checkName,
+  inAppSchema,
+  readLimitOption,
+  SqlTable,
+  storableReason,
+  type ColumnTypes,
+} from '../../../io/sql/table.js';
 import { IN_XA } from '../xa/engine.js';
 import type { FailingMessage } from './message.js';
 import { leaseTable, rangeOf } from './range-leases.js';
@@ -242,7 +249,7 @@ export class MessageTable {
 
   /** Lists the failed messages, ordered by the time of their next attempt. */
   async failing(options: { readonly limit?: number }): Promise<readonly FailingMessage[]> {
-    const condition = `due > 0 AND attempts > 0 ORDER BY due LIMIT ${limitOf('failing', options)}`;
+    const condition = `due > 0 AND attempts > 0 ORDER BY due LIMIT ${readLimitOption('failing', options)}`;
     let remainingLength = MAX_LISTED_LENGTH;
     return (await this.#select(`SELECT ${COLUMNS} FROM ${this.name} WHERE ${condition}`)).map((message) => {
       if (message.text.length > remainingLength) return toFailingMessage(message);

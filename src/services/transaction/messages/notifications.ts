@@ -6,7 +6,7 @@ import { checkHandler } from '../../../base/core/callback-results.js';
 import { decideRetry } from '../../../base/waiting/retry-decision.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
-import { tableOf } from '../../../io/sql/table.js';
+import { readTableOption } from '../../../io/sql/table.js';
 import { BACK_OFF, checkPauses, failureReporter, HOUR, MINUTE, SECOND, type Pauses } from './failures.js';
 import { MessageTable, NEVER, encodeMessageBody, type MessageCount, type StoredMessage } from './message-table.js';
 import { checkAnswer, originOf, randomId, type FailingMessage } from './message.js';
@@ -126,7 +126,7 @@ export class Notifications {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: NotificationsOptions = {}) {
-    const table = tableOf('Notifications', options, 'quorate_notifications');
+    const table = readTableOption('Notifications', options, 'quorate_notifications');
     this.#table = new MessageTable(database, table, 'due', { bodyOf: (text) => (JSON.parse(text) as NewNotice).body });
   }
 

@@ -147,7 +147,7 @@ export class Relay implements AsyncDisposable {
       warnOnce: createWarnOnce(options),
       clock,
       timeoutMs,
-      tooLong: createTimeoutError,
+      createTimeoutError,
       report: this.#report,
     });
     const owner = `relay ${randomId()}${work.rivals?.suffix ?? ''}`;

@@ -5,7 +5,7 @@ import type { Listen } from '../../../io/sql/listen.js';
 import { changedRows, type Query, type Row } from '../../../io/sql/query.js';
 import { scopeToCall } from '../../../io/sql/pool-share.js';
 import { statement } from '../../../io/sql/statement.js';
-import { checkName, inAppSchema, SqlTable, tableOf } from '../../../io/sql/table.js';
+import { checkName, inAppSchema, SqlTable, readTableOption } from '../../../io/sql/table.js';
 import { selectsEnded } from './browse.js';
 import {
   assignments,
@@ -91,7 +91,7 @@ export class TransactionTable implements TransactionStore {
   /** @internal */
   constructor(database: Database, options: TransactionTableOptions, routes: Routes);
   constructor(database: Database, options: TransactionTableOptions = {}, routes?: Routes) {
-    const table = inAppSchema(database, tableOf('TransactionTable', options, 'quorate_transactions'));
+    const table = inAppSchema(database, readTableOption('TransactionTable', options, 'quorate_transactions'));
     this.database = database;
     this.#table = new SqlTable(
       routes?.calls ?? database,

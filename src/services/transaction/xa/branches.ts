@@ -3,7 +3,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import type { Database } from '../../../io/sql/database.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
-import { limitOf, storableReason } from '../../../io/sql/table.js';
+import { readLimitOption, storableReason } from '../../../io/sql/table.js';
 import { preparedBranches, type Branch, type BranchContext, type BranchWork } from '../branch.js';
 import { checkStore, readDecision, type DecisionStore } from '../decision.js';
 import { BranchFence } from '../fence.js';
@@ -237,7 +237,7 @@ export class XaBranches {
    * fence's `clean` deletes them.
    */
   async settled(options: { readonly limit?: number } = {}): Promise<readonly SettledBranch[]> {
-    const limit = limitOf('settled', options);
+    const limit = readLimitOption('settled', options);
     const { dialect } = this.#fence.database;
     const select = `SELECT transaction_id, branch, result FROM ${this.#table} WHERE operation = '${MANUAL_SETTLEMENT}' ORDER BY created DESC LIMIT ${limit}`;
     const rows = await this.#fence.database.connection((query) => statement(dialect, select)(query));

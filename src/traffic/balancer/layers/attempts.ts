@@ -51,7 +51,7 @@ export function withContext(args: readonly unknown[]): readonly unknown[] {
 }
 
 /** The second argument of `send`, with `forward` and `respond` if the lease is from `CookieSessions`. */
-export function attemptOf(lease: Lease, attempt: number, signal: AbortSignal): Attempt {
+export function createAttempt(lease: Lease, attempt: number, signal: AbortSignal): Attempt {
   const { node: _, done: __, ...extras } = lease;
   return { ...extras, attempt, signal };
 }
@@ -64,7 +64,7 @@ const budgets = /* @__PURE__ */ sharedWeakMap<object, RetryBudget>('attempts.bud
  *
  * @throws InvalidOptionError
  */
-export function budgetOf(balancer: object, clock: Clock, budget?: RetryBudget): RetryBudget {
+export function resolveBudget(balancer: object, clock: Clock, budget?: RetryBudget): RetryBudget {
   const found = budget ?? budgets.get(balancer) ?? new RetryBudget({ now: () => clock.now() });
   if (typeof (found as Partial<RetryBudget>).withdraw !== 'function')
     throw new InvalidOptionError('budget', budget, 'a RetryBudget, shared by all requests to the same servers');
@@ -84,7 +84,7 @@ export function beginAttempts<Context>(
   const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? defaultAttempts, { min: 1 });
   checkBalancer('balancer', balancer, 'pick');
   checkFunction('send', send);
-  const budget = budgetOf(balancer, clock, options.budget);
+  const budget = resolveBudget(balancer, clock, options.budget);
   const signal = checkSignal(options.signal);
   budget.deposit();
   const rules = { budget, maxAttempts, clock, signal, defaults: defaultLimits(options) };
@@ -169,7 +169,7 @@ export class AttemptTracker<Context> {
   readonly unreachable = new Set<string>();
   readonly #balancer: Balancer<Context>;
   readonly #context: Context;
-  readonly #tried = new Set<string>();
+  readonly #triedNodes = new Set<string>();
   readonly #startedAt: number;
   readonly #queueTime: QueueTime;
   #lastNode = '';
@@ -180,7 +180,7 @@ export class AttemptTracker<Context> {
    */
   #mayBeOtherHost = false;
   /** The number of attempts that count towards `maxAttempts`. */
-  #counted = 0;
+  #countedAttempts = 0;
   #backoffCount = 0;
 
   constructor(balancer: Balancer<Context>, context: Context, rules: AttemptRules) {
@@ -233,10 +233,10 @@ export class AttemptTracker<Context> {
     recordLastError(signal, error);
     for (;;) {
       if (onNoneLeft !== undefined) {
-        const other = this.#tried.size === 0 ? undefined : this.tryOther();
+        const other = this.#triedNodes.size === 0 ? undefined : this.tryOther();
         if (other !== undefined) return other;
         onNoneLeft();
-        this.#tried.clear();
+        this.#triedNodes.clear();
         this.unreachable.clear();
       }
       if (!(await this.#backOff(plan))) throw error;
@@ -253,7 +253,7 @@ export class AttemptTracker<Context> {
   /** Waits for the backoff. Returns false if no time is left for another attempt. */
   async #backOff(plan: RetryPlan<unknown>): Promise<boolean> {
     // Beyond `maxAttempts`, a request only searches for a server that is up, and waiting does not help with that.
-    const isSearching = this.#counted >= this.rules.maxAttempts && this.unreachable.has(this.#lastNode);
+    const isSearching = this.#countedAttempts >= this.rules.maxAttempts && this.unreachable.has(this.#lastNode);
     if (plan.backoffMs === 0 || isSearching) return true;
     const ms = (plan.requestedDelayMs?.() ?? 0) + backOffMs(plan, ++this.#backoffCount, plan.random);
     if (ms >= this.remainingMs) return false;
@@ -271,15 +271,15 @@ export class AttemptTracker<Context> {
 
   /** Records an attempt on a server. Callers need this only if they picked the server themselves. */
   recordAttempt(node: string): void {
-    this.#tried.add((this.#lastNode = node));
+    this.#triedNodes.add((this.#lastNode = node));
     this.#attemptCount++;
-    this.#counted++;
+    this.#countedAttempts++;
   }
 
   /** Tells the balancer that an attempt ended with an error. */
   recordFailure(lease: Lease, error: unknown, isFirst = this.#attemptCount === 1): void {
     const { signal, isAnswer, wasNeverStarted } = this.rules;
-    if (wasNeverStarted?.(error) === true) this.#counted--;
+    if (wasNeverStarted?.(error) === true) this.#countedAttempts--;
     if (wasNotSent(error)) {
       this.unreachable.add(lease.node);
       this.#mayBeOtherHost ||= !wasNotSentTo(error, lease.node);
@@ -305,7 +305,7 @@ export class AttemptTracker<Context> {
 
   #mayTryAgain(): boolean {
     const { maxAttempts, budget } = this.rules;
-    const counted = this.#counted - (this.#ignoresUnreachable('maxAttempts') ? this.unreachable.size : 0);
+    const counted = this.#countedAttempts - (this.#ignoresUnreachable('maxAttempts') ? this.unreachable.size : 0);
     return counted < maxAttempts && this.remainingMs > 0 && (budget.balance >= 1 || !this.#needsBudget());
   }
 
@@ -316,13 +316,13 @@ export class AttemptTracker<Context> {
   /** Whether attempts that failed to connect are exempt from this limit; see {@link AttemptRules.defaults}. */
   #ignoresUnreachable(limit: keyof DefaultLimits): boolean {
     if (this.unreachable.size === 0 || this.#mayBeOtherHost || this.rules.defaults?.[limit] !== true) return false;
-    const search = { tried: this.#tried, unreachable: this.unreachable, startedAt: this.#startedAt };
+    const search = { tried: this.#triedNodes, unreachable: this.unreachable, startedAt: this.#startedAt };
     return mayReachAnother(this.#balancer, search, this.rules.clock.now());
   }
 
   /** Picks an untried server if possible, or else any server. Waits if the balancer has a queue. */
   async acquireNext(): Promise<Lease> {
-    const other = this.#tried.size === 0 ? undefined : this.tryOther();
+    const other = this.#triedNodes.size === 0 ? undefined : this.tryOther();
     if (other !== undefined) return other;
     const { signal, deadline } = this.rules;
     const limit = { signal, ...(deadline !== undefined && { timeoutMs: Math.max(1, Math.ceil(this.remainingMs)) }) };
@@ -349,12 +349,12 @@ export class AttemptTracker<Context> {
   }
 
   /** Picks a server outside `except` (by default, the tried servers), if one is free now. Never throws. */
-  tryUntried(except: ReadonlySet<string> = this.#tried): Lease | undefined {
+  tryUntried(except: ReadonlySet<string> = this.#triedNodes): Lease | undefined {
     return this.#tryPick({ excluded: except, allowsLastResort: false });
   }
 
   /** Like `tryUntried`, but accepts an ejected server as a last resort, since it may be the only healthy one. */
-  tryOther(except: ReadonlySet<string> = this.#tried): Lease | undefined {
+  tryOther(except: ReadonlySet<string> = this.#triedNodes): Lease | undefined {
     return this.#tryPick({ excluded: except });
   }
 

@@ -56,7 +56,7 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
     const backups = this.group(true);
     const lease =
       backups && !this.#all ? withView(backups.balancer, this.pickView, () => firstLease(backups)) : undefined;
-    return lease ?? this.firstOf([backups, this.group(false)], context);
+    return lease ?? this.pickFromFirst([backups, this.group(false)], context);
   }
 
   /** Returns the server's group key: `true` for backups, and `false` for primary servers. @internal */

@@ -1,8 +1,8 @@
 /**
  * A balancer layer that caps the concurrent requests of each server, and queues requests while all servers are full. It
  * counts requests in `given`, the hook through which `Layer` passes each lease. When a server becomes full or free,
- * `Layer.tell` updates the inner balancer. Inner layers report their own updates through `onTold`, which wakes the
- * queue.
+ * `Layer.tell` updates the inner balancer. Inner layers report their own updates through `onInnerUpdated`, which wakes
+ * the queue.
  */
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, OverloadedError } from '../../../base/core/errors.js';
@@ -48,7 +48,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   readonly #queue: ServerQueue;
   /** The open requests of each server. A removed server stays until it has none. */
   readonly #inFlight = new Map<string, { count: number }>();
-  readonly #full = new Set<string>();
+  readonly #fullNodes = new Set<string>();
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(inner: Balancer<Context>, options: ConnectionLimitsOptions) {
@@ -58,7 +58,8 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     const { maxPerNode, maxQueued = 1000, queueTimeoutMs = 5000 } = options;
     const clock = checkClock(options.clock);
     forbidInside(ConnectionLimits, inner, ConnectionLimits, 'only the lower limit would apply; remove one of them');
-    for (const layer of walkLayers(inner)) if (layer instanceof Layer) layer.onTold = () => this.#queue.serveSoon();
+    for (const layer of walkLayers(inner))
+      if (layer instanceof Layer) layer.onInnerUpdated = () => this.#queue.serveSoon();
     this.#maxPerNode = checkNumber('maxPerNode', maxPerNode, { min: 1 });
     checkNumber('maxQueued', maxQueued, { min: 0 });
     checkNumber('queueTimeoutMs', queueTimeoutMs, { min: 0 });
@@ -138,12 +139,12 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   }
 
   protected override allows(node: string): boolean {
-    return !this.#full.has(node);
+    return !this.#fullNodes.has(node);
   }
 
   /** Why this layer blocks a server. If the server is not full, a subclass's `allows` has blocked it. @internal */
   protected override ownReasonBit(node: string): Reasons {
-    return this.#full.has(node) ? FULL : DOWN;
+    return this.#fullNodes.has(node) ? FULL : DOWN;
   }
 
   protected override given(lease: Lease): Lease {
@@ -158,14 +159,14 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   }
 
   #setFull(node: string, isFull: boolean): void {
-    if (isFull) this.#full.add(node);
-    else this.#full.delete(node);
+    if (isFull) this.#fullNodes.add(node);
+    else this.#fullNodes.delete(node);
     this.tell(node);
   }
 
   /** Whether any server that the request could use is merely full. If so, the request can wait for that server. */
   #isAnyFull(): boolean {
-    for (const node of this.#full) {
+    for (const node of this.#fullNodes) {
       const { weight = 0, reasons = 0 } = this.innerStateOf(node) ?? {};
       // Ignore ejection: once an ejected server has capacity, it can be picked as a last resort.
       if (weight > 0 && (reasons & ~EJECTED) === FULL && !this.pickView?.excluded.has(node)) return true;

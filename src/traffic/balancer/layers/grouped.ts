@@ -55,7 +55,7 @@ function keyedStrategyOf<Context>(balancer: Balancer<Context>): HasAffinity<Cont
 export abstract class Grouped<Key, Context> implements Balancer<Context> {
   readonly #balancerFactory: () => Balancer<Context>;
   /** A sample balancer from `make`, used to validate the layer order before any group exists. */
-  readonly #sample: Balancer<Context>;
+  readonly #sampleBalancer: Balancer<Context>;
   readonly #groups = new Map<Key, Group<Key, Context>>();
   /** The group of each server, in the order in which the servers were added. */
   readonly #groupOf = new Map<string, Group<Key, Context>>();
@@ -65,22 +65,22 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
    *
    * @internal
    */
-  partOf: (node: string) => number = () => 1;
+  slowStartFractionOf: (node: string) => number = () => 1;
   /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
   /** The restrictions on the pick in progress, such as servers to exclude. @internal */
   pickView: PickView | undefined;
   #hasDerivedWeights = false;
   /** The sample's outermost strategy that picks by a key. */
-  readonly #strategy: HasAffinity<Context> | undefined;
+  readonly #keyedStrategy: HasAffinity<Context> | undefined;
   /** The seed for the hash of a request's key. It differs between nested layers, so that they choose independently. */
   readonly #seed: number;
 
   constructor(make: () => Balancer<Context>) {
     this.#balancerFactory = make;
-    this.#sample = this.#createBalancer();
-    const layers = [...walkLayers(this.#sample)];
-    this.#strategy = keyedStrategyOf(this.#sample);
+    this.#sampleBalancer = this.#createBalancer();
+    const layers = [...walkLayers(this.#sampleBalancer)];
+    this.#keyedStrategy = keyedStrategyOf(this.#sampleBalancer);
     this.#seed = layers.length;
     for (const layer of layers) {
       const { judgesHealth, remembersNodes } = layer as Partial<Layer>;
@@ -121,7 +121,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
 
   /** Whether the groups' strategy picks by a key. @internal */
   protected get hasKeyedStrategy(): boolean {
-    return this.#strategy !== undefined;
+    return this.#keyedStrategy !== undefined;
   }
 
   /**
@@ -131,7 +131,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
    * @internal
    */
   protected randomFor(context: Context, random: () => number): () => number {
-    const key = this.#strategy?.affinityKeyOf(context) ?? '';
+    const key = this.#keyedStrategy?.affinityKeyOf(context) ?? '';
     if (key.length === 0) return random;
     const hash = hashKey32(key, this.#seed);
     let draws = 0;
@@ -162,7 +162,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
    * @throws OverloadedError if a group is full, or else NoNodeError
    * @internal
    */
-  protected firstOf(groups: Iterable<Group<Key, Context> | undefined>, context: Context): Lease {
+  protected pickFromFirst(groups: Iterable<Group<Key, Context> | undefined>, context: Context): Lease {
     let overloadError: QuorateError | undefined;
     for (const group of groups) {
       const found = this.attempt(group, context);
@@ -182,7 +182,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
 
   /** The balancers that this layer wraps directly, for `walkLayers`. @internal */
   get inside(): readonly Balancer<Context>[] {
-    return [this.#sample, ...Array.from(this.#groups.values(), ({ balancer }) => balancer)];
+    return [this.#sampleBalancer, ...Array.from(this.#groups.values(), ({ balancer }) => balancer)];
   }
 
   /** A server's state after all inner layers have been applied. @internal */
@@ -210,7 +210,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     const key = before && isRescaling(node) ? before.key : this.keyOf(node);
     const group = this.#groups.get(key) ?? new Group(key, this.#createBalancer());
     const reasons = before?.stateOf(node)?.reasons ?? 0;
-    group.add(node, weight, reasons === 0, this.partOf(node), reasons);
+    group.add(node, weight, reasons === 0, this.slowStartFractionOf(node), reasons);
     this.#groups.set(key, group);
     this.#groupOf.set(node, group);
     if (before === undefined) this.revision++;
@@ -257,7 +257,8 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     if (!isEmpty(balancer)) throw new InvalidOptionError('make', this.#balancerFactory, allowed);
     shareQueue(this, balancer);
     if (this.#hasDerivedWeights) useDerivedWeights(balancer);
-    for (const layer of walkLayers(balancer)) if (layer instanceof Grouped) layer.partOf = (node) => this.partOf(node);
+    for (const layer of walkLayers(balancer))
+      if (layer instanceof Grouped) layer.slowStartFractionOf = (node) => this.slowStartFractionOf(node);
     return balancer;
   }
 }

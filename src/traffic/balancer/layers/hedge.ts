@@ -13,7 +13,7 @@ import type { HttpRequest } from '../keys/http-request.js';
 import {
   ABORTED,
   ANSWERED,
-  attemptOf,
+  createAttempt,
   beginAttempts,
   withContext,
   type AttemptTracker,
@@ -152,7 +152,7 @@ export class Hedge<Context, T> {
     this.#inFlight.add(controller);
     let value: T;
     try {
-      value = await this.#plan.send(lease.node, attemptOf(lease, attempt, controller.signal));
+      value = await this.#plan.send(lease.node, createAttempt(lease, attempt, controller.signal));
     } catch (error) {
       this.#inFlight.delete(controller);
       return this.#onAttemptError(lease, error, attempt === 1);

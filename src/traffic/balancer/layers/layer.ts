@@ -55,7 +55,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   /** The restrictions on the pick in progress, such as servers to exclude. @internal */
   pickView: PickView | undefined;
   /** Called after this layer has updated a server in the inner balancer. @internal */
-  onTold: (() => void) | undefined;
+  onInnerUpdated: (() => void) | undefined;
   readonly #servers = new Map<string, LayerServer>();
 
   /**
@@ -135,7 +135,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
     }
     state.inner.reasons = state.reasons | (this.allows(node) ? 0 : this.ownReasonBit(node));
     setReasons(this.inner, node, state.inner.reasons);
-    this.onTold?.();
+    this.onInnerUpdated?.();
   }
 
   #setInnerWeight(node: string, state: LayerServer, weight: number): void {

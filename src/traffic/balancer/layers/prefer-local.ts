@@ -55,7 +55,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
   readonly #overprovisioning: number;
   readonly #localShareOfClients: number;
   readonly #random: () => number;
-  #stale = true;
+  #isStale = true;
   #localShare = 0;
   /** The other zones, each with the total weight of its available servers. */
   #otherZones = new Map<Group<string, Context>, number>();
@@ -96,7 +96,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
     const found = this.attempt(zone, context);
     return isLease(found)
       ? found
-      : this.firstOf(this.#fallbackOrder(random ?? this.randomFor(context, this.#random)), context);
+      : this.pickFromFirst(this.#fallbackOrder(random ?? this.randomFor(context, this.#random)), context);
   }
 
   /** Groups servers by zone. @internal */
@@ -108,12 +108,12 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
 
   /** Invalidates the cached zone weights after a zone's servers have changed. @internal */
   protected changed(): void {
-    this.#stale = true;
+    this.#isStale = true;
   }
 
   #refresh(): void {
-    if (!this.#stale) return;
-    this.#stale = false;
+    if (!this.#isStale) return;
+    this.#isStale = false;
     this.#otherZones = new Map();
     const zones = [...this.groups];
     // Clients must agree on a key's zone, even if they learned of the zones in different orders.

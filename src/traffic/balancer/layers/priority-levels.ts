@@ -94,7 +94,7 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
    */
   pick(context: Context): Lease {
     const found = this.attempt(this.#drawLevel(context), context);
-    return isLease(found) ? found : this.firstOf(this.#levels, context);
+    return isLease(found) ? found : this.pickFromFirst(this.#levels, context);
   }
 
   /** Groups servers by priority. @internal */

@@ -9,7 +9,7 @@ import { canRepeat, isSafeToRepeat, type RepeatRules } from '../../resilience/ca
 import type { RetryBudget } from '../../resilience/retry-budget.js';
 import type { Balancer } from '../balancer.js';
 import type { HttpRequest } from '../keys/http-request.js';
-import { attemptOf, beginAttempts, withContext, type CookieSend, type Send } from './attempts.js';
+import { createAttempt, beginAttempts, withContext, type CookieSend, type Send } from './attempts.js';
 import type { CookieSessions } from './sessions/cookie-sessions.js';
 
 /** Options of {@link retrying}. */
@@ -104,7 +104,7 @@ export async function retrying<Context, T>(
   const tracker = beginAttempts(balancer, context, send, options, 3);
   const { clock, signal } = tracker.rules;
   const result = tracker.run({
-    send: (lease, attempt) => send(lease.node, attemptOf(lease, attempt, signal ?? new AbortController().signal)),
+    send: (lease, attempt) => send(lease.node, createAttempt(lease, attempt, signal ?? new AbortController().signal)),
     mayRetry: (error) => mayRetry(error, options),
     backoffMs,
     maxBackoffMs,

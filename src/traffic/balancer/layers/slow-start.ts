@@ -74,10 +74,10 @@ export class SlowStart<Context = void> extends Layer<Context> {
   readonly #minWeight: number;
   readonly #now: () => number;
   /** The servers in slow start, each with its start time. */
-  readonly #starting = new Map<string, number>();
+  readonly #startTimes = new Map<string, number>();
   #updatedAt = -Infinity;
   /** Whether a request has been made. Servers added before that skip slow start. */
-  #inUse = false;
+  #hasPicked = false;
 
   /**
    * @param inner - the balancer to wrap. It must be empty: add servers to the outermost layer
@@ -96,18 +96,19 @@ export class SlowStart<Context = void> extends Layer<Context> {
     this.useDerivedWeights();
     for (const layer of walkLayers(inner))
       // A grouping layer counts a starting server as only a fraction of a healthy server, so it needs the factor.
-      if ('partOf' in layer) (layer as Grouped<unknown, Context>).partOf = (node) => this.factor(node);
+      if ('slowStartFractionOf' in layer)
+        (layer as Grouped<unknown, Context>).slowStartFractionOf = (node) => this.factor(node);
   }
 
   /** The servers that do not have their full weight yet, as of the last pick. */
   get starting(): readonly string[] {
-    return [...this.#starting.keys()];
+    return [...this.#startTimes.keys()];
   }
 
   /** Pushes the current weights of starting servers to the inner balancer, through `Layer.tell`. @internal */
   override update(): void {
-    this.#inUse = true;
-    if (this.#starting.size > 0) this.#updateWeights();
+    this.#hasPicked = true;
+    if (this.#startTimes.size > 0) this.#updateWeights();
   }
 
   protected override added(node: string): void {
@@ -115,32 +116,32 @@ export class SlowStart<Context = void> extends Layer<Context> {
   }
 
   protected override removed(node: string): void {
-    this.#starting.delete(node);
+    this.#startTimes.delete(node);
   }
 
   /** @internal */
   protected override upChanged(node: string, isUp: boolean): void {
-    this.#starting.delete(node);
+    this.#startTimes.delete(node);
     if (isUp) this.#startRamp(node);
   }
 
   protected override factor(node: string): number {
-    const since = this.#starting.get(node);
+    const since = this.#startTimes.get(node);
     if (since === undefined) return 1;
     const progress = (Math.max(this.#now() - since, 1) / this.#windowMs) ** this.#exponent;
     return Math.min(1, Math.max(this.#minWeight, progress));
   }
 
   #startRamp(node: string): void {
-    if (this.#inUse) this.#starting.set(node, this.#now());
+    if (this.#hasPicked) this.#startTimes.set(node, this.#now());
   }
 
   #updateWeights(): void {
     const now = this.#now();
     if (now - this.#updatedAt < this.#windowMs / RAMP_STEPS) return;
     this.#updatedAt = now;
-    for (const [node, since] of this.#starting) {
-      if (now - since >= this.#windowMs) this.#starting.delete(node);
+    for (const [node, since] of this.#startTimes) {
+      if (now - since >= this.#windowMs) this.#startTimes.delete(node);
       this.tell(node);
     }
   }

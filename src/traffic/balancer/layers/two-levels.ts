@@ -48,7 +48,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   /** The groups for which `weightOf` last returned 0. */
   readonly #drainedGroups = new WeakSet<Group<string, Context>>();
   /** Groups whose weight or availability must be updated in `#groupBalancer`. */
-  readonly #stale = new Set<string>();
+  readonly #staleGroups = new Set<string>();
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: TwoLevelsOptions<Context>) {
@@ -62,6 +62,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
       'in panic mode it would pick groups that have no available server; use PriorityLevels around TwoLevels';
     forbidInside(TwoLevels, groups, PriorityLevels, reason);
     this.#groupBalancer = groups;
+    // Strategies that hash a request's key have the weighting `placed`: their weights decide where keys are placed.
     this.#picksByKey = [...walkLayers(groups)].some(({ weighting }) => weighting === 'placed');
     if (weightOf === undefined) useDerivedWeights(groups);
     shareQueue(this, groups);
@@ -129,7 +130,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
 
   /** Marks a changed group, to be updated in the group balancer before the next pick. @internal */
   protected changed({ key }: Group<string, Context>): void {
-    this.#stale.add(key);
+    this.#staleGroups.add(key);
   }
 
   /** Tries the remaining groups in order, starting after `last`. */
@@ -162,8 +163,8 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   }
 
   #refresh(): void {
-    if (this.#stale.size === 0) return; // `Set.clear` allocates, even for an empty set
-    for (const key of this.#stale) {
+    if (this.#staleGroups.size === 0) return; // `Set.clear` allocates, even for an empty set
+    for (const key of this.#staleGroups) {
       const group = this.group(key);
       if (group === undefined) this.#groupBalancer.remove(key);
       else {
@@ -176,7 +177,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
         this.#groupBalancer.setAvailable(key, available > 0 || isDraining);
       }
     }
-    this.#stale.clear();
+    this.#staleGroups.clear();
   }
 
   #customWeight(group: string): number | undefined {

@@ -6,7 +6,7 @@ import { deferred, waitAtMost } from '../../../base/waiting/index.js';
 const CONFIRM_TIMEOUT_MS = 3000;
 
 /** How often a waiting member asks its peers again. */
-const ASK_EVERY_MS = 250;
+const POLL_INTERVAL_MS = 250;
 
 /** If the injected clock does not advance for this much real time, it is taken for a paused test clock. */
 const PAUSED_CLOCK_MS = 50;
@@ -31,7 +31,7 @@ export class PeerWaits {
       const check = (): void => void ((this.#isEnded || isDone()) && done.resolve());
       this.#waiting.add(check);
       askPeers();
-      const limit = { clock: this.#clock, timeoutMs: ASK_EVERY_MS, signal };
+      const limit = { clock: this.#clock, timeoutMs: POLL_INTERVAL_MS, signal };
       await waitAtMost(limit, done.promise).finally(() => this.#waiting.delete(check));
     }
   }

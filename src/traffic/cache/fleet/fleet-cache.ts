@@ -131,7 +131,7 @@ export class FleetCache<Value> implements AsyncDisposable {
   /** The number of running calls of `delete` and `clear`. */
   #invalidations = 0;
   /** The wait for the first member list. All deletes share it, so a discovery outage delays them only once. */
-  #firstList: Promise<void> | undefined;
+  #firstListWait: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
 
   /**
@@ -248,7 +248,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     try {
       if (!this.#members.isKnown) {
         this.#deleteLocal(keys);
-        await (this.#firstList ??= this.#awaitFirstList());
+        await (this.#firstListWait ??= this.#awaitFirstList());
       }
       await send();
     } finally {

@@ -122,7 +122,7 @@ export interface HeartbeatsStatus extends HeartbeatCounters {
  */
 export class Heartbeats extends Emitter<HeartbeatsEvents> {
   readonly #clock: Clock;
-  readonly #self: NodeId | undefined;
+  readonly #localId: NodeId | undefined;
   readonly #link: HeartbeatLink;
   readonly #logger: HeartbeatsLogger | undefined;
   readonly #log: Log | undefined;
@@ -163,7 +163,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#link = new HeartbeatLink(channel, transport);
     const machine = new LinkedMachine(machineOptions, state, this.#link);
     this.#machine = machine.inner;
-    this.#self = transport.id;
+    this.#localId = transport.id;
     this.#driver = new Driver({
       machine,
       clock: this.#clock,
@@ -191,7 +191,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
    */
   beatTo(peer: NodeId): void {
     checkNodeId('peer', peer);
-    if (peer !== this.#self) this.#command({ type: 'beatTo', peer });
+    if (peer !== this.#localId) this.#command({ type: 'beatTo', peer });
   }
 
   /** Stops sending heartbeats to a peer. The peer will suspect this process if it is still watching. */
@@ -207,7 +207,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
    */
   watch(peer: NodeId): void {
     checkNodeId('peer', peer);
-    if (peer !== this.#self) this.#command({ type: 'watch', peer });
+    if (peer !== this.#localId) this.#command({ type: 'watch', peer });
   }
 
   /** Stops watching a peer, and forgets its state. */

@@ -10,9 +10,9 @@ const STATUS_REUSE_MS_PER_PEER = 0.01;
 /**
  * The heartbeat channel of a transport.
  *
- * On a busy connection, heartbeats are delayed behind other messages. So after a heartbeat with the flag `announcesSilence`,
- * the receiver treats any message as proof that the sender is alive. When the sender stops its heartbeats, it must
- * cancel that with a `silence` signal.
+ * On a busy connection, heartbeats are delayed behind other messages. So after a heartbeat with the flag
+ * `announcesSilence`, the receiver treats any message as proof that the sender is alive. When the sender stops its
+ * heartbeats, it must cancel that with a `silence` signal.
  */
 export class HeartbeatLink implements LinkStatus {
   readonly #channel: Channel;
@@ -20,7 +20,7 @@ export class HeartbeatLink implements LinkStatus {
   /** The peers that were sent a heartbeat with `announcesSilence`, and no `silence` signal since. */
   readonly #expectingPeers = new Set<NodeId>();
   /** A cache of the number of messages that the transport has received from each peer. */
-  #received = new Map<NodeId, number>();
+  #receivedCounts = new Map<NodeId, number>();
   #receivedValidUntil = -Infinity;
 
   constructor(channel: Channel, transport: Partial<Pick<Transport, 'status'>>) {
@@ -65,9 +65,9 @@ export class HeartbeatLink implements LinkStatus {
 
   receivedFrom(peer: NodeId, now: number): number {
     if (now > this.#receivedValidUntil) {
-      this.#received = new Map(this.#transport.status?.().peers.map(({ id, received }) => [id, received]));
-      this.#receivedValidUntil = now + this.#received.size * STATUS_REUSE_MS_PER_PEER;
+      this.#receivedCounts = new Map(this.#transport.status?.().peers.map(({ id, received }) => [id, received]));
+      this.#receivedValidUntil = now + this.#receivedCounts.size * STATUS_REUSE_MS_PER_PEER;
     }
-    return this.#received.get(peer) ?? 0;
+    return this.#receivedCounts.get(peer) ?? 0;
   }
 }

@@ -183,7 +183,7 @@ export class Monitor {
 
   /** Suspects the late peers. Call it after all received messages are processed. O(1) for each peer that is due. */
   expire(now: number): void {
-    while (now - (this.#departedGuests.first?.goneAt ?? Infinity) >= GUEST_RETENTION_MS)
+    while (now - (this.#departedGuests.first?.downSince ?? Infinity) >= GUEST_RETENTION_MS)
       this.unwatch(this.#departedGuests.first!.id);
     if (this.#queue.nextAt > now) return;
     const late: { readonly peer: Peer; readonly deadline: number }[] = [];
@@ -204,20 +204,20 @@ export class Monitor {
   #allowForShortPause(peer: Peer, now: number): void {
     if (!peer.trusted || this.shortPauseMs <= peer.intervalMs) return;
     peer.allowForPause(now, this.shortPauseMs - peer.intervalMs, this.#options.firstHeartbeatMs);
-    peer.disturbed = true;
+    peer.hasUnreliableTiming = true;
   }
 
   /** Restarts a peer's timeout if other messages have arrived from it since its heartbeat became overdue. */
   #allowForBusyLink(peer: Peer, now: number): void {
     if (this.#link === undefined || !peer.announcesSilence || !peer.trusted || now < overdueAt(peer, peer.deadline))
       return;
-    if (now - peer.heardAt > Math.max(MAX_BUSY_MS, MAX_BUSY_INTERVALS * peer.intervalMs)) return;
-    const before = peer.traffic;
-    peer.traffic = this.#link.status.receivedFrom(peer.id, now);
-    if (before === null || peer.traffic <= before) return;
+    if (now - peer.lastHeartbeatAt > Math.max(MAX_BUSY_MS, MAX_BUSY_INTERVALS * peer.intervalMs)) return;
+    const before = peer.messageCount;
+    peer.messageCount = this.#link.status.receivedFrom(peer.id, now);
+    if (before === null || peer.messageCount <= before) return;
     peer.detector!.expectFrom(now);
     peer.silentFrom = -Infinity;
-    peer.disturbed = true;
+    peer.hasUnreliableTiming = true;
   }
 
   /** Makes the deadline queue precise enough for a wait of this length, such as the interval of a peer. */
@@ -273,16 +273,16 @@ export class Monitor {
   #register(peer: Peer): void {
     this.#byIndex[peer.index] = peer;
     this.#peers.set(peer.id, peer);
-    if (peer.guest && peer.goneAt < Infinity) this.#departedGuests.set(peer.id, peer);
+    if (peer.guest && peer.downSince < Infinity) this.#departedGuests.set(peer.id, peer);
   }
 
   #setCondition(peer: Peer, condition: PeerCondition, reason: SuspicionReason | null, now: number): void {
     peer.condition = condition;
     peer.reason = reason;
     const isGone = condition === 'suspected' || condition === 'stopped';
-    // `goneAt` is finite if the peer was already suspected or stopped.
-    if (isGone === peer.goneAt < Infinity) return;
-    peer.goneAt = isGone ? now : Infinity;
+    // `downSince` is finite if the peer was already suspected or stopped.
+    if (isGone === peer.downSince < Infinity) return;
+    peer.downSince = isGone ? now : Infinity;
     this.#departedGuests.delete(peer.id);
     if (!isGone || !peer.guest) return;
     this.#peers.delete(peer.id);
@@ -309,7 +309,7 @@ export class Monitor {
       peer.resetSequence(beat, this.#options.detector(peer.id, beat.intervalMs));
       this.#refineQueue(beat.intervalMs);
     } else if (this.shortPauseMs > peer.intervalMs) {
-      peer.disturbed = true;
+      peer.hasUnreliableTiming = true;
     } else if (peer.trackSchedule(beat, now)) {
       peer.detector = this.#options.detector(peer.id, peer.intervalMs);
     }
@@ -362,7 +362,7 @@ export class Monitor {
 }
 
 /** When a peer's next heartbeat is overdue: an interval after it is expected, or halfway from then to the deadline. */
-function overdueAt({ heardAt, intervalMs }: Peer, deadline: number): number {
-  const expectedAt = heardAt + intervalMs;
+function overdueAt({ lastHeartbeatAt, intervalMs }: Peer, deadline: number): number {
+  const expectedAt = lastHeartbeatAt + intervalMs;
   return Math.min(expectedAt + intervalMs, (expectedAt + deadline) / 2);
 }

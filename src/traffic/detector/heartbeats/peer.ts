@@ -21,7 +21,7 @@ const NO_RUNS: readonly RetiredRun[] = [];
 
 /**
  * A watched peer: its current incarnation (`run`), its sequence numbers and its failure detector. {@link PeerState}
- * describes the fields.
+ * describes most fields.
  */
 export class Peer {
   readonly id: NodeId;
@@ -39,7 +39,7 @@ export class Peer {
   last = -1;
   heartbeats = 0;
   /** When the latest heartbeat arrived. */
-  heardAt = -Infinity;
+  lastHeartbeatAt = -Infinity;
   sentAt = -Infinity;
   load: number | null = null;
   metadata: HeartbeatMetadata | null = null;
@@ -50,17 +50,17 @@ export class Peer {
   /** Whether the peer is watched only because of the option `watchAll`. */
   guest = false;
   /** When the peer became suspected or stopped; `Infinity` if it is neither. */
-  goneAt = Infinity;
+  downSince = Infinity;
   /**
    * Whether a pause or a busy connection has distorted arrival times, so that the detector must not learn from them.
    */
-  disturbed = false;
+  hasUnreliableTiming = false;
   /** The sequence number of the latest heartbeat, if it was ignored for arriving implausibly early. */
   earlySequence: number | null = null;
-  /** Whether the peer's other messages count as signs of life. Like `traffic`, it is not saved. */
+  /** Whether the peer's other messages count as signs of life. Like `messageCount`, it is not saved. */
   announcesSilence = false;
   /** The transport's count of the peer's messages at the last check; `null` until a heartbeat is overdue. */
-  traffic: number | null = null;
+  messageCount: number | null = null;
   /** The peer's most recent incarnations that have ended. */
   retired = NO_RUNS;
   /** When heartbeat 0 would have arrived, extrapolated from the latest heartbeat. */
@@ -72,13 +72,16 @@ export class Peer {
     this.awaitedUntil = awaitedUntil;
   }
 
-  /** Restores a peer from a saved state. */
+  /** Restores a peer from a saved state. Compatibility: some fields are saved under older names. */
   static from(state: PeerState, index: number, detector: FailureDetector | null): Peer {
-    const { id, awaitedUntil, origin, lookAt: _lookAt, detector: detectorState, ...rest } = state;
+    const { id, awaitedUntil, origin, heardAt, goneAt, disturbed, lookAt: _lookAt, detector: saved, ...rest } = state;
     const peer = Object.assign(new Peer(id, index, awaitedUntil), rest);
     peer.#origin = origin;
+    peer.lastHeartbeatAt = heardAt;
+    peer.downSince = goneAt ?? Infinity;
+    peer.hasUnreliableTiming = disturbed ?? false;
     peer.detector = detector;
-    if (detectorState !== null) detector?.restore(detectorState);
+    if (saved !== null) detector?.restore(saved);
     return peer;
   }
 
@@ -94,7 +97,7 @@ export class Peer {
       last: this.last,
       heartbeats: this.heartbeats,
       origin: this.#origin,
-      heardAt: this.heardAt,
+      heardAt: this.lastHeartbeatAt,
       sentAt: this.sentAt,
       load: this.load,
       metadata: this.metadata,
@@ -102,8 +105,8 @@ export class Peer {
       silentFrom: this.silentFrom,
       lostUntil: this.lostUntil,
       guest: this.guest,
-      goneAt: this.goneAt,
-      disturbed: this.disturbed,
+      goneAt: this.downSince,
+      disturbed: this.hasUnreliableTiming,
       earlySequence: this.earlySequence,
       lookAt: nextCheckAt,
       detector: this.detector?.state() ?? null,
@@ -138,7 +141,7 @@ export class Peer {
   retire(now: number, certain: boolean): void {
     if (this.run === null || this.retired.some(({ run }) => run === this.run)) return;
     // The highest sequence number that the incarnation can have sent; Infinity if it sent no heartbeat.
-    const lastDue = certain ? this.last + Math.ceil((now - this.heardAt + MAX_SKEW_MS) / this.intervalMs) : -1;
+    const lastDue = certain ? this.last + Math.ceil((now - this.lastHeartbeatAt + MAX_SKEW_MS) / this.intervalMs) : -1;
     this.retired = [...this.retired.slice(1 - MAX_RETIRED), { run: this.run, lastDue }];
     this.detector = null;
   }
@@ -150,7 +153,7 @@ export class Peer {
     this.detector = null;
     this.first = this.last = -1;
     this.heartbeats = 0;
-    this.heardAt = this.sentAt = -Infinity;
+    this.lastHeartbeatAt = this.sentAt = -Infinity;
     this.load = null;
     this.metadata = null;
   }
@@ -175,7 +178,8 @@ export class Peer {
   }
 
   /**
-   * Updates `disturbed` for a new heartbeat. The flag is cleared once two heartbeats arrive with normal spacing.
+   * Updates `hasUnreliableTiming` for a new heartbeat. The flag is cleared once two heartbeats arrive with normal
+   * spacing.
    *
    * Returns whether the peer's schedule has shifted permanently, for example because the peer was suspended. The caller
    * must then replace the detector, whose history no longer applies.
@@ -184,15 +188,16 @@ export class Peer {
     const { intervalMs } = this;
     const delayMs = this.#origin === -Infinity ? 0 : this.#delayOf(sequence, now) - (offsetMs ?? 0);
     if (!this.trusted && delayMs > OUTLIER_INTERVALS * intervalMs) {
-      this.disturbed = true;
+      this.hasUnreliableTiming = true;
       return false;
     }
     // The previous heartbeat came too late to clear the suspicion, and this heartbeat is equally late. So the schedule
     // has shifted.
-    if (this.heardAt > this.goneAt && Math.abs(delayMs) <= intervalMs / 2) return true;
-    if (!this.disturbed || offsetMs !== undefined) return false;
-    this.disturbed = Math.abs(now - this.heardAt - (sequence - this.last) * intervalMs) > intervalMs / 2;
-    return !this.disturbed && Math.abs(delayMs) > intervalMs / 2;
+    if (this.lastHeartbeatAt > this.downSince && Math.abs(delayMs) <= intervalMs / 2) return true;
+    if (!this.hasUnreliableTiming || offsetMs !== undefined) return false;
+    this.hasUnreliableTiming =
+      Math.abs(now - this.lastHeartbeatAt - (sequence - this.last) * intervalMs) > intervalMs / 2;
+    return !this.hasUnreliableTiming && Math.abs(delayMs) > intervalMs / 2;
   }
 
   /** How much later a heartbeat arrives than the last timely heartbeat implies. */
@@ -206,14 +211,14 @@ export class Peer {
     this.intervalMs = intervalMs;
     this.first = sequence;
     this.last = -1;
-    this.disturbed = false;
+    this.hasUnreliableTiming = false;
     this.heartbeats = 0;
     this.#origin = -Infinity;
   }
 
   /** Records a heartbeat. @param timely - false if our own pause may have delayed it */
   recordHeartbeat({ sequence, sentAt, load, metadata, offsetMs }: Heartbeat, now: number, timely: boolean): void {
-    if (timely && !this.disturbed && offsetMs === undefined) {
+    if (timely && !this.hasUnreliableTiming && offsetMs === undefined) {
       this.detector!.heartbeat(now, sequence);
       this.#origin = now - sequence * this.intervalMs;
     } else {
@@ -221,10 +226,10 @@ export class Peer {
     }
     this.silentFrom = -Infinity;
     this.lostUntil = Infinity;
-    this.earlySequence = this.traffic = null;
+    this.earlySequence = this.messageCount = null;
     if (sequence !== this.last) this.heartbeats++;
     this.last = sequence;
-    this.heardAt = now;
+    this.lastHeartbeatAt = now;
     this.sentAt = sentAt;
     this.load = load ?? null;
     this.metadata = metadata ?? null;
@@ -279,7 +284,7 @@ export function statusOf(peer: Peer, now: number): HeartbeatPeer {
     lost: hasHeartbeat ? last - first + 1 - heartbeats : 0,
     lastSequence: hasHeartbeat ? last : null,
     lastSentAt: hasHeartbeat ? peer.sentAt : null,
-    silentMs: now - peer.heardAt,
+    silentMs: now - peer.lastHeartbeatAt,
   };
 }
 

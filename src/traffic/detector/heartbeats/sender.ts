@@ -25,7 +25,7 @@ export class Sender {
   readonly #targets: Set<NodeId>;
   readonly #link: MachineLink | undefined;
   /** The new or reconnected peers that get a heartbeat without waiting for the schedule. */
-  readonly #newcomers = new Set<NodeId>();
+  readonly #immediateRecipients = new Set<NodeId>();
   #progressAt: number;
   #load: number | null;
   #metadata: HeartbeatMetadata | null;
@@ -80,12 +80,12 @@ export class Sender {
 
   /** Queues a heartbeat outside the schedule, if the peer receives heartbeats. */
   sendAtOnce(peer: NodeId): void {
-    if (this.#link !== undefined && this.#targets.has(peer)) this.#newcomers.add(peer);
+    if (this.#link !== undefined && this.#targets.has(peer)) this.#immediateRecipients.add(peer);
   }
 
   stopSendingTo(peer: NodeId): void {
     this.#targets.delete(peer);
-    this.#newcomers.delete(peer);
+    this.#immediateRecipients.delete(peer);
     this.#link?.queueSignal(peer, { type: 'silence' });
   }
 
@@ -102,7 +102,7 @@ export class Sender {
   stop(): void {
     for (const peer of this.#targets) this.#stopRecipients.push(peer);
     this.#targets.clear();
-    this.#newcomers.clear();
+    this.#immediateRecipients.clear();
     this.#hasStopped = true;
     this.#pendingBeat = null;
     this.#emit({ type: 'left' });
@@ -132,11 +132,11 @@ export class Sender {
       const message = this.#newHeartbeat(this.#pendingBeat.sequence, this.#pendingBeat.sentAt);
       for (const to of this.#targets) messages.push({ to, message, after: 0 });
       this.#pendingBeat = null;
-    } else if (this.#newcomers.size > 0 && this.#isProgressing(now)) {
+    } else if (this.#immediateRecipients.size > 0 && this.#isProgressing(now)) {
       const message = { ...this.#newHeartbeat(sequence, now), offsetMs: now - dueAt };
-      for (const to of this.#newcomers) messages.push({ to, message, after: 0 });
+      for (const to of this.#immediateRecipients) messages.push({ to, message, after: 0 });
     }
-    if (this.#newcomers.size > 0) this.#newcomers.clear();
+    if (this.#immediateRecipients.size > 0) this.#immediateRecipients.clear();
     this.#counters.sent += messages.length;
     if (this.#stopRecipients.length > 0) {
       for (const to of this.#stopRecipients) messages.push({ to, message: { type: 'stopping', run }, after: 0 });

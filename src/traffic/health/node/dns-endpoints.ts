@@ -135,7 +135,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     checkOptionKeys('dnsEndpoints', options, OPTION_KEYS);
     this.#clock = checkClock(options.clock);
     this.#name = checkHostName('name', options.name);
-    this.#questions = questionsOf(options, this.#name);
+    this.#questions = buildQuestions(options, this.#name);
     this.#intervals = checkIntervals(options);
     checkNumber('timeoutMs', timeoutMs, { min: 1, max: MAX_TIMER_MS });
     this.#queryOptions = { servers, resolver, timeoutMs, clock: this.#clock };
@@ -288,7 +288,7 @@ export function dnsEndpoints(options: DnsEndpointsOptions): DnsEndpoints {
 
 const TYPES = { A: ['A'], AAAA: ['AAAA'], both: ['A', 'AAAA'], SRV: ['SRV'] } as const;
 
-function questionsOf(options: DnsEndpointsOptions, name: string): readonly DnsQuestion[] {
+function buildQuestions(options: DnsEndpointsOptions, name: string): readonly DnsQuestion[] {
   const { type = 'A', port } = options;
   if (!Object.hasOwn(TYPES, type)) throw new InvalidOptionError('type', type, "'A', 'AAAA', 'both' or 'SRV'");
   if (type !== 'SRV') checkNumber('port', port, { min: 1, max: 65_535 });

@@ -33,7 +33,7 @@ export function restoreBody(incoming: ParsedRequest, headers: Headers): Uint8Arr
   let bytes = [incoming.rawBody, incoming.body].find(isBytes);
   if (bytes?.length === sentLength) return bytes;
   if (bytes === undefined) {
-    const text = textOf(incoming, type, plainLength);
+    const text = serializeBody(incoming, type, plainLength);
     if (text === undefined) {
       throw new Error(
         `a middleware has read the body of the request, and it cannot be rebuilt from request.body; ${REMEDY}`,
@@ -53,7 +53,7 @@ export function restoreBody(incoming: ParsedRequest, headers: Headers): Uint8Arr
  *
  * @param length - the length of the original body in bytes; NaN if unknown
  */
-function textOf({ body, _body: wasParsed }: ParsedRequest, type: string, length: number): string | undefined {
+function serializeBody({ body, _body: wasParsed }: ParsedRequest, type: string, length: number): string | undefined {
   if (typeof body === 'string') {
     if (Buffer.byteLength(body) === length) return body;
     // A replacement character means that binary data was decoded as text, and cannot be restored.
@@ -62,7 +62,7 @@ function textOf({ body, _body: wasParsed }: ParsedRequest, type: string, length:
     // ambiguous: it may have been sent as 1 or as "1".
     return Number.isNaN(length) && isJson(body) ? undefined : JSON.stringify(body);
   }
-  const text = JSON_TYPE.test(type) ? jsonOf(body) : FORM_TYPE.test(type) ? formOf(body) : undefined;
+  const text = JSON_TYPE.test(type) ? serializeJson(body) : FORM_TYPE.test(type) ? serializeForm(body) : undefined;
   // Express 4 sets `body` to `{}` even when it parses nothing. Such a placeholder is not the real body, which other
   // middleware may have consumed.
   const isPlaceholder = wasParsed !== true && (text === '' || (text === '{}' && length > '{}\r\n'.length));
@@ -74,7 +74,7 @@ function isJson(text: string): boolean {
 }
 
 /** Serialises a JSON body. Returns `undefined` if it has a number such as 1e999, which would become null. */
-function jsonOf(body: unknown): string | undefined {
+function serializeJson(body: unknown): string | undefined {
   let largest = 0;
   const text = JSON.stringify(body, (_, value: unknown) => {
     if (typeof value === 'number') largest = Math.max(largest, Math.abs(value));
@@ -87,7 +87,7 @@ function jsonOf(body: unknown): string | undefined {
 }
 
 /** Serialises a form body. Returns `undefined` for nested fields, whose names have several possible encodings. */
-function formOf(body: unknown): string | undefined {
+function serializeForm(body: unknown): string | undefined {
   if (typeof body !== 'object' || body === null) return undefined;
   const pairs = Object.entries(body).flatMap(([name, values]: [string, unknown]) =>
     Array.isArray(values) && values.length > 1 ? values.map((value: unknown) => [name, value]) : [[name, values]],

@@ -72,12 +72,12 @@ export async function connectKubernetes(options: KubernetesOptions = {}): Promis
   const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, integer: false });
   const maxAnswerBytes = checkNumber('maxAnswerBytes', options.maxAnswerBytes ?? 16 * 1024 * 1024, { min: 1 });
   const url = options.url === undefined ? inClusterUrl() : checkUrl('url', options.url);
-  const files = filesOf(options, clock);
+  const files = selectServiceAccount(options, clock);
   const namespace = checkLabel(
     'namespace',
     options.namespace ?? (await files?.read('namespace', checkLabel)) ?? 'default',
   );
-  const connection = { credentials: await credentialsOf(url, options, files), ...createHttpsSender(url) };
+  const connection = { credentials: await loadCredentials(url, options, files), ...createHttpsSender(url) };
   return new KubernetesClient({ url, namespace, connection, timeoutMs, maxAnswerBytes, clock });
 }
 
@@ -85,7 +85,7 @@ export async function connectKubernetes(options: KubernetesOptions = {}): Promis
  * Returns the service account files to use, if any. With a custom `url`, the pod's files are not used by default, so
  * that its token is never sent to another cluster.
  */
-function filesOf(options: KubernetesOptions, clock: Clock): ServiceAccountFiles | undefined {
+function selectServiceAccount(options: KubernetesOptions, clock: Clock): ServiceAccountFiles | undefined {
   const report = reporter(options, 'the credentials for Kubernetes were not renewed');
   const { serviceAccountFolder: folder = options.url === undefined ? POD_FOLDER : undefined } = options;
   if (folder === undefined) return undefined;
@@ -93,7 +93,7 @@ function filesOf(options: KubernetesOptions, clock: Clock): ServiceAccountFiles 
   throw new InvalidOptionError('serviceAccountFolder', folder, 'the path of a folder');
 }
 
-async function credentialsOf(
+async function loadCredentials(
   url: string,
   options: KubernetesOptions,
   files: ServiceAccountFiles | undefined,

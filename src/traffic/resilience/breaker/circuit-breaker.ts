@@ -178,7 +178,7 @@ export class CircuitBreaker implements Policy {
   #forced = false;
   #refused = 0;
   /** How many times the circuit has opened since it was last closed. */
-  #openings = 0;
+  #openCount = 0;
   #openUntil = 0;
   /** Probe counters for the current half-open state. Ignored probes do not count. */
   #probesStarted = 0;
@@ -187,10 +187,10 @@ export class CircuitBreaker implements Policy {
   #probeDeadline = 0;
   /**
    * Tracks probes that finish after their timeout, so that a slow but healthy service can still close the circuit. It
-   * is set while probe timeouts are the only reason why the circuit is not closed. `firstPass` is the generation of the
+   * is set while probe timeouts are the only reason why the circuit is not closed. `firstGeneration` belongs to the
    * first probe that timed out, and `netSuccesses` is late successes minus late failures.
    */
-  #lateProbes: { readonly firstPass: number; netSuccesses: number } | undefined;
+  #lateProbes: { readonly firstGeneration: number; netSuccesses: number } | undefined;
   /**
    * Cached result handlers, which save an allocation per call. All calls without a signal or `slowCallMs` reuse them
    * until the state changes.
@@ -299,7 +299,7 @@ export class CircuitBreaker implements Policy {
     if (state !== 'open' && state !== 'closed' && state !== null)
       throw new InvalidOptionError('state', state, "'open', 'closed' or null");
     this.#forced = state !== null;
-    this.#openings = 0;
+    this.#openCount = 0;
     this.#openUntil = Infinity;
     this.#lateProbes = undefined;
     this.#enterState(state ?? 'closed');
@@ -337,7 +337,7 @@ export class CircuitBreaker implements Policy {
   }
 
   #timeOutProbes(now: number): void {
-    if (this.#settings.countsLateProbes) this.#lateProbes ??= { firstPass: this.#generation, netSuccesses: 0 };
+    if (this.#settings.countsLateProbes) this.#lateProbes ??= { firstGeneration: this.#generation, netSuccesses: 0 };
     this.#open(now);
   }
 
@@ -347,7 +347,7 @@ export class CircuitBreaker implements Policy {
    */
   #recordLateResult(pass: number, result: 'succeeded' | Verdict): void {
     const late = this.#lateProbes;
-    if (late === undefined || pass < late.firstPass || result === 'ignored') return;
+    if (late === undefined || pass < late.firstGeneration || result === 'ignored') return;
     late.netSuccesses = Math.max(0, late.netSuccesses + (result === 'failed' ? -1 : 1));
     if (late.netSuccesses >= this.#settings.probes) this.#close();
   }
@@ -365,7 +365,7 @@ export class CircuitBreaker implements Policy {
 
   #close(): void {
     this.#lateProbes = undefined;
-    this.#openings = 0;
+    this.#openCount = 0;
     this.#enterState('closed');
   }
 
@@ -379,7 +379,7 @@ export class CircuitBreaker implements Policy {
 
   #open(now: number): void {
     const { openMs, maxOpenMs, random } = this.#settings;
-    const ms = exponentialMs(openMs, this.#openings++, maxOpenMs);
+    const ms = exponentialMs(openMs, this.#openCount++, maxOpenMs);
     this.#openUntil = now + ms * (1 - JITTER * random());
     this.#enterState('open');
   }

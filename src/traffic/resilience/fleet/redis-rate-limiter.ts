@@ -62,7 +62,7 @@ export class RedisRateLimiter extends SharedRateLimiter {
   constructor(options: RedisRateLimiterOptions) {
     checkOptions('options', options, 'an object with redis, limit and windowMs');
     checkOptionKeys('RedisRateLimiter', options, `${SHARED_KEYS} redis keyPrefix batchSize`);
-    super(options, (rule) => redisStoreOf(options, rule));
+    super(options, (rule) => createRedisStore(options, rule));
   }
 
   /**
@@ -76,7 +76,7 @@ export class RedisRateLimiter extends SharedRateLimiter {
 }
 
 /** @internal */
-export function redisStoreOf(options: RedisRateLimiterOptions, rule: RateRule): RedisStore {
+export function createRedisStore(options: RedisRateLimiterOptions, rule: RateRule): RedisStore {
   const name = validNameOf(options);
   return name === undefined ? new UnnamedRedisStore(options, rule) : new RedisStore(options, prefixOf(rule, name));
 }

@@ -5,7 +5,7 @@ import { reporter } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { RateRule } from '../limits/algorithm.js';
 import { KeyedNumbers } from '../limits/keyed-numbers.js';
-import { ruleOf } from '../limits/rate-limiter.js';
+import { readRule } from '../limits/rate-limiter.js';
 import { resultOf, type RateLimitResult, type RateLimitState } from '../limits/result.js';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { DIVIDED_KEYS, DividedRateLimiter, type DividedRateLimiterOptions } from './divided-rate-limiter.js';
@@ -95,7 +95,7 @@ export abstract class SharedRateLimiter implements Policy {
 
   /** @internal */
   protected constructor(options: SharedRateLimiterOptions, storeOf: (rule: RateRule) => LimitStore) {
-    this.rule = ruleOf(options);
+    this.rule = readRule(options);
     const store = storeOf(this.rule);
     const { timeoutMs = store.timeoutMs, retryMs = 1000, whenAway = 'share' } = options;
     if (!['share', 'allow', 'refuse'].includes(whenAway))

@@ -76,9 +76,9 @@ export class SqlStore implements LimitStore {
     this.prefix = prefix;
     this.#table = table;
     this.#upserts = {
-      single: singleUpsertOf(table.name),
-      oneEach: batchUpsertOf(table.name, debtAfterOneSql),
-      manyEach: batchUpsertOf(table.name, debtAfterManySql),
+      single: buildSingleUpsert(table.name),
+      oneEach: buildBatchUpsert(table.name, debtAfterOneSql),
+      manyEach: buildBatchUpsert(table.name, debtAfterManySql),
     };
     this.#clock = checkClock(options.clock);
     this.#report = reporter(options, `could not delete expired rows from ${table.name}`);
@@ -252,7 +252,7 @@ interface Upsert {
  *
  * @param newDebt - the SQL expression for an existing row's new debt, in terms of its current debt `owed`
  */
-function upsertOf(table: string, newRows: string, newDebt: string): Upsert {
+function buildUpsert(table: string, newRows: string, newDebt: string): Upsert {
   const text = `INSERT INTO ${table} AS stored (id, full_at) ${newRows}
     ON CONFLICT (id) DO UPDATE SET (debt, full_at) = (
       SELECT owed, moment + ${newDebt}
@@ -263,8 +263,8 @@ function upsertOf(table: string, newRows: string, newDebt: string): Upsert {
 }
 
 /** The upsert for a single charge. The parameters are id, capacity, cost, times, and the debt of a new row. */
-function singleUpsertOf(table: string): Upsert {
-  return upsertOf(
+function buildSingleUpsert(table: string): Upsert {
+  return buildUpsert(
     table,
     `VALUES ($1, ${NOW.postgres} + $5::float8::bigint)`,
     debtAfterSql('owed', '$3::float8', '$4::float8'),
@@ -275,8 +275,8 @@ function singleUpsertOf(table: string): Upsert {
  * The upsert for several charges. `$1` is a JSON object that maps each row id to a flat list:
  * `[cost, times, cost, times, ...]`.
  */
-function batchUpsertOf(table: string, newDebtSql: (debt: string, list: string) => string): Upsert {
+function buildBatchUpsert(table: string, newDebtSql: (debt: string, list: string) => string): Upsert {
   const newRows = `SELECT key, ${NOW.postgres} + ${newDebtSql('0', 'value')}
     FROM jsonb_each($1::text::jsonb) ORDER BY key COLLATE "C"`;
-  return upsertOf(table, newRows, newDebtSql('owed', '$1::text::jsonb -> stored.id'));
+  return buildUpsert(table, newRows, newDebtSql('owed', '$1::text::jsonb -> stored.id'));
 }

@@ -30,8 +30,8 @@ export class KeyedNumbers {
     this.#width = width;
     this.#keepMs = keepMs;
     this.#maxPerGeneration = Math.ceil(maxKeys / 2);
-    this.#newer = this.#empty();
-    this.#older = this.#empty();
+    this.#newer = this.#createGeneration();
+    this.#older = this.#createGeneration();
   }
 
   /** An upper bound on the number of keys: a key in both generations counts twice. */
@@ -98,11 +98,11 @@ export class KeyedNumbers {
 
   #rotate(now: number): void {
     this.#older = this.#newer;
-    this.#newer = this.#empty();
+    this.#newer = this.#createGeneration();
     this.#rotatedAt = now;
   }
 
-  #empty(): Generation {
+  #createGeneration(): Generation {
     return { offsets: new Map(), numbers: new Float64Array(INITIAL_KEYS * this.#width) };
   }
 }

@@ -51,7 +51,7 @@ export interface RateLimiterStatus {
  */
 export class RateLimiter implements Policy {
   readonly kind = 'rate-limit';
-  readonly #algorithmOf: (rule: RateRule) => LimitAlgorithm;
+  readonly #createAlgorithm: (rule: RateRule) => LimitAlgorithm;
   readonly #maxKeys: number;
   readonly #clock: Clock;
   #rule: RateRule;
@@ -68,9 +68,9 @@ export class RateLimiter implements Policy {
   /** @throws InvalidOptionError */
   constructor(options: RateLimiterOptions) {
     checkOptionKeys('RateLimiter', options, 'limit windowMs burst algorithm maxKeys clock');
-    this.#rule = ruleOf(options);
+    this.#rule = readRule(options);
     const { algorithm = gcra, maxKeys = 1_000_000 } = options;
-    this.#algorithmOf = checkFunction('algorithm', algorithm);
+    this.#createAlgorithm = checkFunction('algorithm', algorithm);
     this.#algorithm = algorithm(this.#rule);
     this.#maxKeys = checkNumber('maxKeys', maxKeys, { min: 1 });
     this.#keys = new KeyedNumbers(this.#algorithm.width, this.#algorithm.keepMs, maxKeys);
@@ -87,11 +87,11 @@ export class RateLimiter implements Policy {
    */
   setLimit(options: Pick<RateLimiterOptions, 'limit' | 'windowMs' | 'burst'>): void {
     checkOptionKeys('setLimit', options, 'limit windowMs burst', this);
-    const rule = ruleOf(options);
+    const rule = readRule(options);
     const { limit, windowMs, burst } = this.#rule;
     if (rule.limit === limit && rule.windowMs === windowMs && rule.burst === burst) return;
     const oldAlgorithm = this.#algorithm;
-    const algorithm = this.#algorithmOf(rule);
+    const algorithm = this.#createAlgorithm(rule);
     const keys = new KeyedNumbers(algorithm.width, algorithm.keepMs, this.#maxKeys);
     const now = this.#clock.now();
     this.#keys.forEach((key, numbers, at) => {
@@ -196,7 +196,7 @@ export class RateLimiter implements Policy {
 }
 
 /** Extracts and validates `limit`, `windowMs` and `burst`. @throws InvalidOptionError */
-export function ruleOf(options: RateLimiterOptions): RateRule {
+export function readRule(options: RateLimiterOptions): RateRule {
   checkOptions('options', options, 'an object with limit and windowMs');
   const limit = checkNumber('limit', options.limit, { min: 1 });
   const windowMs = checkNumber('windowMs', options.windowMs, { min: 1, integer: false });

@@ -94,7 +94,7 @@ export interface GrpcSettings extends SharedSettings {
 export function checkGrpcOptions(options: GrpcClientOptions): GrpcSettings {
   const { tls, authority } = options;
   return {
-    secureContext: tls === undefined ? undefined : secureContextOf(tls),
+    secureContext: tls === undefined ? undefined : createClientTlsContext(tls),
     authority: authority === undefined ? undefined : checkAuthority(authority),
     ...checkSharedOptions(options),
     connectTimeoutMs: checkNumber('connectTimeoutMs', options.connectTimeoutMs ?? 3000, TIMEOUT_RANGE),
@@ -103,7 +103,7 @@ export function checkGrpcOptions(options: GrpcClientOptions): GrpcSettings {
 }
 
 /** Creates a TLS context from the client's `tls` option. @throws InvalidOptionError */
-export function secureContextOf(tls: GrpcTlsOptions): SecureContext {
+export function createClientTlsContext(tls: GrpcTlsOptions): SecureContext {
   return createSecureContext(checkGrpcTls(tls, 'client'));
 }
 

@@ -13,7 +13,12 @@ import type { OutgoingCall } from '../outgoing-call.js';
 import { RpcServerList, type ServerAddresses } from '../servers.js';
 import { serviceClient, type ServiceClient } from '../service-client.js';
 import { isAnyIterable } from '../streams/send-each.js';
-import { checkGrpcOptions, secureContextOf, type GrpcClientOptions, type GrpcSettings } from './client-options.js';
+import {
+  checkGrpcOptions,
+  createClientTlsContext,
+  type GrpcClientOptions,
+  type GrpcSettings,
+} from './client-options.js';
 import { ClientStream, type GrpcTarget } from './client-stream.js';
 import { Connections, type GrpcConnectionStatus } from './connections.js';
 import { grpcTypeOf } from './fields.js';
@@ -55,7 +60,7 @@ export class GrpcClient implements AsyncDisposable {
     const report = (this.#report = reporter(options, 'the gRPC client has a problem'));
     this.#connections = new Connections({ settings, clock, report }, random);
     this.#streams = new OpenCalls(clock);
-    this.#servers = new RpcServerList(options, addressesOf(servers, this.#connections), balancer, clock);
+    this.#servers = new RpcServerList(options, createAddressHooks(servers, this.#connections), balancer, clock);
   }
 
   /**
@@ -67,7 +72,7 @@ export class GrpcClient implements AsyncDisposable {
     const { middleware, timeoutMs, codecs: clientCodecs, ...common } = this.#options;
     const codecs = preferredCodecs(codec, clientCodecs);
     const targets = new Map(
-      Object.keys(methods).map((method) => [method, targetOf(codecs, name, method, common.warnOnce)]),
+      Object.keys(methods).map((method) => [method, createTarget(codecs, name, method, common.warnOnce)]),
     );
     const options: AttemptsOptions = {
       ...common,
@@ -96,7 +101,7 @@ export class GrpcClient implements AsyncDisposable {
 
   /** Replaces the certificates. Only new connections use them. @throws InvalidOptionError */
   setTls(tls: GrpcTlsOptions): void {
-    this.#settings.secureContext = secureContextOf(tls);
+    this.#settings.secureContext = createClientTlsContext(tls);
   }
 
   /** Cancels open calls with the code `closed`, and closes all connections. Safe to call twice. */
@@ -153,7 +158,7 @@ export class GrpcClient implements AsyncDisposable {
  *
  * @throws InvalidOptionError
  */
-function addressesOf(servers: unknown, connections: Connections): ServerAddresses {
+function createAddressHooks(servers: unknown, connections: Connections): ServerAddresses {
   const allowed = "a list of addresses, such as ['stock:50051'], or a source of them";
   if (!isAnyIterable(servers)) throw new InvalidOptionError('servers', servers, allowed);
   const check = (option: string, address: unknown): string => (parseAddress(option, address), address as string);
@@ -178,7 +183,12 @@ function requestHeadersOf({ path, contentType }: GrpcTarget, authority: string):
   };
 }
 
-function targetOf(candidates: readonly CallCodec[], service: string, method: string, warnOnce: WarnOnce): GrpcTarget {
+function createTarget(
+  candidates: readonly CallCodec[],
+  service: string,
+  method: string,
+  warnOnce: WarnOnce,
+): GrpcTarget {
   const path = `${service}/${method}`;
   for (const codec of candidates) {
     const codecs = redirectWarnings(warnOnce, () => codec.of(service, method));

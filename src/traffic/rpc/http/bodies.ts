@@ -105,12 +105,12 @@ export class BodyMessages extends MessageReader {
 
   protected async gunzip(bytes: Uint8Array, maxBytes: number): Promise<Uint8Array> {
     if (bytes.length === 0) return bytes;
-    return readBody(streamOf(bytes).pipeThrough(new DecompressionStream('gzip')), maxBytes, '');
+    return readBody(toStream(bytes).pipeThrough(new DecompressionStream('gzip')), maxBytes, '');
   }
 }
 
 /** Wraps bytes in a body stream. */
-export function streamOf(bytes: Uint8Array): ReadableStream<Uint8Array<ArrayBuffer>> {
+export function toStream(bytes: Uint8Array): ReadableStream<Uint8Array<ArrayBuffer>> {
   return new Blob([bytes as Uint8Array<ArrayBuffer>]).stream();
 }
 

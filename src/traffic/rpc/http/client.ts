@@ -36,7 +36,7 @@ import { BodyWriter } from './bodies.js';
 import { LIMITED_LINES, encodeLine, LINES_TYPE, createLineReader, MAX_ITEM_BYTES, parseLine } from './lines.js';
 import {
   callError,
-  errorOf,
+  readErrorResponse,
   notRpcError,
   hasNoValue,
   MAX_TIMEOUT,
@@ -172,7 +172,7 @@ async function request(input: unknown, exchange: HttpCall): Promise<unknown> {
   try {
     const { type: sentType, bytes } = writeValue(input, type, inputCodec);
     const response = await post(exchange, input === undefined ? undefined : bytes, sentType, type);
-    const output = await bytesOf(response);
+    const output = await readBytes(response);
     return hasNoValue(response) ? null : decodeOutput(outputCodec, output);
   } catch (error) {
     if (agreed === undefined || !negotiation.isRefusal(error, '', call, agreed)) throw error;
@@ -215,14 +215,14 @@ async function post(
   };
   const path = `/${service}/${method}`;
   const response = await fetch(prefix + path, init);
-  if (!response.ok) throw await errorOf(response, clock);
+  if (!response.ok) throw await readErrorResponse(response, clock);
   // The request may have been redirected to an unrelated page, such as a login page.
   const isForeignRedirect = response.redirected && !new URL(response.url).pathname.endsWith(path);
   if (isForeignRedirect || contentTypeOf(response) !== accept) throw notRpcError(response, clock);
   return response;
 }
 
-async function bytesOf(response: Response): Promise<Uint8Array> {
+async function readBytes(response: Response): Promise<Uint8Array> {
   return new Uint8Array(await response.arrayBuffer());
 }
 
@@ -242,9 +242,9 @@ async function callWithStreams(input: unknown, exchange: HttpCall): Promise<unkn
     sendsItems ? LINES_TYPE : JSON_TYPE,
     call.reader ? LINES_TYPE : JSON_TYPE,
   );
-  if (call.reader === undefined) return decodeOutput(codecs.output, await bytesOf(response));
+  if (call.reader === undefined) return decodeOutput(codecs.output, await readBytes(response));
   const finished = deferred();
-  call.reader.onItems(itemsOf(response, mappingOf(codecs.output), exchange, finished));
+  call.reader.onItems(readItems(response, mappingOf(codecs.output), exchange, finished));
   return unlessAborted(finished.promise, controller.signal);
 }
 
@@ -294,7 +294,7 @@ function decodeItem(mapping: JsonMapping, item: unknown): unknown {
 }
 
 /** Yields the items of a streamed response. */
-async function* itemsOf(
+async function* readItems(
   response: Response,
   mapping: JsonMapping,
   { sender, controller }: HttpCall,

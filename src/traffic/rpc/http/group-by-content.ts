@@ -28,7 +28,7 @@ export interface ContentRule<Group> {
   readonly group: Group;
 }
 
-type Test = (request: HttpRequest) => boolean;
+type Matcher = (request: HttpRequest) => boolean;
 
 /**
  * Returns a function that routes a request to the group of the first matching rule, or else to the fallback. It accepts
@@ -42,32 +42,35 @@ export function groupByContent<Group>(
 ): (request: HttpRequest) => Group {
   const all = checkList('rules', rules, 'rules').map((rule) => checkOptions('a rule', rule));
   const languages = all.flatMap(({ language }) => (language === undefined ? [] : [language.toLowerCase()]));
-  const tests = all.map((rule) => testsOf(rule, languages));
+  const matchers = all.map((rule) => createMatchers(rule, languages));
   return (request) => {
-    const index = tests.findIndex((ruleTests) => ruleTests.every((test) => test(request)));
+    const index = matchers.findIndex((ruleTests) => ruleTests.every((test) => test(request)));
     return index === -1 ? fallback : all[index]!.group;
   };
 }
 
-function testsOf({ host, path, headers = {}, language }: ContentRule<unknown>, languages: readonly string[]): Test[] {
-  const tests = Object.entries(headers).map(([name, value]): Test => {
+function createMatchers(
+  { host, path, headers = {}, language }: ContentRule<unknown>,
+  languages: readonly string[],
+): Matcher[] {
+  const matchers = Object.entries(headers).map(([name, value]): Matcher => {
     const field = headerKey(name);
     return (request) => field(request) === value;
   });
   if (path !== undefined) {
     // Append a dummy `x` while normalising, so that a prefix such as `/.` is not removed as a dot segment.
     const start = normalizePath(`${path}x`).slice(0, -1);
-    tests.push((request) => pathOf(request).startsWith(start));
+    matchers.push((request) => pathOf(request).startsWith(start));
   }
   if (host !== undefined) {
     const pattern = normalizeHost(host);
-    tests.push((request) => matchesHost(pattern, hostOf(request)));
+    matchers.push((request) => matchesHost(pattern, hostOf(request)));
   }
   if (language !== undefined) {
     const accepted = headerKey('accept-language');
-    tests.push((request) => bestLanguage(accepted(request) ?? '', languages) === language.toLowerCase());
+    matchers.push((request) => bestLanguage(accepted(request) ?? '', languages) === language.toLowerCase());
   }
-  return tests;
+  return matchers;
 }
 
 function pathOf({ url = '/' }: HttpRequest): string {

@@ -19,7 +19,7 @@ import type { RpcServer } from '../server.js';
 import { BodyWriter } from './bodies.js';
 
 /** The advice in the error for an input that is too large. */
-const SEND_LESS = 'send less, or raise maxBodyBytes of httpHandler';
+const TOO_LARGE_REMEDY = 'send less, or raise maxBodyBytes of httpHandler';
 
 /** Validates the option `prefix`. @throws InvalidOptionError */
 export function checkPrefix(prefix = ''): string {
@@ -106,7 +106,7 @@ export abstract class FetchCall extends IncomingCall {
     super(settings.server, settings);
     this.request = request;
     this.settings = settings;
-    this.limits = { maxBytes: settings.maxBodyBytes, remedy: SEND_LESS, quota: this.quota };
+    this.limits = { maxBytes: settings.maxBodyBytes, remedy: TOO_LARGE_REMEDY, quota: this.quota };
   }
 
   /** Runs the call, and resolves as soon as its response begins. */

@@ -48,9 +48,9 @@ export function readError(value: unknown): RequestError | undefined {
  * proxy may have made others. So it is trusted only if the {@link ERROR_FIELD} header confirms it. If that header is
  * missing (older servers, cross-origin pages), it is trusted only for statuses that a gateway would not generate.
  */
-export async function errorOf(response: Response, clock: Clock): Promise<unknown> {
+export async function readErrorResponse(response: Response, clock: Clock): Promise<unknown> {
   const { status, headers, redirected } = response;
-  const error = await bodyOf(response).then(readError, () => undefined);
+  const error = await decodeErrorBody(response).then(readError, () => undefined);
   if (error === undefined) return notRpcError(response, clock);
   const headerError = parseErrorField(headers.get(ERROR_FIELD));
   if (headerError === undefined && status >= 500 && status !== httpStatusOf(error)) return notRpcError(response, clock);
@@ -63,7 +63,7 @@ export async function errorOf(response: Response, clock: Clock): Promise<unknown
 const MAX_ERROR_BYTES = 8 << 20;
 
 /** Decodes an error response's body, if it is JSON or MessagePack. */
-async function bodyOf(response: Response): Promise<unknown> {
+async function decodeErrorBody(response: Response): Promise<unknown> {
   const codec = COMMON_CODECS.get(contentTypeOf(response) ?? '');
   return codec?.decode(await readBody(response.body, MAX_ERROR_BYTES, 'send smaller details'));
 }

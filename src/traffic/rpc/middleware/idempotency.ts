@@ -121,7 +121,7 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
     const { 'idempotency-key': key, authorization = '' } = context.metadata;
     if (key === undefined || key === '') return next(input, context);
     const run = (): unknown => {
-      if (context.stream === 'none') context.outlastCaller(GRACE_MS, store ? 'always' : 'after-timeout');
+      if (context.stream === 'none') context.setGracePeriod(GRACE_MS, store ? 'always' : 'after-timeout');
       return next(input, context);
     };
     const once = (ownerId: unknown): Promise<unknown> => {

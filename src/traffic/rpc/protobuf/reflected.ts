@@ -100,12 +100,12 @@ export function declaredIn({ nestedArray = [] }: Pick<ProtoDeclaration, 'nestedA
 }
 
 /** The top-level declaration that contains this one. */
-export function topOf(declared: ProtoDeclaration): ProtoDeclaration {
-  return isMessage(declared.parent) ? topOf(declared.parent) : declared;
+export function topLevelOf(declared: ProtoDeclaration): ProtoDeclaration {
+  return isMessage(declared.parent) ? topLevelOf(declared.parent) : declared;
 }
 
 export function editionOf(declared: ProtoDeclaration): string {
-  return topOf(declared).toJSON().edition ?? 'proto3';
+  return topLevelOf(declared).toJSON().edition ?? 'proto3';
 }
 
 /** The value of an editions feature, if it is set on the declaration, an enclosing message or the file. */

@@ -73,8 +73,8 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
     if (options.methods !== undefined) checkMethod(`methods.${key}`, userMethod, stream);
     // Input from a remote caller is validated strictly, without type conversion.
     const exactInput = { ...protoCodecs.input, encode: (value: unknown) => writeMessage(types.input, value, 'peer') };
-    const input = schemaOf(types.input, exactInput, decoded, userMethod?.input);
-    const output = schemaOf(types.output, protoCodecs.output, decoded, userMethod?.output);
+    const input = createSchema(types.input, exactInput, decoded, userMethod?.input);
+    const output = createSchema(types.output, protoCodecs.output, decoded, userMethod?.output);
     const level = declaration.options?.['idempotency_level'];
     const idempotent = userMethod?.idempotent === true || level === 'IDEMPOTENT' || level === 'NO_SIDE_EFFECTS';
     methods[key] = method({ ...(userMethod as object), input, output, stream, idempotent });
@@ -137,7 +137,7 @@ function checkMethod(name: string, userMethod: Method | undefined, stream: Strea
  *
  * @param decoded - the values that are already normalised
  */
-function schemaOf(
+function createSchema(
   type: MessageType,
   codec: Codec,
   decoded: WeakSet<object>,

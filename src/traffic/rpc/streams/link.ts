@@ -49,7 +49,7 @@ export class StreamLink implements ServedStreams {
   readonly id: number;
   readonly peer: NodeId;
   /** Called at the first message from the other end, which shows that it has accepted the call. */
-  onTaken: () => void = () => {};
+  onAccepted: () => void = () => {};
   /** How many items were sent. */
   sent = 0;
   readonly #options: LinkOptions;
@@ -140,7 +140,7 @@ export class StreamLink implements ServedStreams {
 
   /** Handles an untrusted message from the other end. */
   receive(message: Readonly<Record<string, unknown>>): void {
-    this.onTaken();
+    this.onAccepted();
     const { n, item, raw, credit, end } = message;
     if (isCount(credit)) {
       this.#credit += credit;

@@ -84,7 +84,7 @@ export class Streams {
     );
     const controller = new AbortController();
     const unwatch = call.signal && onAbort(call.signal, () => controller.abort(call.signal!.reason));
-    link.onTaken = () => {
+    link.onAccepted = () => {
       if (call.isTaken) return;
       call.isTaken = true;
       onItems?.(link);
@@ -98,7 +98,7 @@ export class Streams {
       const streamBody: CallBody = [body[0], body[1], body[2], { id: link.id, window: WINDOW }];
       const answer = await requests.request(to, streamBody, { timeoutMs: body[2], signal: controller.signal });
       if (onItems === undefined) return answer;
-      link.onTaken(); // there may have been no items
+      link.onAccepted(); // there may have been no items
       link.endAfter(answer as number);
       return undefined;
     } catch (error) {

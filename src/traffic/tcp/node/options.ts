@@ -47,8 +47,8 @@ export interface TcpProxyOptions extends Pick<
   /**
    * Picks a server for each client's socket. Pass a balancer that has no servers yet.
    *
-   * @defaultValue by weight, and then by fewest connections, within the lowest available `priority`. A server that closes
-   * new connections within a second, while others keep theirs, gets only its round robin share
+   * @defaultValue by weight, and then by fewest connections, within the lowest available `priority`. A server that
+   * closes new connections within a second, while others keep theirs, gets only its round robin share
    */
   readonly balancer?: Balancer<Socket> | Balancer;
   /**
@@ -110,7 +110,7 @@ export type TcpProxySettings = Required<
 >;
 
 /** Validates the proxy's options, and applies the defaults. @throws InvalidOptionError */
-export function settingsOf(options: TcpProxyOptions): TcpProxySettings {
+export function resolveSettings(options: TcpProxyOptions): TcpProxySettings {
   checkOptions('options', options, 'an object with servers');
   checkOptionKeys('tcpProxy', options, OPTION_KEYS);
   const proxyProtocol = options.proxyProtocol ?? false;
@@ -135,8 +135,8 @@ export function settingsOf(options: TcpProxyOptions): TcpProxySettings {
 export function createPool(options: TcpProxyOptions): ServerPool<Socket> {
   const strategy = options.sticky ? byClientAddress : (clock: Clock) => new DefaultTcpBalancer(clock);
   return new ServerPool<Socket>(
-    { ...pickOptions(options, POOL_KEYS), balancer: balancerOf(options) },
-    { name: PROXY_NAME, checks: checksOf(options), stickyKey: undefined, parseName, strategy },
+    { ...pickOptions(options, POOL_KEYS), balancer: resolveBalancer(options) },
+    { name: PROXY_NAME, checks: createChecks(options), stickyKey: undefined, parseName, strategy },
   );
 }
 
@@ -146,7 +146,7 @@ export function parseName(option: string, server: unknown): string {
   return formatAddress(canonicalIp(host) ?? host, port);
 }
 
-function balancerOf({ sticky, balancer }: TcpProxyOptions): TcpProxyOptions['balancer'] {
+function resolveBalancer({ sticky, balancer }: TcpProxyOptions): TcpProxyOptions['balancer'] {
   if (!checkBoolean('sticky', sticky ?? false))
     return balancer && checkEmpty('balancer', balancer, 'an empty balancer; list the servers in the option servers');
   if (balancer) throw new InvalidOptionError('balancer', balancer, 'left out with sticky, which picks by a hash');
@@ -157,7 +157,7 @@ function byClientAddress(): Balancer<Socket> {
   return new ConsistentHashing<Socket>([], { key: (client) => plainIp(client.remoteAddress) });
 }
 
-function checksOf({
+function createChecks({
   checks = false,
   proxyProtocol,
 }: TcpProxyOptions): HealthChecksOptions | IsHealthyOptions | undefined {

@@ -28,7 +28,7 @@ export function reset(socket: Socket): void {
 }
 
 /** Whether a client disconnected before it was accepted. Its data may still be readable, but its address is lost. */
-export function isGone(client: Socket): boolean {
+export function hasDisconnected(client: Socket): boolean {
   return client.destroyed || (client.remoteAddress === undefined && client.localAddress !== undefined);
 }
 
@@ -40,7 +40,7 @@ export function plainIp(address = ''): string | undefined {
 }
 
 /** The PROXY header that describes a client's connection. */
-export function headerFor(client: Socket, version: 1 | 2): Uint8Array {
+export function proxyHeaderFor(client: Socket, version: 1 | 2): Uint8Array {
   const remote = plainIp(client.remoteAddress);
   const local = plainIp(client.localAddress);
   if (remote === undefined || local === undefined) return formatProxyHeader(version);

@@ -14,7 +14,7 @@ import type { ServerPool } from '../../http/server-pool.js';
 import type { PooledServer, ServerLease } from '../../http/server.js';
 import { CLOSED_BY_SERVER } from './default-balancer.js';
 import type { TcpProxySettings } from './options.js';
-import { headerFor, prepare, reset } from './sockets.js';
+import { proxyHeaderFor, prepare, reset } from './sockets.js';
 
 const resolveTarget = /* @__PURE__ */ createTargetResolver(undefined);
 const targetCache = /* @__PURE__ */ new WeakMap<PooledServer, ReturnType<typeof resolveTarget>>();
@@ -38,7 +38,7 @@ export class Tunnel {
   readonly #host: TunnelHost;
   readonly #client: Socket;
   readonly #attempts: AttemptTracker<Socket>;
-  readonly #failed: FailedAttempt[] = [];
+  readonly #failedAttempts: FailedAttempt[] = [];
   #state: 'connecting' | 'open' | 'over' = 'connecting';
   #serverLease: ServerLease | undefined;
   #upstream: Socket | undefined;
@@ -129,12 +129,12 @@ export class Tunnel {
 
   #tryNext(serverLease: ServerLease, error: Error): void {
     this.#cancelTimer?.();
-    this.#failed.push({ server: serverLease.server.url, error });
+    this.#failedAttempts.push({ server: serverLease.server.url, error });
     serverLease.server.lastError = error;
     serverLease.done(isResourceExhausted(error) ? ABORTED : FAILED);
     const attempts = this.#attempts;
     attempts.unreachable.add(serverLease.server.url);
-    const giveUp = (): void => this.#fail(new NoAnswerError('a TCP connect', this.#failed, 'failed'));
+    const giveUp = (): void => this.#fail(new NoAnswerError('a TCP connect', this.#failedAttempts, 'failed'));
     const lease = attempts.tryExtraAttempt(() => attempts.tryOther());
     if (lease !== undefined) this.#connect(this.#host.pool.wrapLease(lease));
     else if (attempts.reserveQueuedRetry()) this.#connectWhenFree(() => attempts.pickReachable()).catch(giveUp);
@@ -148,7 +148,7 @@ export class Tunnel {
     this.#state = 'open';
     this.#cancelTimer?.();
     prepare(upstream);
-    if (proxyProtocol) upstream.write(headerFor(client, proxyProtocol));
+    if (proxyProtocol) upstream.write(proxyHeaderFor(client, proxyProtocol));
     client.pipe(upstream).pipe(client);
     const halfClosed = (): void => this.#limitIdleTime(silenceTimeoutMs);
     client.on('end', halfClosed);

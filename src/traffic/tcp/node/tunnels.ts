@@ -5,8 +5,8 @@ import { checkOptions } from '../../../base/core/options.js';
 import { reporter, type Report } from '../../../base/core/report.js';
 import { deferred, onAbort, waitAtMost, type Deferred } from '../../../base/waiting/index.js';
 import type { ServerPool } from '../../http/server-pool.js';
-import { PROXY_NAME, createPool, settingsOf, type TcpProxySettings, type TcpProxyOptions } from './options.js';
-import { isGone, reset } from './sockets.js';
+import { PROXY_NAME, createPool, resolveSettings, type TcpProxySettings, type TcpProxyOptions } from './options.js';
+import { hasDisconnected, reset } from './sockets.js';
 import { Tunnel } from './tunnel.js';
 
 /** All connections of a TCP proxy: admits, drains and closes them. */
@@ -20,7 +20,7 @@ export class Tunnels {
   #closed: Promise<void> | undefined;
 
   constructor(options: TcpProxyOptions) {
-    this.settings = settingsOf(options);
+    this.settings = resolveSettings(options);
     this.report = reporter(options, 'the TCP proxy dropped a connection', (client: Socket) => ({
       client: client.remoteAddress,
     }));
@@ -39,7 +39,7 @@ export class Tunnels {
       throw new InvalidOptionError('client', client, 'a socket; pass the proxy to createServer of node:net');
     client.on('error', () => {}); // client errors are routine; the tunnel cleans up on 'close'
     const { maxConnections } = this.settings;
-    if (isGone(client)) return void client.destroy();
+    if (hasDisconnected(client)) return void client.destroy();
     if (this.#closed !== undefined) return this.#refuse(client, new ClosedError(PROXY_NAME));
     if (this.#open.size >= maxConnections)
       return this.#refuse(client, new OverloadedError(PROXY_NAME, `${maxConnections} connections (maxConnections)`));

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { redisStoreOf } from '../../../../src/traffic/resilience/fleet/redis-rate-limiter.js';
+import { createRedisStore } from '../../../../src/traffic/resilience/fleet/redis-rate-limiter.js';
 
 const RULE = { limit: 3, windowMs: 900, burst: 3 };
 
@@ -18,7 +18,7 @@ function setUp(options: object, replies: unknown[]) {
       return reply;
     },
   };
-  const store = redisStoreOf({ ...RULE, ...options, redis }, RULE);
+  const store = createRedisStore({ ...RULE, ...options, redis }, RULE);
   const charge = (...keys: string[]) =>
     store.charge(
       keys.map((key, at) => ({ key, cost: 7, times: at + 1 })),
@@ -39,7 +39,7 @@ describe('Redis rate limit store', () => {
     [{ name: 'n' }, false],
   ])('with the options %j, whether the Lua script reads `storedRole` is %s', async (options, reads) => {
     const redis = { eval: async (script: string) => Number(script.includes('storedRole')) };
-    const store = redisStoreOf({ ...RULE, ...options, redis }, RULE);
+    const store = createRedisStore({ ...RULE, ...options, redis }, RULE);
     expect(await store.charge([{ key: 'a', cost: 1, times: 1 }], 100)).toEqual([Number(reads)]);
   });
 

@@ -29,9 +29,9 @@ export class Acceptor {
   readonly #ownsServer: boolean;
   readonly #upgrades: WebSocketServer;
   /** The streams whose upgrade `ws` is handling. Keyed by socket, which is how `ws` reports a bad request. */
-  readonly #upgrading = new WeakMap<Duplex, PendingStream>();
+  readonly #upgradingStreams = new WeakMap<Duplex, PendingStream>();
   /** Stops accepting upgrades. */
-  #stop: () => void = () => {};
+  #stopAccepting: () => void = () => {};
 
   private constructor(
     options: CheckedWebSocketOptions,
@@ -40,7 +40,7 @@ export class Acceptor {
   ) {
     this.#options = options;
     this.#ownsServer = userServer === null;
-    this.#server = userServer ?? makeServer(options);
+    this.#server = userServer ?? createHttpServer(options);
     this.#upgrades = new WebSocketServer({ noServer: true, clientTracking: false, ...WS_OPTIONS });
     this.#upgrades.on('wsClientError', (error, socket) => this.#badRequest(error, socket));
   }
@@ -78,7 +78,7 @@ export class Acceptor {
   }
 
   async close(): Promise<void> {
-    this.#stop();
+    this.#stopAccepting();
     if (this.#ownsServer) await new Promise<void>((resolve) => void this.#server.close(() => resolve()));
   }
 
@@ -104,12 +104,12 @@ export class Acceptor {
       else this.#upgrade(stream, request, head);
     };
     server.on('upgrade', upgrade);
-    this.#stop = () => server.off('upgrade', upgrade);
+    this.#stopAccepting = () => server.off('upgrade', upgrade);
   }
 
   /** On the user's server, a connection counts toward the limits only once it requests an upgrade on this path. */
   #listenOnUserServer(accept: (stream: ByteStream) => void): void {
-    this.#stop = handleUpgrades(this.#server, this.#options.path, (request, head) => {
+    this.#stopAccepting = handleUpgrades(this.#server, this.#options.path, (request, head) => {
       const stream = new PendingStream(request.socket);
       accept(stream);
       if (!request.socket.destroyed) this.#upgrade(stream, request, head);
@@ -130,7 +130,7 @@ export class Acceptor {
     } else {
       const { remote, host } = stream;
       const requiresCertificate = tls?.clientCertificates === true;
-      this.#upgrading.set(socket, stream);
+      this.#upgradingStreams.set(socket, stream);
       this.#upgrades.handleUpgrade(request, socket, head, (ws) =>
         stream.upgrade(new WsStream(ws, socket, { remote, host, keepAliveMs, certified: requiresCertificate })),
       );
@@ -139,11 +139,11 @@ export class Acceptor {
 
   #badRequest(error: Error, socket: Duplex): void {
     const refusal: StreamRefusal = { reason: 'malformed', detail: `its request is wrong: ${error.message}` };
-    this.#upgrading.get(socket)?.fail(error, refusal, socket as Socket, BAD_REQUEST);
+    this.#upgradingStreams.get(socket)?.fail(error, refusal, socket as Socket, BAD_REQUEST);
   }
 }
 
-function makeServer({ tls }: CheckedWebSocketOptions): Server | SecureServer {
+function createHttpServer({ tls }: CheckedWebSocketOptions): Server | SecureServer {
   if (tls === null) return createServer();
   // See `TcpConnector.bind` for why `rejectUnauthorized` is off.
   return createSecureServer({ ...tls.context, requestCert: tls.clientCertificates, rejectUnauthorized: false });

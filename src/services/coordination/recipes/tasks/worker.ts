@@ -81,7 +81,7 @@ export class TaskWorker {
       warnOnce,
       clock: table.store.clock,
       timeoutMs,
-      tooLong: createTimeoutError,
+      createTimeoutError,
       report,
     });
     this.#freeSlots = options.concurrency;

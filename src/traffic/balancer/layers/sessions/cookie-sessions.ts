@@ -276,7 +276,7 @@ export class CookieSessions<Context = void> {
     if (this.#mode === 'insert') return this.#insertCookie(setCookies, node, session);
     const token = this.#tokens.format({ id: this.#ids.idOf(node), lastUsed: 0, began: 0 });
     return setCookies.map((field) => {
-      const { name, before, value, behind: after } = parseSetCookie(field);
+      const { name, before, value, after } = parseSetCookie(field);
       if (name !== this.#name) return field;
       return before + (this.#mode === 'prefix' ? withPrefix(token, value) : token) + after;
     });
@@ -300,10 +300,10 @@ function cookiesOf(context: unknown): string | null {
 }
 
 /**
- * Parses a `Set-Cookie` header as browsers do (RFC 6265, section 5.2). `before` and `behind` are the text on either
+ * Parses a `Set-Cookie` header as browsers do (RFC 6265, section 5.2). `before` and `after` are the text on either
  * side of the cookie's value. The name is empty if there is no equals sign. O(length). Never throws.
  */
-function parseSetCookie(field: string): { name: string; before: string; value: string; behind: string } {
+function parseSetCookie(field: string): { name: string; before: string; value: string; after: string } {
   const semicolon = field.indexOf(';');
   const end = semicolon === -1 ? field.length : semicolon;
   const equals = field.slice(0, end).indexOf('=');
@@ -312,5 +312,5 @@ function parseSetCookie(field: string): { name: string; before: string; value: s
   const value = rest.trim();
   const start = equals + 1 + rest.indexOf(value);
   const name = before.slice(0, -1).trim();
-  return { name, before: field.slice(0, start), value, behind: field.slice(start + value.length) };
+  return { name, before: field.slice(0, start), value, after: field.slice(start + value.length) };
 }

@@ -128,9 +128,9 @@ export class SessionTable<Context> extends Layer<Context> {
   /** The sessions that can expire, least recently used first. */
   readonly #sessions = new LinkedMap<string, StickySession>();
   /** The sessions that an open request keeps alive, least recently used first. */
-  readonly #pinned = new LinkedMap<string, StickySession>();
+  readonly #pinnedSessions = new LinkedMap<string, StickySession>();
   /** The session count of each server. Servers without sessions are omitted. */
-  readonly #counts = new Map<string, number>();
+  readonly #sessionCounts = new Map<string, number>();
   readonly #counters = { started: 0, moved: 0, expired: 0, evicted: 0 };
 
   /** @throws InvalidOptionError, LayerOrderError */
@@ -184,7 +184,7 @@ export class SessionTable<Context> extends Layer<Context> {
   /** How many sessions a server has. You can stop a draining server when this reaches 0. Amortised O(1). */
   activeSessions(node: string): number {
     this.#expire(this.#now(), Infinity);
-    return this.#counts.get(node) ?? 0;
+    return this.#sessionCounts.get(node) ?? 0;
   }
 
   /** Returns the counters. */
@@ -194,11 +194,11 @@ export class SessionTable<Context> extends Layer<Context> {
   }
 
   get #size(): number {
-    return this.#sessions.size + this.#pinned.size;
+    return this.#sessions.size + this.#pinnedSessions.size;
   }
 
   #find(key: string): StickySession | undefined {
-    return this.#sessions.get(key) ?? this.#pinned.get(key);
+    return this.#sessions.get(key) ?? this.#pinnedSessions.get(key);
   }
 
   #findLive(key: string, now: number): StickySession | undefined {
@@ -215,7 +215,7 @@ export class SessionTable<Context> extends Layer<Context> {
 
   #touch(session: StickySession, now: number): void {
     session.usedAt = now;
-    (session.open > 0 ? this.#pinned : this.#sessions).set(session.key, session);
+    (session.open > 0 ? this.#pinnedSessions : this.#sessions).set(session.key, session);
   }
 
   /** With `keepWhileOpen`, keeps the session until the lease is done. */
@@ -223,11 +223,11 @@ export class SessionTable<Context> extends Layer<Context> {
     if (!this.#keepWhileOpen) return lease;
     if (session.open++ === 0) {
       this.#sessions.delete(session.key);
-      this.#pinned.set(session.key, session);
+      this.#pinnedSessions.set(session.key, session);
     }
     return observeLease(lease, () => {
-      if (--session.open > 0 || this.#pinned.get(session.key) !== session) return;
-      this.#pinned.delete(session.key);
+      if (--session.open > 0 || this.#pinnedSessions.get(session.key) !== session) return;
+      this.#pinnedSessions.delete(session.key);
       this.#touch(session, this.#now());
     });
   }
@@ -271,7 +271,7 @@ export class SessionTable<Context> extends Layer<Context> {
 
   #start(key: string, node: string, now: number): StickySession {
     if (this.#size === this.#maxSessions) {
-      this.#delete(this.#sessions.first ?? this.#pinned.first!);
+      this.#delete(this.#sessions.first ?? this.#pinnedSessions.first!);
       this.#counters.evicted++;
     }
     const session: StickySession = { key: copyString(key), node, usedAt: now, moveToken: undefined, open: 0 };
@@ -290,14 +290,14 @@ export class SessionTable<Context> extends Layer<Context> {
   }
 
   #delete(session: StickySession): void {
-    (session.open > 0 ? this.#pinned : this.#sessions).delete(session.key);
+    (session.open > 0 ? this.#pinnedSessions : this.#sessions).delete(session.key);
     this.#adjustCount(session.node, -1);
   }
 
   #adjustCount(node: string, delta: 1 | -1): void {
-    const count = (this.#counts.get(node) ?? 0) + delta;
-    if (count === 0) this.#counts.delete(node);
-    else this.#counts.set(node, count);
+    const count = (this.#sessionCounts.get(node) ?? 0) + delta;
+    if (count === 0) this.#sessionCounts.delete(node);
+    else this.#sessionCounts.set(node, count);
   }
 }
 

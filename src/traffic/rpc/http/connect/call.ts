@@ -14,7 +14,7 @@ import { json } from '../../json.js';
 import { checkEncoding, readSingleMessage } from '../../message-reader.js';
 import type { Metadata } from '../../metadata.js';
 import { standardCodecsOf, type Route } from '../../routes.js';
-import { BodyMessages, bodyOf, streamOf, wholeBody } from '../bodies.js';
+import { BodyMessages, bodyOf, toStream, wholeBody } from '../bodies.js';
 import { FetchCall, pathOf } from '../serving.js';
 import { parseTimeout, contentTypeOf } from '../wire.js';
 import {
@@ -94,7 +94,7 @@ export class ConnectCall extends FetchCall {
     const query = this.#query;
     const encoding = checkEncoding(query ? query.get('compression') : request.headers.get('content-encoding'));
     const framing = wholeBody(request, limits, encoding === 'gzip' ? COMPRESSED : 0);
-    this.input = new BodyMessages(query ? streamOf(messageIn(query)) : bodyOf(request), framing, limits, encoding);
+    this.input = new BodyMessages(query ? toStream(messageIn(query)) : bodyOf(request), framing, limits, encoding);
     const bytes = (await this.input.next())!;
     return bytes.length === 0 && !takesInput ? null : bytes;
   }

@@ -6,7 +6,7 @@ import {
   isService,
   isWrapper,
   nameOf,
-  topOf,
+  topLevelOf,
   wellKnownName,
   type ProtoDeclaration,
   type ServiceMethod,
@@ -32,10 +32,10 @@ type Graph = ReadonlyMap<string, ReadonlySet<string>>;
  */
 export function describeFiles(methods: readonly ServiceMethod[], fixed: readonly Descriptor[]): Descriptor[] {
   const fileByName = new Map(fixed.flatMap((file) => symbolsOf(file).map(({ symbol }) => [symbol, file.name])));
-  const nodes = nodesOf(methods, fileByName);
+  const nodes = collectDeclarations(methods, fileByName);
   for (const [name, fileName] of assignFiles(nodes)) fileByName.set(name, fileName);
   const imports = importsOf(nodes, (name) => fileByName.get(name));
-  const order = [...fixed.map(({ name }) => name), ...componentsOf(imports).flat()];
+  const order = [...fixed.map(({ name }) => name), ...findComponents(imports).flat()];
   const described = order.slice(fixed.length).map((name): Descriptor => {
     const all = [...nodes].flatMap(([key, { declared }]) => (fileByName.get(key) === name ? declared : []));
     const syntax = syntaxOf(all[0]!);
@@ -63,9 +63,9 @@ function assignFiles(nodes: ReadonlyMap<string, DeclarationNode>): Map<string, s
   const fileByName = new Map(
     [...nodes].map(([name, { declared }]) => [name, wellKnownFile(declared) ?? packageFile(declared)]),
   );
-  const cycles = componentsOf(importsOf(nodes, (name) => fileByName.get(name))).filter(({ length }) => length > 1);
+  const cycles = findComponents(importsOf(nodes, (name) => fileByName.get(name))).filter(({ length }) => length > 1);
   const split = new Set(cycles.flat());
-  for (const component of componentsOf(importsOf(nodes, (name) => name))) {
+  for (const component of findComponents(importsOf(nodes, (name) => name))) {
     for (const name of component)
       if (split.has(fileByName.get(name)!)) fileByName.set(name, `${component[0]!.replaceAll('.', '/')}.proto`);
   }
@@ -85,7 +85,7 @@ function importsOf(nodes: ReadonlyMap<string, DeclarationNode>, fileOf: (name: s
 }
 
 /** Collects the declarations that the methods depend on. If two roots declare the same name, the first wins. */
-function nodesOf(
+function collectDeclarations(
   methods: readonly ServiceMethod[],
   predefined: ReadonlyMap<string, unknown>,
 ): Map<string, DeclarationNode> {
@@ -95,12 +95,12 @@ function nodesOf(
     if (nodes.has(nameOf(declared)) || predefined.has(nameOf(declared))) continue;
     const inside = [declared, ...declaredIn(declared)];
     const used = (isService(declared) ? methodsOf(declared, methods).flatMap(typesOf) : inside.flatMap(usedBy)).map(
-      topOf,
+      topLevelOf,
     );
     const extensions = inside
       .filter(isMessage)
       .flatMap(({ fieldsArray }) => fieldsArray.flatMap((field) => field.declaringField ?? []));
-    for (const other of [...used, ...extensions.map(topOf)]) reachable.add(other);
+    for (const other of [...used, ...extensions.map(topLevelOf)]) reachable.add(other);
     nodes.set(nameOf(declared), { declared, uses: [...new Set(used.map(nameOf))] });
   }
   return nodes;
@@ -124,7 +124,7 @@ function usedBy(declared: ProtoDeclaration): ProtoDeclaration[] {
 }
 
 /** Finds the strongly connected components with Tarjan's algorithm, dependencies first. */
-function componentsOf(nodes: Graph): string[][] {
+function findComponents(nodes: Graph): string[][] {
   const [components, stack] = [[] as string[][], [] as string[]];
   /** The lowest stack index that each node can reach; `Infinity` once the node has left the stack. */
   const lowLinks = new Map<string, number>();
