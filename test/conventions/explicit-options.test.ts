@@ -51,7 +51,7 @@ describe('an explicit option that conflicts with the default of another option',
   });
 });
 
-it('the default probe timeout of `CircuitBreaker` rises to `slowCallMs`', async () => {
+it('`CircuitBreaker` raises its default probe timeout to a larger explicit `slowCallMs`', async () => {
   const clock = new VirtualClock();
   const breaker = new CircuitBreaker({ slowCallMs: 30_000, openMs: 100, minCalls: 1, clock });
   breaker.leave(breaker.enter(), 'failed');
@@ -63,6 +63,6 @@ it('the default probe timeout of `CircuitBreaker` rises to `slowCallMs`', async 
   expect(breaker.status().state).toBe('closed');
 });
 
-it('the default `maxPauseMs` of a session rises to `minPauseMs`', () => {
+it("a session's default `maxPauseMs` is raised to a larger explicit `minPauseMs`", () => {
   expect(resolveSessionOptions({ minPauseMs: 5000 }).rules.maxPauseMs).toBe(5000);
 });

@@ -17,14 +17,14 @@ const duplicatesOf = (names: readonly string[]) => names.filter((name, index) =>
 const subclassesOf = (base: string): typeof classes =>
   classes.filter(({ parent }) => parent === base).flatMap((child) => [child, ...subclassesOf(child.name)]);
 
-it('each name that copies of the package share is used once', () => {
+it('each key of a value that is shared between copies of the package is declared only once', () => {
   const calls = source.matchAll(/(?<!function )\bshared(?:Symbol|WeakMap|WeakSet)?(?:<[^']*?>)?\(\s*'([^']+)'/g);
   const names = Array.from(calls, ([, name]) => name!);
   expect(names.length).toBeGreaterThan(70);
   expect(duplicatesOf(names)).toEqual([]);
 });
 
-it('each error class has the marker, and a unique name that survives minifying', () => {
+it('each error class has the `ofQuorate` marker, and a unique name that survives minification', () => {
   const errors = subclassesOf('QuorateError').filter(
     ({ name, text }) => !PRIVATE_ERRORS.includes(name) || text.includes('ofQuorate'),
   );

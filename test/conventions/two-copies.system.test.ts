@@ -82,7 +82,7 @@ it('`inspect` and `Aggregate` accept the app and the stream of another copy', as
   expect(await sums.execute('key', 2)).toMatchObject({ state: 2 });
 });
 
-it('a lock excludes another copy, and the app interrupts its holder on close', async () => {
+it('a lock taken through one copy of the package blocks the other copy, and closing the app aborts its holder', async () => {
   const app = await ours.openApp('memory:');
   let closing: Promise<void> | undefined;
   await new theirs.Mutex(app.store, 'lock')

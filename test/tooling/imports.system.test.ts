@@ -36,7 +36,7 @@ it.each(await sharedNames())(
   },
 );
 
-describe('without @types/node and skipLibCheck', () => {
+describe('with neither @types/node nor `skipLibCheck`', () => {
   function errorsOf(keys: readonly string[], lib: string): string[] {
     const options = ['--ignoreConfig', '--strict', '--skipDefaultLibCheck', '--module', 'nodenext', '--lib', lib];
     return typeErrors('.', [...options, ...keys.map((key) => `dist/${key}.d.ts`)]);

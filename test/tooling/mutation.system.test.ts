@@ -24,7 +24,7 @@ it('`changedSince` lists edited lines and untracked files, but no deleted lines'
 it.each([
   ['src/replication/raft/election.ts:1-9', 'test/replication/raft'],
   ['src/replication/raft/new-folder/file.ts', 'test/replication/raft'],
-])('the nearby tests of %s are in %s', (target, folder) => {
+])('`nearbyFolder` maps the source path %s to the test folder %s', (target, folder) => {
   expect(nearbyFolder(target, ['quick'])).toBe(folder);
 });
 

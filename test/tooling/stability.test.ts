@@ -19,7 +19,7 @@ it('each known limit names import paths that exist', () => {
   expect(entries.map(({ name }) => name)).toEqual(expect.arrayContaining(knownLimits.flatMap(({ paths }) => paths)));
 });
 
-it("an API page gets its path's label and only its own limits", () => {
+it('an API page shows the stability label and the known limits of its own import path only', () => {
   for (const [, path, label] of rows) expect(describeStability(path!).toLowerCase()).toContain(`**${label}.**`);
   expect(describeStability('quorate/quorum')).toContain('sloppyQuorum');
   expect(describeStability('quorate/quorum/analysis')).not.toContain('sloppyQuorum');

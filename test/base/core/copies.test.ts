@@ -34,7 +34,7 @@ it.each<unknown>([null, undefined, 1, {}, Object.create(null), new (defineClass(
   (value) => expect(isInstance(value, defineClass('test.A'))).toBe(false),
 );
 
-it("`instanceof` tells our error class from a user's class with the same name", () => {
+it("`instanceof` distinguishes a built-in error class from a user's class with the same name", () => {
   const Custom = class TimeoutError extends QuorateError {};
   const errors: unknown[] = [new TimeoutError('a call', 1), new Custom('timeout', 'late'), new Error('plain'), null];
   expect(errors.map((error) => error instanceof TimeoutError)).toEqual([true, false, false, false]);
@@ -48,6 +48,6 @@ it('an error has a `cause` only if one is given', () => {
   expect(new QuorateError('closed', 'no', { cause: 0 })).toHaveProperty('cause', 0);
 });
 
-it('an invalid option can be an object that has no string form', () => {
+it('InvalidOptionError accepts a value that cannot be converted to a string', () => {
   expect(new InvalidOptionError('size', Object.create(null), 'a number').option).toBe('size');
 });

@@ -8,7 +8,7 @@ import { underlyingCause } from '../../../src/traffic/http/errors.js';
 
 const foreign = (code: string): unknown => runInNewContext(code);
 
-it('each check accepts only its class, from any realm', () => {
+it('each realm-independent type check accepts only instances of its class, from any realm', () => {
   const checks = [isMap, isSet, isNativePromise, (value: unknown) => isErrorOf(value, TypeError)];
   const own = [new Map(), new Set(), Promise.resolve(), new TypeError()];
   const others = ['new Map', 'new Set', 'Promise.resolve()', 'new TypeError'].map(foreign);
@@ -21,7 +21,7 @@ it('a DOMException from another realm is an error', () => {
   expect(isError(foreign('({ __proto__: Error.prototype, [Symbol.toStringTag]: "DOMException" })'))).toBe(true);
 });
 
-it('the test kits compare the entries of maps from another realm', () => {
+it('`findDifference` compares the entries of maps from another realm', () => {
   expect(findDifference(foreign('new Map([[1, 2]])'), new Map([[1, 2]]))).toBeNull();
   expect(findDifference(foreign('new Map([[1, 2]])'), foreign('new Map([[1, 3]])'))).not.toBeNull();
 });

@@ -102,7 +102,7 @@ it('`warn` writes to a log every time, but emits a process warning only once', (
   expect([log.mock.calls.length, warnings]).toEqual([2, [{ message: 'this is odd', code: 'odd' }]]);
 });
 
-it('each `warner` instance logs each kind of warning once', () => {
+it('each function from `createWarnOnce` logs each kind of warning once', () => {
   const log = vi.fn();
   for (const own of [createWarnOnce({ log }), createWarnOnce({ log })])
     for (const kind of 'aba') own(kind, 'odd', () => kind);

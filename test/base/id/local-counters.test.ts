@@ -10,7 +10,7 @@ describe('the counter of a new message id generator', () => {
     expect([1, 2, 1, 2].map((nonce) => firstCounter(local(nonce)))).toEqual([1, 1, 2, 2]);
   });
 
-  it.each(['pid', 'startTimeUs'] as const)('starts at 1 if `%s` is not that of this process', (field) => {
+  it.each(['pid', 'startTimeUs'] as const)("starts at 1 if the gpid's `%s` differs from this process's", (field) => {
     const gpids = [3, 4, 3].map(local).map((gpid) => ({ ...gpid, [field]: gpid[field] + 1 }));
     expect(gpids.map(firstCounter)).toEqual([1, 1, 1]);
   });

@@ -60,7 +60,7 @@ describe('localGpid', () => {
     [299, true],
     [300, false],
     [4242, false],
-  ])('adds a nonce by default only for low pids (pid %d: %s)', (pid, draws) => {
+  ])('adds a nonce by default only for low pids (pid: %d, has a nonce: %s)', (pid, draws) => {
     const own = Object.getOwnPropertyDescriptor(process, 'pid')!;
     onTestFinished(() => void Object.defineProperty(process, 'pid', own));
     Object.defineProperty(process, 'pid', { ...own, value: pid });

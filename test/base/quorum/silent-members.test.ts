@@ -25,7 +25,7 @@ function members(delays: Record<string, number>) {
 }
 
 describe('sloppyQuorum', () => {
-  it('asks the next fallback for a silent home after half of the remaining time', async () => {
+  it('contacts the next fallback for an unresponsive home node after half of the remaining time', async () => {
     const { clock, request, finish, hints } = members({ a: 1, b: 1, y: 1 });
     await finish(sloppyQuorum(request, homes, { fallbacks: [...'xyz'], clock }));
     expect(hints()).toEqual(['x for c at 2500', 'y for c at 3750']);
@@ -43,7 +43,7 @@ describe('sloppyQuorum', () => {
     expect([[...yes.values()].map(({ by }) => by), open()]).toEqual([[...'ax'], [...'ax']]);
   });
 
-  it('does not count one fallback for two silent homes', async () => {
+  it('does not let one fallback stand in for two unresponsive home nodes', async () => {
     const { clock, request, finish } = members({ x: 5 });
     await expect(finish(sloppyQuorum(request, homes, { fallbacks: ['x'], clock }))).rejects.toMatchObject({
       code: 'quorum-not-reached',

@@ -134,20 +134,23 @@ describe.each<[string, (task: Task) => () => Promise<unknown>]>([
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  it.each(['real', 'other fake'])('times out in fake time after a call under %s timers', async (earlier) => {
-    if (earlier === 'real') vi.useRealTimers();
-    const task = vi.fn(answer);
-    const call = create(task);
-    await call();
-    useJestFakes();
-    task.mockImplementation(never);
-    const rejected = vi.fn();
-    call().catch(rejected);
-    await vi.advanceTimersByTimeAsync(4999);
-    expect(rejected).not.toHaveBeenCalled();
-    await vi.advanceTimersByTimeAsync(1);
-    expect(rejected).toHaveBeenCalledOnce();
-  });
+  it.each(['real', 'other fake'])(
+    'times out in fake time even if an earlier call ran under %s timers',
+    async (earlier) => {
+      if (earlier === 'real') vi.useRealTimers();
+      const task = vi.fn(answer);
+      const call = create(task);
+      await call();
+      useJestFakes();
+      task.mockImplementation(never);
+      const rejected = vi.fn();
+      call().catch(rejected);
+      await vi.advanceTimersByTimeAsync(4999);
+      expect(rejected).not.toHaveBeenCalled();
+      await vi.advanceTimersByTimeAsync(1);
+      expect(rejected).toHaveBeenCalledOnce();
+    },
+  );
 });
 
 it('a memory app that held a lock leaves no fake timer after it closes', async () => {

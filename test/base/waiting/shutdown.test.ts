@@ -162,7 +162,7 @@ it('two copies of the module share one signal listener', async () => {
 it.each([
   ['linux', [[process.pid, 'SIGTERM']]],
   ['win32', []],
-] as const)('the signal is raised again at exit, except on Windows: %s', async (platform, calls) => {
+] as const)('the stop signal is raised again at exit, except on Windows (platform: %s)', async (platform, calls) => {
   const { stopOnSignals, events, exitsWithin, terminate } = await mockProcess();
   vi.spyOn(process, 'platform', 'get').mockReturnValue(platform);
   const kill = vi.spyOn(process, 'kill').mockReturnValue(true);

@@ -60,12 +60,12 @@ it('linkAbortToBody aborts only a streaming result if the signal is already abor
   expect(reasons).toEqual(['gone', undefined]);
 });
 
-it('a stream reader counts as a streaming body, even beside plain values in a list', () => {
+it('a stream reader counts as a streaming body, even in an array with plain values', () => {
   const reader = new ReadableStream().getReader();
   expect([reader, [200, reader], [200, null]].map(hasStreamingBody)).toEqual([true, true, false]);
 });
 
-it('looking for a streaming body runs no getter of the result', () => {
+it('`hasStreamingBody` does not run the getters of a result', () => {
   const get = vi.fn();
   hasStreamingBody(Object.defineProperty({}, 'body', { get, enumerable: true }));
   expect(get).not.toHaveBeenCalled();

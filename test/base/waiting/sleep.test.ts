@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { sleepInBackground, WakeablePause } from '../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 
-it('pauses that share a signal add only one listener, and all end on abort', async () => {
+it('sleeps that share a signal add only one listener, and all end on abort', async () => {
   const clock = new VirtualClock();
   const controller = new AbortController();
   const listening = vi.spyOn(controller.signal, 'addEventListener');
@@ -14,7 +14,7 @@ it('pauses that share a signal add only one listener, and all end on abort', asy
   expect(clock.now()).toBe(0);
 });
 
-it("a pause can exceed the platform's maximum timer delay", async () => {
+it("a sleep can exceed the platform's maximum timer delay", async () => {
   const clock = new VirtualClock();
   const after = clock.after.bind(clock);
   vi.spyOn(clock, 'after').mockImplementation((ms, callback) => after(Math.min(ms, 0x7fff_ffff), callback));

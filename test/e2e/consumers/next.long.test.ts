@@ -47,26 +47,29 @@ async function expectToServe(url: string): Promise<void> {
   }
 }
 
-describe.each([[['build']], [['build', '--webpack']]])("the guide's recipe after next %j", (args) => {
-  beforeAll(async () => {
-    mkdirSync(join(project, 'lib'), { recursive: true });
-    writeFileSync(join(project, 'lib/app.ts'), recipe!);
-    writeFileSync(join(project, 'instrumentation.ts'), instrumentation!);
-    const build = next(args, 'sqlite:missing/app.db'); // fails if the build opens the app
-    await build.closed;
-    if (build.child.exitCode !== 0) throw new Error(build.output());
-  }, BUILD_MS);
+describe.each([[['build']], [['build', '--webpack']]])(
+  "the guide's Next.js recipe, built with the arguments %j",
+  (args) => {
+    beforeAll(async () => {
+      mkdirSync(join(project, 'lib'), { recursive: true });
+      writeFileSync(join(project, 'lib/app.ts'), recipe!);
+      writeFileSync(join(project, 'instrumentation.ts'), instrumentation!);
+      const build = next(args, 'sqlite:missing/app.db'); // fails if the build opens the app
+      await build.closed;
+      if (build.child.exitCode !== 0) throw new Error(build.output());
+    }, BUILD_MS);
 
-  it('runs jobs before and after a page view in memory', () => expectToServe('memory:'));
+    it('runs jobs before and after a page view in memory', () => expectToServe('memory:'));
 
-  it('runs jobs before and after a page view on SQLite', () => expectToServe(`sqlite:${args.join('')}.db`));
+    it('runs jobs before and after a page view on SQLite', () => expectToServe(`sqlite:${args.join('')}.db`));
 
-  it.runIf(isInstalled('postgres'))('runs jobs on PostgreSQL when `pg` is the only driver', async () => {
-    const server = await startPostgres();
-    onTestFinished(() => server.stop());
-    await expectToServe(postgresUrl(server.port));
-  });
-});
+    it.runIf(isInstalled('postgres'))('runs jobs on PostgreSQL when `pg` is the only driver', async () => {
+      const server = await startPostgres();
+      onTestFinished(() => server.stop());
+      await expectToServe(postgresUrl(server.port));
+    });
+  },
+);
 
 it("the guide's recipe keeps the app and replaces the worker when a changed module runs in development", () => {
   const { code } = transformSync(recipe!, { loader: 'ts' });

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { systemClock } from '../../../src/entries/core.js';
 import { scheduleTurn } from '../../../src/io/driver/shared-turn.js';
 
-it('runs all due turns before their microtasks, and a turn that they schedule afterwards', async () => {
+it('`scheduleTurn` runs all due callbacks first, then their microtasks, then any callback that they scheduled', async () => {
   const order: string[] = [];
   await new Promise<void>((resolve) => {
     scheduleTurn(systemClock, () => {
@@ -16,7 +16,7 @@ it('runs all due turns before their microtasks, and a turn that they schedule af
   expect(order).toEqual(['first', 'second', 'write', 'later']);
 });
 
-it('runs each turn in the async context that scheduled it', async () => {
+it('`scheduleTurn` runs each callback in the async context that scheduled it', async () => {
   const tenant = new AsyncLocalStorage<string>();
   const readInTurn = () => new Promise((resolve) => scheduleTurn(systemClock, () => resolve(tenant.getStore())));
   const seen = await Promise.all([tenant.run('a', readInTurn), tenant.run('b', readInTurn), readInTurn()]);
@@ -24,7 +24,7 @@ it('runs each turn in the async context that scheduled it', async () => {
   expect(seen).toEqual(['a', 'b', undefined]);
 });
 
-it('keeps the turns on a custom clock separate', () => {
+it('`scheduleTurn` does not batch callbacks on a custom clock', () => {
   const callbacks: (() => void)[] = [];
   const clock = { ...systemClock, soon: (callback: () => void) => void callbacks.push(callback) };
   const order: string[] = [];

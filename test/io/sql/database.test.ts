@@ -42,18 +42,21 @@ describe('a MySQL connection with autocommit off', () => {
   it.each([
     [/^b/, 'kept'],
     [/^b|ROLLBACK/, 'closed'],
-  ])('rolls back when %s fails, and is %s', async (failing, end) => {
+  ])('rolls back when the statements that match %s fail, and the connection is then %s', async (failing, end) => {
     const { database, log } = mockDatabase('mysql', (text) => failing.test(text) && fail(1064));
     await expect(database.connection(running('a', 'b'))).rejects.toThrow('1064');
     expect(log).toEqual(['a', 'b', 'ROLLBACK', end]);
   });
 });
 
-it.each(['connection', 'borrow'] as const)('%s closes a discarded connection', async (method) => {
-  const { database, log } = mockDatabase('postgres');
-  await database[method](async (_, discard) => discard());
-  expect(log).toEqual(['closed']);
-});
+it.each(['connection', 'borrow'] as const)(
+  '`Database.%s` closes a connection that its callback discards',
+  async (method) => {
+    const { database, log } = mockDatabase('postgres');
+    await database[method](async (_, discard) => discard());
+    expect(log).toEqual(['closed']);
+  },
+);
 
 it('`Database` uses a new connection for a query issued after its connection was released', async () => {
   muteWarnings();
@@ -186,7 +189,7 @@ it('a connection whose BEGIN times out is closed, and gets no further statement'
   expect(new Set(log.filter((text) => !text.startsWith('BEGIN')))).toEqual(new Set(['closed']));
 });
 
-it('`beginTimeoutMs` does not limit a transaction with custom bounds', async () => {
+it('`beginTimeoutMs` does not limit a transaction with a custom `begin` function', async () => {
   const { database, settle } = mockDatabase('postgres');
   database.beginTimeoutMs = 100;
   const begin = () => new Promise<void>((resolve) => database.clock.after(500, resolve));

@@ -133,7 +133,7 @@ it('`locate` falls back to an unqualified table name only after a permission err
   await expect(after('57014')).rejects.toMatchObject({ code: '57014' });
 });
 
-it('a table in a schema chosen on connect follows the session only if another schema has it too', async () => {
+it('`locate` sets `followsSession` for a schema chosen on connect only if another schema also has the table', async () => {
   catchWarnings();
   const row = { first: 'own', visible: 'own', writable: true, switched: true };
   const follows = async (other: string | null) =>
@@ -141,7 +141,7 @@ it('a table in a schema chosen on connect follows the session only if another sc
   expect([await follows(null), await follows('tenant')]).toEqual([undefined, true]);
 });
 
-it('a table on a custom MySQL pool follows the session only if another database has it too', async () => {
+it('`locate` sets `followsSession` on a custom MySQL pool only if another database also has the table', async () => {
   const follows = async (...names: string[]) =>
     (await locate(mockDatabase('mysql').database, async () => names.map((name) => ({ name })), 'jobs')).followsSession;
   expect([await follows('own'), await follows('own', 'tenant')]).toEqual([undefined, true]);
@@ -166,7 +166,7 @@ it('`locate` sets `followsSession` on MySQL only if the connection uses a databa
   expect([await follows('shop'), await follows('tenant')]).toEqual([undefined, true]);
 });
 
-it('`TableAccess` still follows the session after `createTables`, to schemas that have the tables', async () => {
+it("after `createTables`, `TableAccess` still switches to the session's schema if that schema has the tables", async () => {
   const current = [[], [{ name: 'b' }], []];
   const { database } = mockDatabase('postgres', (text) => {
     if (text.includes('search_path')) return [{ first: 'a', visible: 'a', writable: true, switched: true }];

@@ -225,7 +225,7 @@ it.each(['pg', 'mysql2'])(
   },
 );
 
-it('a proxy of a database has its pool, but no direct access to the connections', () => {
+it('for a Proxy around a database, `poolOf` returns the pool, but `knownPoolOf` returns undefined', () => {
   const [pool, known] = [{}, sharedPool(5, () => expect.unreachable())];
   const database = registerPool(pool, mockDatabase('postgres').database, known);
   const proxy = new Proxy(database, {});

@@ -44,7 +44,7 @@ it('closing a client also ends its reserved connections', async () => {
   expect(end).toHaveBeenCalledTimes(2);
 });
 
-it('a refused login is retried only if the driver repeated it without connecting', async () => {
+it('a login error is retried only if the driver returned it without a new connection attempt', async () => {
   const refusal = Object.assign(new Error('refused'), { code: '28P01' });
   const unsafe = vi.fn(async () => []);
   const postgres = vi.fn((_url: string, _options: { backoff(retries: number): number }) => ({ unsafe, options: {} }));

@@ -47,11 +47,14 @@ function setUp(max: number, unanswered = 'UPDATE') {
 
 const times = (length: number, call: () => Promise<unknown>) => Promise.all(Array.from({ length }, call));
 
-it.each([1, 10])('transactions that hold a whole pool of %i can await engine calls', async (max) => {
-  const { database, server, outcomeAfter } = setUp(max);
-  const order = () => database.transaction(() => scopeToCall(database).connection((query) => query('SELECT 1')));
-  expect([await outcomeAfter(6000, times(20, order)), server.held]).toEqual(['done', 0]);
-});
+it.each([1, 10])(
+  'transactions that hold every connection of a pool of size %i can still await engine calls',
+  async (max) => {
+    const { database, server, outcomeAfter } = setUp(max);
+    const order = () => database.transaction(() => scopeToCall(database).connection((query) => query('SELECT 1')));
+    expect([await outcomeAfter(6000, times(20, order)), server.held]).toEqual(['done', 0]);
+  },
+);
 
 it('handlers that wait for a lock use at most four fifths of the pool, and keep their connections', async () => {
   const { database, server, outcomeAfter } = setUp(10);
@@ -71,14 +74,14 @@ it.each([
   ['BEGIN', 'database-unavailable'],
   ['UPDATE', 'database-unavailable'],
   ['COMMIT', 'commit-unknown'],
-])('an unanswered %s that the server does not run fails with %s', async (text, code) => {
+])('an unanswered %s fails with %s if the server is not running that statement', async (text, code) => {
   const { database, server, outcomeAfter } = setUp(1, text);
   server.isRunning = false;
   const transaction = database.transaction((query) => query('UPDATE'));
   expect([await outcomeAfter(15_000, transaction), server.closed]).toEqual([code, 1]);
 });
 
-it("an unanswered ROLLBACK ends with the work's error", async () => {
+it("a transaction whose ROLLBACK gets no response rejects with its callback's error", async () => {
   const { database, outcomeAfter } = setUp(1, 'ROLLBACK');
   const transaction = database.transaction(() => Promise.reject(new Error('refused')));
   expect(await outcomeAfter(3000, transaction)).toBe('refused');
@@ -88,12 +91,15 @@ it.each([
   ['UPDATE', true, 'database-unavailable'],
   ['UPDATE', false, 'waiting'],
   ['COMMIT', true, 'waiting'],
-])('an attempt that is aborted during %s (can be killed: %s) is %s', async (text, canKill, outcome) => {
-  const { database, server, outcomeAfter } = setUp(4, text);
-  server.canKill = canKill;
-  const attempt = handlerTransaction(database, (query) => query('UPDATE'), { signal: AbortSignal.abort() });
-  expect(await outcomeAfter(3000, attempt)).toBe(outcome);
-});
+])(
+  'a handler transaction is aborted during %s (statement can be killed: %s, result: %s)',
+  async (text, canKill, outcome) => {
+    const { database, server, outcomeAfter } = setUp(4, text);
+    server.canKill = canKill;
+    const attempt = handlerTransaction(database, (query) => query('UPDATE'), { signal: AbortSignal.abort() });
+    expect(await outcomeAfter(3000, attempt)).toBe(outcome);
+  },
+);
 
 it('a SQLite rollback does not undo the writes of code that was already running', async () => {
   const handle = new Sqlite(':memory:');
@@ -127,7 +133,7 @@ it("a BEGIN may wait for two minutes in a pooler's queue", async () => {
   expect(await outcomeAfter(60_000, transaction)).toBe('database-unavailable');
 });
 
-it('a handler runs even if the whole quota stays blocked, and one connection stays free', async () => {
+it('a handler eventually runs even if blocked handlers use the whole connection quota, and one connection stays free', async () => {
   const { database, server, outcomeAfter } = setUp(10);
   const block = () => times(8, () => handlerTransaction(database, (query) => query('UPDATE')));
   void block();
@@ -147,7 +153,7 @@ it("an inbox's rollback on SQLite does not undo the writes of code that was alre
   expect(handle.prepare('SELECT * FROM sent').all()).toHaveLength(100);
 });
 
-it('an unanswered statement on a live session fails after a minute in a handler, but keeps waiting elsewhere', async () => {
+it('an unanswered statement on a live session fails after a minute in a handler, but keeps waiting outside handlers', async () => {
   const { database, server, outcomeAfter } = setUp(4);
   [server.isRunning, server.isConnected] = [false, true];
   const own = database.transaction((query) => query('UPDATE'));

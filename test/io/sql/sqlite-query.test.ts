@@ -37,14 +37,20 @@ it.each([
   [{ reader: true }, 'all'],
   [{}, 'all'],
   [{ reader: false }, 'run'],
-])('a statement with %j is executed by `%s`, with booleans as numbers', (fields, method) => {
-  const statement = {
-    ...fields,
-    all: (...values: unknown[]) => ['all', values],
-    run: (...values: unknown[]) => ['run', values],
-  };
-  expect(sqliteQuery({ prepare: () => statement })('', [true, false, 'a', null])).toEqual([method, [1, 0, 'a', null]]);
-});
+])(
+  'a prepared statement with the fields %j is executed through `%s`, with booleans bound as numbers',
+  (fields, method) => {
+    const statement = {
+      ...fields,
+      all: (...values: unknown[]) => ['all', values],
+      run: (...values: unknown[]) => ['run', values],
+    };
+    expect(sqliteQuery({ prepare: () => statement })('', [true, false, 'a', null])).toEqual([
+      method,
+      [1, 0, 'a', null],
+    ]);
+  },
+);
 
 it('transaction control is executed without a prepared statement', () => {
   const { run, prepared } = setUp();
@@ -58,7 +64,7 @@ it('the 100 most recently used writes stay prepared', () => {
   expect(prepared().slice(100)).toEqual(['INSERT 100', 'INSERT 1']);
 });
 
-it('queries and failed writes are prepared again', () => {
+it('SELECT statements and failed writes are prepared again instead of being cached', () => {
   const { run, prepared } = setUp();
   for (const text of ['SELECT', 'SELECT', 'INSERT']) run(text);
   run('INSERT', READ_ONLY);
@@ -69,13 +75,13 @@ it('queries and failed writes are prepared again', () => {
 it.each([
   ['SELECT vacuum', []],
   ['INSERT', [READ_ONLY]],
-])('a busy libsql statement "%s" is finished once, in read-only mode', (text, errors) => {
+])('the libsql statement "%s", left unfinished by SQLITE_BUSY, is rerun once in read-only mode', (text, errors) => {
   const { run } = setUp();
   expect(run(text, BUSY)).toEqual([text, 'failed']);
   expect([run('UPDATE', ...errors), run('COMMIT')]).toEqual([[`read-only ${text}`, 'UPDATE'], ['COMMIT']]);
 });
 
-it('only a rollback runs while an unfinished statement stays busy', () => {
+it('only ROLLBACK may run while an unfinished statement keeps failing with SQLITE_BUSY', () => {
   const { run } = setUp();
   run('SELECT', BUSY);
   expect(run('COMMIT', BUSY)).toEqual(['read-only SELECT', 'failed']);
@@ -83,7 +89,7 @@ it('only a rollback runs while an unfinished statement stays busy', () => {
   expect(run('BEGIN')).toEqual(['read-only SELECT', 'BEGIN']);
 });
 
-it('a read-only handle stays read-only after a statement is finished', () => {
+it('a read-only handle stays read-only after an unfinished statement is rerun', () => {
   const { run } = setUp({ queryOnly: 1 });
   run('SELECT', BUSY);
   expect(run('INSERT')).toEqual(['read-only SELECT', 'read-only INSERT']);
@@ -96,7 +102,7 @@ it.each([
   [' pragma  journal_mode = WAL', BUSY],
   ['INSERT', READ_ONLY],
   ['INSERT', Object.assign(new Error('locked in another driver'), { code: 'SQLITE_BUSY' })],
-])('"%s" is not executed again after %s', (text, error) => {
+])('the statement "%s" is not rerun after it fails with %s', (text, error) => {
   const { run } = setUp({ hasExec: false });
   expect([run(text, error), run('SELECT')]).toEqual([[text, 'failed'], ['SELECT']]);
 });

@@ -50,7 +50,7 @@ it.each([
   ['UPDATE', { isConnected: true }],
   ['COMMIT', { isRunning: true }],
   ['COMMIT', { isDown: true }],
-])('a transaction keeps waiting for %s on a server with %o', async (text, state) => {
+])("a transaction keeps waiting for an unanswered %s when the server's state is %o", async (text, state) => {
   const { database, outcomeAfter } = setUp(text, state);
   expect(await outcomeAfter(70_000, database.transaction(update))).toBe('waiting');
 });
@@ -58,24 +58,27 @@ it.each([
 it.each([
   ['SELECT', { hasPooler: true }],
   ['BEGIN; INSERT; COMMIT', { isConnected: true }],
-])('a connection keeps waiting for %s on a server with %o', async (text, state) => {
-  const { database, outcomeAfter } = setUp(text, state);
-  const call = database.connection((query) => query(text));
-  expect(await outcomeAfter(70_000, call)).toBe('waiting');
-});
+])(
+  "a connection keeps waiting for the unanswered statement `%s` when the server's state is %o",
+  async (text, state) => {
+    const { database, outcomeAfter } = setUp(text, state);
+    const call = database.connection((query) => query(text));
+    expect(await outcomeAfter(70_000, call)).toBe('waiting');
+  },
+);
 
 it.each([
   ['BEGIN', { isConnected: true }, LOST],
   ['UPDATE', {}, LOST],
   ['COMMIT', { hasPooler: true }, 'commit-unknown'],
-])('a lost %s on a server with %o fails at the second check', async (text, state, code) => {
+])('a lost %s fails at the second check of the server, whose state is %o', async (text, state, code) => {
   const { database, server, outcomeAfter } = setUp(text, state);
   const call = database.transaction(update);
   expect([await outcomeAfter(10_000, call), await outcomeAfter(2000, call)]).toEqual(['waiting', code]);
   expect(server.closed).toBe(1);
 });
 
-it("a handler's statement behind a pooler fails after a minute in which nothing ran", async () => {
+it("behind a pooler, a handler's statement fails once the server has not run it for a minute", async () => {
   const { database, outcomeAfter } = setUp('UPDATE', { hasPooler: true });
   const call = handlerTransaction(database, update);
   expect([await outcomeAfter(60_000, call), await outcomeAfter(2000, call)]).toEqual(['waiting', LOST]);
@@ -86,12 +89,15 @@ it.each([
   ['UPDATE', false, 'waiting'],
   ['UPDATE', true, LOST],
   ['CALL', true, 'waiting'],
-])('on MySQL, a missing %s (in a handler: %s) is %s', async (text, isHandler, outcome) => {
-  const { database, outcomeAfter } = setUp(text, {}, 'mysql');
-  const work = (query: Query) => query(text);
-  const call = isHandler ? handlerTransaction(database, work) : database.transaction(work);
-  expect(await outcomeAfter(12_000, call)).toBe(outcome);
-});
+])(
+  'on MySQL, an unanswered %s that the server is not running (in a handler: %s) has the result %s',
+  async (text, isHandler, outcome) => {
+    const { database, outcomeAfter } = setUp(text, {}, 'mysql');
+    const work = (query: Query) => query(text);
+    const call = isHandler ? handlerTransaction(database, work) : database.transaction(work);
+    expect(await outcomeAfter(12_000, call)).toBe(outcome);
+  },
+);
 
 it('the checks for a lost statement start over with each statement of a transaction', async () => {
   const { database, answer, outcomeAfter } = setUp('UPDATE');
@@ -109,7 +115,7 @@ it('a transaction continues if its statement is answered during the last check',
   expect(await outcomeAfter(30_000, call)).toBe('done');
 });
 
-it('a check looks for statements of half the wait, and for a session of the whole wait', async () => {
+it('the lost-statement check searches for statements as old as half the wait, and sessions as old as the whole wait', async () => {
   const { database, server, outcomeAfter } = setUp('UPDATE');
   await outcomeAfter(12_000, database.transaction(update));
   expect(server.checks.join().match(/[-\d.]+(?= seconds)/g)).toEqual(['2.5', '5', '10']);
@@ -128,7 +134,7 @@ it.each([500, 5500])('a transaction that ends after %i ms leaves no recurring ti
 });
 
 it.each([{}, { isDown: true }])(
-  'an aborted statement that cannot be killed fails on a server with %o',
+  "an aborted statement that cannot be killed fails when the server's state is %o",
   async (state) => {
     const { database, outcomeAfter } = setUp('UPDATE', state);
     expect(await outcomeAfter(3000, handlerTransaction(database, update, { signal: AbortSignal.abort() }))).toBe(LOST);
@@ -151,7 +157,7 @@ it('an aborted statement is not killed if it is answered before the check has a 
   expect([await outcomeAfter(2000, call), server.checks]).toEqual(['done', []]);
 });
 
-it("the handlers' quota is the same after blocked handlers have finished", async () => {
+it("the handlers' connection quota returns to its original size after blocked handlers have finished", async () => {
   const { database, server, clock, answer } = setUp('DO 1', {}, 'mysql');
   const held: number[] = [];
   await handlerTransaction(database, update);

@@ -24,7 +24,7 @@ it.each([
   ['postgres', 'gssencmode=require'],
   ['pg', 'sslmode=verify-full&channel_binding=require'],
   ['pg', 'require_auth=scram-sha-256'],
-])('%s with %s has a warning, without the password', async (driver, query) => {
+])('a %s URL with the query %s causes a security warning that omits the password', async (driver, query) => {
   const warning = await warningOf(driver, query);
   expect(warning).toBeDefined();
   expect(warning).not.toContain('hunter2');
@@ -40,14 +40,14 @@ it.each([
   ['postgres', 'sslmode=require&channel_binding=require'],
   ['postgres', 'sslmode=verify-ca&sslcert=FILE&sslrootcert=FILE'],
   ['pg', 'sslmode=verify-ca&sslcert=FILE&channel_binding=prefer'],
-])('%s with "%s" has no warning, not even from the driver', async (driver, query) => {
+])('a %s URL with the query "%s" causes no warning, not even from the driver', async (driver, query) => {
   const printed = vi.spyOn(console, 'error');
   onTestFinished(() => printed.mockRestore());
   expect(await warningOf(driver, query)).toBeUndefined();
   expect(printed).not.toHaveBeenCalled();
 });
 
-it('PGSSLMODE=verify-ca with only a client certificate has a warning', async () => {
+it('PGSSLMODE=verify-ca causes a security warning if only a client certificate is given', async () => {
   vi.stubEnv('PGSSLMODE', 'verify-ca');
   onTestFinished(() => void vi.unstubAllEnvs());
   expect(await warningOf('postgres', 'sslcert=FILE')).toBeDefined();

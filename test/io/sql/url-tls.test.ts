@@ -122,7 +122,7 @@ it.each([
   ['ssl=verify-full', ['plaintext', 'prefer', 'encrypted', 'ca']],
   ['tls=VERIFY_IDENTITY', ['plaintext', 'prefer', 'encrypted', 'ca']],
   ['ssl_verify_identity=1', ['plaintext', 'prefer', 'encrypted', 'ca']],
-])('"%s" has a security warning at the TLS levels %j', (query, expected) => {
+])('the URL query "%s" causes a security warning at the TLS levels %j', (query, expected) => {
   const ca = { rejectUnauthorized: true };
   const levels = {
     default: undefined,

@@ -48,7 +48,7 @@ it('a checkpoint reads no further chunks once the journal has failed', async () 
   expect(chunksRead).toBe(1);
 });
 
-it('a journal grants one final checkpoint for each segment after the first', async () => {
+it('`claimFinalCheckpoint` returns true only once after the journal has started a new segment', async () => {
   const journal = await openForTest(await temporaryDirectory(), { segmentBytes: 65_536 });
   expect(journal.claimFinalCheckpoint()).toBe(false);
   for (let round = 0; round < 2; round++) {
@@ -58,7 +58,7 @@ it('a journal grants one final checkpoint for each segment after the first', asy
   }
 });
 
-it('a large checkpoint is synced in steps before its end', async () => {
+it('a large checkpoint is synced incrementally while it is being written', async () => {
   const faults: Record<string, () => Promise<void>> = {};
   const journal = await openForTest(await temporaryDirectory(), { fileLayer: faultyLayer(nodeFileLayer, faults) });
   let syncs = 0;
@@ -71,15 +71,18 @@ it('a large checkpoint is synced in steps before its end', async () => {
   expect(syncs).toBe(2);
 });
 
-it.each([3, 5])('a checkpoint of %i MiB fails if only its first sync does', async (mebibytes) => {
-  const faults: Record<string, () => Promise<void>> = {};
-  const journal = await openForTest(await temporaryDirectory(), { fileLayer: faultyLayer(nodeFileLayer, faults) });
-  faults['sync'] = () => (delete faults['sync'], Promise.reject(systemError('EIO')));
-  const checkpoint = journal.checkpoint('g', source('x'.repeat(mebibytes * 2 ** 20)), { keepFrom: 1, carry: [] });
-  await expect(checkpoint).rejects.toMatchObject({ code: 'journal-failed' });
-});
+it.each([3, 5])(
+  'a checkpoint of %i MiB fails if its first sync fails, even though later syncs succeed',
+  async (mebibytes) => {
+    const faults: Record<string, () => Promise<void>> = {};
+    const journal = await openForTest(await temporaryDirectory(), { fileLayer: faultyLayer(nodeFileLayer, faults) });
+    faults['sync'] = () => (delete faults['sync'], Promise.reject(systemError('EIO')));
+    const checkpoint = journal.checkpoint('g', source('x'.repeat(mebibytes * 2 ** 20)), { keepFrom: 1, carry: [] });
+    await expect(checkpoint).rejects.toMatchObject({ code: 'journal-failed' });
+  },
+);
 
-it('writes the footer only after the sync of a step has ended, so that the final sync is not skipped', async () => {
+it("writes a checkpoint's footer only after an incremental sync has finished, so that the final sync is not skipped", async () => {
   const file = await nodeFileLayer.open(join(await temporaryDirectory(), 'checkpoint'), 'create');
   onTestFinished(() => file.close());
   const synced = deferred<void>();

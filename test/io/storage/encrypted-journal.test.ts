@@ -336,11 +336,14 @@ it('`readCheckpoint` decrypts a checkpoint that replaces an unencrypted checkpoi
   expect(text((await journal.readCheckpoint('g', 0, 99))?.data)).toBe('new');
 });
 
-it.each([true, false, undefined])('`claimFinalCheckpoint` follows an underlying journal that gives %s', (answer) => {
-  const { below, journal } = encrypted();
-  if (answer !== undefined) below.claimFinalCheckpoint = () => answer;
-  expect(journal.claimFinalCheckpoint()).toBe(answer === true);
-});
+it.each([true, false, undefined])(
+  '`claimFinalCheckpoint` delegates to the underlying journal, and defaults to false (underlying result: %s)',
+  (answer) => {
+    const { below, journal } = encrypted();
+    if (answer !== undefined) below.claimFinalCheckpoint = () => answer;
+    expect(journal.claimFinalCheckpoint()).toBe(answer === true);
+  },
+);
 
 it('`read` returns the remaining entries of a range that exceeds the log at both ends', async () => {
   const { journal } = encrypted();

@@ -85,20 +85,23 @@ it.each([
   { rename: 'EPERM', target: 'EBUSY', attempts: 7, isInUse: true },
   { rename: 'EBUSY', target: 'ENOENT', attempts: 13, isInUse: true },
   { rename: 'EPERM', target: 'EPERM', attempts: 13, isInUse: false },
-])('a rename gives up on $rename after $attempts attempts if opening its target gives $target', async (row) => {
-  vi.useFakeTimers();
-  onTestFinished(() => void vi.useRealTimers());
-  const rename = vi.fn(failWith(row.rename));
-  const onError = vi.fn((error: unknown) => error instanceof FileInUseError);
-  adaptToWindows({ ...nodeFileLayer, rename, open: failWith(row.target) })
-    .rename('a', 'b')
-    .catch(onError);
-  await vi.advanceTimersByTimeAsync(30);
-  expect(onError).not.toHaveBeenCalled();
-  await vi.advanceTimersByTimeAsync(5000);
-  expect(onError).toHaveReturnedWith(row.isInUse);
-  expect(rename).toHaveBeenCalledTimes(row.attempts);
-});
+])(
+  'a rename that fails with $rename gives up after $attempts attempts if opening its target fails with $target',
+  async (row) => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const rename = vi.fn(failWith(row.rename));
+    const onError = vi.fn((error: unknown) => error instanceof FileInUseError);
+    adaptToWindows({ ...nodeFileLayer, rename, open: failWith(row.target) })
+      .rename('a', 'b')
+      .catch(onError);
+    await vi.advanceTimersByTimeAsync(30);
+    expect(onError).not.toHaveBeenCalled();
+    await vi.advanceTimersByTimeAsync(5000);
+    expect(onError).toHaveReturnedWith(row.isInUse);
+    expect(rename).toHaveBeenCalledTimes(row.attempts);
+  },
+);
 
 it('removing ignores a missing file, but not a disk error', async () => {
   const path = join(await temporaryDirectory(), 'a');
@@ -128,7 +131,7 @@ it('a disk error in replacing a segment fails the checkpoint, and leaves no temp
   expect(await replayed(await openForTest(journal.directory))).toEqual(['g=3']);
 });
 
-it('a postponed removal of a segment happens once, after its stub is durable', async () => {
+it('a postponed segment removal is retried only until it succeeds, and only after the stub file is durable', async () => {
   const steps: string[] = [];
   const { checkpoint } = await journalToCompact({
     ...nodeFileLayer,
@@ -142,7 +145,7 @@ it('a postponed removal of a segment happens once, after its stub is durable', a
   expect(steps).toEqual(['sync', 'segment', 'checkpoint', 'sync', 'segment', 'checkpoint']);
 });
 
-it('a backup closes the metadata at once, and keeps a large segment open', async () => {
+it('a backup closes the metadata file immediately, but keeps a large segment file open', async () => {
   const { directory, journal } = await windowsJournal();
   await journal.append([entry('g', 1, 'x'.repeat(100_000))]);
   const handles = new Map<string, FileHandle>();
@@ -179,12 +182,12 @@ it('the lock waits for a virus scanner, and refuses a second opener until it is 
   await lockByHandle('journal');
 });
 
-it('the lock passes on a permission error', async () => {
+it('`lockByHandle` rethrows a permission error', async () => {
   openExclusively('EPERM');
   await expect(lockByHandle('journal')).rejects.toMatchObject({ code: 'EPERM' });
 });
 
-it('a single freed segment is replaced once, and its neighbours are kept', async () => {
+it('a single freed segment is replaced by a stub file only once, and its neighbours are kept', async () => {
   const rename = vi.fn((from: string, to: string) => nodeFileLayer.rename(from, to));
   const { journal } = await journalToCompact({ ...nodeFileLayer, rename });
   for (const state of ['a', 'b']) await journal.checkpoint('g', source(state), { keepFrom: 2, carry: [] });
@@ -193,7 +196,7 @@ it('a single freed segment is replaced once, and its neighbours are kept', async
   expect(await (await openForTest(journal.directory)).read('g', 1, 3)).toMatchObject([{ index: 2 }, { index: 3 }]);
 });
 
-it('a stub that cannot be written replaces no segment', async () => {
+it('a segment is kept if the stub file that would replace it cannot be written', async () => {
   const openPaths: string[] = [];
   const layer = trackingLayer(openPaths);
   const full = faultyLayer(layer, { write: failWith('ENOSPC') });

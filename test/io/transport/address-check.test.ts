@@ -12,7 +12,7 @@ function setUp() {
   return { check, probes, echo };
 }
 
-it('an address check switches after three round trips to the fallback, and ignores duplicate echoes', () => {
+it('an address check switches to the fallback address after three successful probes, ignoring duplicate echoes', () => {
   const { echo, probes } = setUp();
   expect([0, 0, 0, 1, 2].map((probe) => echo('fallback', probe)).indexOf('fallback')).toBe(4);
   expect(probes.fallback).toHaveLength(3);

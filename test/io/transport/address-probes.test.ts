@@ -33,7 +33,7 @@ it.each(['', 'old'])('a peer that announces the address "%s" is not probed', asy
   expect(await receive('c', replyTo)).toEqual([]);
 });
 
-it("the user's address is not probed, and is no fallback once it is removed", async () => {
+it('an address set by the user is not probed, and is not used as a fallback after it is removed', async () => {
   const { a, store, receive } = setup();
   a.setAddress('b', 'proxy');
   expect(await receive()).toEqual([]);
@@ -68,13 +68,13 @@ it('an unexpected echo and an oversized probe are ignored', async () => {
   expect(await receive(ECHO_CHANNEL)).toEqual([]);
 });
 
-it('echoes stop when unfinished sends fill the queue', async () => {
+it('probes are no longer echoed when pending sends fill the send queue', async () => {
   const { packets, receive } = setup(() => new Promise(() => {}));
   for (let i = 0; i < 3; i++) await receive(PROBE_CHANNEL, 'old');
   expect(packets).toHaveLength(2);
 });
 
-it('an echo frees its place in the queue if `send` throws', async () => {
+it('an echo releases its send queue capacity if `send` throws', async () => {
   const { packets, receive } = setup(() => {
     throw new Error('no route');
   });

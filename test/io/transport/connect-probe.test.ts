@@ -26,20 +26,23 @@ it.each([
   expect(openDials()).toHaveLength(count);
 });
 
-it('the long dial ends when a short dial reconnects', async () => {
+it('the probe dial, which has the full handshake timeout, is closed when a regular dial reconnects', async () => {
   const { wire, a, openDials } = await partitioned();
   wire.heal();
   await vi.advanceTimersByTimeAsync(300);
   expect([a.status().peers[0]!.connected, openDials().length]).toEqual([true, 1]);
 });
 
-it.each(['the address is removed', 'the node closes'])('the long dial ends when %s', async (event) => {
-  const { a, openDials } = await partitioned();
-  if (event === 'the node closes') void a.close();
-  else a.setAddress('b', null);
-  await vi.advanceTimersByTimeAsync(10);
-  expect(openDials()).toHaveLength(0);
-});
+it.each(['the address is removed', 'the node closes'])(
+  'the probe dial, which has the full handshake timeout, is closed when %s',
+  async (event) => {
+    const { a, openDials } = await partitioned();
+    if (event === 'the node closes') void a.close();
+    else a.setAddress('b', null);
+    await vi.advanceTimersByTimeAsync(10);
+    expect(openDials()).toHaveLength(0);
+  },
+);
 
 it('a long-running probe dial closes once connected, and sets the dial timeout to four times its duration', async () => {
   const { openDials } = await partitioned();
@@ -54,7 +57,7 @@ it('a long-running probe dial closes once connected, and sets the dial timeout t
   expect(next.isOver).toBe(true);
 });
 
-it('a short dial that has connected waits for a slow handshake', async () => {
+it('the short connect timeout no longer applies once a dial has connected, even if its handshake is slow', async () => {
   const { wire } = await partitioned();
   wire.pause('b');
   wire.heal();

@@ -98,7 +98,7 @@ describe('custom transport status and limits', () => {
     ['unexpected-id', packet({ to: 'z' })],
     ['too-large', packet({ body: new Uint8Array(11) })],
     ['unknown-channel', packet({ channel: 'other' })],
-  ])('refuses a packet as %s (%#)', (reason, bytes) => {
+  ])('rejects an invalid packet, and counts it as %s (%#)', (reason, bytes) => {
     const [transport, message] = [open({ maxMessageBytes: 10 }), vi.fn()];
     transport.channel('c').listen({ message });
     transport.receive(bytes);

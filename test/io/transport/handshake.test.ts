@@ -128,7 +128,7 @@ describe('a handshake', () => {
     expect(nonces.size).toBe(20);
   });
 
-  it('sets `offered` once the dialer has sent its last frame', async () => {
+  it('sets `hasSentLastFrame` once the dialer has sent its last frame', async () => {
     const plain = new Handshake(self('a'), 'b', () => null);
     plain.start('b');
     expect(plain.hasSentLastFrame).toBe(true);

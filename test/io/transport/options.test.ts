@@ -92,7 +92,7 @@ it("a secret's trailing newline is trimmed only if at least 16 bytes remain", ()
   expect([15, 16].map((length) => trimSecret(Buffer.from(`${'x'.repeat(length)}\r\n`)).length)).toEqual([17, 16]);
 });
 
-it('the default `reconnectMinMs` falls to a smaller `reconnectMaxMs`, and does not rise', () => {
+it('the default `reconnectMinMs` is capped at `reconnectMaxMs`, but does not grow with it', () => {
   const minimumFor = (reconnectMaxMs: number) =>
     checkStreamOptions({ id: 'a', cluster: 'test', reconnectMaxMs }, checkUrl).reconnectMinMs;
   expect([10, 5000].map(minimumFor)).toEqual([10, 50]);
@@ -102,13 +102,16 @@ it.each([
   ['::', 'before', 1],
   ['0.0.0.0', 'after', 1],
   ['127.0.0.1', 'after', 0],
-])('`secret: undefined` on a server that listens on %s %s opening gives %i warnings', async (address, when, count) => {
-  const warnings = catchWarnings();
-  const server = createServer();
-  const bind = () => vi.spyOn(server, 'address').mockReturnValue({ address, family: '', port: 1 });
-  if (when === 'before') bind();
-  await (await openWebSocketTransport({ ...options, listen: { server }, secret: undefined as never })).close();
-  bind();
-  server.emit('listening');
-  expect(warnings).toHaveLength(count);
-});
+])(
+  '`secret: undefined` on a server that binds to %s %s the transport opens causes %i warnings',
+  async (address, when, count) => {
+    const warnings = catchWarnings();
+    const server = createServer();
+    const bind = () => vi.spyOn(server, 'address').mockReturnValue({ address, family: '', port: 1 });
+    if (when === 'before') bind();
+    await (await openWebSocketTransport({ ...options, listen: { server }, secret: undefined as never })).close();
+    bind();
+    server.emit('listening');
+    expect(warnings).toHaveLength(count);
+  },
+);

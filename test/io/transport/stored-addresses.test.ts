@@ -55,12 +55,15 @@ describe('a custom transport whose peer announces another address than the store
     expect(await replyAddresses()).toEqual(['proxy']);
   });
 
-  it.each(['addresses', 'setAddress'])('keeps an unresponsive address that also comes from `%s`', async (source) => {
-    const { a, replyAddresses } = setup(source === 'addresses' ? { b: 'proxy' } : {});
-    if (source === 'setAddress') a.setAddress('b', 'proxy');
-    a.setAddress('b', 'proxy', { stored: true });
-    expect(await replyAddresses()).toEqual(['proxy']);
-  });
+  it.each(['addresses', 'setAddress'])(
+    'keeps an unresponsive stored address if the user also set it through `%s`',
+    async (source) => {
+      const { a, replyAddresses } = setup(source === 'addresses' ? { b: 'proxy' } : {});
+      if (source === 'setAddress') a.setAddress('b', 'proxy');
+      a.setAddress('b', 'proxy', { stored: true });
+      expect(await replyAddresses()).toEqual(['proxy']);
+    },
+  );
 
   it("falls back to the user's address rather than the announced address", async () => {
     const { hosts, a, b, replyAddresses } = setup({ b: 'proxy' });

@@ -132,21 +132,24 @@ describe.each(budget([2], [2, 4, 10]))('shards on %i processes', (size) => {
     [100, 8000],
     [1000, 30_000],
     [10_000, budget(100_000, 600_000)],
-  ])('stay balanced after every run has failed within %i ms for %i ms', async (runMs, faultMs) => {
-    const fleet = new Fleet(size);
-    const run = async (): Promise<void> => {
-      await fleet.delay(runMs * (0.5 + fleet.random() / 2));
-      if (fleet.clock.now() < faultMs) throw new Error('the database is down');
-    };
-    await fleet.start(size, { run });
-    await fleet.clock.run(faultMs);
-    for (let samples = 0; samples < 60; samples++) {
-      await fleet.clock.run(2000);
-      expect(fleet.counts).toEqual(even);
-    }
-  });
+  ])(
+    'stay balanced after a fault in which every `run` callback fails within %i ms (fault duration: %i ms)',
+    async (runMs, faultMs) => {
+      const fleet = new Fleet(size);
+      const run = async (): Promise<void> => {
+        await fleet.delay(runMs * (0.5 + fleet.random() / 2));
+        if (fleet.clock.now() < faultMs) throw new Error('the database is down');
+      };
+      await fleet.start(size, { run });
+      await fleet.clock.run(faultMs);
+      for (let samples = 0; samples < 60; samples++) {
+        await fleet.clock.run(2000);
+        expect(fleet.counts).toEqual(even);
+      }
+    },
+  );
 
-  it('leave a process that keeps failing after the others have recovered', async () => {
+  it('move away from a process whose `run` callback keeps failing after the other processes have recovered', async () => {
     const fleet = new Fleet(size);
     const fail = () => Promise.reject(new Error('the database is down'));
     await fleet.start(size - 1, { run: () => fleet.clock.now() < 10_000 && fail() });
@@ -158,26 +161,32 @@ describe.each(budget([2], [2, 4, 10]))('shards on %i processes', (size) => {
   it.each([
     [127_000, 0],
     [600_000, SHARE],
-  ])('after three runs that each failed after %i ms, the process has %i shards', async (runMs, count) => {
-    const fleet = new Fleet(size);
-    await fleet.start(size - 1);
-    await fleet.start(1, { run: () => fleet.delay(runMs).then(() => Promise.reject(new Error('timed out'))) });
-    await fleet.clock.run(3 * runMs + 10_000);
-    expect(fleet.counts.at(-1)).toBe(count);
-  });
+  ])(
+    'after three `run` calls that each failed after %i ms, the failing process owns %i shards',
+    async (runMs, count) => {
+      const fleet = new Fleet(size);
+      await fleet.start(size - 1);
+      await fleet.start(1, { run: () => fleet.delay(runMs).then(() => Promise.reject(new Error('timed out'))) });
+      await fleet.clock.run(3 * runMs + 10_000);
+      expect(fleet.counts.at(-1)).toBe(count);
+    },
+  );
 
-  it.each([0, 1000])('move once if a deploy starts two processes, and stops two %i ms apart', async (gapMs) => {
-    const fleet = new Fleet(size);
-    let moves = 0;
-    await fleet.start(size);
-    for (let replaced = 0; replaced < size; replaced += 2) {
-      await fleet.start(2, { joinDelayMs: 5000, run: () => moves++ });
-      for (const ms of [gapMs, 1000]) {
-        void fleet.members.shift()!.shards.close();
-        await fleet.clock.run(ms);
+  it.each([0, 1000])(
+    'move only once when a deploy replaces two processes at a time, stopping them %i ms apart',
+    async (gapMs) => {
+      const fleet = new Fleet(size);
+      let moves = 0;
+      await fleet.start(size);
+      for (let replaced = 0; replaced < size; replaced += 2) {
+        await fleet.start(2, { joinDelayMs: 5000, run: () => moves++ });
+        for (const ms of [gapMs, 1000]) {
+          void fleet.members.shift()!.shards.close();
+          await fleet.clock.run(ms);
+        }
       }
-    }
-    await fleet.clock.run(6000);
-    expect([moves, fleet.counts]).toEqual([SHARE * size, even]);
-  });
+      await fleet.clock.run(6000);
+      expect([moves, fleet.counts]).toEqual([SHARE * size, even]);
+    },
+  );
 });

@@ -79,14 +79,17 @@ export function groupSuite(scales: readonly Scale[], faults: readonly Fault[]): 
       return group;
     }
 
-    it.each([0.2, 0.7])('handles each record once, and uses every consumer, at %d of its capacity', async (load) => {
-      await using group = await open();
-      await group.offer(load);
-      await group.expectCaughtUpIn(phaseMs / 3);
-      expect(group.counts.attempts).toBe(group.counts.appended);
-      for (const { received } of group.servers)
-        expect(received).toBeGreaterThan(group.counts.appended / scale.consumers / 3);
-    });
+    it.each([0.2, 0.7])(
+      'handles each record once, and uses every consumer, when the load is %d times its capacity',
+      async (load) => {
+        await using group = await open();
+        await group.offer(load);
+        await group.expectCaughtUpIn(phaseMs / 3);
+        expect(group.counts.attempts).toBe(group.counts.appended);
+        for (const { received } of group.servers)
+          expect(received).toBeGreaterThan(group.counts.appended / scale.consumers / 3);
+      },
+    );
 
     it.each([2, 10])('uses most of its capacity when records arrive %d times as fast', async (load) => {
       await using group = await open();

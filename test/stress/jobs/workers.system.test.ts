@@ -8,19 +8,22 @@ const grid = CALL_DURATIONS.flatMap((jobMs) =>
 );
 
 describe.each(grid)('$workers workers with jobs of $jobMs ms and a prefetch of $prefetch', (options) => {
-  it.each([0.1, 0.7])('run each job once and report nothing at %d times their capacity', async (load) => {
-    const fleet = new Fleet(options);
-    expect(await fleet.offer(load)).toBeGreaterThan(0.85);
-    expect([await fleet.settle(), fleet.repeats, fleet.reports]).toEqual([0, 0, 0]);
-  });
+  it.each([0.1, 0.7])(
+    'run each job once and report no errors when the load is %d times their capacity',
+    async (load) => {
+      const fleet = new Fleet(options);
+      expect(await fleet.offer(load)).toBeGreaterThan(0.85);
+      expect([await fleet.settle(), fleet.repeats, fleet.reports]).toEqual([0, 0, 0]);
+    },
+  );
 
-  it.each([2, 10])('keep their throughput at %d times their capacity', async (load) => {
+  it.each([2, 10])('keep their throughput when the load is %d times their capacity', async (load) => {
     const fleet = new Fleet(options);
     expect(await fleet.offer(load)).toBeGreaterThan(0.7);
     expect([fleet.repeats, fleet.reports]).toEqual([0, 0]);
   });
 
-  it.each(FAULTS)('continue while one has the fault %s, and recover within a minute', async (fault) => {
+  it.each(FAULTS)('continue while one worker has the fault %s, and recover within a minute', async (fault) => {
     const fleet = new Fleet(options);
     fleet.processes[0]!.fault = fault;
     expect(await fleet.offer(0.4)).toBeGreaterThan(0.7);

@@ -16,7 +16,7 @@ describe.each(PROTOCOLS)('%s on a slow link', (protocol) => {
     expect((await cluster.run(HALF_LOADS['steady commands'], 2000)).copies).toBeLessThan(1.2);
   });
 
-  it('does not repeat entries to a member that is down', async () => {
+  it('does not keep resending entries to a member that is down', async () => {
     await using cluster = await LogCluster.open(protocol, WAN);
     const [, down] = cluster.byRole;
     await cluster.crash(down);
@@ -24,7 +24,7 @@ describe.each(PROTOCOLS)('%s on a slow link', (protocol) => {
     expect(cluster.network.bytesTo.get(down)).toBeLessThan(300_000);
   });
 
-  it('fills the link with a snapshot', async () => {
+  it("uses most of the link's bandwidth to transfer a snapshot", async () => {
     await using cluster = await LogCluster.open(protocol, withSnapshot);
     expect(utilization(12, await cluster.installed(await cluster.leaveBehind()))).toBeGreaterThan(0.7);
   });

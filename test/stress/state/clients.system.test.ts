@@ -37,7 +37,7 @@ async function start(names: string, conditions: NetworkConditions) {
   return { traffic, clock, lan, link, client, operator, within };
 }
 
-describe.each(['a', 'abc'])('a client of the members %s', (ids) => {
+describe.each(['a', 'abc'])('a client of a cluster with the members "%s"', (ids) => {
   it('gets a query result that takes 16 s to arrive, at most once from each member', async () => {
     const { client, operator, link, within } = await start(ids, { mbitPerSecond: 0.1 });
     await within(1000, operator.state.fill(200_000));
@@ -62,12 +62,15 @@ describe.each(['a', 'abc'])('a client of the members %s', (ids) => {
     expect(await within(1000, operator.state.sum())).toBe(count);
   });
 
-  it.each([1200, 4000])('calls and watches with a round trip of %i ms', async (roundTripMs) => {
-    const { client, within } = await start(ids, { roundTripMs });
-    const watch = client.watch('sum');
-    await within(30_000, watch.next());
-    expect(await within(30_000, Promise.all([watch.next(), client.state.add('')]))).toMatchObject([{ value: 1 }, 1]);
-  });
+  it.each([1200, 4000])(
+    'completes calls and receives watch updates with a round-trip time of %i ms',
+    async (roundTripMs) => {
+      const { client, within } = await start(ids, { roundTripMs });
+      const watch = client.watch('sum');
+      await within(30_000, watch.next());
+      expect(await within(30_000, Promise.all([watch.next(), client.state.add('')]))).toMatchObject([{ value: 1 }, 1]);
+    },
+  );
 
   it('completes its calls when 5 % of packets are lost', async () => {
     const { client, traffic, clock } = await start(ids, { loss: 0.05 });

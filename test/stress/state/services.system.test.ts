@@ -26,7 +26,7 @@ function setUp(names: string) {
 
 const texts = Array.from({ length: 12 }, () => 'x'.repeat(100_000));
 
-describe.each(['a', 'abc'])('at 1 Mbit/s, a client of the members %s', (ids) => {
+describe.each(['a', 'abc'])('at 1 Mbit/s, a client of a cluster with the members "%s"', (ids) => {
   it('reads a full page of a stream', async () => {
     const { network, within, members, client } = setUp(ids);
     const opening = members.map((member) => openStreamsReplica({ ...member, files: memorySegmentFiles() }));

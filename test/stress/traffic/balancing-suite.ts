@@ -54,7 +54,7 @@ export function clientsSuite(scales: readonly Scale[], overloadFactors: readonly
         },
       );
 
-      it('bounds its connects while all servers refuse them, and works as soon as they are back', async () => {
+      it('limits connection attempts while all servers refuse connections, and recovers as soon as the servers do', async () => {
         const fleet = new Fleet(scale);
         const { call } = create(fleet);
         for (const server of fleet.servers) server.fault = 'refuses';

@@ -73,7 +73,7 @@ it.each([
   [2, 1, 'a deploy', 0.9],
   [4, 50, 'a deploy', 0.9],
   [4, 1, 'a cut link', 0.7],
-] as const)('%i members that are %i ms apart lose no change with %s', async (size, latencyMs, event, freshShare) => {
+] as const)('%i members with a latency of %i ms lose no change with %s', async (size, latencyMs, event, freshShare) => {
   const { traffic, serving, problems, sell, events } = await startFleet(size, latencyMs);
   const [outcomes] = await Promise.all([traffic.offer({ perSecond: 5, durationMs: 16_000 }, sell), events[event]()]);
   await traffic.clock.run(5000);

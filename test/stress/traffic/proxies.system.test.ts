@@ -103,23 +103,26 @@ describe.each(Object.entries(PROXIES))('%s', (_, start) => {
     });
   });
 
-  it.each([2, 10])('fills only the healthy servers in a burst of %i times their capacity', async (factor) => {
-    const servers = await startServers(4);
-    const held: ServerResponse[] = [];
-    for (const server of servers) server.respond = (response) => held.push(response);
-    const gate = new HealthGate(
-      new PriorityLevels({ make: (): Balancer => new LeastConnections(), priorityOf: () => 0 }),
-    );
-    const balancer = new ConnectionLimits(gate, { maxPerNode: 2, maxQueued: 6, clock: new VirtualClock() });
-    const { port, proxy } = await start({ servers, balancer });
-    gate.setHealthy(proxy.status()[0]!.url, false);
-    let refused = 0;
-    const succeeded = load(port, 6 * factor, 6 * factor, () => refused++);
-    await expect.poll(() => held.length + balancer.queued + refused).toBe(6 * factor);
-    const received = servers.map((server) => server.received);
-    for (const server of servers) server.respond = (response) => response.end();
-    for (const response of held) response.end();
-    expect([await succeeded, received]).toEqual([12, [0, 2, 2, 2]]);
-    expect(await load(port, 12, 3)).toBe(12);
-  });
+  it.each([2, 10])(
+    'sends requests only to healthy servers, up to their limit, in a burst of %i times their capacity',
+    async (factor) => {
+      const servers = await startServers(4);
+      const held: ServerResponse[] = [];
+      for (const server of servers) server.respond = (response) => held.push(response);
+      const gate = new HealthGate(
+        new PriorityLevels({ make: (): Balancer => new LeastConnections(), priorityOf: () => 0 }),
+      );
+      const balancer = new ConnectionLimits(gate, { maxPerNode: 2, maxQueued: 6, clock: new VirtualClock() });
+      const { port, proxy } = await start({ servers, balancer });
+      gate.setHealthy(proxy.status()[0]!.url, false);
+      let refused = 0;
+      const succeeded = load(port, 6 * factor, 6 * factor, () => refused++);
+      await expect.poll(() => held.length + balancer.queued + refused).toBe(6 * factor);
+      const received = servers.map((server) => server.received);
+      for (const server of servers) server.respond = (response) => response.end();
+      for (const response of held) response.end();
+      expect([await succeeded, received]).toEqual([12, [0, 2, 2, 2]]);
+      expect(await load(port, 12, 3)).toBe(12);
+    },
+  );
 });

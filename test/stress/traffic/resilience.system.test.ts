@@ -39,15 +39,18 @@ describe.each(CALL_DURATIONS)('with calls of %i ms', (latencyMs) => {
 });
 
 describe.each(['gradient2', 'vegas'] as const)('%s with 80 calls in flight', (name) => {
-  describe.each(budget([1000], [100, 1000, 30_000]))('of %i ms', (latencyMs) => {
+  describe.each(budget([1000], [100, 1000, 30_000]))('with a latency of %i ms', (latencyMs) => {
     const [perSecond, phaseMs] = [80_000 / latencyMs, 40 * Math.max(1000, latencyMs)];
 
-    it.each([0, 0.01])('finds its limit at an error rate of %d', async (errorRate) => {
-      const scenario = new Scenario(LIMITS[name], { latencyMs, jitter: 0.2 });
-      scenario.errorRate = errorRate;
-      await scenario.offer(perSecond, phaseMs);
-      expect(await scenario.usefulShare(perSecond, phaseMs / 4)).toBeGreaterThan(0.9);
-    });
+    it.each([0, 0.01])(
+      'converges to a limit that lets over 90 % of calls succeed at an error rate of %d',
+      async (errorRate) => {
+        const scenario = new Scenario(LIMITS[name], { latencyMs, jitter: 0.2 });
+        scenario.errorRate = errorRate;
+        await scenario.offer(perSecond, phaseMs);
+        expect(await scenario.usefulShare(perSecond, phaseMs / 4)).toBeGreaterThan(0.9);
+      },
+    );
 
     it.each(budget<readonly Fault[]>(['fails'], FAULTS))('restores its limit after the fault "%s"', async (fault) => {
       const scenario = new Scenario(LIMITS[name], { latencyMs, jitter: 0.2 });

@@ -3,7 +3,7 @@ import { AdaptiveThrottle, ConcurrencyLimiter } from 'quorate/resilience';
 import { CALL_DURATIONS } from './harness.js';
 import { LIMITS, outage, overload, POLICIES, regionOutage, Scenario } from './resilience-scenarios.js';
 
-it.each(Object.entries(POLICIES))('%s passes calls of 30 s before and after an outage', async (_, create) => {
+it.each(Object.entries(POLICIES))('%s lets 30-second calls succeed before and after an outage', async (_, create) => {
   const { before, after } = await outage(create, 30_000, 0.3, 'fails');
   expect(before).toBeGreaterThan(0.95);
   expect(after).toBeGreaterThan(0.95);

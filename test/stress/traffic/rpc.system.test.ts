@@ -44,23 +44,29 @@ describe.each([
     expect([useful, received()]).toEqual([offered, offered]);
   });
 
-  it.each([2, 10])('use most of the capacity at %i times that load, and recover at once', async (load) => {
-    const { offer } = await open(latencyMs, count);
-    expect((await offer(load, 200 * load)).usefulShare * load).toBeGreaterThan(0.7);
-    expect((await offer(0.5, 100)).usefulShare).toBeGreaterThan(0.98);
-  });
+  it.each([2, 10])(
+    "use most of the servers' capacity when the load is %i times that capacity, and recover immediately",
+    async (load) => {
+      const { offer } = await open(latencyMs, count);
+      expect((await offer(load, 200 * load)).usefulShare * load).toBeGreaterThan(0.7);
+      expect((await offer(0.5, 100)).usefulShare).toBeGreaterThan(0.98);
+    },
+  );
 
-  it.each(FAULTS)('continue while a server has the fault `%s`, and use it a minute after it ends', async (fault) => {
-    const { clock, servers, offer, received } = await open(latencyMs, count);
-    const faulty = servers[0]!;
-    faulty.fault = fault;
-    const { usefulShare, offered } = await offer(0.3);
-    // Known limit: a failing server is avoided for only 15 s, so it keeps its share of calls that are about as rare.
-    expect(usefulShare).toBeGreaterThan(latencyMs === 30_000 ? 0.5 : 0.7);
-    expect(received()).toBeLessThan(1.3 * offered);
-    [faulty.fault, faulty.received] = [null, 0];
-    await clock.run(60_000);
-    expect((await offer(0.3)).usefulShare).toBeGreaterThan(0.98);
-    expect(faulty.received).toBeGreaterThan(80 / count);
-  });
+  it.each(FAULTS)(
+    'continue while a server has the fault `%s`, and return to that server a minute after the fault ends',
+    async (fault) => {
+      const { clock, servers, offer, received } = await open(latencyMs, count);
+      const faulty = servers[0]!;
+      faulty.fault = fault;
+      const { usefulShare, offered } = await offer(0.3);
+      // Known limit: a failing server is avoided for only 15 s, so it keeps its share of calls that are about as rare.
+      expect(usefulShare).toBeGreaterThan(latencyMs === 30_000 ? 0.5 : 0.7);
+      expect(received()).toBeLessThan(1.3 * offered);
+      [faulty.fault, faulty.received] = [null, 0];
+      await clock.run(60_000);
+      expect((await offer(0.3)).usefulShare).toBeGreaterThan(0.98);
+      expect(faulty.received).toBeGreaterThan(80 / count);
+    },
+  );
 });

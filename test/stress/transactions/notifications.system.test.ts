@@ -19,7 +19,7 @@ describe.each(grid)('notifications for $hosts hosts that answer in $callMs ms', 
   }
 
   it.each(isThorough ? [0.5, 2, 10] : [0.5, 2])(
-    'keep their throughput and report nothing at %d times the capacity',
+    'keep their throughput and report no errors when the load is %d times the capacity',
     async (load) => {
       const webhooks = await start();
       expect(await offer(webhooks, load)).toBeGreaterThan(0.7);
@@ -41,13 +41,16 @@ describe.each(grid)('notifications for $hosts hosts that answer in $callMs ms', 
 it.each([
   { hosts: 1, each: 1000, callMs: 900 },
   { hosts: 30, each: 50, callMs: 5000 },
-])('a fast host does not wait for $hosts hosts with $each calls of $callMs ms', async ({ hosts, each, callMs }) => {
-  const webhooks = await new Webhooks([10, ...Array<number>(hosts).fill(callMs)]).start();
-  for (let host = 1; host <= hosts; host++) await webhooks.add(host, each);
-  await webhooks.add(0, 30);
-  await webhooks.traffic.clock.run(4 * callMs);
-  expect(webhooks.receivedBy(0)).toBe(30);
-});
+])(
+  'a fast host is not delayed by $hosts slow hosts that each have $each pending calls of $callMs ms',
+  async ({ hosts, each, callMs }) => {
+    const webhooks = await new Webhooks([10, ...Array<number>(hosts).fill(callMs)]).start();
+    for (let host = 1; host <= hosts; host++) await webhooks.add(host, each);
+    await webhooks.add(0, 30);
+    await webhooks.traffic.clock.run(4 * callMs);
+    expect(webhooks.receivedBy(0)).toBe(30);
+  },
+);
 
 it("a retry does not wait for another host's retries", async () => {
   const webhooks = await new Webhooks([10, 900]).start();

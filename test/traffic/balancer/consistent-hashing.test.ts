@@ -349,7 +349,7 @@ it('draining a server of a ketama ring moves no keys between the other servers',
   expect(KEYS.filter((key, i) => before[i] !== 'a' && balancer.pick(key).node !== before[i])).toEqual([]);
 });
 
-it('a client that starts during a drain places keys like one that saw it begin', () => {
+it('a client created while a server is draining places keys like a client created before the drain', () => {
   const [early, late] = [7, 0].map((a) => hashing(Object.entries({ a, b: 100, c: 20, d: 50 }), { hash: ketamaRing }));
   early!.add('a', 0);
   expect(KEYS.map((key) => late!.pick(key).node)).toEqual(KEYS.map((key) => early!.pick(key).node));

@@ -40,14 +40,14 @@ it.each([
 it.each([
   ['AgentWeights', AgentWeights],
   ['ReportedWeights', ReportedWeights],
-])('%s makes an idle PowerOfTwoChoices inside layers follow the weights', (_, Weights) => {
+])('%s makes a PowerOfTwoChoices nested in layers respect weights even when all servers are idle', (_, Weights) => {
   const balancer = new HealthGate(grouped());
   replaceNodes(balancer, { a: 1, b: 2, c: 2 });
   void new Weights(balancer);
   expect(idleShare(balancer)).toBeCloseTo(0.2, 1);
 });
 
-it('AgentWeights gives a light idle server of PeakEwma a reduced share', () => {
+it('with AgentWeights, PeakEwma gives an idle server with a low weight a reduced share', () => {
   let now = 0;
   const balancer = new PeakEwma({ a: 1, b: 4 }, { random: seededRandom(1), now: () => now++, decayMs: 1e6 });
   void new AgentWeights(balancer);

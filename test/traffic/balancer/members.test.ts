@@ -65,7 +65,7 @@ it.each([500, 2500, 60_000])(
   },
 );
 
-it('a broadcast holds at most `maxKept` values for its first list', () => {
+it('a broadcast buffers at most `maxKept` values while it waits for its first member list', () => {
   const { listAfter, join } = setUp();
   const a = join('a', listAfter(1, 'ab'));
   for (let n = 0; n < 1000; n++) a.send(n);
@@ -104,7 +104,7 @@ it('a broadcast ignores a process that no member has listed', async () => {
   expect([a.got, errors]).toMatchObject([[], [{ code: 'unreachable' }]]);
 });
 
-it('a replica does not get ready from an empty peer that started alone, while another peer has values', async () => {
+it('a replica does not become ready by syncing with an empty peer that started alone, while another peer has data', async () => {
   const { optionsOf, settle, network, clock } = setUp();
   const open = (id: string, members = {}) => openMergeReplica({ ...optionsOf(id), shape, members });
   (await open('a')).data.tags.add('x');

@@ -65,7 +65,7 @@ describe.each(all)('%s', (_, make) => {
     expect(changed).toHaveBeenCalledOnce();
   });
 
-  it('gives an ejected server only to the request that has no other', () => {
+  it('uses an ejected server only for a request that excludes all other servers', () => {
     const balancer = new OutlierEjection(make(), { consecutiveFailures: 1 });
     replaceNodes(balancer, [...'ab']);
     balancer.pickNode('a')!.done({ failed: true });
@@ -81,7 +81,7 @@ describe.each([
       new TwoLevels({ groups: new strategies.EarliestDeadlineFirst(), groupOf: String, make: () => new RoundRobin() }),
   ] as const,
 ])('%s', (_, make) => {
-  it("keeps a server's share of first attempts when all of them are retried", () => {
+  it("keeps a failing server's share of first attempts unchanged when they are all retried elsewhere", () => {
     const balancer = make();
     replaceNodes(balancer, { a: 1, b: 2, broken: 2 });
     const request = (): string => {
@@ -117,7 +117,7 @@ function firstAvailable(hasStateOf: boolean): Balancer {
 }
 
 describe.each([true, false])('a custom strategy (with `stateOf`: %s)', (hasStateOf) => {
-  it('skips excluded servers, and has its former state afterwards', () => {
+  it('skips excluded servers, and restores their availability after the pick', () => {
     const balancer = firstAvailable(hasStateOf);
     replaceNodes(balancer, [...'abc']);
     balancer.setAvailable('a', false);
@@ -175,7 +175,7 @@ it('a subclass of a strategy sees an excluded server as unavailable', () => {
   expect(pickExcept(new First(['a', 'b']), ['a']).node).toBe('b');
 });
 
-it('a subclass that overrides `setAvailable` is told of an exclusion and its end', () => {
+it("a subclass that overrides `setAvailable` is called when a server's exclusion begins and ends", () => {
   const calls: unknown[] = [];
   class Tracking extends RoundRobin {
     override setAvailable(node: string, available: boolean): void {

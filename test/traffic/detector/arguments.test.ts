@@ -14,7 +14,7 @@ describe.each(['Bertier', 'TwoWindow', 'NormalPhi'])('%s', (name) => {
     }
   });
 
-  it('accepts a query shortly before the last heartbeat, but not one from another clock', () => {
+  it('`isSuspect` accepts a time shortly before the last heartbeat, but rejects a time from a different clock', () => {
     const detector = create();
     detector.heartbeat(1.7e12);
     expect(detector.isSuspect(1.7e12 - 1)).toBe(false);

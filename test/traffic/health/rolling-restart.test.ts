@@ -398,7 +398,7 @@ describe('`settleMs`', () => {
     expect(await fleet.restart(options)).toBeUndefined();
   });
 
-  it('fails a server that keeps relapsing', async () => {
+  it('fails the restart of a server that keeps becoming unhealthy again', async () => {
     const fleet = new Fleet();
     let checks = 0;
     const error = await fleet.restart(options, { isHealthy: () => ++checks % 10 !== 0 });
@@ -431,7 +431,7 @@ it('a drained server without `admit` waits for another server to recover, and is
   expect(await ended).toMatchObject([{ status: 'fulfilled' }]);
 });
 
-describe('when another server stays down from the first drain on', () => {
+describe('when another server goes down during the first drain and stays down', () => {
   it.each([
     ['with `admit` gives up after 5 s', true, 5000],
     ['without `admit` gives up after `healthyDeadlineMs`', false, 60_000],
@@ -470,7 +470,7 @@ it('a rollback leaves a server alone that crashed before it was stopped', async 
   expect(error).toMatchObject({ node: 'b', rolledBack: ['a'] });
 });
 
-it('a server that is left drained and fails its checks is not stopped without `startPrevious`', async () => {
+it('without `startPrevious`, a server that stays drained and unhealthy after a failure is not stopped', async () => {
   const fleet = new Fleet();
   delete fleet.actions.admit;
   const inFlight = () => Promise.reject(new Error('no metrics'));

@@ -25,14 +25,14 @@ async function streamed(chunks: (string | Error)[], signal?: AbortSignal) {
 const textOf = (body: ReplayableBody) => new Response(body.open()).text();
 
 describe('a streamed request body', () => {
-  it('is read no further than an attempt asks', async () => {
+  it('is read from its source only as far as an attempt has consumed it', async () => {
     const chunks = [...'abc'];
     await (await streamed(chunks)).reader.read();
     await new Promise((resolve) => setImmediate(resolve));
     expect(chunks).toEqual(['b', 'c']);
   });
 
-  it('is complete for concurrent attempts after an earlier attempt stopped halfway', async () => {
+  it('is delivered in full to concurrent attempts after an earlier attempt stopped halfway', async () => {
     const { body, reader } = await streamed([...'abc'], new AbortController().signal);
     await reader.read();
     await reader.cancel();
@@ -49,7 +49,7 @@ describe('a streamed request body', () => {
   it.each([
     [MIB - 1, true],
     [MIB, false],
-  ])('is cancelled with its attempt only if it is too large to replay (a chunk after %i bytes)', async (size, fits) => {
+  ])('is cancelled with its attempt only if it is too large to replay (first chunk: %i bytes)', async (size, fits) => {
     const { body, cancel, reader } = await streamed(['x'.repeat(size), 'y']);
     await Promise.all([reader.read(), reader.read()]);
     await reader.cancel();

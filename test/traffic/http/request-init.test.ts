@@ -34,13 +34,16 @@ describe.each<[string, (init: RequestInit) => RequestInit]>([
     ['a URL', 'POST', 'tea', () => `${ORIGIN}/orders`],
     ['a Request', 'PUT', null, post],
     ['a Request', 'PATCH', 'tea', post],
-  ])('sends the same as fetch in each attempt, for %s and %s with the body %s', async (_, method, body, input) => {
-    const { api, sent } = setUp();
-    const init = () => wrap({ method, body, headers: { user: 'ann' }, redirect: 'error' });
-    await api.fetch(input(), init());
-    const expected = await summarize(new Request(input(), init()));
-    expect(sent).toEqual([expected, expected]);
-  });
+  ])(
+    'sends the same request as `fetch` in each attempt (input: %s, method: %s, body: %s)',
+    async (_, method, body, input) => {
+      const { api, sent } = setUp();
+      const init = () => wrap({ method, body, headers: { user: 'ann' }, redirect: 'error' });
+      await api.fetch(input(), init());
+      const expected = await summarize(new Request(input(), init()));
+      expect(sent).toEqual([expected, expected]);
+    },
+  );
 
   it('obeys the signal of init', async () => {
     const init = wrap({ method: 'POST', body: 'tea', signal: AbortSignal.abort('stop') });
@@ -72,7 +75,7 @@ it('balancedFetch sends a Request whose body was read only if init has another b
   expect(sent).toMatchObject([{ body: 'tea' }, { body: 'tea' }]);
 });
 
-it('balancedFetch passes on the options of a platform that are not in the standard', async () => {
+it('balancedFetch forwards non-standard `fetch` options, such as `next` in Next.js', async () => {
   const fetch = vi.fn<Fetch>(async () => new Response(null));
   await balancedFetch({ servers: ['http://a.test'], fetch }).fetch('/', { next: { revalidate: 5 } } as RequestInit);
   expect(fetch.mock.lastCall![1]).toMatchObject({ next: { revalidate: 5 } });

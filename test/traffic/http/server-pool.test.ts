@@ -112,7 +112,7 @@ describe('draining a pooled server', () => {
     expect(abort).toHaveBeenCalledOnce();
   });
 
-  it('does not abort later requests if it finished before its timeout', async () => {
+  it('does not abort requests sent after resume() when the timeout of a completed drain expires', async () => {
     const { pool, clock, begin } = poolWith();
     const first = begin();
     void pool.drain('a', { timeoutMs: 100 });
@@ -134,7 +134,7 @@ describe('draining a pooled server', () => {
     expect(await drainedAt).toBe(70);
   });
 
-  it('is accepted for only the 1000 most recently removed servers', async () => {
+  it('works for a removed server only if it is among the 1000 most recently removed', async () => {
     const { pool, clock } = poolWith();
     for (const name of ['b', 'a', ...Array.from({ length: 1000 }, (_, i) => `s${i}`)]) pool.setServers([name]);
     await clock.run(0);
@@ -165,7 +165,7 @@ describe('ejection from a pool', () => {
     expect(states()).toEqual(['ejected', 'up', 'up', 'up']);
   });
 
-  it('with explicit options leaves a last resort when the other servers are drained', async () => {
+  it('uses an ejected server as a last resort when the others are drained, even with explicit `ejection` options', async () => {
     const { pool, fail } = poolWith({ servers: ['a', 'b'], ejection: { maxEjected: 0.5 } });
     fail('a');
     await pool.drain('b');
@@ -199,7 +199,7 @@ it('a request that a drain aborts does not count as a failure of its server', as
   expect(pool.status()).toMatchObject([{ inFlight: 0, failures: 0 }]);
 });
 
-it('a pool without available servers readmits only an ejected server with a weight', async () => {
+it('a pool without available servers ends the ejection of only a server whose weight is above 0', async () => {
   const { pool, fail, states } = poolWith({ servers: [...'abcd'] });
   fail('ab');
   pool.setServers([{ url: 'a', weight: 0 }, ...'bcd']);

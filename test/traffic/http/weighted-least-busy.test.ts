@@ -73,7 +73,7 @@ it.each<[string, (balancer: WeightedLeastBusy) => unknown]>([
   expect(picks.filter((node) => node === 'a')).toHaveLength(12 / balancer.size);
 });
 
-it('a new server takes over the turns of a busy one before it has completed a request', () => {
+it('a new server takes requests from a busy server even before it has completed a request', () => {
   const balancer = new WeightedLeastBusy(['a']);
   for (let i = 0; i < 4; i++) balancer.pick();
   balancer.add('b');

@@ -65,7 +65,7 @@ it('releasing a reservation that has grown restores the whole budget', () => {
   expect(hasCapacity).toEqual([true, true, false]);
 });
 
-it('only calls with a reservation may exceed four times the budget', () => {
+it('once four times the budget is in use, only calls that already have a reservation may take more memory', () => {
   const { budget, call, holding } = setUp('sending');
   holding(399);
   expect(budget.mayExceed(call())).toBe(true);
@@ -129,7 +129,7 @@ it('growing a reservation does not postpone its eviction', async () => {
   expect(holder.stalled).toHaveBeenCalledOnce();
 });
 
-it('after a backlog, one waiting call starts at once and 64 more each second', async () => {
+it('when a backlog clears, one waiting call starts immediately, and then 64 more each second', async () => {
   const { clock, budget, call, holding } = setUp('sending');
   const backlog = holding(100);
   for (let i = 0; i < 100; i++) void budget.reserve(call(backlog.connection), 0);
@@ -139,7 +139,7 @@ it('after a backlog, one waiting call starts at once and 64 more each second', a
   expect(budget.waiting).toBe(35);
 });
 
-it('delayed responses hold back only calls of their method, until they are released', () => {
+it('responses that wait for memory block only new calls of the same method, and only until they are released', () => {
   const { budget, call, holding } = setUp('sending');
   const delayed = call();
   holding(400);

@@ -126,14 +126,17 @@ describe("a handler's grace period", () => {
     [10_000, 250, true],
     [400, 99, false],
     [400, 100, true],
-  ])('with a timeout of %i ms, is skipped if the caller cancels %i ms early: %s', (timeoutMs, earlyMs, isSkipped) => {
-    const { clock, caller, call } = setUp(timeoutMs);
-    call.setGracePeriod(1000, 'after-timeout');
-    clock.advance(timeoutMs - earlyMs);
-    caller.abort();
-    expect(call.signal.aborted).toBe(isSkipped);
-    call.end('ok', undefined);
-  });
+  ])(
+    'is skipped if the caller cancels well before the deadline (timeout: %i ms, early by: %i ms, skipped: %s)',
+    (timeoutMs, earlyMs, isSkipped) => {
+      const { clock, caller, call } = setUp(timeoutMs);
+      call.setGracePeriod(1000, 'after-timeout');
+      clock.advance(timeoutMs - earlyMs);
+      caller.abort();
+      expect(call.signal.aborted).toBe(isSkipped);
+      call.end('ok', undefined);
+    },
+  );
 
   it('does not apply to an early cancellation if the signal is first read after the deadline', () => {
     const { clock, caller, call } = setUp();

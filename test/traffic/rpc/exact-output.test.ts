@@ -26,7 +26,7 @@ class Entity {
   }
 }
 
-describe('an exact output', () => {
+describe('exactOutput', () => {
   it.each<[string, z.ZodType, unknown]>([
     ['changes a number', doubled, 1],
     ['shifts a date', z.date().transform((at) => new Date(+at + 1)), new Date(5)],
@@ -37,7 +37,7 @@ describe('an exact output', () => {
     ['turns an empty object into a Map', z.object({}).transform(() => new Map()), {}],
     ['drops the last item', z.array(z.number()).transform((list) => list.slice(0, -1)), [1, 2, 3]],
     ['throws on its own result', z.unknown().transform((text) => (text as string).split(',')), 'a,b'],
-  ])('keeps the original value of a field whose schema %s', async (_, value, original) => {
+  ])('returns the untransformed value of a field whose schema %s', async (_, value, original) => {
     const schema = z.object({ id: z.number(), none: z.null(), missing: z.number().optional(), value });
     const row = { id: 1, none: null, value: original };
     for (const output of [row, { ...row, secret }]) expect(await exactOutput(schema, output)).toStrictEqual(row);
@@ -82,7 +82,7 @@ describe('an exact output', () => {
       [1, 2, secret],
       [1, 2],
     ],
-  ])('contains only the needed parts of %s', async (_, schema, output, expected) => {
+  ])('strips everything that the schema does not need from %s', async (_, schema, output, expected) => {
     expect(JSON.stringify(await exactOutput(schema, output))).toBe(JSON.stringify(expected));
   });
 
@@ -115,11 +115,11 @@ describe('an exact output', () => {
       records(501, { from: 1, secret }),
       records(501, { from: 1 }),
     ],
-  ])('may have a record of more than 500 entries that %s', async (_, schema, output, expected) => {
+  ])('accepts a record of more than 500 entries that %s', async (_, schema, output, expected) => {
     expect(await exactOutput(schema, output)).toEqual(expected);
   });
 
-  it('is refused if more than 500 fields may be unneeded', async () => {
+  it('throws if it would have to test more than 500 fields to find the unneeded ones', async () => {
     await expect(exactOutput(renaming(doubled), { from: 1, ...records(500, 1) })).rejects.toThrow(TypeError);
   });
 });

@@ -126,7 +126,7 @@ describe('the response of an exact service', () => {
     expect(await sent(undefined, () => row)).toBeNull();
   });
 
-  it('uses a default parameter for a request without a body', async () => {
+  it("reflects the handler's default parameter value if the request has no body", async () => {
     expect(await sent(type(), (limit = 10) => limit)).toBe(10);
   });
 

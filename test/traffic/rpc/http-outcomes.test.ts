@@ -9,7 +9,7 @@ it.each([
   ['ENOTFOUND', 'getaddrinfo', 'failed'],
   ['ECONNRESET', 'read', 'unknown'],
   ['EHOSTUNREACH', 'read', 'unknown'],
-])('a fetch that fails with %s in %s has the outcome %s', async (code, syscall, outcome) => {
+])('a fetch that fails with %s in the system call `%s` has the outcome `%s`', async (code, syscall, outcome) => {
   const cause = Object.assign(new Error(code), { code, syscall });
   const client = httpClient({ fetch: () => Promise.reject(new TypeError('fetch failed', { cause })) });
   await expect(client.service(stock).reserve('a')).rejects.toMatchObject({ code: 'connection-lost', outcome });

@@ -64,12 +64,15 @@ async function post(server: RpcServer, name: string, headers: Record<string, str
 }
 
 describe.each(['TCP', 'fetch', 'gRPC'])("`parseOutput: 'server'` over %s", (way) => {
-  it.each<ServiceOptions>([PARSED, { exact: true }, {}])('transforms once if the server has %j', async (contract) => {
-    const client = await connect(way, serve(contract));
-    const cards = [await client.card()];
-    for await (const item of client.cards()) cards.push(item);
-    expect(cards).toEqual([card, card, card]);
-  });
+  it.each<ServiceOptions>([PARSED, { exact: true }, {}])(
+    "applies the output schema's transform exactly once if the server's service options are %j",
+    async (contract) => {
+      const client = await connect(way, serve(contract));
+      const cards = [await client.card()];
+      for await (const item of client.cards()) cards.push(item);
+      expect(cards).toEqual([card, card, card]);
+    },
+  );
 
   it('keeps the types of outputs', async () => {
     const client = await connect(way, serve(PARSED));
@@ -93,7 +96,7 @@ describe.each(['TCP', 'fetch', 'gRPC'])("`parseOutput: 'server'` over %s", (way)
   );
 });
 
-it('a plain HTTP request gets the parsed output alone', async () => {
+it('a plain HTTP request gets the parsed output without a wrapper object', async () => {
   const headers = { accept: 'application/json', 'timeout-ms': '5000', 'quorate-parsed': 'plain' };
   expect([await post(serve(PARSED), 'card'), await post(serve(PARSED), 'card', headers)]).toEqual([card, card]);
 });
@@ -117,12 +120,15 @@ describe('a stored idempotency key', () => {
     [PARSED, PARSED, card],
     [{}, PARSED, card],
     [PARSED, {}, 'unavailable'],
-  ])('from a server with %j is replayed by one with %j as %j', async (first, second, expected) => {
-    const middleware = [idempotencyKeys({ store: openStore(), owner: () => 'ann' })];
-    await post(serve(first, { middleware }), 'card', keyed.metadata);
-    const client = await connect('fetch', serve(second, { middleware }));
-    expect(await client.card(undefined, keyed).catch(({ code }: { code: string }) => code)).toEqual(expected);
-  });
+  ])(
+    'stored by a server with the options %j and replayed by a server with %j yields %j',
+    async (first, second, expected) => {
+      const middleware = [idempotencyKeys({ store: openStore(), owner: () => 'ann' })];
+      await post(serve(first, { middleware }), 'card', keyed.metadata);
+      const client = await connect('fetch', serve(second, { middleware }));
+      expect(await client.card(undefined, keyed).catch(({ code }: { code: string }) => code)).toEqual(expected);
+    },
+  );
 
   it('keeps the types of its output', async () => {
     const middleware = [idempotencyKeys({ store: openStore(), owner: () => 'ann' })];
@@ -154,10 +160,13 @@ describe('an output that changes when it is parsed again', () => {
     await expect(call).rejects.toMatchObject({ code: 'not-rpc', outcome: 'unknown' });
   });
 
-  it.each(['%41', '%'])('reaches a plain request that accepts only JSON: %j', async (text) => {
-    const { server } = open(Decoded, encodeURIComponent(text));
-    expect(await post(server, 'get', { accept: 'application/json' })).toBe(text);
-  });
+  it.each(['%41', '%'])(
+    'is returned correctly to a plain HTTP request that accepts only JSON (value: %j)',
+    async (text) => {
+      const { server } = open(Decoded, encodeURIComponent(text));
+      expect(await post(server, 'get', { accept: 'application/json' })).toBe(text);
+    },
+  );
 
   it('is refused if its `toJSON` gives a valid input of the schema', async () => {
     const Link = z.string().transform((path) => new URL(`https://cdn.example/${path}`));
@@ -188,7 +197,7 @@ it('OpenAPI describes the result of an output schema that the server applies', (
   expect(openApiOf([service], info)).toEqual(openApiOf([parsed], info));
 });
 
-it('a gateway that forwards a request for parsed outputs gets plain data of `type<T>()` unwrapped', async () => {
+it('a gateway that forwards the `quorate-parsed` header gets a `type<T>()` output without a wrapper object', async () => {
   const service = implement(defineService('s', { get: method({ output: type<object>() }) }, PARSED), {
     get: () => card,
   });

@@ -433,7 +433,7 @@ describe('ejection of failing RPC servers', () => {
   it.each([
     ['abc', 'bc'],
     ['abcd', 'cd'],
-  ])('leaves at least half of the servers %s in use', (ids, remaining) => {
+  ])('keeps at least half of the servers in use even if all of them fail (servers: %s)', (ids, remaining) => {
     const { fail, inUse } = setUp([...ids]);
     fail(ids, 5);
     expect(inUse()).toBe(remaining);

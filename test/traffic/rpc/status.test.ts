@@ -84,10 +84,13 @@ describe('a status from a third-party server', () => {
     expect(errorFromTrailers({ 'grpc-status': '14' })).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
   });
 
-  it.each(['17', '-1', '', '0x0', '0, 0', 'ok'])('is an error when it is "%s"', (text) => {
-    expect(fields.parseStatus({ 'grpc-status': text })!.code).not.toBe(0);
-    expect(errorFromTrailers({ 'grpc-status': text }).code).toBe('failed');
-  });
+  it.each(['17', '-1', '', '0x0', '0, 0', 'ok'])(
+    'is treated as an error if grpc-status has the invalid value "%s"',
+    (text) => {
+      expect(fields.parseStatus({ 'grpc-status': text })!.code).not.toBe(0);
+      expect(errorFromTrailers({ 'grpc-status': text }).code).toBe('failed');
+    },
+  );
 
   it('keeps a message that is badly encoded', () => {
     expect(errorFromTrailers({ 'grpc-status': '3', 'grpc-message': '100% %zz %ff%' }).message).toBe('100% %zz \uFFFD%');

@@ -163,7 +163,7 @@ describe('a stored idempotency key', () => {
   it.each([
     [new QuorateError('timeout', 'late'), 'timeout'],
     ['gone', 'cancelled'],
-  ])('is no longer awaited by a retry that is aborted with %s', async (reason, code) => {
+  ])('stops a retry from waiting for the first call when the retry is aborted with %s', async (reason, code) => {
     const { call } = open();
     await call('first', { ms: 1000 });
     const fields = { signal: AbortSignal.abort(reason), abandonedError: () => new RequestError('cancelled', 'gone') };
@@ -193,7 +193,7 @@ describe('storing a response', () => {
   it.each([
     ['closed', 1000],
     ['unavailable', 601_000],
-  ])('is given up and reported if the store is %s at %i ms', async (code, ms) => {
+  ])('is abandoned and reported if the store keeps failing with `%s` (after %i ms)', async (code, ms) => {
     const { store, clock, list, report, call } = open();
     list.mockResolvedValue({ entries: [] });
     await call('first', { ms: 1000 });
@@ -325,13 +325,16 @@ async function startCutOff(store: SlowStore, ms: number) {
   return link;
 }
 
-it.each([1000, 30_000])('a retry after a store outage waits for a live call of %i ms', async (ms) => {
-  const { store, clock, start } = open();
-  (await startCutOff(store, ms)).isUp = true;
-  const retry = start('second');
-  await clock.run(15_000);
-  expect(retry.result).toBe('first');
-});
+it.each([1000, 30_000])(
+  'a retry after a store outage waits for the original call, which is still running and takes %i ms',
+  async (ms) => {
+    const { store, clock, start } = open();
+    (await startCutOff(store, ms)).isUp = true;
+    const retry = start('second');
+    await clock.run(15_000);
+    expect(retry.result).toBe('first');
+  },
+);
 
 it('a retry gets `result-not-kept` within its default timeout if the first server stays silent', async () => {
   const { store, clock, start } = open();

@@ -29,11 +29,11 @@ describe('the default TCP balancer', () => {
     },
   );
 
-  it('does not limit a server whose client closed the connection', () => {
+  it("does not reduce a server's share when the client closed the connection", () => {
     expect(afterConnection(0, { failed: false, aborted: false }).shareOfA()).toBe(6);
   });
 
-  it('limits a server that hung up until it has kept a connection open for a second', () => {
+  it('reduces the share of a server that closed a connection until it has kept another open for a second', () => {
     const { clock, shareOfA } = afterConnection();
     expect([60_000, 999, 1].map((ms) => (clock.advance(ms), shareOfA()))).toEqual([2, 2, 6]);
   });
@@ -48,7 +48,7 @@ describe('the default TCP balancer', () => {
     expect(shareOfA()).toBe(share);
   });
 
-  it('counts a redirected connection only for the server that gets it', () => {
+  it('counts a connection that is diverted from one server only for the server that receives it', () => {
     const { balancer, shareOfA } = afterConnection();
     shareOfA();
     expect(['a', 'b'].map((node) => balancer.memberOf(node)?.inFlight)).toEqual([2, 104]);

@@ -144,9 +144,12 @@ describe('the order of nodes', () => {
     return mapsOf(new Rebalancer(start, plan)).map(({ shards }) => shards[0]!.nodes.join(''));
   }
 
-  it.each(['bac', 'acb'])('changes from abc to %s in the first map of a `Rebalancer`, without a step', (target) => {
-    expect(ordersBetween('abc', target, true)).toEqual([target]);
-  });
+  it.each(['bac', 'acb'])(
+    'changes from abc to %s as soon as a `Rebalancer` is created, without any move step',
+    (target) => {
+      expect(ordersBetween('abc', target, true)).toEqual([target]);
+    },
+  );
 
   it('keeps the primary until all new replicas exist', () => {
     expect(ordersBetween('ab', 'bcda', true)).toEqual(['ab', 'abc', 'bcda']);

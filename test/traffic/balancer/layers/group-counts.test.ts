@@ -16,7 +16,7 @@ describe.each([
   ['down and full', DOWN | FULL, { hosts: 2, available: 1, availableWeight: 2 }, false],
   ['drained', DRAINED, { hosts: 1, available: 1, availableWeight: 2 }, false],
 ])('a group with a server that is %s', (_, reasons, counts, isUsedInPanic) => {
-  it('counts its hosts and weights, and reports whether they changed', () => {
+  it('updates its server counts and weights, and `setAvailable` returns whether its health changed', () => {
     const group = groupOf('ab');
     expect(group.setAvailable('a', false, reasons)).toBe(reasons !== FULL);
     expect(group).toMatchObject({ ...counts, totalWeight: 4 });
@@ -36,8 +36,8 @@ describe.each([
   });
 });
 
-describe("a group's ready servers", () => {
-  it('grow gradually if all servers are new', () => {
+describe("a group's `ready` count", () => {
+  it('grows gradually during slow start if all servers are new', () => {
     const group = groupOf('');
     group.add('a', 1, true, 0.25);
     expect(group.ready).toBe(0.25);
@@ -46,7 +46,7 @@ describe("a group's ready servers", () => {
   it.each([
     ['in full if it has only been full', FULL, 2],
     ['as a fraction if it has been down', DOWN, 1.25],
-  ])('include a warming server %s', (_, reasons, ready) => {
+  ])('includes a server in slow start %s', (_, reasons, ready) => {
     const group = groupOf('ab');
     group.setAvailable('a', false, reasons);
     group.setAvailable('a', true);
@@ -54,7 +54,7 @@ describe("a group's ready servers", () => {
     expect(group.ready).toBe(ready);
   });
 
-  it('are measured against the size of the group without its new servers', () => {
+  it("is scaled so that adding new servers does not lower the group's health", () => {
     const group = groupOf('a');
     group.add('down', 1, false);
     for (const part of [0.5, 0.25]) group.add('new', 1, true, part);

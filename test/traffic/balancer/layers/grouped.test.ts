@@ -103,7 +103,7 @@ describe('with a hashing strategy', () => {
     expect(placement(balancer)).toEqual(placement(balancer));
   });
 
-  it('TwoLevels keeps keys in their groups after a failure if a layer wraps the hash of the groups', () => {
+  it('TwoLevels keeps keys in their groups after a server fails, even if a layer wraps its hashing `groups` balancer', () => {
     const groups = new ConnectionLimits(make(), { maxPerNode: 1000 });
     const balancer = new TwoLevels({ make, groups, groupOf: zoneOf });
     replaceNodes(balancer, nodes);

@@ -38,7 +38,7 @@ describe.each(['inside', 'outside'])('with OutlierEjection %s HealthGate, passed
   });
 });
 
-it('failed health checks end no ejection while the server still counts as healthy', async () => {
+it('failed health checks do not end an ejection, even while the server still counts as healthy', async () => {
   const clock = new VirtualClock();
   const isHealthy = () => clock.now() <= 2000;
   await using checks = new HealthChecks({ isHealthy, intervalMs: 100, unhealthyThreshold: 100, clock });

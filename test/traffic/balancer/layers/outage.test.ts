@@ -28,7 +28,7 @@ function setUp(connectMs = 0) {
   return { clock, balancer, countConnects };
 }
 
-it('in an outage, one request in 10 s tries every server, and the others try ten', async () => {
+it('when all servers are unreachable, one request every 10 s tries all of them, and other requests try only ten', async () => {
   const { clock, countConnects } = setUp();
   expect([await countConnects(), await countConnects()]).toEqual([40, 10]);
   clock.advance(10_000);

@@ -49,7 +49,7 @@ describe.each<[string, () => Balancer]>([
   ['a custom strategy', custom],
   ['Backups of custom strategies', () => new Backups({ make: custom, isBackup: () => true })],
   ['TwoLevels', () => new TwoLevels({ make, groups: make(), groupOf: String })],
-])('around %s', (_, inner) => {
+])('layers around %s', (_, inner) => {
   it.each(OUT_OF_SERVICE)('a full server is not waited for if it %s', (_, change) => {
     const balancer = filled(limited(inner()), 'a');
     balancer.pick();
@@ -103,7 +103,7 @@ describe('TwoLevels', () => {
     expect(() => pickExcept(balancer, ['a'])).toThrow(NoNodeError);
   });
 
-  it('takes no last resort from a group with weight 0', () => {
+  it('does not fall back to an ejected server in a group with weight 0', () => {
     const balancer = filled(
       ejecting(new TwoLevels({ make, groups: make(), groupOf: String, weightOf: () => 0 })),
       'ab',
@@ -112,7 +112,7 @@ describe('TwoLevels', () => {
     expect(() => balancer.pick()).toThrow(NoNodeError);
   });
 
-  it('takes no last resort from a full group that has a healthy server', () => {
+  it('does not fall back to an ejected server when its group is full but has a healthy server', () => {
     const balancer = filled(ejecting(new TwoLevels({ make, groups: limited(make()), groupOf: () => 'g' })), 'ab');
     fail(balancer, 'a');
     balancer.pick();
@@ -120,7 +120,7 @@ describe('TwoLevels', () => {
   });
 });
 
-describe('a last resort', () => {
+describe('the ejected server that is used as a last resort', () => {
   it('is the next ejected server if an inner layer excludes the first', () => {
     class Avoiding extends Layer {
       override pick(): Lease {
@@ -152,7 +152,7 @@ describe('a last resort', () => {
 });
 
 describe('a full server', () => {
-  it('starts slowly only if it was also down', () => {
+  it('enters slow start when it has capacity again only if it was also down', () => {
     const slowStart = new SlowStart(new SmoothWeightedRoundRobin(), { now: () => 0 });
     const balancer = filled(limited(slowStart), 'ab');
     const leases = [balancer.pick(), balancer.pick()];
@@ -175,12 +175,12 @@ describe('a full server', () => {
     expect(changes).toEqual([false, true]);
   });
 
-  it('is not waited for by a retry of its session that excludes it', () => {
+  it('does not block a retry of its session that excludes that server', () => {
     const balancer = filled(new SessionTable<void>(limited(make()), { key: () => 's', waitWhenFull: true }), 'ab');
     expect(pickExcept(balancer, [balancer.pick().node]).node).toBe('b');
   });
 
-  it('is waited for once its group no longer has weight 0', () => {
+  it('causes `overloaded` instead of NoNodeError once its group no longer has weight 0', () => {
     let weight = 0;
     const balancer = filled(
       limited(new TwoLevels({ make, groups: make(), groupOf: String, weightOf: () => weight })),

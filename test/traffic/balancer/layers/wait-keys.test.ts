@@ -26,13 +26,16 @@ describe('ServerQueue', () => {
     [{ except: ['a'] }, {}],
     [{ except: ['a', 'b'] }, { except: ['ab'] }],
     [undefined, undefined],
-  ])('passes over a request that waits for %j to serve one that waits for %j', (first, second) => {
-    const { queue, enqueue } = setUp();
-    enqueue(first);
-    enqueue(second).mockReturnValue({});
-    queue.onRelease();
-    expect(queue.length).toBe(1);
-  });
+  ])(
+    'skips a blocked request with the wait key %j, and serves a later request with the wait key %j',
+    (first, second) => {
+      const { queue, enqueue } = setUp();
+      enqueue(first);
+      enqueue(second).mockReturnValue({});
+      queue.onRelease();
+      expect(queue.length).toBe(1);
+    },
+  );
 
   it('picks once for requests that avoid the same servers, and serves those behind them', () => {
     const { queue, enqueue } = setUp();
@@ -59,7 +62,7 @@ describe('ServerQueue', () => {
     expect(later).toHaveBeenCalledOnce();
   });
 
-  it('lets enclosing layers see a result before it offers the released server', async () => {
+  it("offers a released server only in a microtask, so that enclosing layers see the request's result first", async () => {
     const { queue, enqueue } = setUp();
     queue.outer = queue;
     enqueue({}).mockReturnValue({});
@@ -78,14 +81,14 @@ describe('ServerQueue', () => {
     expect(enqueue({})).toHaveBeenCalledOnce();
   });
 
-  it('serves a request in a poll if no release announces the free server', () => {
+  it('serves a queued request by polling if a server becomes free without a release', () => {
     const { clock, queue, enqueue } = setUp();
     enqueue({}).mockReturnValue({});
     clock.advance(1000);
     expect(queue.length).toBe(0);
   });
 
-  it('queues neither a request that gets a server nor one whose pick fails', async () => {
+  it('does not queue a request if its pick succeeds or throws an unexpected error', async () => {
     const { queue } = setUp();
     const fail = (): never => {
       throw new RangeError('bad key');

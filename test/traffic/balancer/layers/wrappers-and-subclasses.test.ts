@@ -58,8 +58,8 @@ describe('a custom balancer that wraps a built-in one', () => {
   });
 });
 
-describe('a subclass', () => {
-  it('of a strategy retries on another server if it tracks availability itself', async () => {
+describe('subclasses of built-in balancers', () => {
+  it('a strategy subclass that tracks availability itself still retries on another server', async () => {
     class FirstUp extends RoundRobin {
       readonly #down = new Set<string>();
       override setAvailable(node: string, available: boolean): void {
@@ -74,7 +74,7 @@ describe('a subclass', () => {
     expect(await triedServers(new FirstUp(['a', 'b']))).toEqual(['a', 'b']);
   });
 
-  it('of Layer blocks servers if it has a field named blockReason', () => {
+  it('a Layer subclass can block servers even if it has its own field named `blockReason`', () => {
     class Maintenance extends Layer {
       readonly blockReason = new Map([['a', 'upgrade']]);
       protected override allows(node: string): boolean {
@@ -84,7 +84,7 @@ describe('a subclass', () => {
     expect(filled(new Maintenance(new RoundRobin()), 'ab').pick().node).toBe('b');
   });
 
-  it('of OutlierEjection does not use a server that it blocks as the last resort', () => {
+  it('an OutlierEjection subclass does not use a server that it blocks as the last resort', () => {
     class Quarantine extends OutlierEjection {
       readonly banned = new Set<string>();
       protected override allows(node: string): boolean {
@@ -97,7 +97,7 @@ describe('a subclass', () => {
     expect(() => pickExcept(balancer, ['b'])).toThrow(NoNodeError);
   });
 
-  it('of ConnectionLimits shifts load to the next level for servers that it blocks', () => {
+  it('a ConnectionLimits subclass that blocks a server shifts load to the next priority level', () => {
     class Limits extends ConnectionLimits {
       protected override allows(node: string): boolean {
         return super.allows(node) && node !== 'a';
@@ -108,7 +108,7 @@ describe('a subclass', () => {
     expect(levels.levels.map(({ load }) => load)).toEqual([70, 30]);
   });
 
-  it('of Layer keeps a server blocked in a custom balancer if it blocks it during a retry', () => {
+  it('a Layer subclass that blocks a server during a retry keeps it blocked in a custom inner balancer', () => {
     class BlocksOnPick extends Layer {
       #isBlocking = false;
       protected override allows(node: string): boolean {

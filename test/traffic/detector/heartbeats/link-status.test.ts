@@ -3,11 +3,11 @@ import type { Channel, Transport } from '../../../../src/base/core/transport.js'
 import { HeartbeatLink } from '../../../../src/traffic/detector/heartbeats/link.js';
 
 describe('the heartbeat link', () => {
-  it.each([{}, { supports: { ordered: false } }])('is not ordered on the channel %j', (channel) => {
+  it.each([{}, { supports: { ordered: false } }])('sets `isOrdered` to false for the channel %j', (channel) => {
     expect(new HeartbeatLink(channel as Channel, {}).isOrdered).toBe(false);
   });
 
-  it('reads the status once for all peers, and again soon afterwards', () => {
+  it("reads the transport's status once for all peers, and refreshes it after a short time", () => {
     const peers = Array.from({ length: 100 }, (_, received) => ({ id: `peer-${received}`, received }));
     const status = vi.fn(() => ({ peers }));
     const link = new HeartbeatLink({} as Channel, { status } as unknown as Transport);

@@ -17,16 +17,16 @@ function sentAfter(machine: LinkedMachine, now: number, ...commands: HeartbeatCo
 }
 
 describe('the effects of a linked heartbeat machine', () => {
-  it('include one request for the heartbeat of an awaited peer', () => {
+  it('include one heartbeat request to a peer whose first heartbeat has not arrived', () => {
     const machine = start('watch');
     expect([sentAfter(machine, 600), sentAfter(machine, 601)]).toEqual([['request b'], []]);
   });
 
-  it('announce silence when a heartbeat is withheld', () => {
+  it('include a `silence` signal when a heartbeat is withheld', () => {
     expect(sentAfter(start('beatTo'), 1000)).toEqual(['silence b']);
   });
 
-  it('announce silence before the heartbeat that ends it', () => {
+  it('put the `silence` signal before the next heartbeat when sending stops and restarts', () => {
     const sent = sentAfter(start('beatTo'), 100, { type: 'stopBeatingTo', peer: 'b' }, { type: 'beatTo', peer: 'b' });
     expect(sent).toEqual(['silence b', 'beat b']);
   });

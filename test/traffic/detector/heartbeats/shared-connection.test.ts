@@ -128,26 +128,26 @@ describe('a peer that sends data but no more heartbeats', () => {
 });
 
 describe('a monitor', () => {
-  it('asks an awaited peer for a heartbeat three times', async () => {
+  it('requests a heartbeat three times from a peer that has not sent its first heartbeat', async () => {
     const { heartbeats, run } = await start();
     heartbeats.watch('b');
     expect(await run(20_000)).toEqual(Array(3).fill({ type: 'request' }));
   });
 
-  it('asks and suspects an awaited peer on time when its own interval far exceeds `firstHeartbeatMs`', async () => {
+  it('requests a first heartbeat and suspects the peer on time, even if its own interval far exceeds `firstHeartbeatMs`', async () => {
     const { heartbeats, run, condition } = await start({ intervalMs: 3_600_000, firstHeartbeatMs: 10_000 });
     heartbeats.watch('b');
     expect(await run(10_500)).toEqual(Array(3).fill({ type: 'request' }));
     expect(condition()).toBe('suspected');
   });
 
-  it('asks a trusted peer for no heartbeat', async () => {
+  it('does not request heartbeats from a trusted peer', async () => {
     const { send, run } = await start();
     send(BEAT);
     expect(await run(10_000)).toEqual([]);
   });
 
-  it('ignores a notice of silence from an unknown peer', async () => {
+  it('ignores a `silence` signal from an unknown peer', async () => {
     const { heartbeats, send, run, condition } = await start();
     send({ type: 'silence' });
     send(BEAT);
@@ -165,7 +165,7 @@ describe('a monitor', () => {
 });
 
 describe('a sender', () => {
-  it('answers a request with one heartbeat that states its offset', async () => {
+  it('answers a heartbeat request with one heartbeat that includes its offset from the schedule', async () => {
     const { heartbeats, send, run } = await start();
     heartbeats.beatTo('b');
     await run(2289);
@@ -181,7 +181,7 @@ describe('a sender', () => {
     expect(await run()).toEqual([]);
   });
 
-  it('announces a lack of progress once, and then answers no request', async () => {
+  it('sends one `silence` signal when progress stops, and then ignores heartbeat requests', async () => {
     const { heartbeats, send, run } = await start({ progressTimeoutMs: 500 });
     heartbeats.beatTo('b');
     expect(await run(3000)).toMatchObject([{ type: 'beat' }, { type: 'silence' }]);

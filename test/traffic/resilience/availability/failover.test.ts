@@ -173,7 +173,7 @@ it.each([
 });
 
 it.each([false, true])(
-  'Failover with manual failback and rare calls leaves a dead standby (idempotent: %s)',
+  'Failover with manual failback switches away from a dead standby even if calls are rare (idempotent: %s)',
   async (idempotent) => {
     const clock = new VirtualClock();
     const regions = new Regions({ targets: ['eu', 'us'], failback: 'manual', idempotent, breaker: { clock } });
@@ -214,7 +214,7 @@ it.each([
   [2, 20],
   [30, 30],
 ])(
-  'Failover with `minCalls` %d leaves a target after %d rare failures, counted from its last reset',
+  "Failover with `minCalls` %d opens a target's breaker after %d infrequent failures since its last reset",
   async (minCalls, expected) => {
     const clock = new VirtualClock();
     const regions = new Regions({ breaker: { clock, minCalls } });

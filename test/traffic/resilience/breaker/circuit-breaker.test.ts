@@ -276,11 +276,14 @@ describe('a probe that ends after its timeout', () => {
     ['open', ['succeeded'], { probeTimeoutMs: 10_000 }],
     ['open', ['succeeded', 'failed'], { probes: 2 }],
     ['closed', ['succeeded', 'succeeded'], { probes: 2 }],
-  ] as const)('leaves the circuit %s after the results %j with %j', async (state, results, options) => {
-    const { breaker, passes } = await timeOutProbes(options);
-    results.forEach((result, i) => breaker.leave(passes[i]!, result));
-    expect(breaker.status().state).toBe(state);
-  });
+  ] as const)(
+    'leaves the circuit %s after the late probe results %j, with the options %j',
+    async (state, results, options) => {
+      const { breaker, passes } = await timeOutProbes(options);
+      results.forEach((result, i) => breaker.leave(passes[i]!, result));
+      expect(breaker.status().state).toBe(state);
+    },
+  );
 
   it('does not close a circuit that is forced open', async () => {
     const { breaker, passes } = await timeOutProbes({});

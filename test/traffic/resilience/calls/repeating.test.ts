@@ -66,7 +66,7 @@ describe.each([
   ['Failover', 'wasNotDone'],
   ['retrying', 'isRetryable'],
   ['retrying', 'wasNotDone'],
-] as const)('%s with %s', (runner, rule) => {
+] as const)('%s with a custom `%s` callback', (runner, rule) => {
   it.each(['invalid-input', 'too-large', 'malformed'])(
     'retries a %s error only when the callback allows it',
     async (code) => {

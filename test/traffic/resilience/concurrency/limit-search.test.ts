@@ -16,9 +16,12 @@ describe('LimitSearch', () => {
     [149, 50, true, 149],
     [150, 12.2, true, 150],
     [150, 12.3, true, 90],
-  ])('moves a limit of %d at %d ms (full: %s) to %d', (limit, rttMs, isFull, next) => {
-    expect(startSearch().next(limit, rttMs, isFull)).toBe(next);
-  });
+  ])(
+    'given a limit of %d and a latency of %d ms (limit fully used: %s), returns the limit %d',
+    (limit, rttMs, isFull, next) => {
+      expect(startSearch().next(limit, rttMs, isFull)).toBe(next);
+    },
+  );
 
   it('raises the limit by 2 % after drops, and doubles the growth rate each round up to 50 %', () => {
     const search = startSearch();

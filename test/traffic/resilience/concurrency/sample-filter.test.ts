@@ -31,7 +31,7 @@ describe('SampleFilter', () => {
   it.each([
     [1, 20],
     [150, 100],
-  ])('ends a round at %d calls in flight after three times %d calls', (inFlight, calls) => {
+  ])('with %d calls in flight, completes a latency measurement round after 3 * %d calls', (inFlight, calls) => {
     const filter = warmFilter();
     for (const rttMs of [10, 20]) {
       expect(add(filter, calls, { inFlight, rttMs }).roundRttMs).toBeUndefined();

@@ -37,11 +37,14 @@ describe('Redis rate limit store', () => {
   it.each([
     [{}, true],
     [{ name: 'n' }, false],
-  ])('with the options %j, whether the Lua script reads `storedRole` is %s', async (options, reads) => {
-    const redis = { eval: async (script: string) => Number(script.includes('storedRole')) };
-    const store = createRedisStore({ ...RULE, ...options, redis }, RULE);
-    expect(await store.charge([{ key: 'a', cost: 1, times: 1 }], 100)).toEqual([Number(reads)]);
-  });
+  ])(
+    'the Lua script reads `storedRole` only for an unnamed limiter (options: %j, reads it: %s)',
+    async (options, reads) => {
+      const redis = { eval: async (script: string) => Number(script.includes('storedRole')) };
+      const store = createRedisStore({ ...RULE, ...options, redis }, RULE);
+      expect(await store.charge([{ key: 'a', cost: 1, times: 1 }], 100)).toEqual([Number(reads)]);
+    },
+  );
 
   it('carries the usage stored under the legacy key over to the main key', async () => {
     const { scripts, charge } = setUp({ batchSize: 1 }, [0, [0], 31, [45]]);

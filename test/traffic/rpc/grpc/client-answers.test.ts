@@ -63,11 +63,14 @@ describe('the gRPC status of a response', () => {
     });
   });
 
-  it.each(['ok', '', '-0', '0.0', '17'])('is an error when it is "%s"', async (status) => {
-    expect(await resultOf((stream) => reply(stream, [frame(1)], { 'grpc-status': status }))).toMatchObject(
-      unknown('failed'),
-    );
-  });
+  it.each(['ok', '', '-0', '0.0', '17'])(
+    'is treated as an error if grpc-status has the invalid value "%s"',
+    async (status) => {
+      expect(await resultOf((stream) => reply(stream, [frame(1)], { 'grpc-status': status }))).toMatchObject(
+        unknown('failed'),
+      );
+    },
+  );
 
   it('tolerates bad percent-encoding in its message, and ignores invalid details', async () => {
     const fields = { ...NOT_FOUND, 'grpc-message': '100% %zz %E2%98%BA %E2', 'grpc-status-details-bin': '/////' };

@@ -6,7 +6,7 @@ import { VirtualClock } from 'quorate/testing';
 const request = (session: string) => ({ headers: { cookie: `s=${session}` } });
 type SessionRequest = ReturnType<typeof request>;
 
-it('CookieSessions with `waitWhenFull` hedges to another server while the first attempt fills its own', async () => {
+it("CookieSessions with `waitWhenFull` hedges to another server while the first attempt fills the session's server", async () => {
   const clock = new VirtualClock();
   const limits = new ConnectionLimits<SessionRequest>(new RoundRobin(), { maxPerNode: 1, clock });
   replaceNodes(limits, [...'ab']);
