@@ -78,6 +78,7 @@ export class SendWindow {
   #fastRetransmitsLeft = 0;
   /** The position of the last heartbeat or commit notice. */
   #lastEmptyPosition = -1;
+  /** Whether the member has ever discarded an early message; see {@link detectDrop}. */
   #hasDroppedEarly = false;
   /** The original of the message that is being retransmitted. */
   #presumedLost: SentMessage | null = null;
@@ -93,7 +94,7 @@ export class SendWindow {
   }
 
   /** Whether new entries may be sent. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return (
       !this.isRecovering &&
       this.#bytes < this.#options.maxInflightBytes &&
@@ -102,8 +103,8 @@ export class SendWindow {
   }
 
   /** Whether more old entries or snapshot chunks may be sent, without delaying heartbeats and other members much. */
-  get hasBulkRoom(): boolean {
-    return this.hasRoom && this.#bytes + (this.#inflight.at(-1)?.bytes ?? 0) / 2 <= this.#bulkLimit;
+  get hasBulkCapacity(): boolean {
+    return this.hasCapacity && this.#bytes + (this.#inflight.at(-1)?.bytes ?? 0) / 2 <= this.#bulkLimit;
   }
 
   /**
@@ -191,7 +192,7 @@ export class SendWindow {
   }
 
   /**
-   * Returns whether the sender must go back to the last acknowledged position. That needs evidence: the member has
+   * Returns whether the sender must retransmit from the last acknowledged position. That needs evidence: the member has
    * answered a heartbeat that was sent after the oldest message, and has made no progress for {@link timeoutMs}.
    */
   detectLoss(now: number, answeredRound: number): boolean {

@@ -54,7 +54,7 @@ interface GatedNode<Message> extends MemberListCheckOptions {
 const MAX_ENTRIES_TO_UNKNOWN = 16;
 
 /** A node of another cluster is listed in `problems` until it has been silent for this many election timeouts. */
-const FOREIGN_TIMEOUTS = 10;
+const OTHER_CLUSTER_TIMEOUTS = 10;
 
 /** The maximum number of tracked senders, which is more than any cluster has members. */
 const MAX_SENDERS = 256;
@@ -110,7 +110,7 @@ export class ClusterGate<Message> {
     const { senders } = this.#node;
     const { $clusterId } = received as Stamped;
     const stamp = Number.isSafeInteger($clusterId) ? $clusterId : undefined;
-    if (this.#isForeign(stamp)) {
+    if (this.#isOtherCluster(stamp)) {
       if (senders.provesLoss(message)) return true;
       this.#refuse(from, stamp!);
       return false;
@@ -136,13 +136,13 @@ export class ClusterGate<Message> {
   /** One problem for each node of another cluster that has recently sent a message. */
   get problems(): MemberProblem[] {
     return [...this.#contacts.keys()].flatMap((id) => {
-      const stamp = this.#contactWithin(id, FOREIGN_TIMEOUTS)?.stamp;
-      return this.#isForeign(stamp) ? [this.#problem(id, stamp!)] : [];
+      const stamp = this.#contactWithin(id, OTHER_CLUSTER_TIMEOUTS)?.stamp;
+      return this.#isOtherCluster(stamp) ? [this.#problem(id, stamp!)] : [];
     });
   }
 
   /** Whether the sender and this member both have a final cluster id, and the two ids differ. */
-  #isForeign(stamp: ClusterStamp = 0): boolean {
+  #isOtherCluster(stamp: ClusterStamp = 0): boolean {
     return stamp > 0 && stamp !== (this.id.final ?? stamp);
   }
 
@@ -166,6 +166,7 @@ export class ClusterGate<Message> {
     this.#contacts.set(from, { at: this.#node.clock.now(), stamp });
   }
 
+  /** A peer's last contact, unless it is older than this many election timeouts. */
   #contactWithin(id: NodeId, electionTimeouts: number): LastContact | undefined {
     const { clock, electionTimeoutMs } = this.#node;
     const contact = this.#contacts.get(id);

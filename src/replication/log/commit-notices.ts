@@ -1,6 +1,6 @@
 /**
- * Saves messages on a busy leader, by briefly holding back commit index updates that the next append would carry
- * anyway.
+ * Reduces the number of messages that a busy leader sends, by briefly holding back commit index updates that the next
+ * append would carry anyway.
  */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';

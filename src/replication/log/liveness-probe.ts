@@ -52,18 +52,18 @@ export class LivenessProbe<Message> {
     const { clock, electionTimeoutMs: timeoutMs, triggerHeartbeat } = this.#options;
     const alive: NodeId[] = [];
     const controller = new AbortController();
-    let end!: () => void;
-    const ended = new Promise<void>((resolve) => (end = resolve));
+    let finish!: () => void;
+    const finished = new Promise<void>((resolve) => (finish = resolve));
     const onReply = (from: NodeId): void => {
       if (alive.includes(from)) return;
       alive.push(from);
-      if (isEnough(alive)) end();
+      if (isEnough(alive)) finish();
     };
     const probe = { rounds: new Set<number>(), onReply };
-    const unwatch = watchTimeout({ clock, timeoutMs, signal }, end, end);
+    const unwatch = watchTimeout({ clock, timeoutMs, signal }, finish, finish);
     this.#probes.add(probe);
     triggerHeartbeat(controller.signal);
-    await ended;
+    await finished;
     this.#probes.delete(probe);
     unwatch();
     controller.abort();

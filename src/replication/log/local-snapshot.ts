@@ -52,15 +52,18 @@ export class LocalSnapshot {
   readonly pacer: SnapshotPacer;
   readonly #options: LocalSnapshotOptions;
   readonly #source: ReturnType<typeof iteratorOf>;
+  /** The waits of the loop that copies chunks from the state machine into the buffer. */
   readonly #copier = new Interruptible();
+  /** The waits of the loop that passes chunks to the journal. */
   readonly #writer = new Interruptible();
   readonly #buffer: Uint8Array[] = [];
   #bufferedBytes = 0;
   #state: 'direct' | 'copying' | 'copied' = 'direct';
   /** Wakes the copier if it waits on a full buffer, or the writer if it waits on an empty buffer. */
   #wake = (): void => {};
-  #stalledMs = 0;
-  #unwatch: Cancel | undefined;
+  /** How long commands have been blocked since the snapshot last made progress. */
+  #noProgressMs = 0;
+  #stopWatchdog: Cancel | undefined;
   #blocksInstall = false;
   #isClosed = false;
 
@@ -77,14 +80,14 @@ export class LocalSnapshot {
    */
   async copy(): Promise<void> {
     const { clock, warn } = this.#options;
-    this.#watch();
+    this.#startWatchdog();
     this.#state = 'copying';
     for (let yieldedAt = clock.now(); !this.#isClosed;) {
       const result = this.#source.next();
       const next = isPromise(result) ? await this.#copier.wait(() => result) : result;
       if (next.done === true) {
         this.#state = 'copied';
-        this.#unwatch?.();
+        this.#stopWatchdog?.();
         return this.#signalProgress();
       }
       while (this.#bufferedBytes >= BUFFER_MIB * 2 ** 20) {
@@ -106,20 +109,20 @@ export class LocalSnapshot {
    */
   markInstallBlocked(): void {
     this.#blocksInstall = true;
-    if (this.#unwatch === undefined) this.#watch();
+    if (this.#stopWatchdog === undefined) this.#startWatchdog();
   }
 
   /** Warns about a slow copy, and aborts a stalled snapshot. Counts only the time during which commands are blocked. */
-  #watch(): void {
+  #startWatchdog(): void {
     const { clock, stalledMs, hasBacklog, warn } = this.#options;
     let blockedMs = 0;
     const check = (): void => {
-      this.#unwatch = onDeadline(clock, CHECK_MS, check);
+      this.#stopWatchdog = onDeadline(clock, CHECK_MS, check);
       const pausesCommands = this.#state === 'copying' && hasBacklog();
       if (pausesCommands) blockedMs += CHECK_MS;
       if (blockedMs > WARN_AFTER_MS) warn(`commands wait while a slow snapshot is read; ${REMEDY}`);
-      if (pausesCommands || this.#blocksInstall) this.#stalledMs += CHECK_MS;
-      if (this.#stalledMs <= stalledMs) return;
+      if (pausesCommands || this.#blocksInstall) this.#noProgressMs += CHECK_MS;
+      if (this.#noProgressMs <= stalledMs) return;
       this.hasStalled = true;
       const problem = `a snapshot made no progress for ${stalledMs} ms while commands waited, so it is dropped and the log is kept`;
       this.#interrupt(
@@ -129,17 +132,17 @@ export class LocalSnapshot {
         ),
       );
     };
-    this.#unwatch = onDeadline(clock, CHECK_MS, check);
+    this.#stopWatchdog = onDeadline(clock, CHECK_MS, check);
   }
 
   #interrupt(reason: Error): void {
-    this.#unwatch?.();
+    this.#stopWatchdog?.();
     this.#copier.end(reason);
     this.#writer.end(reason);
   }
 
   #signalProgress(): void {
-    this.#stalledMs = 0;
+    this.#noProgressMs = 0;
     this.#wake();
   }
 
@@ -160,7 +163,7 @@ export class LocalSnapshot {
       const next = await this.#writer.wait(() => chunks.next());
       if (next.done === true) return;
       this.bytes += checkChunk(next.value).length;
-      this.#stalledMs = 0;
+      this.#noProgressMs = 0;
       const pauseMs = isPaced ? this.pacer.pauseMsAfter(startedAt) : 0;
       yield next.value;
       if (pauseMs > 0 && !mayLoseTimers()) await sleep(clock, pauseMs);

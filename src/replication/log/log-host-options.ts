@@ -13,7 +13,8 @@ import type { RoundExtractors } from './round-trips.js';
 import type { SnapshotTakingOptions } from './snapshot-taking.js';
 import type { DivergenceChecks } from './divergence-detector.js';
 
-interface Emitter {
+/** The node's `emit` method, for the events that the host emits. */
+interface HostEventEmitter {
   emit(event: 'tooLarge', entry: { readonly member: NodeId; readonly index: number }): boolean;
   emit(event: 'snapshot' | 'installed', index: number): boolean;
   emit(event: 'snapshotFailed' | 'failed', error: unknown): boolean;
@@ -65,7 +66,7 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
   /** Called after entries were applied. */
   readonly applied?: (entries: readonly Entry[]) => void;
   /** The node, on which the host emits the {@link LogNodeEvents}. */
-  readonly events: Emitter;
+  readonly events: HostEventEmitter;
   /** Called when the node has closed or failed. */
   readonly ended?: (reason: Error) => void;
 }

@@ -85,14 +85,15 @@ export class MemberChanges {
     }
   }
 
+  /** Submits the change, and aborts it if a new voter is silent for `callTimeoutMs`. */
   async #submit(change: MembershipChange, controller: AbortController): Promise<void> {
     const { clock, callTimeoutMs: timeoutMs, diagnostics, problems, submit } = this.#options;
     const targetVoters = idsOf(targetOf({ voters: [], learners: [] }, change).voters);
     const check = (): void => {
       const { voters, silent } = diagnostics(timeoutMs);
-      const absent = silent.find((id) => targetVoters.includes(id) && !voters.includes(id));
-      if (absent === undefined) cancel = onDeadline(clock, timeoutMs / CHECKS_PER_TIMEOUT, check);
-      else controller.abort(silentVoterError(absent, timeoutMs, problems()));
+      const silentNewVoter = silent.find((id) => targetVoters.includes(id) && !voters.includes(id));
+      if (silentNewVoter === undefined) cancel = onDeadline(clock, timeoutMs / CHECKS_PER_TIMEOUT, check);
+      else controller.abort(silentVoterError(silentNewVoter, timeoutMs, problems()));
     };
     let cancel = onDeadline(clock, timeoutMs, check);
     try {

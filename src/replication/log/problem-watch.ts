@@ -83,12 +83,13 @@ export class ProblemWatch {
     }
   }
 
-  #trackSnapshots(needing: readonly FollowerPosition[]): void {
-    if (needing.length === 0 && this.#snapshots.length === 0) return;
+  /** Records that these followers need the leader's current snapshot. */
+  #trackSnapshots(followers: readonly FollowerPosition[]): void {
+    if (followers.length === 0 && this.#snapshots.length === 0) return;
     const index = this.#node.machine.state().log.snapshotIndex;
     if (this.#snapshots[0]?.index !== index)
       this.#snapshots = [{ index, neededBy: new Set<NodeId>() }, ...this.#snapshots].slice(0, OUTPACED_SNAPSHOTS);
-    for (const { id } of needing) this.#snapshots[0]!.neededBy.add(id);
+    for (const { id } of followers) this.#snapshots[0]!.neededBy.add(id);
   }
 
   #isOutpaced({ id, needsSnapshot }: FollowerPosition): boolean {

@@ -214,38 +214,39 @@ export async function restoreWhole(
     throw new QuorateError('state-machine', `${detail}; give it snapshot and restore on all members`);
   }
   const source = chunks[Symbol.asyncIterator]();
-  let hasReturned = false;
-  let isWaiting = false;
+  let hasRestoreResolved = false;
+  // Whether `restore` is waiting for a chunk. If it resolves in that state, it left a read running in the background.
+  let isReading = false;
   // A read whose result `restore` has not received, because the read is pending or has failed.
   let pendingRead: Promise<IteratorResult<Uint8Array>> | undefined;
   async function* read(): AsyncGenerator<Uint8Array> {
     for (;;) {
-      isWaiting = true;
+      isReading = true;
       pendingRead ??= source.next();
       const next = await pendingRead;
       if (next.done === true) return;
       // `restore` has already resolved, so it must get no more data. Suspend its reader forever, since throwing would
       // cause an unhandled rejection in user code.
-      if (hasReturned) await new Promise(() => {});
+      if (hasRestoreResolved) await new Promise(() => {});
       pendingRead = undefined;
-      isWaiting = false;
+      isReading = false;
       yield next.value;
     }
   }
-  const watched = read();
-  watched[Symbol.asyncIterator] = () => {
-    isWaiting = true; // Counts as a pending read, because a stream obtains the iterator now and reads later.
-    return watched;
+  const trackedChunks = read();
+  trackedChunks[Symbol.asyncIterator] = () => {
+    isReading = true; // Counts as a pending read, because a stream obtains the iterator now and reads later.
+    return trackedChunks;
   };
-  const stop = watched.return.bind(watched);
-  watched.return = (value) => stop(value).finally(() => (isWaiting = false));
-  await machine.restore(watched);
-  hasReturned = true;
+  const endReading = trackedChunks.return.bind(trackedChunks);
+  trackedChunks.return = (value) => endReading(value).finally(() => (isReading = false));
+  await machine.restore(trackedChunks);
+  hasRestoreResolved = true;
   pendingRead ??= source.next();
   for (let next = await pendingRead; next.done !== true; next = await source.next()) {
     if (next.value.length === 0) continue;
     const message = `the state machine left a part of the snapshot unread; ${RESTORE_REMEDY}`;
-    if (isWaiting) throw new QuorateError('state-machine', message);
+    if (isReading) throw new QuorateError('state-machine', message);
     warnOnce(message, 'state-machine', () => message);
   }
 }

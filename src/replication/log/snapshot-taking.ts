@@ -123,7 +123,7 @@ export class SnapshotTaking {
   /** The average size of the entries before the last snapshot, in bytes. */
   #avgEntryBytes = 0;
   /** The index below which the journal had asked for compaction when the last snapshot began; 0 if it had not asked. */
-  #keepFrom = 0;
+  #requestedKeepFrom = 0;
   /** Multiplies the stall timeout. It doubles after each stall, since the state machine may only be slow. */
   #stallFactor = 1;
 
@@ -150,8 +150,8 @@ export class SnapshotTaking {
   #hasReachedThreshold(share: number): boolean {
     const { snapshotEveryEntries, snapshotEveryBytes } = this.#options;
     return (
-      isDue(this.#entriesSince(), share * snapshotEveryEntries) ||
-      isDue(this.#bytesSinceSnapshot, share * snapshotEveryBytes)
+      reachesLimit(this.#entriesSince(), share * snapshotEveryEntries) ||
+      reachesLimit(this.#bytesSinceSnapshot, share * snapshotEveryBytes)
     );
   }
 
@@ -171,9 +171,10 @@ export class SnapshotTaking {
     const entries = this.#entriesSince();
     const bytes = this.#bytesSinceSnapshot;
 
-    if (entries === 0 || !(this.#isLogLong() || this.#wantedKeepFrom() > this.#keepFrom)) return false;
+    if (entries === 0 || !(this.#isLogLong() || this.#wantedKeepFrom() > this.#requestedKeepFrom)) return false;
     if (!hasSnapshots(this.#options.stateMachine)) return false;
-    const isOverdue = entries >= snapshotEveryEntries + maxTrailingEntries || isDue(bytes, 2 * snapshotEveryBytes);
+    const isOverdue =
+      entries >= snapshotEveryEntries + maxTrailingEntries || reachesLimit(bytes, 2 * snapshotEveryBytes);
     return isOverdue || !this.#options.isSending();
   }
 
@@ -213,7 +214,7 @@ export class SnapshotTaking {
     if (index <= this.#latestIndex()) return this.#settle(this.#latestIndex());
     const entries = this.#entriesSince();
     if (entries > 0) this.#avgEntryBytes = this.#bytesSinceSnapshot / entries;
-    this.#keepFrom = this.#wantedKeepFrom();
+    this.#requestedKeepFrom = this.#wantedKeepFrom();
     this.#lastAttemptIndex = index;
     this.#bytesSinceSnapshot = 0;
     try {
@@ -246,7 +247,7 @@ export class SnapshotTaking {
   firstToKeep(index: number, firstIndex: number): number {
     if (this.#options.isDiskLow?.() === true) return index + 1;
     const { snapshotEveryBytes } = this.#options;
-    const first = Math.max(firstIndex, Math.min(this.#keepFrom, index + 1));
+    const first = Math.max(firstIndex, Math.min(this.#requestedKeepFrom, index + 1));
     if (snapshotEveryBytes === 0 || this.#avgEntryBytes === 0) return first;
     return Math.max(first, index + 1 - Math.ceil(snapshotEveryBytes / this.#avgEntryBytes));
   }
@@ -349,6 +350,7 @@ export class SnapshotTaking {
   }
 }
 
-function isDue(count: number, every: number): boolean {
-  return every > 0 && count >= every;
+/** Whether `count` has reached `limit`. A limit of 0 means no limit. */
+function reachesLimit(count: number, limit: number): boolean {
+  return limit > 0 && count >= limit;
 }

@@ -23,8 +23,8 @@ export function mayLookForLeader(zab: Zab): boolean {
 /** Starts an election round, by default the next: this server votes for itself and notifies all voters. */
 export function lookForLeader(zab: Zab, round = Math.min(zab.state.election.round + 1, Number.MAX_SAFE_INTEGER)): void {
   const { state } = zab;
-  // If the last round's winner never became leader, do not vote for it in this round. The server with the best history
-  // may be able to send but not receive, or may reach no majority.
+  // If the last round's winner never became leader, do not vote for it in this round (`passedOver`). The server with
+  // the best history may be able to send but not receive, or may reach no majority.
   const passedOver = state.role === 'joining' ? state.election.vote!.leader : null;
   const hasFailedWinner = state.election.passedOver !== null || state.election.hasFailedWinner;
   const hasFailedTwice = passedOver !== null && hasFailedWinner;

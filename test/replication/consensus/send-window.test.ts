@@ -20,7 +20,7 @@ function setUp(options: Partial<typeof OPTIONS> = {}) {
   /** Sends as many chunks as the window allows, and returns their number. */
   function flight(delayOf: (chunks: number) => number): number {
     do send(100_000);
-    while (window.hasBulkRoom && sent - acknowledged < 200);
+    while (window.hasBulkCapacity && sent - acknowledged < 200);
     const chunks = sent - acknowledged;
     acknowledgeAfter(delayOf(chunks));
     return chunks;
@@ -91,7 +91,7 @@ describe('a send window', () => {
   it('has no capacity after a retransmission until the retransmission is acknowledged', () => {
     const { window } = setUp();
     for (const end of [1, 2]) window.sent(0, end, 10, 0);
-    expect([1, 2].map((position) => (window.acknowledge(position, 1), window.hasRoom))).toEqual([false, true]);
+    expect([1, 2].map((position) => (window.acknowledge(position, 1), window.hasCapacity))).toEqual([false, true]);
   });
 
   it.each([
@@ -99,7 +99,7 @@ describe('a send window', () => {
     [1, 1024],
   ])('accepts messages of %i bytes until %i are in flight', (bytes, count) => {
     const { window, send } = setUp();
-    expect(times(count, () => (send(bytes), window.hasRoom)).indexOf(false)).toBe(count - 1);
+    expect(times(count, () => (send(bytes), window.hasCapacity)).indexOf(false)).toBe(count - 1);
   });
 
   it('retransmits immediately after seven of eight losses if the link never delays a message', () => {
@@ -214,7 +214,7 @@ it('a send window keeps a short timeout after a loss that was repaired quickly',
 it('a send window accepts a late acknowledgement when nothing is in flight', () => {
   const { window, acknowledgeAfter } = setUp();
   acknowledgeAfter(60_000, 1);
-  expect([window.timeoutMs, window.hasBulkRoom]).toEqual([5, true]);
+  expect([window.timeoutMs, window.hasBulkCapacity]).toEqual([5, true]);
 });
 
 it('a send window still measures the round trip after rewinding to an earlier position for a lagging member', () => {

@@ -1,7 +1,7 @@
 /**
- * Applies committed entries, and compacts the log after a snapshot. `state.snapshotTaken` is the index of a snapshot
- * that is not stored yet, or 0. A stored snapshot is a checkpoint of the journal, and `carry` lists the records that
- * are rewritten with it so that they survive compaction.
+ * Applies committed entries, and compacts the log after a snapshot. The journal stores a snapshot as a checkpoint,
+ * which replaces the earlier records. Records that must survive that, such as the term and vote, are rewritten with the
+ * checkpoint (its `carry`).
  */
 import { ApplyRules } from '../applying.js';
 import { firstToKeep } from '../retention.js';
@@ -50,10 +50,10 @@ export function handleSnapshotTaken(server: Server, index: number): void {
 }
 
 /**
- * Asks the host to store the snapshot that it took. Waits until the log is committed and durable up to the snapshot,
- * since later entries would otherwise leave a gap. Also waits while the leader's snapshot is being received, which may
- * make the local snapshot obsolete. The checkpoint carries the current term and vote, so they are at least as recent as
- * any record that it replaces.
+ * Asks the host to store the snapshot that it took, at index `state.snapshotTaken`. Waits until the log is committed
+ * and durable up to the snapshot, since later entries would otherwise leave a gap. Also waits while the leader's
+ * snapshot is being received, which may make the local snapshot obsolete. The checkpoint carries the current term and
+ * vote, so they are at least as recent as any record that it replaces.
  */
 export function storeSnapshot(server: Server): void {
   const { state } = server;

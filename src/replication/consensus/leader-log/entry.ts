@@ -120,9 +120,9 @@ export function configurationBytes(configuration: Configuration): number {
 export function areConsecutive(entries: readonly Entry[], prevLogIndex: number, prevLogTerm: number): boolean {
   let term = prevLogTerm;
   return entries.every((entry, i) => {
-    const fits = entry.index === prevLogIndex + 1 + i && entry.term >= term;
+    const isInOrder = entry.index === prevLogIndex + 1 + i && entry.term >= term;
     term = entry.term;
-    return fits;
+    return isInOrder;
   });
 }
 

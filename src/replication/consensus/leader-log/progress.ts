@@ -12,8 +12,7 @@ import { configurationBefore, currentConfiguration, type PeerState } from './sta
 
 /**
  * The initial replication state for a follower. A new leader assumes that the follower's log matches its own, until the
- * follower rejects an append (Raft paper, section 5.3). `skipped` and `lacks` are indexes of entries that are too large
- * to send, `toldCommit` is the last commit index sent, and `heardAt` is the time of the follower's last reply.
+ * follower rejects an append (Raft paper, section 5.3). {@link PeerState} describes the fields.
  */
 function newPeer(id: NodeId, nextIndex: number, now: number): PeerState {
   return {

@@ -149,7 +149,7 @@ function entriesToSend(server: Server, from: number): readonly Entry[] {
 function isCatchUpPaused({ state, windowOf }: Server, peer: PeerState): boolean {
   if (peer.inflight.length < CATCH_UP_MESSAGES) return false;
   if (windowOf === undefined) return peer.nextIndex < firstIndexInMemory(state.log);
-  return peer.nextIndex <= state.commitIndex && !windowOf(peer).hasBulkRoom;
+  return peer.nextIndex <= state.commitIndex && !windowOf(peer).hasBulkCapacity;
 }
 
 /** Reads entries that are no longer in memory from the journal. */

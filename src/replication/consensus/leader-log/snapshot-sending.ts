@@ -62,7 +62,8 @@ export function handleSnapshotFailed(peer: PeerState | undefined): void {
 /** Reads the next unsent chunk, if the send window has capacity for it. */
 function readAhead(server: Server, peer: PeerState): void {
   const { step, next = Infinity, size = Infinity } = peer.snapshot!;
-  if (step === 'sent' && next < size && server.windowOf?.(peer.snapshot!).hasBulkRoom) readChunk(server, peer, next);
+  if (step === 'sent' && next < size && server.windowOf?.(peer.snapshot!).hasBulkCapacity)
+    readChunk(server, peer, next);
 }
 
 function readChunk(server: Server, peer: PeerState, offset = peer.snapshot!.offset): void {

@@ -15,8 +15,8 @@ import { currentConfiguration, type PeerState } from './state.js';
 
 /**
  * Sets the maximum bytes of entries in one message to a peer. If the limit changed, the appends in flight are treated
- * as lost. If it rose, entries that were too large may now fit, so their recorded indexes (`skipped` and `lacks`) are
- * cleared.
+ * as lost. If it rose, entries that were too large may now fit, so the leader forgets which ones it has skipped
+ * (`peer.skipped`) or could not send (`peer.lacks`).
  */
 export function limitMessages(peer: PeerState, maxBytes: number, batchBytes?: number): void {
   if (maxBytes === peer.maxBytes && batchBytes === peer.batchBytes) return;

@@ -58,7 +58,7 @@ export class CheckpointDownload {
     // If the chunk size changes, the read-ahead requests have the wrong offsets and are wasted. So read ahead by at
     // most the number of bytes that have arrived since the last size change.
     const end = Math.min(this.#totalBytes, offset + (offset - this.#sizeChangeOffset));
-    while (this.#nextOffset < end && window.hasBulkRoom) this.#requestAt(this.#nextOffset);
+    while (this.#nextOffset < end && window.hasBulkCapacity) this.#requestAt(this.#nextOffset);
     const chunk = await this.#awaitChunk(offset);
     window.acknowledge(offset + this.#chunkBytes, clock.now());
     this.#requestedChunks.delete(offset);
@@ -84,8 +84,9 @@ export class CheckpointDownload {
       const chunk = await waitAtMost({ clock, timeoutMs }, requested.promise);
       if (chunk !== undefined) return chunk;
       const silentMs = clock.now() - start;
-      const timeouts = (leader() ?? from) === from ? MAX_SILENT_TIMEOUTS : 2;
-      if (silentMs >= timeouts * electionTimeoutMs) throw new TimeoutError(`the request to ${from}`, silentMs);
+      // Give up sooner if another member has become the leader, since the sender may be down.
+      const maxTimeouts = (leader() ?? from) === from ? MAX_SILENT_TIMEOUTS : 2;
+      if (silentMs >= maxTimeouts * electionTimeoutMs) throw new TimeoutError(`the request to ${from}`, silentMs);
       window.markLost();
       this.#requestAt(offset);
     }

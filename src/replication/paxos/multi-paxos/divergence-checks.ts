@@ -46,9 +46,11 @@ export function createSenderChecks<Result>(
 }
 
 /**
- * The checks that detect, from Multi-Paxos messages, that a journal has lost votes. `leaderTerm` is the round in which
- * this node leads, or 0. `confirms` returns the index that a reply acknowledges, and `lacks` detects that a member has
- * lost acknowledged votes.
+ * Creates the checks that detect, from Multi-Paxos messages, that a journal has lost votes:
+ * - `leaderTerm`: the round of the ballot in which this node leads, or 0;
+ * - `confirms`: the index that a member's reply acknowledges;
+ * - `lacks`: whether a member has lost votes that it acknowledged;
+ * - `contradicts`: an index at which a leader's entry conflicts with the entry chosen here.
  */
 export function createDivergenceChecks(state: MultiPaxosState): DivergenceChecks<MultiPaxosMessage> {
   return {
@@ -148,8 +150,9 @@ interface SampleProgress {
 
 /**
  * Detects diverged logs. A leader never sends entries that a member claims to have, so the member would not notice if
- * its entries differed. This class sends each member up to two chosen entries to compare: the last that the member had
- * when it entered the ballot, and the last that the leader had. The protocol treats them as duplicate accept requests.
+ * its entries differed. This class sends each member up to two chosen entries (samples) to compare with its own: the
+ * member's last entry and the leader's last entry, as of the start of the ballot. The protocol treats them as duplicate
+ * accept requests.
  */
 export class LogSampler {
   readonly #options: LogSamplerOptions;

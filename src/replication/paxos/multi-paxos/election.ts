@@ -134,13 +134,13 @@ function isCurrent({ state }: Node, ballot: Ballot): boolean {
 export function handlePromised(node: Node, from: NodeId, message: Promised): void {
   const { state } = node;
   if (state.role !== 'candidate' || !isCurrent(node, message.ballot)) return;
-  const promised = state.promises.find(({ id }) => id === from);
-  if (promised === undefined || promised.next !== message.from) return;
+  const progress = state.promises.find(({ id }) => id === from);
+  if (progress === undefined || progress.next !== message.from) return;
   if (message.votes.some(({ entry }) => entry.index > state.chosenIndex + MAX_REPORTED)) {
     return becomeFollower(node, null);
   }
   for (const vote of message.votes) recordVote(node, vote);
-  promised.next = message.next;
+  progress.next = message.next;
   if (message.next === null) leadIfQuorum(node);
   else {
     const answered = state.promises.filter(({ next }) => next !== state.chosenIndex + 1).map(({ id }) => id);

@@ -73,7 +73,7 @@ export function recordPage(node: Node, candidate: NodeId, { ballot, from, votes,
 export function isPageInFlight({ state: { promisePaging: paging }, options }: Node, from: number): boolean {
   if (!paging || paging.repeats === null || from > paging.from) return false;
   if (from < paging.from) return true; // a stale request: a later page was already requested
-  const waitMs = options.electionTimeoutMs * Math.min(Math.ceil(paging.bytes / BYTES_PER_TIMEOUT), 4);
-  const waits = ++paging.repeats / Math.ceil(waitMs / options.heartbeatIntervalMs);
-  return !Number.isInteger(Math.log2(waits + 1));
+  const periodMs = options.electionTimeoutMs * Math.min(Math.ceil(paging.bytes / BYTES_PER_TIMEOUT), 4);
+  const elapsedPeriods = ++paging.repeats / Math.ceil(periodMs / options.heartbeatIntervalMs);
+  return !Number.isInteger(Math.log2(elapsedPeriods + 1));
 }

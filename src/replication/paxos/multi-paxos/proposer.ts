@@ -107,8 +107,8 @@ function canSendAccept({ state, windowOf }: Node, peer: PeerState): boolean {
   const noneInFlight = peer.acceptedIndex === peer.nextIndex - 1;
   if (noneInFlight || !peer.known) return noneInFlight;
   const window = windowOf?.(peer);
-  if (window?.hasRoom === false) return false;
-  if (window?.hasBulkRoom === true) return true;
+  if (window?.hasCapacity === false) return false;
+  if (window?.hasBulkCapacity === true) return true;
   return (
     peer.nextIndex > state.chosenIndex ||
     (peer.catchingUp?.length ?? 0) < (window === undefined ? MAX_CATCHING_UP : CATCH_UP_MESSAGES)

@@ -6,8 +6,8 @@ import { reachedByQuorum, startRound } from './proposer.js';
 /**
  * Linearizable reads without a log entry. If a phase 2 quorum answers a leader's heartbeat, no higher ballot can have
  * completed phase 1 before that heartbeat, because the quorums of the two phases intersect. A follower requests the
- * read index from the leader with `ask`, and the leader replies with `answer`. Setting `turn.answered` makes the leader
- * recheck its pending reads after the current batch of inputs.
+ * read index from the leader with `ask`, and the leader replies with `answer`. Setting `turn.hasNewAcks` makes the
+ * leader recheck its pending reads after the current batch of inputs.
  */
 export const reads: ReadRules<Node> = /* @__PURE__ */ new ReadRules<Node>({
   // Reads wait until the entries recovered in phase 1 (up to `startIndex`) are chosen again. Before that, the new

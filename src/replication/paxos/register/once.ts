@@ -30,20 +30,22 @@ const REPLY_BYTES = 31;
  */
 export class ClientTable {
   readonly #limits: Pick<ResolvedRegisterOptions, 'minClients' | 'maxClients'>;
+  /** The round of the last change of each proposer. */
   readonly #proposers: Record<string, number> = {};
   /**
    * The last sequence number of each client, oldest first. Negated if the change failed, so that a delayed duplicate
    * cannot succeed later.
    */
   readonly #sequences = new Map<string, number>();
+  /** The cached result of each client's last change. */
   readonly #replies = new Map<string, unknown>();
   isChanged = false;
 
   constructor({ value, applied, replies }: Content, limits: ResolvedRegisterOptions) {
     this.#limits = limits;
-    for (const [name, number] of Object.entries(applied)) {
-      if (name.startsWith(CLIENT_PREFIX)) this.#sequences.set(name.slice(CLIENT_PREFIX.length), number);
-      else this.#proposers[name] = number;
+    for (const [name, last] of Object.entries(applied)) {
+      if (name.startsWith(CLIENT_PREFIX)) this.#sequences.set(name.slice(CLIENT_PREFIX.length), last);
+      else this.#proposers[name] = last;
     }
     // Content written before version 0.4 has no cached `replies`. In that case, treat the current value as the most
     // recent client's result. The other clients' results are unknown.
@@ -95,6 +97,7 @@ export class ClientTable {
     return { value, applied, replies };
   }
 
+  /** The cached results of `clients` that fit into `maxBytes`, oldest first. `clients` is ordered newest first. */
   #repliesTo(clients: readonly string[], current: unknown, maxBytes: number): NonNullable<Content['replies']> {
     const replies = [];
     let [valueBytes, otherBytes] = [0, 0];

@@ -6,10 +6,9 @@ import { flexible, type FlexibleSystem } from '../../../base/quorum/pairs.js';
 
 /**
  * Computes the next value of a register from the current one, which is `null` if the register does not exist. Returning
- * `null` deletes the register. The function gets copies, which it may change and return.
- * If it throws, the register is unchanged and the caller gets an error. It
- * runs on the node that was called, possibly several times, and only one result is used. So it may use random numbers,
- * but must have no side effects.
+ * `null` deletes the register. The function gets copies, which it may change and return. If it throws, the register is
+ * unchanged and the caller gets an error. It runs on the node that was called, possibly several times, and only one
+ * result is used. So it may use random numbers, but must have no side effects.
  */
 export type ChangeFunction = (value: never, argument: never) => unknown;
 

@@ -46,8 +46,8 @@ function applied(raw: unknown): Accepted['applied'] | undefined {
   const entries = Object.entries(raw);
   const isName = (name: string): boolean =>
     isNodeId(name.startsWith(CLIENT_PREFIX) ? name.slice(CLIENT_PREFIX.length) : name);
-  const fits = ([name, last]: [string, unknown]): boolean => isName(name) && Number.isSafeInteger(last);
-  return entries.length <= MAX_APPLIED && entries.every(fits) ? Object.fromEntries(entries) : undefined;
+  const isValidEntry = ([name, last]: [string, unknown]): boolean => isName(name) && Number.isSafeInteger(last);
+  return entries.length <= MAX_APPLIED && entries.every(isValidEntry) ? Object.fromEntries(entries) : undefined;
 }
 
 function reply(raw: unknown): NonNullable<Accepted['replies']>[number] | undefined {

@@ -1,8 +1,12 @@
 /**
- * The proposer of CASPaxos. A round decides one batch of changes to a register. Its `question` is the request in
- * flight, `found` is the reported value with the highest ballot, and `holders` are the acceptors that reported that
- * value. `mustStay` keeps a deleted register from being garbage-collected, and `isOld` marks a request that is due to
- * be resent. A fast path is a promise that came with the previous phase 2, and lets the next round skip phase 1.
+ * The proposer of CASPaxos. A round decides one batch of changes to a register. The main fields of a `Round` are:
+ * - `question`: the request in flight;
+ * - `found`: the reported value with the highest ballot;
+ * - `holders`: the acceptors that reported that value;
+ * - `mustStay`: whether a deleted register must not be garbage-collected yet;
+ * - `isOld`: whether the request is due to be resent.
+ *
+ * A fast path is a promise that came with the previous phase 2, and lets the next round skip phase 1.
  */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { tally } from '../../../base/quorum/decide.js';
@@ -140,8 +144,8 @@ function propose(context: Context, key: string, round: Round, { ballot }: OfRegi
   const next = content.value === null ? null : newBallot(context);
   broadcast(context, round, { type: 'accept', item: { key, ballot, ...content, applied, next } });
   const last = batch.findLast(({ kind }) => kind === 'change' || kind === 'delete') ?? batch[0];
-  // A `spread` proposes a tombstone again once its retention period is over. If it found a newer tombstone instead,
-  // that tombstone has not expired.
+  // A `spread` is the garbage collector's operation that proposes a tombstone again once its retention period is over.
+  // If it found a newer tombstone instead, that tombstone has not expired.
   const retained = getOwn(context.state.retained ?? {}, key)?.accepted ?? null;
   const isExpired = last?.kind === 'spread' && compareBallots(retained, found.accepted) === 0;
   round.mustStay = last?.kind !== 'delete' && !isExpired && isTombstoneWithClients(content) && canRetain(context);

@@ -1,9 +1,4 @@
-/**
- * Detects members whose logs have diverged, for example after a restore from a stale journal. In the checks below,
- * `leaderTerm` is the term in which this server leads, or 0. `confirms` returns the index that a follower's reply
- * acknowledges, `lacks` detects that a follower has lost acknowledged entries, and `contradicts` finds an index at
- * which a leader's log conflicts with this log.
- */
+/** Detects members whose logs have diverged, for example after a restore from a stale journal. */
 import { equalBytes } from '../../../../base/core/bytes.js';
 import type { AckedPosition, DivergenceChecks } from '../../../log/divergence-detector.js';
 import { highestKnownCommit } from '../commit-marker.js';
@@ -13,7 +8,13 @@ import { entryAt, firstIndexInMemory, termAt, type LogState } from '../log.js';
 import { isReplication, type LeaderLogMessage } from '../messages.js';
 import { configurationIndex, currentConfiguration, type LeaderLogState } from '../state.js';
 
-/** The checks that detect from messages that a member's journal has lost entries. */
+/**
+ * Creates the checks that detect, from messages, that a member's journal has lost entries:
+ * - `leaderTerm`: the term in which this server leads, or 0;
+ * - `confirms`: the index that a follower's reply acknowledges;
+ * - `lacks`: whether a follower has lost entries that it acknowledged;
+ * - `contradicts`: an index at which a leader's log conflicts with this log.
+ */
 export function createDivergenceChecks(state: LeaderLogState): DivergenceChecks<LeaderLogMessage> {
   return {
     leaderTerm: () => (state.role === 'leader' ? state.currentTerm : 0),

@@ -36,7 +36,7 @@ export function resolveFailback(
 /**
  * A leadership transfer blocks writes, so a failed transfer is retried only after at least this many election timeouts.
  */
-const RETRY_TIMEOUTS = 30;
+const RETRY_AFTER_TIMEOUTS = 30;
 
 type Status = Pick<
   LeaderLogStatus,
@@ -85,7 +85,7 @@ export async function runFailback(node: FailbackNode, host: FailbackHost, settin
     try {
       await node.transferLeadership(to);
     } catch (error) {
-      retryAt = clock.now() + Math.max(afterMs, RETRY_TIMEOUTS * electionTimeoutMs);
+      retryAt = clock.now() + Math.max(afterMs, RETRY_AFTER_TIMEOUTS * electionTimeoutMs);
       if (isOpen()) report(error);
     }
   }
@@ -97,8 +97,8 @@ class FollowerHealth {
   readonly #timeoutMs: number;
   #since = Infinity;
   /**
-   * A sampled commit index that the follower must reach within the timeout. The live commit index is not used, because
-   * under load even a healthy follower may always trail it.
+   * A commit index, sampled at time `at`, that the follower must reach within the timeout. The live commit index is not
+   * used, because under load even a healthy follower may always trail it.
    */
   #target = { term: 0, index: 0, at: -Infinity };
 

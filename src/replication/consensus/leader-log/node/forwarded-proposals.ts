@@ -13,6 +13,7 @@ import { MAX_FORWARDED, type Forwarding } from '../forwarding.js';
 import type { Host } from './host.js';
 import type { ResolvedNodeOptions } from './options.js';
 
+/** A fingerprint is a hash of this many bytes at the start of a command; see {@link fingerprintOf}. */
 const FINGERPRINT_BYTES = 256;
 
 interface Proposal<Result> extends OpenCall<Result> {
@@ -25,8 +26,9 @@ interface AppliedEntry<Result> {
 }
 
 /**
- * Settles a follower's proposals from its own state machine. The leader replies with the position of the entry. That
- * reply may arrive after the entry was applied here, so results are kept while a reply is outstanding.
+ * Settles the proposals that a follower has forwarded to the leader, with the results of the follower's own state
+ * machine. The leader's reply has only the log position of the entry. That reply may arrive after the follower has
+ * applied the entry, so results are cached while a reply is outstanding.
  */
 export class ForwardedProposals<Result> {
   readonly #clock: Clock;
@@ -41,7 +43,8 @@ export class ForwardedProposals<Result> {
   /** The answered proposals that are not applied here yet, by index. */
   readonly #awaitingApply: OpenCalls<number, Proposal<Result>>;
   #pendingCount = 0;
-  #finished: Deferred | null = null;
+  /** Set by `finish`, and resolved when the last pending proposal settles. */
+  #allSettled: Deferred | null = null;
   #closeReason: Error | null = null;
 
   constructor(options: ResolvedNodeOptions<Result>, forwarding: Forwarding, log: Host<Result>['log']) {
@@ -76,7 +79,7 @@ export class ForwardedProposals<Result> {
       this.#unansweredRequests.delete(request);
       this.#countFingerprint(fingerprint, -1);
       if (this.#unansweredRequests.size === 0) this.#results.clear();
-      if (--this.#pendingCount === 0) this.#finished?.resolve();
+      if (--this.#pendingCount === 0) this.#allSettled?.resolve();
     }
   }
 
@@ -121,8 +124,8 @@ export class ForwardedProposals<Result> {
   /** Resolves when no proposal is pending, or when the signal aborts. Called once, when the node stops. */
   async finish(signal: AbortSignal): Promise<void> {
     if (this.#pendingCount === 0) return;
-    this.#finished = deferred();
-    await unlessAborted(this.#finished.promise, signal).catch(() => {});
+    this.#allSettled = deferred();
+    await unlessAborted(this.#allSettled.promise, signal).catch(() => {});
   }
 
   /** Rejects the answered proposals. Closing the {@link Forwarding} rejects the others. */

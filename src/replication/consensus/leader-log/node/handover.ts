@@ -64,7 +64,7 @@ async function awaitHeartbeatRound<Result>(
     return host.heartbeat();
   }
   const roundDone = new AbortController();
-  const end = (): void => roundDone.abort();
-  node.read({ signal }).then(end, end);
+  const stopWaiting = (): void => roundDone.abort();
+  node.read({ signal }).then(stopWaiting, stopWaiting);
   await host.heartbeat(roundDone.signal);
 }

@@ -9,10 +9,12 @@ import type { LeaderLogState } from '../state.js';
 import type { ResolvedNodeOptions } from './options.js';
 
 /**
- * Resends one entry that a follower already has, as a spot check for diverged logs. A member restored from a stale
- * journal can vote twice in a term. Two logs may then hold different commands at the same index and term, which the
- * protocol treats as equal. So when a leader finds a follower's last matching index, it resends the command at that
- * index for the follower to compare. The protocol treats the message as a duplicate.
+ * Resends one entry that a follower already has, as a spot check for diverged logs.
+ *
+ * A member that was restored from a stale journal can vote twice in a term, so that the term has two leaders. Two logs
+ * may then hold different commands at the same index and term, and the protocol would not notice. So when a leader
+ * finds the last index at which a follower's log matches, it resends the command at that index, and the follower
+ * compares it with its own. To the protocol, this message is a harmless duplicate.
  */
 export function sendSample(
   options: ResolvedNodeOptions<unknown>,
