@@ -101,15 +101,15 @@ export class BatchedCalls implements RetriedCall {
   }
 
   keep(request: LateRequest): void {
-    let holders = this.#calls.length;
-    const release = (): void => void (--holders === 0 && request.release());
+    let unreleasedCalls = this.#calls.length;
+    const release = (): void => void (--unreleasedCalls === 0 && request.release());
     // An older member refuses a batch with a single answer. The retry handles that refusal.
-    const list = new Promise<unknown[]>(
+    const answerList = new Promise<unknown[]>(
       (resolve) => void request.answer.then((all) => Array.isArray(all) && resolve(all)),
     );
     for (const [at, call] of this.#calls.entries()) {
       if (call === undefined) release();
-      else call.keep({ ...request, answer: list.then((answers) => answers[at]), release });
+      else call.keep({ ...request, answer: answerList.then((answers) => answers[at]), release });
     }
   }
 }

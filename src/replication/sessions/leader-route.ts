@@ -208,7 +208,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
         isConfirmed: (id) => id === this.#leader && this.#isConfirmed,
         supportsPolls: (id) => featuresOf(id)?.includes(LEADER_POLL_FEATURE) !== false,
         retrySignal: this.news,
-        learn: (addresses) => this.#learn(addresses),
+        learn: (addresses) => this.#recordMembers(addresses),
         // Switch only if the leader itself answered the poll, or is in this process. A leader that a follower names may
         // be unreachable from here.
         onLeader: (reporter, leader) =>
@@ -374,7 +374,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
    */
   async #runHandshake(id: NodeId): Promise<void> {
     try {
-      await this.#learnFrom(id, this.#signalFor(id));
+      await this.#fetchMembersFrom(id, this.#signalFor(id));
     } catch (error) {
       if (error instanceof NotLeaderError) throw new NotLeaderError(error.leader);
       const isSilent = meaningOf(error).kind === 'no-answer';
@@ -384,14 +384,18 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     if (id === this.#leader) this.#isHandshakeDone = true;
   }
 
+  /**
+   * Switches away from a member that failed a request: to the leader that the error names, or else to the next member.
+   */
   async #failOver(target: NodeId, error: unknown): Promise<void> {
     const leader = leaderIn(error);
-    const isKnown = (): boolean => typeof leader === 'string' && this.#members.has(leader) && leader !== target;
-    const mayLearn = !isKnown() && error instanceof RequestError; // the member responds, so it can list the members
-    if (mayLearn) await this.#learnFrom(target, this.#signalFor(target)).catch(() => {});
+    const namesKnownMember = (): boolean =>
+      typeof leader === 'string' && this.#members.has(leader) && leader !== target;
+    const mayFetchMembers = !namesKnownMember() && error instanceof RequestError; // the member responds, so it can list the members
+    if (mayFetchMembers) await this.#fetchMembersFrom(target, this.#signalFor(target)).catch(() => {});
     if (target !== this.#leader) return; // another call has changed the target meanwhile
     this.#addresses.markUnreachable(target);
-    this.#switchTo(isKnown() ? (leader as NodeId) : this.#nextMember(target));
+    this.#switchTo(namesKnownMember() ? (leader as NodeId) : this.#nextMember(target));
     if (leader === this.#leader && leader !== target) this.#markLeaderKnown();
   }
 
@@ -412,6 +416,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     this.#confirm();
   }
 
+  /** Records that `#leader` has proved that it leads, wakes the waiting retries, and updates the sibling routes. */
   #confirm(): void {
     if (this.#isConfirmed) return;
     this.#isConfirmed = true;
@@ -421,6 +426,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     for (const route of this.#siblings) if (route.#leader !== this.#leader) route.follow(this.#leader);
   }
 
+  /** The signal that aborts the idempotent requests of this kind to a member; see `#abortRequests`. */
   #signalFor(id: NodeId, kind: RequestKind = 'query'): AbortSignal {
     if (!this.#requestControllers.has(id))
       this.#requestControllers.set(id, { command: new AbortController(), query: new AbortController() });
@@ -467,18 +473,18 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
    * route otherwise learns of changes only when a request is refused.
    */
   async learnMembers(): Promise<void> {
-    await Promise.allSettled(this.members.map((id) => this.#learnFrom(id)));
+    await Promise.allSettled(this.members.map((id) => this.#fetchMembersFrom(id)));
   }
 
-  async #learnFrom(id: NodeId, signal?: AbortSignal): Promise<void> {
+  async #fetchMembersFrom(id: NodeId, signal?: AbortSignal): Promise<void> {
     const { transport, requests } = this.#options;
     if (id === transport.id) return;
     const ask = (timeoutMs: number, hooks?: RequestHooks): Promise<unknown> =>
       (requests as ChannelRequests).request(id, 'members', { timeoutMs, signal }, hooks);
-    this.#learn(await (this.#memberRequests?.ping(id, MEMBERS_TIMEOUT_MS, ask) ?? ask(MEMBERS_TIMEOUT_MS)));
+    this.#recordMembers(await (this.#memberRequests?.ping(id, MEMBERS_TIMEOUT_MS, ask) ?? ask(MEMBERS_TIMEOUT_MS)));
   }
 
-  #learn(addresses: unknown): void {
+  #recordMembers(addresses: unknown): void {
     const { transport } = this.#options;
     for (const [member, address] of Object.entries(Object(addresses) as Record<NodeId, unknown>)) {
       if (this.#members.size < MAX_KNOWN_MEMBERS) this.#members.add(member);

@@ -82,8 +82,9 @@ export class LeaderSearch {
    * still pending two checks later.
    */
   #tick = 0;
+  /** The number of pending requests that started since the last check. */
   #recentCount = 0;
-  /** The number of pending requests that started before the last check. `#recentCount` counts the newer requests. */
+  /** The number of pending requests that started before the last check. */
   #lateCount = 0;
   #cancelCheck: Cancel | null = null;
   /** When a request last failed. Reset by the next successful request. */
@@ -98,14 +99,17 @@ export class LeaderSearch {
    */
   #repeatCount = 0;
   #isPinging = false;
-  #hasResponse = false;
+  /** Whether a request has succeeded during the current ping interval, which makes the ping unnecessary. */
+  #hasRecentResponse = false;
 
   constructor(route: SearchingRoute, requests: ChannelRequests, memberRequests: MemberRequests) {
     this.#memberRequests = memberRequests;
     this.#route = route;
     this.#requests = requests;
     this.#clock = requests.clock;
-    requests.onPeerUp.add((id) => this.#polledMembers.has(id) || (this.#isLate && void this.#pollLoop(id)));
+    requests.onPeerUp.add(
+      (id) => this.#polledMembers.has(id) || (this.#hasLateOrFailedRequest && void this.#pollLoop(id)),
+    );
     requests.onClose.add(() => {
       this.#closeController.abort();
       this.#cancelCheck?.();
@@ -130,7 +134,7 @@ export class LeaderSearch {
       this.#failedAt = -Infinity;
       this.#answeredAt = this.#clock.now();
       this.#repeatCount = 0;
-      this.#hasResponse = true;
+      this.#hasRecentResponse = true;
     } else if (outcome === 'missed') {
       this.#failedAt = this.#clock.now();
       this.#answeredAt = -Infinity;
@@ -151,7 +155,7 @@ export class LeaderSearch {
     if (this.#cancelCheck !== null || this.#closeController.signal.aborted) return;
     this.#cancelCheck = this.#clock.after(exponentialMs(LATE_MS, this.#repeatCount, BACKOFF.maxBackoffMs), () => {
       this.#cancelCheck = null;
-      if (this.#isLate) this.#pollAll();
+      if (this.#hasLateOrFailedRequest) this.#pollAll();
       if (this.#lateCount > 0 && !this.#isPinging) void this.#ping();
       if (this.#recentCount > 0) this.#scheduleCheck();
       this.#lateCount += this.#recentCount;
@@ -160,18 +164,19 @@ export class LeaderSearch {
     });
   }
 
-  get #isLate(): boolean {
+  get #hasLateOrFailedRequest(): boolean {
     return this.#lateCount > 0 || this.#clock.now() - this.#failedAt < AFTER_FAILURE_MS;
   }
 
   get #isNeeded(): boolean {
-    return !this.#closeController.signal.aborted && (this.#recentCount > 0 || this.#isLate);
+    return !this.#closeController.signal.aborted && (this.#recentCount > 0 || this.#hasLateOrFailedRequest);
   }
 
   #pollAll(): void {
     for (const id of this.#route.members()) if (!this.#polledMembers.has(id)) void this.#pollLoop(id);
   }
 
+  /** Polls one member for the leader, with backoff, for as long as the search is needed. */
   async #pollLoop(id: NodeId): Promise<void> {
     const route = this.#route;
     const backoff = { ...BACKOFF, clock: this.#clock, signal: this.#closeController.signal };
@@ -238,9 +243,9 @@ export class LeaderSearch {
   async #ping(): Promise<void> {
     this.#isPinging = true;
     while (this.#lateCount > 0 && !this.#closeController.signal.aborted) {
-      this.#hasResponse = false;
+      this.#hasRecentResponse = false;
       await sleepInBackground(this.#clock, PING_MS, this.#closeController.signal);
-      if (this.#hasResponse || this.#lateCount === 0) continue;
+      if (this.#hasRecentResponse || this.#lateCount === 0) continue;
       const id = this.#route.target();
       await this.#askMembers(id, PING_TIMEOUT_MS).catch((error: unknown) => {
         if (meaningOf(error).kind === 'no-answer') this.#route.onSilence(id, error);

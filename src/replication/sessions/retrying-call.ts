@@ -157,17 +157,18 @@ export class RetryingCall<Call, Result> implements RetriedCall {
   /** Whether any attempt had an unknown outcome, so that the command may have been applied. */
   #mayBeApplied = false;
   #isInFlight = false;
+  /** Whether the owner has been told the outcome. Further answers are ignored until `start` is called again. */
   #isSettled = false;
   #lastFailure: unknown;
   #cancelBackoff: Cancel | null = null;
 
   constructor(owner: CallOwner<Call, Result>, call: Call, options: CallOptions | undefined) {
-    const { rules, pendingCalls: open } = owner;
+    const { rules, pendingCalls } = owner;
     this.#owner = owner;
     this.#call = call;
     this.#options = options;
     this.deadline = rules.clock.now() + rules.callTimeoutMs;
-    open.add(this);
+    pendingCalls.add(this);
   }
 
   /**

@@ -34,7 +34,7 @@ export function stampedBatch(batch: Uint8Array, timeMs: number): Uint8Array {
   entry[at++] = BATCH;
   for (const command of commands) {
     const length = stamp.length + command.length;
-    for (let left = LENGTH_BYTES - 1; left >= 0; left--) entry[at++] = length >>> (8 * left);
+    for (let byte = LENGTH_BYTES - 1; byte >= 0; byte--) entry[at++] = length >>> (8 * byte); // big endian
     for (let i = 0; i < stamp.length; i++) entry[at++] = stamp[i]!;
     entry.set(command, at);
     at += command.length;

@@ -36,8 +36,8 @@ export interface BatcherOptions<Answer> {
  */
 export class Batcher<Answer> {
   readonly #options: BatcherOptions<Answer>;
-  #calls: QueuedCommand<Answer>[] = [];
-  #bytes = 0;
+  #queue: QueuedCommand<Answer>[] = [];
+  #queuedBytes = 0;
 
   constructor(options: BatcherOptions<Answer>) {
     this.#options = options;
@@ -50,34 +50,34 @@ export class Batcher<Answer> {
       return this.#options.propose(command, options, call);
     }
     return new Promise((resolve) => {
-      if (this.#calls.length === 0) inMicrotask(this.#flush);
-      this.#calls.push({ command, call, resolve });
-      this.#bytes += command.length;
-      if (this.#bytes >= FLUSH_BYTES) this.#flush();
+      if (this.#queue.length === 0) inMicrotask(this.#flush);
+      this.#queue.push({ command, call, resolve });
+      this.#queuedBytes += command.length;
+      if (this.#queuedBytes >= FLUSH_BYTES) this.#flush();
     });
   }
 
   readonly #flush = (): void => {
-    const calls = this.#calls;
-    if (calls.length === 0) return;
-    this.#calls = [];
-    this.#bytes = 0;
-    if (calls.length > 1) void this.#proposeAll(calls);
-    else calls[0]!.resolve(this.#options.propose(calls[0]!.command, undefined, calls[0]!.call));
+    const batch = this.#queue;
+    if (batch.length === 0) return;
+    this.#queue = [];
+    this.#queuedBytes = 0;
+    if (batch.length > 1) void this.#proposeAll(batch);
+    else batch[0]!.resolve(this.#options.propose(batch[0]!.command, undefined, batch[0]!.call));
   };
 
-  async #proposeAll(calls: readonly QueuedCommand<Answer>[]): Promise<void> {
+  async #proposeAll(batch: readonly QueuedCommand<Answer>[]): Promise<void> {
     const { propose, proposeBatch } = this.#options;
     try {
       const answers = await proposeBatch(
-        calls.map(({ command }) => command),
-        calls.map(({ call }) => call),
+        batch.map(({ command }) => command),
+        batch.map(({ call }) => call),
       );
-      for (let i = 0; i < calls.length; i++) calls[i]!.resolve(answers[i]!);
+      for (let i = 0; i < batch.length; i++) batch[i]!.resolve(answers[i]!);
     } catch (error) {
       // A single command may have caused the batch to fail, so retry each command separately.
       const canRetry = isQuorateError(error) && error.outcome === 'failed';
-      for (const { command, call, resolve } of calls)
+      for (const { command, call, resolve } of batch)
         resolve(canRetry ? propose(command, undefined, call) : Promise.reject(error));
     }
   }

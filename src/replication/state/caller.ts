@@ -95,6 +95,7 @@ export class Caller {
   readonly #closeController = new AbortController();
   readonly #pendingQueries = new Set<PendingQuery>();
   readonly #deadlines: Deadlines<PendingQuery>;
+  /** The callers that `partOf` has created. They close with this caller. */
   readonly #parts: Caller[] = [];
   /** Opened by the first command. */
   #opening: PendingSession | null = null;
@@ -102,6 +103,7 @@ export class Caller {
   #session: Session<CallResult> | null = null;
   /** How many commands are in flight. */
   #commandsInFlight = 0;
+  /** Created by `drain`, and resolved when no command is in flight. */
   #idle: Deferred | undefined;
 
   constructor(options: CallerOptions) {

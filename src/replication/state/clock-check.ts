@@ -48,14 +48,14 @@ const MAX_ROUNDS = 8;
 export class ClockCheck {
   readonly #options: ClockCheckOptions;
   readonly #cancel: Cancel;
-  #differences: readonly MemberProblem[] = [];
+  #skewProblems: readonly MemberProblem[] = [];
   #comparedAt: number;
   #disagreedAtLastPoll = false;
   /**
    * Whether a comparison with the other members' clocks has completed. Until then, the state's time relies on the local
    * clock alone.
    */
-  #hasAgreed = false;
+  #hasComparedClocks = false;
   #pendingConfirmation: Promise<void> | null = null;
 
   constructor(options: ClockCheckOptions) {
@@ -73,11 +73,11 @@ export class ClockCheck {
   /** The clocks that differed in the last comparison, plus a problem if the state's time is ahead of the clocks. */
   get problems(): MemberProblem[] {
     const { id, time } = this.#options;
-    if (time.aheadMs <= JUMP_MS) return [...this.#differences];
+    if (time.aheadMs <= JUMP_MS) return [...this.#skewProblems];
     const message = `context.time is ${seconds(time.aheadMs)} s ahead of the clocks, because most members' clocks were wrong`;
     const remedy =
       'it runs 1 % slower until the clocks catch up; until then use ttlMs and delayMs, not expiresAt and at';
-    return [...this.#differences, { member: id, reason: 'clock-differs', message, remedy }];
+    return [...this.#skewProblems, { member: id, reason: 'clock-differs', message, remedy }];
   }
 
   /**
@@ -85,18 +85,18 @@ export class ClockCheck {
    * never compared with other members, returns a promise for that comparison. Returns `null` if no wait is needed.
    */
   confirm(): Promise<void> | null {
-    if (this.#hasAgreed || this.#options.time.aheadMs >= -JUMP_MS) return this.#pendingConfirmation;
-    return (this.#pendingConfirmation ??= this.#askUntilAgreed().finally(() => (this.#pendingConfirmation = null)));
+    if (this.#hasComparedClocks || this.#options.time.aheadMs >= -JUMP_MS) return this.#pendingConfirmation;
+    return (this.#pendingConfirmation ??= this.#compareUntilDone().finally(() => (this.#pendingConfirmation = null)));
   }
 
-  async #askUntilAgreed(): Promise<void> {
+  async #compareUntilDone(): Promise<void> {
     const { clock, reachQuorum } = this.#options;
     const offsets = new Map<NodeId, number>();
     for (let round = 0; round < MAX_ROUNDS; round++) {
       const confirmed = deferred();
       void this.#compare(offsets, confirmed.resolve).then(confirmed.resolve);
       await waitAtMost({ clock, timeoutMs: ROUND_TIMEOUT_MS, letsProcessExit: true }, confirmed.promise);
-      if (this.#hasAgreed) return;
+      if (this.#hasComparedClocks) return;
       await reachQuorum();
     }
     // Most members have not reported their clocks, yet the log has a quorum, as when a primary runs without its backup.
@@ -107,7 +107,7 @@ export class ClockCheck {
   #adoptOffsets(offsets: ReadonlyMap<NodeId, number>): void {
     const { time, others } = this.#options;
     time.agree([...offsets.values()], Math.max(others().length, offsets.size) + 1);
-    this.#hasAgreed = true;
+    this.#hasComparedClocks = true;
   }
 
   /**
@@ -130,7 +130,7 @@ export class ClockCheck {
     };
     if (others.length === 0) this.#adoptOffsets(offsets);
     await Promise.all(others.map(measure));
-    this.#differences = others.flatMap((member) => skewProblems(id, member, offsets.get(member) ?? 0));
+    this.#skewProblems = others.flatMap((member) => skewProblems(id, member, offsets.get(member) ?? 0));
   }
 
   /**
@@ -140,14 +140,14 @@ export class ClockCheck {
   async #measureOffset(member: NodeId): Promise<number | null> {
     const { time, timeOf } = this.#options;
     const sentAt = time.localTime();
-    const theirs = await timeOf(member).catch(() => null); // the member may be down, or run an older version
-    if (typeof theirs !== 'number' || !Number.isFinite(theirs)) return null;
-    return theirs < sentAt ? theirs - sentAt : Math.max(theirs - time.localTime(), 0);
+    const memberTime = await timeOf(member).catch(() => null); // the member may be down, or run an older version
+    if (typeof memberTime !== 'number' || !Number.isFinite(memberTime)) return null;
+    return memberTime < sentAt ? memberTime - sentAt : Math.max(memberTime - time.localTime(), 0);
   }
 
   close(): void {
     this.#cancel();
-    this.#differences = [];
+    this.#skewProblems = [];
   }
 }
 

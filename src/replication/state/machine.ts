@@ -80,8 +80,9 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
   readonly #newContents: () => StateContents;
   readonly #onApplied: () => void;
   readonly #sessions: WrappedMachine<CallResult>;
-  readonly #calls: CallLog;
-  readonly #updates: UpdateLog;
+  readonly #callLog: CallLog;
+  readonly #updateLog: UpdateLog;
+  /** Runs the commands that pass session deduplication. `throughSessions` sets it for each batch. */
   #run: RunCommand = () => undefined;
 
   constructor(definition: AnyState, { clock, log, onWarning, onApplied = () => {} }: StateMachineOptions) {
@@ -106,8 +107,8 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
       },
     );
     const parts = this.#createParts();
-    this.#calls = new CallLog(parts, definition.version ?? 1, onWarning);
-    this.#updates = new UpdateLog(parts);
+    this.#callLog = new CallLog(parts, definition.version ?? 1, onWarning);
+    this.#updateLog = new UpdateLog(parts);
   }
 
   #createParts(): MachineParts {
@@ -145,12 +146,12 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
   }
 
   get effects(): CommandEffects {
-    return this.#calls.effects;
+    return this.#callLog.effects;
   }
 
   /** Whether a logged call has run since this member started. */
   get hasRunCalls(): boolean {
-    return this.#calls.hasRun;
+    return this.#callLog.hasRun;
   }
 
   sessions(): SessionMachineStatus {
@@ -170,7 +171,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
     const answers: CommandAnswer[] = [];
     while (answers.length < entries.length) {
       if (this.contents.chain !== null) answers.push(this.#applyUpdate(entries[answers.length]!));
-      else if (this.#calls.apply(entries, answers)) this.#beginUpdates(entries[answers.length - 1]!.index);
+      else if (this.#callLog.apply(entries, answers)) this.#beginUpdates(entries[answers.length - 1]!.index);
     }
     this.#notifyApplied();
     return answers;
@@ -180,7 +181,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
     const { contents } = this;
     const isNew = contents.store.collections.every(({ collection }) => isEmpty(collection));
     contents.chain = { epoch: 0, sequence: 0, version: isNew ? 0 : 1, origin: null };
-    this.changeover = beginChangeover(contents, index, this.#calls.hasRun);
+    this.changeover = beginChangeover(contents, index, this.#callLog.hasRun);
   }
 
   /**
@@ -188,7 +189,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
    */
   #applyUpdate(entry: CommittedCommand): CommandAnswer {
     if (!isEpochStart(entry.data) && !isPart(entry.data)) return this.#answerCalls(entry.data);
-    const answer = this.#updates.apply(entry);
+    const answer = this.#updateLog.apply(entry);
     if (this.contents.chain === null) this.changeover = { needsSnapshot: true, work: [] };
     return answer;
   }

@@ -34,6 +34,7 @@ export class RollbackGuard {
   #hasCaughtUp = false;
   /** Whether this member was running before a majority of the current voters wanted an older version. */
   #ranBeforeDowngrade = false;
+  /** The sorted ids of the voters at the last check, joined for comparison. */
   #voters = '';
   #lastPoll: { readonly members: readonly NodeId[]; readonly until: number } | null = null;
   #isChecking = false;

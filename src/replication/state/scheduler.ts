@@ -137,7 +137,7 @@ export class StateScheduler {
     const expired = (): ExpiredEntries | undefined => {
       const cutoff = this.#expiryCutoff;
       if (cutoff === null || slots().isEmpty) return undefined;
-      if (hidden?.horizon !== cutoff)
+      if (hidden?.cutoff !== cutoff)
         hidden = new ExpiredEntries({ name, kind, timetable: this.#timetable, slotOf }, cutoff);
       return hidden;
     };

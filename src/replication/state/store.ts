@@ -225,10 +225,10 @@ export class Store {
   #requireMigrated(name: 'migrate' | 'revert'): void {
     for (const { name: sharedName, collection } of this.#undeclared) {
       if (!Object.hasOwn(this.#declared, sharedName) || isEmpty(collection)) continue;
-      const left = name === 'migrate' ? collection : this.#declared[sharedName]!;
-      if (!isEmpty(left))
+      const oldCollection = name === 'migrate' ? collection : this.#declared[sharedName]!;
+      if (!isEmpty(oldCollection))
         throw new Error(
-          `it left data in the ${this.nameOf(left).kind} ${sharedName}, whose kind changes; move all entries out`,
+          `it left data in the ${this.nameOf(oldCollection).kind} ${sharedName}, whose kind changes; move all entries out`,
         );
     }
   }

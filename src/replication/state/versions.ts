@@ -91,12 +91,12 @@ export class Versions {
   /** The version to which `member` should now migrate or revert the data; `null` if it should do neither. */
   migrationTarget(member: NodeId, dataVersion = this.data): number | null {
     const { version, reverts, failure } = this.#versionInfoOf(member, dataVersion);
-    const agreed = failure !== null || dataVersion === 0 ? dataVersion : this.#majorityVersion(dataVersion);
-    if (agreed === dataVersion || this.#options.kind.isOutvoted(member)) return null;
-    if (agreed > dataVersion) return version === agreed ? agreed : null;
+    const target = failure !== null || dataVersion === 0 ? dataVersion : this.#majorityVersion(dataVersion);
+    if (target === dataVersion || this.#options.kind.isOutvoted(member)) return null;
+    if (target > dataVersion) return version === target ? target : null;
     const { id, rollback } = this.#options;
-    if (member === id && this.#majorityVersion(dataVersion, rollback?.confirmed) !== agreed) return null;
-    return version === dataVersion && reverts ? agreed : null;
+    if (member === id && this.#majorityVersion(dataVersion, rollback?.confirmed) !== target) return null;
+    return version === dataVersion && reverts ? target : null;
   }
 
   /** Whether most voters have announced an older version than that of the data. */
@@ -108,8 +108,10 @@ export class Versions {
   get serving(): NodeId[] {
     const { data } = this;
     const { peers, kind } = this.#options;
-    const fits = (version: number): boolean => (data === 0 ? version !== NO_STATE : version === data);
-    return peers.all.filter((member) => fits(this.#versionInfoOf(member, data).version) && !kind.isOutvoted(member));
+    const canUseData = (version: number): boolean => (data === 0 ? version !== NO_STATE : version === data);
+    return peers.all.filter(
+      (member) => canUseData(this.#versionInfoOf(member, data).version) && !kind.isOutvoted(member),
+    );
   }
 
   /** The members that can migrate the data to the majority's version; empty if it already has that version. */
@@ -158,6 +160,10 @@ export class Versions {
     return this.data !== 0 && this.program !== NO_STATE && this.data !== this.program;
   }
 
+  /**
+   * Whether the data's version may be about to change: the log still holds calls, this member's announcement is not in
+   * the log yet, or a migration is due.
+   */
   get #isChanging(): boolean {
     return this.#options.machine.contents.chain === null || !this.isAnnounced || this.migrating.length > 0;
   }
@@ -175,9 +181,9 @@ export class Versions {
 
   /** Whether the version mismatch can only be resolved by changing a program, not by restarting other members. */
   get isStuck(): boolean {
-    const { data, program: current } = this;
+    const { data, program } = this;
     if (!this.#hasMismatch) return false;
-    if (current > data) return this.#failure !== null;
+    if (program > data) return this.#failure !== null;
     return !this.serving.some((member) => {
       const { reverts, failure } = this.#versionInfoOf(member, data);
       return reverts && failure === null;
@@ -221,7 +227,7 @@ export class Versions {
    * The majority's version: the highest version above `dataVersion` that most voters have reached, or else the lowest
    * below it to which most have rolled back.
    */
-  #majorityVersion(dataVersion: number, counted = this.#options.peers.voters): number {
+  #majorityVersion(dataVersion: number, countedVoters = this.#options.peers.voters): number {
     const { peers } = this.#options;
     const voters = peers.voters.filter((member) => this.#versionInfoOf(member, dataVersion).version !== NO_STATE);
     const versions = voters.map((member) => {
@@ -229,7 +235,7 @@ export class Versions {
       // A member whose migration failed still counts towards the new version, so that the next upgraded member attempts
       // the migration too. Otherwise that member would report ready, and the faulty rollout would continue.
       const hasVote = failure === null || (wanted > dataVersion && !peers.anyLacksFeature('migration-turns'));
-      return hasVote && counted.includes(member) ? wanted : dataVersion;
+      return hasVote && countedVoters.includes(member) ? wanted : dataVersion;
     });
     versions.sort((a, b) => a - b);
     const [lower = dataVersion, upper = dataVersion] = [

@@ -28,8 +28,8 @@ const expiredPages = /* @__PURE__ */ new WeakMap<object, ExpirySlot>();
  * The entries of a map that have expired and are not deleted yet. They are hidden from the running command or query.
  */
 export class ExpiredEntries {
-  /** The cutoff: entries with an earlier slot have expired. A slot is an expiry time, followed by two tiebreakers. */
-  readonly horizon: ExpirySlot;
+  /** Entries with an earlier slot have expired. A slot is an expiry time, followed by two tiebreakers. */
+  readonly cutoff: ExpirySlot;
   readonly #map: ExpiringMap;
   /**
    * The expired keys that the running command has set again, each with its sequence number. An iteration that began
@@ -39,13 +39,13 @@ export class ExpiredEntries {
 
   constructor(map: ExpiringMap, cutoff: ExpirySlot) {
     this.#map = map;
-    this.horizon = cutoff;
+    this.cutoff = cutoff;
   }
 
   get size(): number {
     const { name, kind, timetable } = this.#map;
     let size = this.#countBeforeCutoffTime;
-    for (const entry of timetable.values({ from: [this.horizon[0], 0, 0], to: this.horizon })) {
+    for (const entry of timetable.values({ from: [this.cutoff[0], 0, 0], to: this.cutoff })) {
       if (entry[0] === name && entry[1] === kind) size++;
     }
     return size;
@@ -53,12 +53,12 @@ export class ExpiredEntries {
 
   get #countBeforeCutoffTime(): number {
     const { name, kind, timetable } = this.#map;
-    return timetable.countsOf(name, kind).sumBefore(this.horizon[0]);
+    return timetable.countsOf(name, kind).sumBefore(this.cutoff[0]);
   }
 
   has(key: StateKey): boolean {
     const slot = this.#map.slotOf(key);
-    return slot !== undefined && isBefore(slot, this.horizon);
+    return slot !== undefined && isBefore(slot, this.cutoff);
   }
 
   /** Records that the command sets a key. Returns whether that replaces an expired entry. */
@@ -77,9 +77,9 @@ export class ExpiredEntries {
       this.has(key) || (this.#replacedKeys.get(identityOf(key)) ?? -1) >= replacedBefore;
     const entries = read((page, keys) => {
       const cachedCutoff = expiredPages.get(page);
-      if (cachedCutoff !== undefined && !isBefore(this.horizon, cachedCutoff)) return true;
+      if (cachedCutoff !== undefined && !isBefore(this.cutoff, cachedCutoff)) return true;
       if (!keys().every(isExpired)) return false;
-      expiredPages.set(page, this.horizon);
+      expiredPages.set(page, this.cutoff);
       return true;
     });
     return omitKeys(entries, isExpired);

@@ -66,8 +66,8 @@ export class SortedKeys<K extends StateKey> {
   insertKey(at: number, key: K): void {
     insert(this.keys, at, key);
     if (this.#abbreviations === null) return;
-    const fits = typeof key === 'string' && key.startsWith(this.#prefix);
-    if (fits) insert(this.#abbreviations, at, abbreviationOf(key, this.#prefix.length));
+    const hasCommonPrefix = typeof key === 'string' && key.startsWith(this.#prefix);
+    if (hasCommonPrefix) insert(this.#abbreviations, at, abbreviationOf(key, this.#prefix.length));
     else this.#abbreviations = null;
   }
 

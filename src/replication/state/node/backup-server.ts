@@ -40,8 +40,8 @@ export class BackupServer {
   readonly #journal: FileJournal;
   readonly #clock: Clock;
   readonly #chunkBytes: number;
-  readonly #open = new Map<string, OpenBackup>();
-  #opening = 0;
+  readonly #openBackups = new Map<string, OpenBackup>();
+  #openingCount = 0;
   #isClosed = false;
 
   constructor(journal: FileJournal, clock: Clock, maxFrameBytes = Infinity) {
@@ -61,20 +61,20 @@ export class BackupServer {
   };
 
   async #begin(): Promise<BackupManifest> {
-    if (this.#open.size + this.#opening >= MAX_BACKUPS)
+    if (this.#openBackups.size + this.#openingCount >= MAX_BACKUPS)
       throw new QuorateError('overloaded', `${MAX_BACKUPS} backups are being taken; wait until one has ended`);
-    this.#opening++;
-    const { journal, files } = await openFrozenJournal(this.#journal.directory).finally(() => this.#opening--);
+    this.#openingCount++;
+    const { journal, files } = await openFrozenJournal(this.#journal.directory).finally(() => this.#openingCount--);
     const id = crypto.randomUUID();
     try {
       const source = await collectBackupSource(journal);
-      this.#open.set(id, { source, close: () => files.close(), cancelExpiry: () => {} });
+      this.#openBackups.set(id, { source, close: () => files.close(), cancelExpiry: () => {} });
       const { groups } = await buildReport(journal, files);
       if (this.#isClosed) throw new QuorateError('not-served', 'the member is being closed; ask another one');
       this.#touch(id);
       return { id, metadata: source.metadata, files: source.files.map(({ name, bytes }) => ({ name, bytes })), groups };
     } catch (error) {
-      this.#open.delete(id);
+      this.#openBackups.delete(id);
       await files.close();
       throw error;
     }
@@ -82,7 +82,7 @@ export class BackupServer {
 
   /** Returns an open backup, and resets its idle timer. @throws QuorateError with code `not-found` */
   #touch(id: string): BackupSource {
-    const backup = this.#open.get(id);
+    const backup = this.#openBackups.get(id);
     if (backup === undefined) {
       const reason = `the leader restarted or changed, or nothing was fetched for ${BACKUP_IDLE_MS} ms`;
       throw new QuorateError('not-found', `the backup was interrupted: ${reason}; take it again`);
@@ -102,8 +102,8 @@ export class BackupServer {
   }
 
   async #end(id: string): Promise<null> {
-    const backup = this.#open.get(id);
-    this.#open.delete(id);
+    const backup = this.#openBackups.get(id);
+    this.#openBackups.delete(id);
     backup?.cancelExpiry();
     await backup?.close();
     return null;
@@ -112,6 +112,6 @@ export class BackupServer {
   /** Aborts the backups in progress. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all([...this.#open.keys()].map((id) => this.#end(id)));
+    await Promise.all([...this.#openBackups.keys()].map((id) => this.#end(id)));
   }
 }

@@ -49,10 +49,11 @@ export function isolateFromOriginal(
   resolve: Resolve = (host) => lookup(host, { all: true }),
 ): AddressRedirect {
   const configuredAddresses = new Map(Object.entries(options.members));
+  // The original cluster's members, whose stored addresses must not be dialed. Determined at the first call.
   let original: readonly Member[] | undefined;
   // If the configured and the stored addresses resolve to the same servers, the directory is not a copy. It is then
   // safe to also dial the stored members that the option `members` does not list.
-  const admitUnlisted = async (stored: readonly Member[]): Promise<void> => {
+  const dialUnlistedMembers = async (stored: readonly Member[]): Promise<void> => {
     const unlisted = stored.filter(({ id }) => !configuredAddresses.has(id));
     if (unlisted.length === 0) return;
     for (const { id, address } of stored) {
@@ -65,22 +66,23 @@ export function isolateFromOriginal(
     if (original === undefined) {
       original = findOriginalMembers(options, stored);
       // If a DNS lookup fails, the unlisted members stay undialed. A warning about the addresses was already logged.
-      admitUnlisted(original).catch(() => {});
+      dialUnlistedMembers(original).catch(() => {});
     }
-    const avoided = original;
+    const originalMembers = original;
     return stored.map(({ id, address }) => {
-      const isOriginal = avoided.some((member) => member.id === id && member.address === address);
+      const isOriginal = originalMembers.some((member) => member.id === id && member.address === address);
       return { id, address: isOriginal ? (configuredAddresses.get(id) ?? null) : address };
     });
   };
 }
 
-async function isSameServer(stored: unknown, configuredAddresses: unknown, resolve: Resolve): Promise<boolean> {
-  const one = parseAddress('members', stored);
-  const other = parseAddress('members', configuredAddresses);
-  if (one.port !== other.port) return false;
-  const ips = (await resolve(one.host)).map(({ address }) => address);
-  return (await resolve(other.host)).some(({ address }) => ips.includes(address));
+/** Whether two addresses have the same port, and hosts that resolve to a common IP address. */
+async function isSameServer(stored: unknown, configured: unknown, resolve: Resolve): Promise<boolean> {
+  const storedAddress = parseAddress('members', stored);
+  const configuredAddress = parseAddress('members', configured);
+  if (storedAddress.port !== configuredAddress.port) return false;
+  const ips = (await resolve(storedAddress.host)).map(({ address }) => address);
+  return (await resolve(configuredAddress.host)).some(({ address }) => ips.includes(address));
 }
 
 /**
@@ -123,8 +125,8 @@ export function storeNewAddress(
   const address = pendingAddresses.get(transport.id);
   const check = async (): Promise<void> => {
     const { leader, addresses: stored } = node.status();
-    for (const [id, configuredAddresses] of pendingAddresses)
-      if (leader !== null && stored[id] === configuredAddresses) pendingAddresses.delete(id);
+    for (const [id, configured] of pendingAddresses)
+      if (leader !== null && stored[id] === configured) pendingAddresses.delete(id);
   };
   const stopChecking = every(clock, CHECK_MS, check);
   const store = async (signal: AbortSignal): Promise<void> => {

@@ -86,7 +86,8 @@ export async function openPod<Node extends { close(): Promise<void> }>(
 /**
  * Exchanges hellos with the other pods, and carries out the decisions from `decisions.ts`. It is the node's membership
  * manager (`steward`). A volume's `founding` identifies its cluster, and is `null` while the volume is blank. A welcome
- * is the leader's permission for a blank volume to join.
+ * is the leader's permission for a blank volume to join. The gate is a transport wrapper that blocks the node's
+ * messages until the pod knows its cluster.
  */
 class Pod implements MembershipManager {
   readonly #options: PodOptions;
@@ -206,9 +207,9 @@ class Pod implements MembershipManager {
     const { set, transport } = this.#options;
     const view = this.#view();
     const { addresses, leader } = this.#node.status();
-    const isFirst = view.volume.founding === null && ordinalOf(set, view.id) === 0;
+    const isBlankFirstPod = view.volume.founding === null && ordinalOf(set, view.id) === 0;
     const leaders = leader === null ? view.others.flatMap((pod) => (pod.isUp ? (pod.leader ?? []) : [])) : [];
-    const podsToDial = [...leaders, ...(isFirst ? firstPods(set, 2 * set.initialMemberCount) : [])];
+    const podsToDial = [...leaders, ...(isBlankFirstPod ? firstPods(set, 2 * set.initialMemberCount) : [])];
     for (const id of new Set([...podsToDial, ...transport.status().peers.map((peer) => peer.id)])) {
       if (ordinalOf(set, id) === null || isInitialMember(set, id) || Object.hasOwn(addresses, id)) continue;
       transport.setAddress(id, podsToDial.includes(id) ? addressOf(set, id) : null);
@@ -231,6 +232,9 @@ class Pod implements MembershipManager {
     this.#sendHellos();
   }
 
+  /**
+   * The initial volumes of a new cluster, once the conditions for a bootstrap have held for long enough; else `null`.
+   */
   #dueBootstrap(): InitialVolumes | null {
     const { clock, electionTimeoutMs } = this.#options;
     const initialVolumes = planBootstrap(this.#view());

@@ -41,14 +41,19 @@ export function podProblems(view: PodView, node: NodeView, nodeProblems: readonl
   const otherClusters = up
     .filter((pod) => isFromOtherCluster(initialVolumes, pod))
     .map(({ id }) => otherClusterProblem(view.id, id));
-  const lost = up
+  const lostVolumes = up
     .filter((pod) => isNewcomer(initialVolumes, pod) && node.members.includes(pod.id))
-    .map(({ id }) => lostProblem(id, node));
-  const explained = [...otherClusters, ...lost].map(({ member }) => member);
+    .map(({ id }) => lostVolumeProblem(id, node));
+  const explainedMembers = [...otherClusters, ...lostVolumes].map(({ member }) => member);
   const rest = nodeProblems
-    .filter(({ member, reason }) => reason !== 'not-a-member' && !explained.includes(member))
+    .filter(({ member, reason }) => reason !== 'not-a-member' && !explainedMembers.includes(member))
     .map((problem) => (problem.reason === 'unknown-host' ? { ...problem, remedy: NO_DNS_NAME_REMEDY } : problem));
-  return [...otherClusters, ...(hasRole(view, node.membership) ? [] : [joiningProblem(view, node)]), ...lost, ...rest];
+  return [
+    ...otherClusters,
+    ...(hasRole(view, node.membership) ? [] : [joiningProblem(view, node)]),
+    ...lostVolumes,
+    ...rest,
+  ];
 }
 
 /** Two pods have the logs of different clusters. */
@@ -58,7 +63,7 @@ export function otherClusterProblem(ownId: NodeId, member: NodeId): MemberProble
   return { member, reason: 'other-cluster', message, remedy };
 }
 
-function lostProblem(member: NodeId, { leader }: NodeView): MemberProblem {
+function lostVolumeProblem(member: NodeId, { leader }: NodeView): MemberProblem {
   const message = `${member} has lost its volume, and must be removed and added again`;
   return { member, reason: 'journal-lost', message, remedy: leader === null ? NO_LEADER_REMEDY : AUTOMATIC_REMEDY };
 }
@@ -82,14 +87,14 @@ function blankVolumeProblems({ set, id, others }: PodView, { peers }: NodeView):
   const unreachable = missing.map((member) =>
     unreachableProblem(member, peers.find((peer) => peer.id === member)?.problem),
   );
-  const survivor = others.find(({ volume }) => volume.founding !== null);
-  if (survivor === undefined && unreachable.length > 0) return unreachable;
+  const podWithData = others.find(({ volume }) => volume.founding !== null);
+  if (podWithData === undefined && unreachable.length > 0) return unreachable;
   const message = `${id} has an empty volume, and waits`;
-  if (survivor === undefined)
+  if (podWithData === undefined)
     return [{ member: id, reason: 'no-leader', message: `${message} for the cluster to begin`, remedy: NOT_UP_REMEDY }];
   if (others.some((pod) => pod.isUp && pod.leader !== null))
     return [{ member: id, reason: 'not-a-member', message: `${message} to be added`, remedy: AUTOMATIC_REMEDY }];
-  const explanation = `${message}: ${survivor.id} has the log of a cluster that has no leader`;
+  const explanation = `${message}: ${podWithData.id} has the log of a cluster that has no leader`;
   return [{ member: id, reason: 'no-majority', message: explanation, remedy: NO_LEADER_REMEDY }, ...unreachable];
 }
 

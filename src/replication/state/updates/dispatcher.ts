@@ -1,6 +1,7 @@
 /**
  * Chooses the primary: the one member that runs a state's commands, and replicates their changes as "updates". This
- * applies only while the log holds updates, in which case `contents.chain` is set.
+ * applies only while the log holds updates, in which case `contents.chain` is set. The primary is normally the leader;
+ * a follower that acts as the primary is called the deputy.
  */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
@@ -155,14 +156,15 @@ export class Dispatcher {
   reconcile(): void {
     const { peers, machine } = this.#options;
     if (this.#isClosed) return;
-    const before = this.#deputy;
+    const previousDeputy = this.#deputy;
     this.#deputy = peers.leader === peers.id && machine.contents.chain !== null ? this.#chooseDeputy() : null;
     if (this.#deputy === null) return this.#wakeForWork();
-    if (before === null)
+    if (previousDeputy === null)
       this.#primary.resign(new QuorateError('transferring', 'another member is taking over the commands; try again'));
-    if (!this.#isRenewing || before !== this.#deputy) void this.#renewDeputy(this.#deputy);
+    if (!this.#isRenewing || previousDeputy !== this.#deputy) void this.#renewDeputy(this.#deputy);
   }
 
+  /** The follower that should run the commands; `null` if the leader should run them itself. */
   #chooseDeputy(): NodeId | null {
     const { peers, versions, clock } = this.#options;
     const now = clock.now();
@@ -241,6 +243,7 @@ export class Dispatcher {
     return peers.leader === peers.id ? this.#deputy === null : this.#isFollower && clock.now() < this.#deputyUntil;
   }
 
+  /** Wakes the primary if it must migrate the data, switch the log back to calls, or handle due expiries and calls. */
   #wakeForWork(): void {
     const { peers, versions, kind } = this.#options;
     if (!this.#isPrimary) return;
@@ -248,6 +251,7 @@ export class Dispatcher {
     this.#wakeWhenDue();
   }
 
+  /** Wakes the primary when the next expiry or scheduled call is due: now, or with a timer. */
   #wakeWhenDue(): void {
     const { machine, versions, clock } = this.#options;
     const at = machine.contents.store.scheduler.next?.[0];

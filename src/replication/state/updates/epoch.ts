@@ -91,14 +91,14 @@ export class Epoch {
 
   /** Migrates or reverts the data. Returns an error message, or `null` on success. */
   migrate(to: number): string | null {
-    const [name, other] = to > this.version ? (['migrate', this.version] as const) : (['revert', to] as const);
+    const [name, otherVersion] = to > this.version ? (['migrate', this.version] as const) : (['revert', to] as const);
     const { store } = this.contents;
     const call = `${name} ${to}`;
     store.scheduler.hideExpired(this.#time);
     const refusal =
       this.#lostRuns.refusalOf(call) ??
-      this.#addInternal(store.migrate(name, other, ++this.#lastCommandNumber, this.#time));
-    this.#endRun(call);
+      this.#addInternal(store.migrate(name, otherVersion, ++this.#lastCommandNumber, this.#time));
+    this.#measureRun(call);
     if (refusal !== null) return `${name} from version ${this.version} to ${to} failed: ${refusal.message}`;
     this.#migratedFrom = this.version;
     this.version = to;
@@ -151,6 +151,7 @@ export class Epoch {
     this.#sizeWithBacklog = this.hasDueWork ? scheduler.size : Infinity;
   }
 
+  /** Processes one item of the timetable: deletes an expired entry, or runs a scheduled call. */
   #runSlot(slot: ExpirySlot): void {
     const { scheduler, changes } = this.contents.store;
     if (slot === scheduler.nextCall) scheduler.hideExpired(this.#time);
@@ -191,7 +192,7 @@ export class Epoch {
     const error = this.#lostRuns.refusesAny ? this.#lostRuns.refusalOf(idOf(source)) : undefined;
     if (error !== undefined) return this.#refuse(error);
     const result = this.contents.store.run(call, index, this.#time);
-    this.#endRun(source);
+    this.#measureRun(source);
     return result;
   }
 
@@ -200,7 +201,8 @@ export class Epoch {
     return this.contents.store.changes.during(() => ({ error }));
   }
 
-  #endRun(source: CallSource): void {
+  /** Measures the command that has just run, and records it if it is slow and the update's slowest so far. */
+  #measureRun(source: CallSource): void {
     const ms = this.#clock.now() - this.#lastMeasuredAt;
     this.#lastMeasuredAt += ms;
     if (ms >= (this.#slowestRun?.ms ?? SLOW_MS))
@@ -212,7 +214,7 @@ export class Epoch {
    * `null` on success.
    */
   #addInternal(result: CallResult): Refusal | null {
-    const outcome = isRefused(result) ? result : this.#add(0, undefined);
+    const outcome = isRefused(result) ? result : this.#addToUpdate(0, undefined);
     return isRefused(outcome) ? outcome.error : null;
   }
 
@@ -220,7 +222,7 @@ export class Epoch {
    * Adds the last command's changes and result to the update. If they cannot be replicated, rolls the command back and
    * returns an error result.
    */
-  #add(position: number, result: CallResult): CallResult {
+  #addToUpdate(position: number, result: CallResult): CallResult {
     const { store } = this.contents;
     try {
       this.#writer.add(store, position, result, this.#maxResultBytes);
@@ -239,6 +241,7 @@ export class Epoch {
     this.#answers = this.#applyThroughSessions(commands.map((data) => ({ index: ++this.#lastCommandNumber, data })));
   }
 
+  /** Runs a command that the sessions have found to be new, and adds its changes and result to the update. */
   #run({ index, data }: CommittedCommand): CallResult {
     const { store } = this.contents;
     const position = index - (this.#lastCommandNumber - this.#commands.length + 1);
@@ -252,7 +255,7 @@ export class Epoch {
     if ('name' in call && !store.hasCommand(call.name)) return undefined;
     store.scheduler.hideExpired(this.#time);
     const result = 'error' in call ? this.#refuse(call.error) : this.#runCall(call, index, command);
-    return (this.#results[position] = this.#add(position, result));
+    return (this.#results[position] = this.#addToUpdate(position, result));
   }
 
   /**

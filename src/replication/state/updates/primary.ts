@@ -200,13 +200,13 @@ export class Primary {
     epoch.begin(round.time);
     const { version } = epoch;
     if (kind.shouldSwitchBack(version)) return epoch.take(true);
-    const mayDelete = this.#expiryUpdate === null;
-    const hasDeleted = this.#migrate(epoch, mayDelete);
+    const mayDeleteExpired = this.#expiryUpdate === null;
+    const hasDeletedExpired = this.#migrate(epoch, mayDeleteExpired);
     const refusal = versions.refusalOfCall(epoch);
     const mayRunFunctions = refusal === null;
-    const runsDue = mayRunFunctions && (mayDelete ? epoch.hasDueWork : epoch.hasDueCall);
-    if (runsDue) epoch.runDue(true);
-    const hadDue = hasDeleted || runsDue;
+    const shouldRunDueWork = mayRunFunctions && (mayDeleteExpired ? epoch.hasDueWork : epoch.hasDueCall);
+    if (shouldRunDueWork) epoch.runDue(true);
+    const didDueWork = hasDeletedExpired || shouldRunDueWork;
     if (mayRunFunctions && epoch.hasDueCall) return epoch.take();
     for (let bytes = 0; round.requests > 0 && bytes < STEP_BYTES; round.requests--) {
       const request = this.#waiting.shift()!;
@@ -216,10 +216,10 @@ export class Primary {
       else requests.push(request);
     }
     if (round.requests === 0) this.#round = null;
-    if (requests.length === 0 && !hadDue && epoch.version === version) return null;
+    if (requests.length === 0 && !didDueWork && epoch.version === version) return null;
     epoch.runCommands(requests.flatMap(({ commands }) => commands));
     const prepared = epoch.take();
-    if (hadDue) this.#expiryUpdate = prepared;
+    if (didDueWork) this.#expiryUpdate = prepared;
     return prepared;
   }
 
@@ -227,16 +227,16 @@ export class Primary {
    * Migrates the data if a migration is due. Expired entries are deleted first, over several steps if needed, because
    * the migration cannot see or convert them. Returns whether this step deleted any.
    */
-  #migrate(epoch: Epoch, mayDelete: boolean): boolean {
+  #migrate(epoch: Epoch, mayDeleteExpired: boolean): boolean {
     const { id, versions, migrationFailed } = this.#options;
     if (epoch.version === 0) epoch.version = versions.program;
     const to = versions.migrationTarget(id, epoch.version);
     if (to === null) return false;
-    const deletes = mayDelete && epoch.hasExpired;
-    if (deletes) epoch.runDue(false);
+    const shouldDelete = mayDeleteExpired && epoch.hasExpired;
+    if (shouldDelete) epoch.runDue(false);
     const failure = epoch.hasExpired ? null : epoch.migrate(to);
     if (failure !== null) migrationFailed(failure);
-    return deletes;
+    return shouldDelete;
   }
 
   #send(

@@ -82,14 +82,14 @@ export function isPart(entry: Uint8Array): boolean {
   return entry[0] === PART || entry[0] === LAST_PART;
 }
 
-const head = /* @__PURE__ */ new ByteWriter();
+const headerWriter = /* @__PURE__ */ new ByteWriter();
 
 export function encodePart({ epoch, sequence, isLast, bytes }: UpdatePart): Uint8Array {
-  head.begin();
-  head.byte(isLast ? LAST_PART : PART);
-  head.count(epoch);
-  head.count(sequence);
-  return joinBytes([head.written(), bytes]);
+  headerWriter.begin();
+  headerWriter.byte(isLast ? LAST_PART : PART);
+  headerWriter.count(epoch);
+  headerWriter.count(sequence);
+  return joinBytes([headerWriter.written(), bytes]);
 }
 
 /** Decodes a part. Its bytes are a view of the entry. @throws MalformedError */
@@ -148,17 +148,17 @@ export class UpdateWriter {
 
   /** Returns the encoded update with the added results and changes, and resets the writer. */
   take(store: Store, { number, time, version, isLast, commands }: Update): Uint8Array {
-    head.begin();
-    head.byte(FORMAT);
-    for (const count of [number, time, version, Number(isLast), commands.length]) head.count(count);
-    for (const command of commands) head.piece(command);
-    head.count(this.#collections.size);
+    headerWriter.begin();
+    headerWriter.byte(FORMAT);
+    for (const count of [number, time, version, Number(isLast), commands.length]) headerWriter.count(count);
+    for (const command of commands) headerWriter.piece(command);
+    headerWriter.count(this.#collections.size);
     for (const collection of this.#collections.keys()) {
       const { name, kind } = store.nameOf(collection);
-      head.ascii(name);
-      head.ascii(kind);
+      headerWriter.ascii(name);
+      headerWriter.ascii(kind);
     }
-    const bytes = joinBytes([head.written(), this.#body.written()]);
+    const bytes = joinBytes([headerWriter.written(), this.#body.written()]);
     this.#body.begin();
     this.#collections.clear();
     return bytes;

@@ -24,13 +24,13 @@ export interface WatchHubOptions {
   readonly serves: (call: Uint8Array) => boolean;
 }
 
-/** The watches that wait with the same call, and have the same answer. */
+/** The waiting watch requests that have the same query call and the same last result (`digest`). */
 interface WatchGroup {
   readonly id: string;
   /** The encoded query call. It is decoded anew for each run, because a query may mutate its arguments. */
   readonly call: Uint8Array;
   readonly digest: string;
-  readonly waiting: Set<Waiter>;
+  readonly waiters: Set<Waiter>;
   /** Unregisters the reads of the group's query. */
   untrack: () => void;
   hasReadTime: boolean;
@@ -66,25 +66,25 @@ export class WatchHub implements ChangeObserver {
   readonly #deadlines: Deadlines<Waiter>;
   /** The groups whose requests have expired unchanged. They are kept, so that a renewal need not rerun the query. */
   readonly #renewingGroups = new Set<WatchGroup>();
-  readonly #renewals: Deadlines<WatchGroup>;
-  #count = 0;
+  readonly #renewalDeadlines: Deadlines<WatchGroup>;
+  #waiterCount = 0;
   #isRefreshing = false;
 
   constructor(options: WatchHubOptions) {
     this.#options = options;
     this.#deadlines = new Deadlines({
       clock: options.clock,
-      count: () => this.#count,
-      isOpen: (waiting) => waiting.group.waiting.has(waiting),
+      count: () => this.#waiterCount,
+      isOpen: (waiter) => waiter.group.waiters.has(waiter),
       expire: ({ group, answer }) => {
-        if (!group.hasReadTime && group.waiting.size === 1 && !this.#renewingGroups.has(group)) {
+        if (!group.hasReadTime && group.waiters.size === 1 && !this.#renewingGroups.has(group)) {
           this.#renewingGroups.add(group);
-          this.#renewals.add(group, options.clock.now() + RENEWAL_MS);
+          this.#renewalDeadlines.add(group, options.clock.now() + RENEWAL_MS);
         }
         answer({ digest: group.digest });
       },
     });
-    this.#renewals = new Deadlines({
+    this.#renewalDeadlines = new Deadlines({
       clock: options.clock,
       count: () => this.#renewingGroups.size,
       isOpen: (group) => this.#renewingGroups.has(group),
@@ -94,7 +94,7 @@ export class WatchHub implements ChangeObserver {
 
   /** How many watches wait. */
   get size(): number {
-    return this.#count;
+    return this.#waiterCount;
   }
 
   get isWatching(): boolean {
@@ -110,7 +110,7 @@ export class WatchHub implements ChangeObserver {
     const { id: member, maxWatches } = this.#options;
     signal?.throwIfAborted();
     // Existing watches get a higher limit, so that new watches cannot take their slots between two requests.
-    if (this.#count >= (digest === null ? maxWatches : 2 * maxWatches))
+    if (this.#waiterCount >= (digest === null ? maxWatches : 2 * maxWatches))
       throw tooManyWatches(`member ${member}`, maxWatches);
     const id = `${digest} ${String.fromCharCode(...checkWatchedCall(bytes))}`;
     const existing = this.#groups.get(id);
@@ -120,7 +120,7 @@ export class WatchHub implements ChangeObserver {
     const answer = this.#run(call, reads);
     if (answer.digest !== digest || digest === null) return answer;
     if (existing !== undefined) return this.#wait(existing, signal);
-    const group: WatchGroup = { id, call, digest, waiting: new Set(), untrack() {}, hasReadTime: false };
+    const group: WatchGroup = { id, call, digest, waiters: new Set(), untrack() {}, hasReadTime: false };
     this.#groups.set(id, group);
     this.#trackReads(group, reads);
     return this.#wait(group, signal);
@@ -147,16 +147,16 @@ export class WatchHub implements ChangeObserver {
       const end = (): void => (unwatch?.(), this.#remove(waiter));
       const waiter: Waiter = { group, answer: (answer) => (end(), resolve(answer)) };
       const unwatch = signal && onAbort(signal, () => (end(), reject(signal.reason)));
-      group.waiting.add(waiter);
-      this.#count++;
+      group.waiters.add(waiter);
+      this.#waiterCount++;
       this.#deadlines.add(waiter, this.#options.clock.now() + (group.hasReadTime ? TIME_QUERY_REFRESH_MS : WAIT_MS));
     });
   }
 
   #remove(waiter: Waiter): void {
     const { group } = waiter;
-    group.waiting.delete(waiter);
-    this.#count--;
+    group.waiters.delete(waiter);
+    this.#waiterCount--;
     this.#dropIfUnused(group);
   }
 
@@ -165,7 +165,7 @@ export class WatchHub implements ChangeObserver {
   }
 
   #dropIfUnused(group: WatchGroup): void {
-    if (group.waiting.size > 0 || this.#renewingGroups.has(group)) return;
+    if (group.waiters.size > 0 || this.#renewingGroups.has(group)) return;
     this.#groups.delete(group.id);
     if (!this.#staleGroups.delete(group)) group.untrack();
   }
@@ -202,7 +202,7 @@ export class WatchHub implements ChangeObserver {
 
   #refresh(group: WatchGroup): void {
     this.#endRenewal(group);
-    if (group.waiting.size === 0) return;
+    if (group.waiters.size === 0) return;
     const reads = new ReadSet();
     let answer: WatchAnswer | null = null;
     try {
@@ -211,7 +211,7 @@ export class WatchHub implements ChangeObserver {
       // Ignore the error here. The waiting clients are told below to poll again, and that request throws it.
     }
     if (answer?.digest !== group.digest || reads.hasReadTime !== group.hasReadTime) {
-      for (const waiter of [...group.waiting]) waiter.answer(answer ?? { digest: group.digest });
+      for (const waiter of [...group.waiters]) waiter.answer(answer ?? { digest: group.digest });
       return;
     }
     this.#staleGroups.delete(group);
@@ -220,9 +220,9 @@ export class WatchHub implements ChangeObserver {
 
   /** Answers all waiting requests, so that their clients ask again. */
   close(): void {
-    for (const { waiting, digest } of [...this.#groups.values()])
-      for (const { answer } of [...waiting]) answer({ digest });
+    for (const { waiters, digest } of [...this.#groups.values()])
+      for (const { answer } of [...waiters]) answer({ digest });
     this.#deadlines.close();
-    this.#renewals.close();
+    this.#renewalDeadlines.close();
   }
 }
