@@ -323,8 +323,8 @@ export class CausalBroadcastMachine extends BaseMachine<
     const { known, run } = peers[peer]!;
     if (run === null || seen[peer] === undefined) return true; // no handshake yet
     for (const sender in seen) {
-      const isOther = sender !== peer && (peers[sender] !== undefined || sender === this.state().id);
-      if (isOther && seen[sender]! > (known[sender] ?? 0)) return true;
+      const isRelevantSender = sender !== peer && (peers[sender] !== undefined || sender === this.state().id);
+      if (isRelevantSender && seen[sender]! > (known[sender] ?? 0)) return true;
     }
     return false;
   }

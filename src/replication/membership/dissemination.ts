@@ -36,6 +36,7 @@ export class Dissemination {
   #gossipAt: number;
   /** Events get priority in every second message, so that neither updates nor events starve. */
   #eventsFirst: boolean;
+  /** How many gossip rounds this member has spent forwarding other departures while it leaves. */
   #relayRounds: number;
 
   constructor(group: Group, state: MembershipState) {
@@ -163,13 +164,13 @@ export class Dissemination {
     const { members, random, options } = this.#group;
     const receivers = members.sample(options.gossipFanout, random);
     for (const { name } of receivers) {
-      if (this.#isDone) break;
+      if (this.#areQueuesEmpty) break;
       const { updates, events } = this.takePiggyback(name);
       this.#group.send(name, { type: 'gossip', updates, events });
     }
     if (this.#group.status === 'leaving' && this.#updates.size > 1 && ++this.#relayRounds === MAX_RELAY_ROUNDS)
       this.#updates.retain(({ member }) => this.#shouldGossip(member.name));
-    const isDone = this.#isDone || receivers.length === 0;
+    const isDone = this.#areQueuesEmpty || receivers.length === 0;
     this.#gossipAt = isDone ? Infinity : now + options.gossipIntervalMs;
     return isDone;
   }
@@ -179,7 +180,7 @@ export class Dissemination {
     this.#gossipAt = Infinity;
   }
 
-  get #isDone(): boolean {
+  get #areQueuesEmpty(): boolean {
     return this.#updates.size + this.#events.size === 0;
   }
 

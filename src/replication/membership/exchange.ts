@@ -101,14 +101,14 @@ export class Exchange {
   /** Answers a sync request with the members whose buckets differ, or with all members if it had no digest. */
   answer(to: NodeId, theirs: Uint8Array | undefined): void {
     const { members, size } = this.#group;
-    if (theirs === undefined) return this.#send(to, false, [...this.#self, ...members.members()]);
+    if (theirs === undefined) return this.#send(to, false, [...this.#ownRecords, ...members.members()]);
     const buckets = bucketCountFor(size, this.#payloadBytes);
     const ours = this.#digestOfSameSize(theirs);
     const differing = members.differing(theirs, ours) ?? [];
     this.#send(
       to,
       false,
-      this.#self.concat(differing),
+      this.#ownRecords.concat(differing),
       buckets * BYTES_PER_BUCKET === ours.length ? ours : this.#digest(buckets),
     );
   }
@@ -131,7 +131,7 @@ export class Exchange {
   }
 
   /** This member's record; empty if a newer process has taken its name. */
-  get #self(): readonly Member[] {
+  get #ownRecords(): readonly Member[] {
     return this.#group.status === 'displaced' ? [] : [this.#group.self];
   }
 
@@ -141,7 +141,7 @@ export class Exchange {
   }
 
   #digest(buckets: number): Uint8Array {
-    return this.#group.members.digest(this.#self[0] ?? null, buckets);
+    return this.#group.members.digest(this.#ownRecords[0] ?? null, buckets);
   }
 
   /** The local digest, with the same number of buckets as `theirs`. */

@@ -15,8 +15,8 @@ interface GossipNode<Value> {
   value: Value;
   bytes: number;
   sent: number;
-  before: GossipNode<Value> | null;
-  after: GossipNode<Value> | null;
+  previous: GossipNode<Value> | null;
+  next: GossipNode<Value> | null;
 }
 
 /** A linked list of the entries with the same send count. */
@@ -50,7 +50,7 @@ export class GossipQueue<Value> {
   /** How many items were never sent. Takes linear time. */
   get unsent(): number {
     let count = 0;
-    for (let entry = this.#levels[0]?.first; entry; entry = entry.after) count++;
+    for (let entry = this.#levels[0]?.first; entry; entry = entry.next) count++;
     return count;
   }
 
@@ -78,7 +78,7 @@ export class GossipQueue<Value> {
   retain(predicate: (value: Value, sent: number) => boolean): void {
     this.#byKey = null; // most entries are removed, so rebuilding the index is faster than deleting from it
     for (const { first } of this.#levels) {
-      for (let entry = first; entry !== null; entry = entry.after)
+      for (let entry = first; entry !== null; entry = entry.next)
         if (!predicate(entry.value, entry.sent)) this.#remove(entry);
     }
   }
@@ -103,7 +103,7 @@ export class GossipQueue<Value> {
       const { first } = level;
       let last: GossipNode<Value> | null = null;
       // An entry that does not fit waits for the next message, and so does the rest of its level.
-      for (let entry = first; entry !== null && entry.bytes <= remainingBytes; entry = entry.after) {
+      for (let entry = first; entry !== null && entry.bytes <= remainingBytes; entry = entry.next) {
         remainingBytes -= entry.bytes;
         into.push(entry.value);
         if (++entry.sent >= limit) this.#forget(entry);
@@ -122,7 +122,7 @@ export class GossipQueue<Value> {
   state(): GossipItem<Value>[] {
     const items: GossipItem<Value>[] = [];
     for (const { first } of this.#levels) {
-      for (let entry = first; entry !== null; entry = entry.after)
+      for (let entry = first; entry !== null; entry = entry.next)
         items.push({ key: entry.key, value: entry.value, bytes: entry.bytes, sent: entry.sent });
     }
     return items;
@@ -132,13 +132,13 @@ export class GossipQueue<Value> {
     if (this.#byKey === null) {
       this.#byKey = new Map();
       for (const { first } of this.#levels)
-        for (let entry = first; entry !== null; entry = entry.after) this.#byKey.set(entry.key, entry);
+        for (let entry = first; entry !== null; entry = entry.next) this.#byKey.set(entry.key, entry);
     }
     return this.#byKey.get(key);
   }
 
   #insert(key: string, value: Value, bytes: number, sent: number): void {
-    const entry = { key, value, bytes, sent, before: null, after: null };
+    const entry = { key, value, bytes, sent, previous: null, next: null };
     this.#size++;
     this.#byKey?.set(key, entry);
     this.#append(entry);
@@ -158,10 +158,10 @@ export class GossipQueue<Value> {
   #append(first: GossipNode<Value>, last = first): void {
     while (this.#levels.length <= first.sent) this.#levels.push({ first: null, last: null });
     const level = this.#levels[first.sent]!;
-    first.before = level.last;
-    last.after = null;
+    first.previous = level.last;
+    last.next = null;
     if (level.last === null) level.first = first;
-    else level.last.after = first;
+    else level.last.next = first;
     level.last = last;
   }
 
@@ -170,10 +170,10 @@ export class GossipQueue<Value> {
   }
 
   /** Unlinks a chain of entries from their level, given its first and last entry. */
-  #unlinkChain(level: Level<Value>, { before }: GossipNode<Value>, { after }: GossipNode<Value>): void {
-    if (before === null) level.first = after;
-    else before.after = after;
-    if (after === null) level.last = before;
-    else after.before = before;
+  #unlinkChain(level: Level<Value>, { previous }: GossipNode<Value>, { next }: GossipNode<Value>): void {
+    if (previous === null) level.first = next;
+    else previous.next = next;
+    if (next === null) level.last = previous;
+    else next.previous = previous;
   }
 }

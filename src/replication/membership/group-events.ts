@@ -69,8 +69,8 @@ export class GroupEvents {
   /** Delivers and gossips an event, unless it is a duplicate. */
   learn(event: GroupEvent, now: number, isOwn = false): void {
     const key = eventKey(event);
-    const forgotten = this.#evictedByRun.get(event.run)?.time ?? this.#evictedTime;
-    if (event.time <= forgotten || this.#seenEvents.has(key)) return;
+    const evictedUpTo = this.#evictedByRun.get(event.run)?.time ?? this.#evictedTime;
+    if (event.time <= evictedUpTo || this.#seenEvents.has(key)) return;
     this.#group.time = Math.max(this.#group.time, event.time);
     this.#seenEvents.set(key, { key, run: event.run, time: event.time });
     if (this.#seenEvents.size > MAX_SEEN) this.#evictOldest();

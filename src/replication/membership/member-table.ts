@@ -133,8 +133,8 @@ export class MemberTable {
     const differs = differenceOf(a, b);
     if (differs === null) return null;
     const digest = (this.#digest ??= new Digest(this.#liveMembers));
-    const gone = [...this.departedMembers()].filter((member) => differs(nameHashOf(member)));
-    return gone.concat(this.#liveMembers.filter((_, index) => differs(digest.bucketAt(index))));
+    const departed = [...this.departedMembers()].filter((member) => differs(nameHashOf(member)));
+    return departed.concat(this.#liveMembers.filter((_, index) => differs(digest.bucketAt(index))));
   }
 
   /** Extends all suspicion deadlines by `ms`, the time for which this process was paused. */
@@ -233,21 +233,21 @@ export class MemberTable {
   }
 
   state(): { members: KnownMember[]; cursor: number; timers: Record<string, number> } {
-    const gone = Array.from(this.#departedMembers.values(), (known) => ({ ...known, suspicion: null }));
+    const departed = Array.from(this.#departedMembers.values(), (known) => ({ ...known, suspicion: null }));
     const timers: Record<string, number> = {};
-    const living = this.#liveMembers.map((member): KnownMember => {
+    const live = this.#liveMembers.map((member): KnownMember => {
       const suspect = this.#suspects.get(member.name);
       if (suspect === undefined) return { update: { member, accuser: null }, suspicion: null, goneAt: Infinity };
       timers[`suspect ${member.name}`] = suspect.deadline;
       return { update: suspect.update, suspicion: suspect.suspicion, goneAt: Infinity };
     });
-    return { members: [...gone, ...living], cursor: this.#cursor, timers };
+    return { members: [...departed, ...live], cursor: this.#cursor, timers };
   }
 
   #addSuspect(suspect: Suspect): void {
     const { name } = suspect.update.member;
-    const former = this.#suspects.get(name);
-    if (former !== undefined) former.isStale = true;
+    const previousSuspicion = this.#suspects.get(name);
+    if (previousSuspicion !== undefined) previousSuspicion.isStale = true;
     this.#suspects.set(name, suspect);
     this.#deadlines.add(suspect.deadline, suspect);
     if (this.#deadlines.size > 2 * this.#suspects.size + MAX_STALE) this.#deadlines.retain(({ isStale }) => !isStale);

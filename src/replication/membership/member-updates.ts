@@ -49,13 +49,13 @@ export class MemberUpdates {
     const { member, accuser } = update;
     if (member.state === known.state && member.incarnation === known.incarnation && member.run === known.run) {
       // Fast path: most updates are duplicates.
-      if (accuser !== null) this.#confirm(known, accuser, now);
+      if (accuser !== null) this.#confirmSuspicion(known, accuser, now);
     } else if (supersedes(member, known)) {
       this.#replace(update, known, now);
     } else if (accuser !== null && member.run === known.run && member.incarnation === known.incarnation) {
-      this.#confirm(known, accuser, now);
+      this.#confirmSuspicion(known, accuser, now);
     } else if (member.name === from && member !== known && supersedes(known, member)) {
-      this.#correct(member, known);
+      this.#sendCorrection(member, known);
     }
   }
 
@@ -63,7 +63,7 @@ export class MemberUpdates {
    * Sends the current record of a name to a process that reported an outdated record of itself. If another process now
    * has the name, the `namesake` output asks the host to deliver the record to the old address.
    */
-  #correct({ name, run, address }: Member, known: Member): void {
+  #sendCorrection({ name, run, address }: Member, known: Member): void {
     const message = { type: 'gossip', updates: [this.#group.members.latestUpdate(name)!], events: [] } as const;
     this.#group.send(name, message);
     if (run !== known.run && address !== null && address !== known.address)
@@ -76,7 +76,7 @@ export class MemberUpdates {
     if (member?.run !== run || !isLive(member)) return;
     this.#group.counters.accused++;
     const accuser = this.#group.self.name;
-    if (member.state === 'suspect') return this.#confirm(member, accuser, now);
+    if (member.state === 'suspect') return this.#confirmSuspicion(member, accuser, now);
     const suspect = withState(member, 'suspect');
     this.#storeAndGossip({ member: suspect, accuser }, now);
     this.#group.output({ type: 'suspected', member: suspect });
@@ -142,7 +142,7 @@ export class MemberUpdates {
   }
 
   /** Records an independent confirmation of a suspicion. */
-  #confirm(member: Member, accuser: NodeId, now: number): void {
+  #confirmSuspicion(member: Member, accuser: NodeId, now: number): void {
     const suspicion = this.#group.members.suspicion(member.name);
     if (suspicion === null || suspicion.accusers.length > suspicion.confirmations) return;
     if (suspicion.accusers.includes(accuser)) return;

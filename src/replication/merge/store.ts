@@ -189,7 +189,7 @@ export class MergeStore {
     const count = newestCount(this.#context, actor) + 1;
     const isFirst = isEmpty(this.#pendingChanges.context);
     addDots(this.#pendingChanges.context, actor, count); // first, so that the removals below do not call `written` early
-    for (const entry of replaced.slice()) this.#remove(entry);
+    for (const entry of replaced.slice()) this.#dropAndRecord(entry);
     addDots(this.#context, actor, count);
     this.#pendingChanges.entries.add(this.#add(path, { actor, count, value }));
     this.#encodedContext = undefined;
@@ -213,7 +213,7 @@ export class MergeStore {
 
   /** @deprecated See `retire`. */
   endRetirements(): void {
-    for (const entry of this.retirements.slice()) this.#remove(entry);
+    for (const entry of this.retirements.slice()) this.#dropAndRecord(entry);
     this.#updateRetired();
   }
 
@@ -227,7 +227,7 @@ export class MergeStore {
 
   /** Removes an entry. The next delta carries the removal to other replicas. */
   remove(entry: Entry): void {
-    this.#remove(entry);
+    this.#dropAndRecord(entry);
     if (this.remover !== null) this.addEvent(this.remover);
   }
 
@@ -238,7 +238,7 @@ export class MergeStore {
     this.#recordChange(actor, count);
   }
 
-  #remove(entry: Entry): void {
+  #dropAndRecord(entry: Entry): void {
     this.#drop(entry);
     this.#recordChange(entry.actor, entry.count);
   }
@@ -450,8 +450,8 @@ export class MergeStore {
 function sortRetirementsLast<EventRange extends readonly [NodeId, ...unknown[]]>(
   ranges: Iterable<EventRange>,
 ): EventRange[] {
-  const isCount = ([actor]: EventRange): number => Number(actor === RETIREMENTS);
-  return Array.from(ranges).sort((a, b) => isCount(a) - isCount(b));
+  const rankOf = ([actor]: EventRange): number => Number(actor === RETIREMENTS);
+  return Array.from(ranges).sort((a, b) => rankOf(a) - rankOf(b));
 }
 
 /** The keys that lead to a node. */

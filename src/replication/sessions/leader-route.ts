@@ -384,18 +384,15 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     if (id === this.#leader) this.#isHandshakeDone = true;
   }
 
-  /**
-   * Switches away from a member that failed a request: to the leader that the error names, or else to the next member.
-   */
+  /** After a failed request, switches to the leader that the error names, or else to the next member. */
   async #failOver(target: NodeId, error: unknown): Promise<void> {
     const leader = leaderIn(error);
-    const namesKnownMember = (): boolean =>
-      typeof leader === 'string' && this.#members.has(leader) && leader !== target;
-    const mayFetchMembers = !namesKnownMember() && error instanceof RequestError; // the member responds, so it can list the members
-    if (mayFetchMembers) await this.#fetchMembersFrom(target, this.#signalFor(target)).catch(() => {});
+    const isKnown = (): boolean => typeof leader === 'string' && this.#members.has(leader) && leader !== target;
+    const canFetch = !isKnown() && error instanceof RequestError; // the member responds, so it can list the members
+    if (canFetch) await this.#fetchMembersFrom(target, this.#signalFor(target)).catch(() => {});
     if (target !== this.#leader) return; // another call has changed the target meanwhile
     this.#addresses.markUnreachable(target);
-    this.#switchTo(namesKnownMember() ? (leader as NodeId) : this.#nextMember(target));
+    this.#switchTo(isKnown() ? (leader as NodeId) : this.#nextMember(target));
     if (leader === this.#leader && leader !== target) this.#markLeaderKnown();
   }
 
@@ -426,7 +423,6 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     for (const route of this.#siblings) if (route.#leader !== this.#leader) route.follow(this.#leader);
   }
 
-  /** The signal that aborts the idempotent requests of this kind to a member; see `#abortRequests`. */
   #signalFor(id: NodeId, kind: RequestKind = 'query'): AbortSignal {
     if (!this.#requestControllers.has(id))
       this.#requestControllers.set(id, { command: new AbortController(), query: new AbortController() });

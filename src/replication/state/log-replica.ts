@@ -125,9 +125,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     }));
     const answerLocally = async (body: unknown, signal?: AbortSignal, timeoutMs?: number): Promise<unknown> => {
       if (isBytes(body)) return commands.propose(body, signal && { signal });
-      return withTimeout({ clock, signal, timeoutMs, what: 'onRequest' }, (timeoutSignal) =>
-        service.answerOther(body, timeoutSignal),
-      );
+      return withTimeout({ clock, signal, timeoutMs, what: 'onRequest' }, (end) => service.answerOther(body, end));
     };
     const route = (this.#route = new LeaderRoute<CallResult>({
       transport,

@@ -78,7 +78,7 @@ export class Seeds {
   readonly #transport: Pick<GossipTransport, 'id' | 'identify' | 'resolverOf'>;
   readonly #platform: Platform;
   readonly #statuses = new Map<string, SeedStatus>();
-  readonly #waiting = new Set<Deferred<true>>();
+  readonly #waiters = new Set<Deferred<true>>();
   /**
    * Whether `ready` was called. If so, the program learns of unreachable seeds from that call, and no error is reported
    * in the background.
@@ -122,7 +122,7 @@ export class Seeds {
     ended.throwIfAborted();
     this.#wasReadyCalled = true;
     const answer = deferred<true>();
-    this.#waiting.add(answer);
+    this.#waiters.add(answer);
     this.#settleWaiters();
     try {
       const limit = { clock: this.#platform.clock, timeoutMs };
@@ -131,7 +131,7 @@ export class Seeds {
         false
       );
     } finally {
-      this.#waiting.delete(answer);
+      this.#waiters.delete(answer);
     }
   }
 
@@ -144,7 +144,7 @@ export class Seeds {
   #settleWaiters(): void {
     const { isReady } = this;
     const error = [...this.#statuses.values()].find((status) => typeof status === 'object');
-    for (const { resolve, reject } of this.#waiting) {
+    for (const { resolve, reject } of this.#waiters) {
       if (isReady) resolve(true);
       else if (error !== undefined) reject(error);
     }
@@ -163,9 +163,9 @@ export class Seeds {
   }
 
   /** Rejoins a seed whenever its member is gone, or its DNS name has gained unknown members. */
-  async #stayJoined(seed: Seed, first: NodeId): Promise<void> {
+  async #stayJoined(seed: Seed, firstName: NodeId): Promise<void> {
     const signal = this.#membership.ended;
-    let name = first;
+    let name = firstName;
     let attempts = 0;
     while (!signal.aborted && (seed.resolve || name !== this.#transport.id)) {
       if (this.#isLivePeer(name)) {
@@ -212,7 +212,7 @@ export class Seeds {
     const status = this.#statuses.get(address);
     try {
       const found = resolve
-        ? await this.#search(await resolve(), status === 'a member')
+        ? await this.#probeRecords(await resolve(), status === 'a member')
         : await this.#identify(address, status === 'nothing' ? Infinity : PROBE_MS);
       if (found === undefined || this.#membership.hasLeft) return null; // joining would undo the leave
       const { name } = found;
@@ -241,27 +241,28 @@ export class Seeds {
    * Probes the addresses of a DNS name in parallel, and returns the first other process that answers. If `hasJoined` is
    * set, skips known live members.
    */
-  async #search(records: readonly string[], hasJoined: boolean): Promise<SeedProcess | undefined> {
+  async #probeRecords(records: readonly string[], hasJoined: boolean): Promise<SeedProcess | undefined> {
     const living = hasJoined ? this.#membership.members().filter(isLive) : [];
     const known = new Set(living.map(({ address }) => address));
     const addresses = records.filter((address) => !known.has(address));
     while (addresses.length > MAX_RECORDS) addresses.splice(Math.floor(this.#platform.random() * addresses.length), 1);
-    const other = deferred<SeedProcess | undefined>();
+    const firstOtherProcess = deferred<SeedProcess | undefined>();
     const answers = addresses.map(async (address) => {
       const found = await this.#identify(address, 2 * PROBE_MS);
-      if (found.name !== this.#transport.id && !(hasJoined && this.#isLivePeer(found.name))) other.resolve(found);
+      if (found.name !== this.#transport.id && !(hasJoined && this.#isLivePeer(found.name)))
+        firstOtherProcess.resolve(found);
       return found;
     });
-    void Promise.allSettled(answers).then(() => other.resolve(undefined));
+    void Promise.allSettled(answers).then(() => firstOtherProcess.resolve(undefined));
     // Compatibility: if no other process answers, use the result for the first address, which may be this process.
     // Silence at the other addresses is not an error: a host's own name can resolve to addresses where nothing listens.
-    return (await other.promise) ?? (hasJoined ? undefined : answers[0]);
+    return (await firstOtherProcess.promise) ?? (hasJoined ? undefined : answers[0]);
   }
 
   #setStatus(address: string, status: SeedStatus): void {
-    const isNew = typeof status === 'object' && typeof this.#statuses.get(address) !== 'object';
-    const hasListener = this.#waiting.size > 0 || this.#membership.listenerCount('conflict') > 0;
-    if (isNew && !hasListener) this.#membership.unheard(status);
+    const isNewError = typeof status === 'object' && typeof this.#statuses.get(address) !== 'object';
+    const hasListener = this.#waiters.size > 0 || this.#membership.listenerCount('conflict') > 0;
+    if (isNewError && !hasListener) this.#membership.unheard(status);
     this.#statuses.set(address, status);
     this.#settleWaiters();
   }

@@ -141,7 +141,7 @@ export class MessageReader {
     let from = '';
     for (let isLast = false; this.#cursor.at < this.#bytes.length;) {
       if (isLast) this.#fail();
-      const end = this.#end(from);
+      const end = this.#readEnd(from);
       isLast = end === '';
       if (!isLast && end <= from) this.#fail();
       yield { from, to: isLast ? null : end, ...this.#readStatement() };
@@ -150,7 +150,7 @@ export class MessageReader {
   }
 
   /** Reads a range's upper bound, which is prefix-compressed against `from`. An empty string means no upper bound. */
-  #end(from: string): string {
+  #readEnd(from: string): string {
     const prefixLength = this.#readCount(from.length);
     const length = this.#readCount(2 * (MAX_KEY_LENGTH - prefixLength) + 1);
     const isWide = length % 2 === 1;

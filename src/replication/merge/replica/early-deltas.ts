@@ -52,8 +52,8 @@ export class EarlyDeltas {
 
   /** Passes each delta whose dependencies are met to `merge`. Repeats, since a merge can unblock other deltas. */
   release(merge: (delta: Delta) => void): void {
-    for (let count = Infinity; this.#waiting.length < count;) {
-      count = this.#waiting.length;
+    for (let previousLength = Infinity; this.#waiting.length < previousLength;) {
+      previousLength = this.#waiting.length;
       for (const early of this.#waiting.slice()) {
         if (!isEmpty(this.#store.lackingOf(early.after)) || !this.#waiting.includes(early)) continue;
         this.#waiting.splice(this.#waiting.indexOf(early), 1);

@@ -119,8 +119,8 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     if (command.type === 'compare') return this.#comparisons.begin(command.peer, true);
     if (command.type === 'too-large') return this.#outgoing.drop(command.peer);
     if (command.type !== 'peers') return this.#askPeers(command.type);
-    const before = state.peers;
-    for (const peer of before) if (!command.peers.includes(peer)) this.#formerPeers.add(peer);
+    const previousPeers = state.peers;
+    for (const peer of previousPeers) if (!command.peers.includes(peer)) this.#formerPeers.add(peer);
     while (this.#formerPeers.size > MAX_FORMER_PEERS)
       this.#formerPeers.delete(this.#formerPeers.values().next().value!);
     const { members } = this.#comparisons;
@@ -131,7 +131,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     }
     if (this.#unsentChanges !== null && !isEmpty(this.#unsentChanges)) this.#deltas.publish(this.#unsentChanges);
     this.#unsentChanges = null;
-    for (const peer of command.peers) if (!before.includes(peer)) this.#comparisons.begin(peer);
+    for (const peer of command.peers) if (!previousPeers.includes(peer)) this.#comparisons.begin(peer);
   }
 
   #askPeers(purpose: 'join' | 'leave'): void {
@@ -215,13 +215,13 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   #fastForward(from: NodeId, retirements: number): boolean {
     const { vector, beyond } = this.#store.context;
     const { run, isFresh } = this.#state;
-    const { youngRuns, hasReplicatedWrite: hasShared } = this.#comparisons;
+    const { youngRuns, hasReplicatedWrite } = this.#comparisons;
     const oldRuns = Object.keys({ ...vector, ...beyond }).filter((actor) => !isFresh && !youngRuns.has(actor));
     if (oldRuns.some((actor) => actor !== run && actor !== RETIREMENTS)) {
       this.outputAtOnce({ type: 'outdated' });
       return false;
     }
-    if (hasShared && oldRuns.includes(run)) this.outputAtOnce({ type: 'rejoined' });
+    if (hasReplicatedWrite && oldRuns.includes(run)) this.outputAtOnce({ type: 'rejoined' });
     this.#store.countRetirements(retirements);
     this.#publish();
     this.#comparisons.begin(from);

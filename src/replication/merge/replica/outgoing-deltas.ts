@@ -70,15 +70,15 @@ export class OutgoingDeltas {
   #takeDependencies(): CausalContext {
     const { context } = this.#node.store;
     const { run } = this.#node.state;
-    const before = this.#lastPublished;
-    const after = intersection(before.causes, context);
+    const previous = this.#lastPublished;
+    const after = intersection(previous.causes, context);
     for (const actor of [run, RETIREMENTS]) {
       delete after.vector[actor];
       delete after.beyond[actor];
     }
-    addDots(after, run, 1, before.count);
+    addDots(after, run, 1, previous.count);
     const count = newestCount(context, run);
-    if (count > before.count) this.#lastPublished = { causes: emptyContext(), count };
+    if (count > previous.count) this.#lastPublished = { causes: emptyContext(), count };
     return after;
   }
 }

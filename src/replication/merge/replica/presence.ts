@@ -124,7 +124,7 @@ export class JoinLeaveTracker {
       this.#lastSyncRequestAt = this.#clock.now();
       askPeers();
     };
-    return this.#waits.until(() => (this.#isReady ||= this.#checkReady() || this.#isColdStart()), ask, signal);
+    return this.#waits.until(() => (this.#isReady ||= this.#checkReady() || this.#hasColdStartTimedOut()), ask, signal);
   }
 
   /** Waits for a peer to confirm all values. Returns `false` if it could not wait. */
@@ -142,7 +142,7 @@ export class JoinLeaveTracker {
     return (this.#isReady ||= this.#peers !== null && this.#peers.every((peer) => this.#startingPeers.has(peer)));
   }
 
-  #isColdStart(): boolean {
+  #hasColdStartTimedOut(): boolean {
     if (this.#peers === null) return false;
     return (this.#isRestored || this.#startingPeers.size > 0) && this.#clock.now() - this.#quietSince >= COLD_START_MS;
   }

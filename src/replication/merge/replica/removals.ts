@@ -36,6 +36,7 @@ export class Removals {
   #rangeCount = 0;
   /** Removals made by events up to this version vector are not cached. */
   #floor: Record<NodeId, number> = {};
+  /** The writes that the current change has removed so far. */
   #removed = emptyContext();
 
   constructor(store: MergeStore) {
@@ -76,9 +77,9 @@ export class Removals {
    */
   unknownTo(theirs: CausalContext): CausalContext {
     const { vector, beyond } = without(this.#store.context, theirs);
-    const behind = Object.keys({ ...vector, ...beyond });
+    const laggingActors = Object.keys({ ...vector, ...beyond });
     const isLacking = (newest: VersionVector): boolean =>
-      behind.some((actor) => (newest[actor] ?? 0) > (theirs.vector[actor] ?? 0));
+      laggingActors.some((actor) => (newest[actor] ?? 0) > (theirs.vector[actor] ?? 0));
     if (isLacking(this.#floor)) return this.#store.removedOf(intersection(this.#store.context, theirs));
     const removed = emptyContext();
     for (const change of this.#changes) if (isLacking(change.newest)) mergeContext(removed, change.removed);

@@ -41,7 +41,7 @@ export class OutgoingTransfers {
   readonly #incarnation: NodeId;
   readonly #maxBytes: number;
   readonly #byPeer = new Map<NodeId, OutgoingTransfer>();
-  #count = 0;
+  #startedCount = 0;
 
   constructor(store: MergeStore, removals: Removals, incarnation: NodeId, maxBytes: number) {
     this.#store = store;
@@ -85,7 +85,7 @@ export class OutgoingTransfers {
     const events = copyContext(newEvents);
     if (!isEmpty(newEvents)) mergeContext(events, this.#removals.unknownTo(peerContext));
     const snapshot = this.#store.snapshotOf(events);
-    const name = `${this.#incarnation} ${++this.#count}`;
+    const name = `${this.#incarnation} ${++this.#startedCount}`;
     return {
       name,
       after: isEmpty(newEvents) ? this.#store.encodedContext : encodeContext(without(context, newEvents)),

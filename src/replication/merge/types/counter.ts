@@ -120,12 +120,12 @@ export function absorbShares(site: Site, runs: ReadonlySet<NodeId>): void {
   const shares = Array.from(parts.shares.values()).filter((share) => runs.has(share.owner) && parts.isDisjoint(share));
   const owners = shares.flatMap(({ owner, absorbed }) => [owner, ...absorbed.map(([other]) => other)]);
   const replaced = owners.flatMap((owner) => parts.entriesOf(owner));
-  const next = newestCount(store.context, actor) + 1;
+  const nextWrite = newestCount(store.context, actor) + 1;
   const absorbed = shares
     .filter((share) => parts.hasAdditions(share))
-    .map((share): AbsorbedShare => [share.owner, share.count, parts.remaining(share), next]);
+    .map((share): AbsorbedShare => [share.owner, share.count, parts.remaining(share), nextWrite]);
   if (absorbed.length === 0) return replaced.forEach((entry) => store.remove(entry));
-  const sum = own !== undefined && !parts.isRemoved(own) ? own : { total: 0, sumStart: next, count: 0 };
+  const sum = own !== undefined && !parts.isRemoved(own) ? own : { total: 0, sumStart: nextWrite, count: 0 };
   if (sum !== own && absorbed.length === 1) return;
   let { total } = sum;
   for (const [, , amount] of absorbed) {
@@ -195,12 +195,12 @@ class CounterParts {
   remaining(share: Share): number {
     if (this.isRemoved(share)) return 0;
     const mark = this.marks.get(share.owner);
-    const removedTo = mark !== undefined && mark.count >= share.sumStart ? mark.count : 0;
-    let remaining = share.total - (removedTo > 0 ? mark!.total : 0);
+    const removedUpTo = mark !== undefined && mark.count >= share.sumStart ? mark.count : 0;
+    let remaining = share.total - (removedUpTo > 0 ? mark!.total : 0);
     // Subtract the amount (`other[2]`) of each excluded share, unless the mark already covers the write that absorbed
     // it (`other[3]`).
     for (const other of share.absorbed)
-      if (other[3] > removedTo && this.isExcluded(other, share)) remaining -= other[2];
+      if (other[3] > removedUpTo && this.isExcluded(other, share)) remaining -= other[2];
     return remaining;
   }
 
@@ -251,12 +251,12 @@ class CounterParts {
 function parse(entry: Entry): CounterPart | null {
   const parts = decodeValue(entry);
   if (!Array.isArray(parts)) return null;
-  const [total, second, last, added] = parts as unknown[];
+  const [total, second, third, lastAdded] = parts as unknown[];
   if (typeof total !== 'number' || !Number.isSafeInteger(total)) return null;
   if (isCount(second)) {
-    const absorbed = Array.isArray(last) ? last.filter(isAbsorbedShare) : [];
+    const absorbed = Array.isArray(third) ? third.filter(isAbsorbedShare) : [];
     // Not a counter entry: this is the layout of a register.
-    if (second === 0 || (last !== undefined && !Array.isArray(last))) return null;
+    if (second === 0 || (third !== undefined && !Array.isArray(third))) return null;
     return {
       entry,
       owner: entry.actor,
@@ -264,11 +264,11 @@ function parse(entry: Entry): CounterPart | null {
       sumStart: second,
       count: entry.count,
       absorbed,
-      lastAdded: isCount(added) ? added : undefined,
+      lastAdded: isCount(lastAdded) ? lastAdded : undefined,
     };
   }
-  return isNodeId(second) && isCount(last)
-    ? { entry, owner: second, total, sumStart: null, count: last, absorbed: [] }
+  return isNodeId(second) && isCount(third)
+    ? { entry, owner: second, total, sumStart: null, count: third, absorbed: [] }
     : null;
 }
 

@@ -98,14 +98,14 @@ const BACKOFF = { backoffMs: 20, maxBackoffMs: 1000 };
 export class Watches {
   readonly #options: WatchesOptions;
   readonly #report: Report;
-  readonly #open = new Set<Watch>();
-  /** The member that holds the open requests. `left` aborts when they must move to another member. */
-  #target: { readonly member: string; readonly left: AbortController } | null = null;
+  readonly #openWatches = new Set<Watch>();
+  /** The member that holds the open requests. `changed` aborts when they must move to another member. */
+  #target: { readonly member: string; readonly changed: AbortController } | null = null;
   #stopProbing: Cancel = () => {};
   #isProbing = false;
   readonly #rounds = new SentRounds();
   /** The answer to the last probe; `undefined` if there was none. */
-  #lastProbe: unknown;
+  #lastProbeAnswer: unknown;
   /** When a probe last succeeded. */
   #healthyAt = -Infinity;
   #reportedAt = -Infinity;
@@ -133,14 +133,14 @@ export class Watches {
     const { maxWatches, clock } = this.#options;
     const call = checkWatchedCall(encodeCall({ name, args }));
     if (this.#isClosed) throw new ClosedError('the client of the state');
-    if (this.#open.size >= maxWatches) throw tooManyWatches('this process', maxWatches);
-    if (this.#open.size === 0) this.#stopProbing = every(clock, PROBE_MS, () => this.#probe());
+    if (this.#openWatches.size >= maxWatches) throw tooManyWatches('this process', maxWatches);
+    if (this.#openWatches.size === 0) this.#stopProbing = every(clock, PROBE_MS, () => this.#probe());
     const watch: Watch = new Watch(
       (digest, closed) => holdProcessUntil(clock, this.#answer(name, { $watch: call, digest }, closed)),
-      () => void (this.#open.delete(watch) && this.#open.size === 0 && this.#stopProbing()),
+      () => void (this.#openWatches.delete(watch) && this.#openWatches.size === 0 && this.#stopProbing()),
       signal,
     );
-    this.#open.add(watch);
+    this.#openWatches.add(watch);
     return watch;
   }
 
@@ -189,7 +189,7 @@ export class Watches {
   #ask(request: WatchRequest, closed: AbortSignal, call: RetriedCall): Promise<unknown> {
     const { ask, currentMember } = this.#options;
     if (this.#target?.member !== currentMember()) this.#dropTarget();
-    const { left: targetChanged } = (this.#target ??= { member: currentMember(), left: new AbortController() });
+    const { changed: targetChanged } = (this.#target ??= { member: currentMember(), changed: new AbortController() });
     return this.#rounds.track((round, lost) =>
       withAnySignal([closed, targetChanged.signal, lost], (signal) =>
         ask({ ...request, round }, { signal, timeoutMs: WATCH_TIMEOUT_MS }, call),
@@ -206,12 +206,12 @@ export class Watches {
     const target = this.#target;
     if (target === null || this.#isProbing) return;
     this.#isProbing = true;
-    this.#rounds.next(this.#lastProbe);
-    this.#lastProbe =
+    this.#rounds.next(this.#lastProbeAnswer);
+    this.#lastProbeAnswer =
       target.member === currentMember()
         ? await withAttempts((call) => ask(READ, { timeoutMs: PROBE_MS }, call)).catch(() => undefined)
         : undefined;
-    const isHealthy = this.#lastProbe !== undefined;
+    const isHealthy = this.#lastProbeAnswer !== undefined;
     this.#isProbing = false;
     if (isHealthy) this.#healthyAt = this.#options.clock.now();
     if (!isHealthy && target === this.#target) this.#dropTarget();
@@ -223,7 +223,7 @@ export class Watches {
     // If the route has already switched members, it may have redirected these requests to a healthy member. Abort them
     // with `ResendError`, which does not make the route fail over again.
     const Reason = target?.member === this.#options.currentMember() ? QuorateError : ResendError;
-    target?.left.abort(
+    target?.changed.abort(
       new Reason('unavailable', `${target.member} cannot confirm that it is in contact with the cluster`),
     );
   }
@@ -231,7 +231,7 @@ export class Watches {
   /** Ends all watches. */
   close(): void {
     this.#isClosed = true;
-    for (const watch of this.#open) void watch.return();
+    for (const watch of this.#openWatches) void watch.return();
   }
 }
 
@@ -239,7 +239,7 @@ export class Watches {
 class Watch implements QueryWatch<unknown> {
   readonly #ask: (digest: string | null, closed: AbortSignal) => Promise<WatchAnswer>;
   readonly #onEnded: () => void;
-  readonly #closed = new AbortController();
+  readonly #closeController = new AbortController();
   readonly #unwatch: Cancel | undefined;
   #digest: string | null = null;
   /** The error that the next read throws. */
@@ -262,7 +262,7 @@ class Watch implements QueryWatch<unknown> {
   }
 
   async #read(): Promise<IteratorResult<unknown, undefined>> {
-    const { signal } = this.#closed;
+    const { signal } = this.#closeController;
     try {
       while (!signal.aborted) {
         const { digest, result } = await this.#ask(this.#digest, signal);
@@ -293,10 +293,10 @@ class Watch implements QueryWatch<unknown> {
   }
 
   #end(failure: { readonly reason: unknown } | null): void {
-    if (this.#closed.signal.aborted) return;
+    if (this.#closeController.signal.aborted) return;
     this.#failure = failure;
     this.#unwatch?.();
-    this.#closed.abort(new ClosedError('the watch'));
+    this.#closeController.abort(new ClosedError('the watch'));
     this.#onEnded();
   }
 }
