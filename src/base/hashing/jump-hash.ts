@@ -2,7 +2,7 @@ import { checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
 import { jumpOfHash } from './jump.js';
 import { hashKey32, type KeyHash } from './key.js';
-import { LayoutHash, type Layout } from './layout-hash.js';
+import { LaidOut, type Layout } from './layout-hash.js';
 import { rankByRehashing } from './mix.js';
 
 /** Options of {@link JumpHash}. */
@@ -26,7 +26,7 @@ export interface JumpHashOptions {
  *
  * @throws InvalidOptionError
  */
-export class JumpHash extends LayoutHash {
+export class JumpHash extends LaidOut {
   constructor(nodes: NodesLike = [], options: JumpHashOptions = {}) {
     super(checkOptions('options', options).hash ?? hashKey32);
     checkOptionKeysLite('JumpHash', options, 'hash');
@@ -39,7 +39,7 @@ export class JumpHash extends LayoutHash {
   }
 
   /**
-   * Builds the lookup functions for the base class `LayoutHash`, which manages the node list: `first` returns the index
+   * Builds the lookup functions for the base class `LaidOut`, which manages the node list: `first` returns the index
    * of the node that owns a hash, and `preferred` ranks several nodes for it.
    *
    * @internal

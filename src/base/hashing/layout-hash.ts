@@ -27,7 +27,7 @@ const EMPTY: Layout = { first: () => 0, preferred: () => [] };
  * A subclass implements `layOut`. To enforce a size limit, it overrides the validation hook `admit`, and calls
  * `usedCapacityWith` for the size after the change; `capacityCost` gives the size of one node.
  */
-export abstract class LayoutHash implements ConsistentHash {
+export abstract class LaidOut implements ConsistentHash {
   /** The weight of each node. Not a `#private` field, so that `console.log` shows it. @internal */
   private readonly weightsByNode = new Map<string, number>();
   readonly #hash: LookupHash;

@@ -1,13 +1,13 @@
 /**
  * Maglev hashing: a key's hash selects a slot in a lookup table, and each slot holds a node. The base class
- * `LayoutHash` manages the node list, and calls `layOut` to rebuild the table after a change.
+ * `LaidOut` manages the node list, and calls `layOut` to rebuild the table after a change.
  */
 import { InvalidOptionError } from '../core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { checkSync } from '../core/callback-results.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
-import { LayoutHash, type Layout } from './layout-hash.js';
+import { LaidOut, type Layout } from './layout-hash.js';
 import { mix32 } from './mix.js';
 
 const MAX_TABLE_SIZE = 0x100_0000;
@@ -58,7 +58,7 @@ export interface MaglevOptions {
  *
  * @throws InvalidOptionError
  */
-export class Maglev extends LayoutHash {
+export class Maglev extends LaidOut {
   /** How many slots the table has. */
   readonly tableSize: number;
   readonly #permutation: (node: string, tableSize: number) => MaglevPermutation;

@@ -1,7 +1,7 @@
 import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.js';
 import { checkEqualWeight, type NodesLike } from './consistent-hash.js';
 import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
-import { LayoutHash, type Layout } from './layout-hash.js';
+import { LaidOut, type Layout } from './layout-hash.js';
 import { derive32 } from './mix.js';
 import { PointCache, type Points } from './points.js';
 
@@ -30,7 +30,7 @@ export interface MultiProbeOptions {
  *
  * @throws InvalidOptionError
  */
-export class MultiProbe extends LayoutHash {
+export class MultiProbe extends LaidOut {
   readonly #probes: number;
   readonly #nodeHash: KeyHash;
   readonly #pointCache = new PointCache();
@@ -50,7 +50,7 @@ export class MultiProbe extends LayoutHash {
   }
 
   /**
-   * Builds the lookup structure: a ring with one point per node. The base class `LayoutHash` calls this after the nodes
+   * Builds the lookup structure: a ring with one point per node. The base class `LaidOut` calls this after the nodes
    * change.
    *
    * @internal

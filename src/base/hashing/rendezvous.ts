@@ -1,7 +1,7 @@
 import { checkOptionKeysLite, checkOptions } from '../core/options.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
-import { LayoutHash, type Layout } from './layout-hash.js';
+import { LaidOut, type Layout } from './layout-hash.js';
 import { mix32 } from './mix.js';
 
 /** Options of {@link RendezvousHash}. */
@@ -23,7 +23,7 @@ export interface RendezvousHashOptions {
  *
  * @throws InvalidOptionError
  */
-export class RendezvousHash extends LayoutHash {
+export class RendezvousHash extends LaidOut {
   readonly #nodeHash: KeyHash;
 
   constructor(nodes: NodesLike = [], options: RendezvousHashOptions = {}) {
@@ -35,7 +35,7 @@ export class RendezvousHash extends LayoutHash {
   }
 
   /**
-   * Precomputes the hashes of the node names for lookups. The base class `LayoutHash` calls this after the nodes
+   * Precomputes the hashes of the node names for lookups. The base class `LaidOut` calls this after the nodes
    * change.
    *
    * @internal

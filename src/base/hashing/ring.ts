@@ -1,5 +1,5 @@
 /**
- * Hash rings. The base class `LayoutHash` manages the node list. It calls `admit` to validate each new node, and
+ * Hash rings. The base class `LaidOut` manages the node list. It calls `admit` to validate each new node, and
  * `layOut` to rebuild the ring after a change.
  */
 import { sum } from '../core/arithmetic.js';
@@ -8,7 +8,7 @@ import { checkNumber, checkOptionKeysLite, checkOptions } from '../core/options.
 import { warnOnce } from '../core/report.js';
 import type { NodesLike } from './consistent-hash.js';
 import { hashKey32, checkNotBigint, type KeyHash } from './key.js';
-import { LayoutHash, type Layout } from './layout-hash.js';
+import { LaidOut, type Layout } from './layout-hash.js';
 import { hashSequence } from './hash-sequence.js';
 import { PointCache, type PointList, type Points } from './points.js';
 
@@ -21,7 +21,7 @@ export const MAX_POINTS = 2 ** 26;
  *
  * @group Inner
  */
-export abstract class Ring extends LayoutHash {
+export abstract class Ring extends LaidOut {
   readonly #pointCache = new PointCache();
   #ringLayout: RingLayout | null = null;
 
