@@ -93,10 +93,10 @@ export class Appender {
   /** The stream's metadata as of the last request. Until it is known, all calls are treated as one partition. */
   #info: StreamInfo | undefined;
 
-  /** @param unsent - tracks each append until it settles, so that `close` can wait for it */
-  constructor(log: Log, unsent: Set<Promise<unknown>>) {
+  /** @param pendingAppends - tracks each append until it settles, so that `close` can wait for it */
+  constructor(log: Log, pendingAppends: Set<Promise<unknown>>) {
     this.log = log;
-    this.#pendingAppends = unsent;
+    this.#pendingAppends = pendingAppends;
     this.#requestBytes = Math.min(MAX_CALL_BYTES, ((log.link.engine as WithPayloadLimit).roomBytes ?? Infinity) / 2);
     const partitionOf = (record: NewRecord): number => (this.#info ? this.#partitionOf(this.#info, record) : 0);
     this.#queue = new AppendQueue(log.link.clock, (calls) => this.#send(calls), partitionOf);

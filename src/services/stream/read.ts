@@ -118,7 +118,7 @@ async function* readToEnd(
     return { partition, records, next: Math.min(page.next, end), end };
   };
   try {
-    yield* iteratePages(nextPage, true, signal);
+    yield* iteratePages(nextPage, { fetchesAhead: true, signal });
   } finally {
     pages.close();
   }
@@ -130,8 +130,7 @@ async function* readToEnd(
  */
 async function* iteratePages<Page>(
   nextPage: () => Promise<Page | undefined>,
-  fetchesAhead: boolean,
-  signal?: AbortSignal,
+  { fetchesAhead, signal }: { readonly fetchesAhead: boolean; readonly signal: AbortSignal | undefined },
 ): AsyncGenerator<Page> {
   for (let page = await nextPage(); page !== undefined;) {
     const ahead = fetchesAhead ? nextPage() : undefined;
@@ -162,7 +161,7 @@ export async function* readKey(
   const read = async (info: StreamInfo, options: InTransaction) => {
     const partition = log.partitionOf(requireVersioned(info, 'readKey'), key);
     const page = await log.link.engine.readKey(info, { partition, key, afterVersion }, options);
-    return { ...page, partition, head: positionPrefix(info, partition) };
+    return { ...page, partition, prefix: positionPrefix(info, partition) };
   };
   let hasMore = true;
   const nextPage = async () => {
@@ -175,7 +174,8 @@ export async function* readKey(
     return page;
   };
   // No prefetching in a transaction: the request could outlive it.
-  for await (const { records, partition, head: prefix } of iteratePages(nextPage, query === undefined, callerSignal))
+  const pages = iteratePages(nextPage, { fetchesAhead: query === undefined, signal: callerSignal });
+  for await (const { records, partition, prefix } of pages)
     yield* decodeBatch(log, records, partition, prefix, decoding);
 }
 

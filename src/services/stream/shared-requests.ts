@@ -36,29 +36,30 @@ export class SharedRequests {
   ): Promise<Answer> {
     signal.throwIfAborted();
     const newest = this.#requests.get(key);
-    const flight = newest?.isSent === false ? newest : queueFlight(newest, request);
-    this.#requests.set(key, flight);
-    flight.callers++;
-    for (const partition of partitions) flight.partitions.add(partition);
+    const shared = newest?.isSent === false ? newest : queueRequest(newest, request);
+    this.#requests.set(key, shared);
+    shared.callers++;
+    for (const partition of partitions) shared.partitions.add(partition);
     try {
-      return (await unlessAborted(flight.answer, signal)) as Answer;
+      return (await unlessAborted(shared.answer, signal)) as Answer;
     } finally {
-      if (--flight.callers === 0) {
-        if (this.#requests.get(key) === flight) this.#requests.delete(key);
-        if (signal.aborted) flight.abandoned.abort(signal.reason);
+      if (--shared.callers === 0) {
+        if (this.#requests.get(key) === shared) this.#requests.delete(key);
+        if (signal.aborted) shared.abandoned.abort(signal.reason);
       }
     }
   }
 }
 
-function queueFlight(previous: SharedRequest | undefined, request: Request<unknown>): SharedRequest {
+/** Creates a shared request that is sent once `previous` has settled. */
+function queueRequest(previous: SharedRequest | undefined, request: Request<unknown>): SharedRequest {
   const abandoned = new AbortController();
   const send = (): Promise<unknown> => {
-    flight.isSent = true;
+    shared.isSent = true;
     abandoned.signal.throwIfAborted();
-    return unlessAborted(request(abandoned.signal, [...flight.partitions]), abandoned.signal);
+    return unlessAborted(request(abandoned.signal, [...shared.partitions]), abandoned.signal);
   };
   const answer = Promise.resolve(previous?.answer).then(send, send);
-  const flight: SharedRequest = { answer, abandoned, partitions: new Set(), callers: 0, isSent: false };
-  return flight;
+  const shared: SharedRequest = { answer, abandoned, partitions: new Set(), callers: 0, isSent: false };
+  return shared;
 }

@@ -120,7 +120,8 @@ export class Stream<Input = unknown, Data = Input> {
     records: RecordDraft<Input> | readonly RecordDraft<Input>[],
     options?: AppendOptions,
   ): Promise<AppendResult<Position | null>> {
-    return this.write(records, options, false);
+    const mayBePassed = false;
+    return this.write(records, options, mayBePassed);
   }
 
   /**

@@ -184,7 +184,7 @@ export class EmbeddedEngine implements Engine.StreamEngine {
   /**
    * Long-polls the leader. Each response covers all changes since the previous response, even across a leader change.
    */
-  #poll(stream: StreamRef, notify: (leaderChanged: StreamUpdate) => void): Cancel {
+  #poll(stream: StreamRef, notify: (update: StreamUpdate) => void): Cancel {
     const controller = new AbortController();
     const { signal } = controller;
     const limit = { signal, timeoutMs: WATCH_MS + ATTEMPT_MS, idempotent: true };

@@ -36,16 +36,18 @@ export interface FilteredAppend {
 export function withoutRepeats(state: StreamsState, request: AppendChange): FilteredAppend {
   const stream = state.streams.get(request.name);
   if (request.given === undefined || stream?.info.id !== request.id) return { change: request, versions: [] };
-  const parts = splitAppends(stream, request);
-  const duplicateVersions = parts.map((part) => part.records.map((_, at) => state.versionOfRepeat(part, at)));
+  const partitionAppends = splitAppends(stream, request);
+  const duplicateVersions = partitionAppends.map((append) =>
+    append.records.map((_, at) => state.versionOfRepeat(append, at)),
+  );
   if (duplicateVersions.flat().every((version) => version === undefined)) return { change: request, versions: [] };
   const [appends, records, given]: [number[], Uint8Array[], (Digest | undefined)[]] = [[], [], []];
-  for (const [index, part] of parts.entries()) {
-    const newRecordIndexes = [...part.records.keys()].filter((at) => duplicateVersions[index]![at] === undefined);
-    appends.push(part.number, part.expected, newRecordIndexes.length);
+  for (const [index, append] of partitionAppends.entries()) {
+    const newRecordIndexes = [...append.records.keys()].filter((at) => duplicateVersions[index]![at] === undefined);
+    appends.push(append.partitionNumber, append.expected, newRecordIndexes.length);
     for (const at of newRecordIndexes) {
-      records.push(encodedRecord(part.bytes, part.records[at]!));
-      given.push(part.given[at]);
+      records.push(encodedRecord(append.bytes, append.records[at]!));
+      given.push(append.givenDigests[at]);
     }
   }
   const change = { ...request, appends, records: joinBytes(records), given: encodeDigests(given) };

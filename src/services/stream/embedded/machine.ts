@@ -120,7 +120,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     const partitions = this.#erasedUpTo < index ? [...streams.values()].flatMap((stream) => stream.partitions) : [];
     for (const partition of partitions)
       for (const { last: lastPosition } of partition.keys.erasedAfter(this.#erasedUpTo))
-        await this.#erase({ partition, last: lastPosition });
+        await this.#erase({ partition, lastPosition });
     await disk.sync(index);
     [this.#reconciling, this.#gaps, this.#servableIndex] = [null, [], index];
   }
@@ -142,16 +142,18 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     this.onLogGrown();
     const streamEntries = entries.filter(({ data }) => isCommand(data));
     if (streamEntries.length === 0) return this.#store.apply(entries);
-    const answers = streamEntries.map(({ data, index }) =>
+    const streamAnswers = streamEntries.map(({ data, index }) =>
       state.apply(decodeStored(data) as Command, index),
     ) as Answer[];
     const finish = (): readonly Answer[] => {
       this.#servableIndex = state.index;
       this.onApplied();
-      if (streamEntries.length === entries.length) return answers;
+      if (streamEntries.length === entries.length) return streamAnswers;
       const storeAnswers = this.#store.apply(entries.filter(({ data }) => !isCommand(data))) as readonly Answer[];
-      let [next, nextStoreAnswer] = [0, 0];
-      return entries.map(({ data }) => (isCommand(data) ? answers[next++]! : storeAnswers[nextStoreAnswer++]!));
+      let [nextStreamAnswer, nextStoreAnswer] = [0, 0];
+      return entries.map(({ data }) =>
+        isCommand(data) ? streamAnswers[nextStreamAnswer++]! : storeAnswers[nextStoreAnswer++]!,
+      );
     };
     return state.erasures.length === 0 ? finish() : this.#eraseAll(state.erasures.splice(0)).then(finish);
   }
@@ -164,7 +166,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
    * Overwrites the records of an erased key. A damaged file is reported instead of thrown, because the member would
    * otherwise crash on this command after every restart.
    */
-  async #erase({ partition, last: lastPosition }: Erasure): Promise<void> {
+  async #erase({ partition, lastPosition }: Erasure): Promise<void> {
     const cause = await this.repairs.erase(partition, lastPosition);
     if (cause === undefined) return;
     const message = `records of an erased key may remain on this member until a repair, since ${cause.message}`;

@@ -297,7 +297,7 @@ export class StreamsService {
   async #trim(
     { name, id }: StreamRef,
     partitionNumbers: readonly number[],
-    find: (ref: Partition) => Promise<Mark>,
+    find: (partition: Partition) => Promise<Mark>,
   ): Promise<null> {
     const stream = this.#deps.machine.state.find({ name, id });
     const starts: (readonly [number, Mark])[] = [];

@@ -55,18 +55,20 @@ export interface SavedState {
 export interface Erasure {
   readonly partition: Partition;
   /** The position of the key's newest record. */
-  readonly last: number;
+  readonly lastPosition: number;
 }
 
-/** One append of a command. */
+/** The records that a command appends to one partition. */
 export interface PartitionAppend {
-  readonly number: number;
+  readonly partitionNumber: number;
   readonly partition: Partition;
+  /** The version that the key must have, or -1 for any version. */
   readonly expected: number;
+  /** The encoded records of the whole command. `records` locates those of this append. */
   readonly bytes: Uint8Array;
   readonly records: readonly RecordOffsets[];
   /** For each record, its digest if the user gave its id. */
-  readonly given: readonly (Digest | undefined)[];
+  readonly givenDigests: readonly (Digest | undefined)[];
   /** The nonces for the records, if they must be encrypted. */
   readonly nonces: Nonces | undefined;
 }
@@ -137,10 +139,12 @@ export class StreamsState {
    * If the record at index `at` duplicates an earlier record (same user-supplied id, key and data), returns the earlier
    * record's version. Returns `undefined` otherwise, or if the key has been erased.
    */
-  versionOfRepeat(part: PartitionAppend, at: number): number | undefined {
-    const [record, digest] = [part.records[at]!, part.given[at]];
+  versionOfRepeat(append: PartitionAppend, at: number): number | undefined {
+    const [record, digest] = [append.records[at]!, append.givenDigests[at]];
     const version = digest && this.#givenIds.versionOf(digest);
-    return version === undefined || part.partition.keys.get(keyDigest(part, record)).erasedAt > 0 ? undefined : version;
+    return version === undefined || append.partition.keys.get(keyDigest(append, record)).erasedAt > 0
+      ? undefined
+      : version;
   }
 
   save(): SavedState {
@@ -220,7 +224,7 @@ export class StreamsState {
     switch (command.$stream) {
       case 'append':
       case 'appendEncrypted':
-        return splitAppends(stream, command).map((part) => this.#append(stream, part, command));
+        return splitAppends(stream, command).map((append) => this.#append(stream, append, command));
       case 'erase':
         return this.#erase(stream.info, partitionOf(stream, command.partition), command.key, command);
       case 'cut':
@@ -272,11 +276,11 @@ export class StreamsState {
     this.streams.set(info.name, { info, index, partitions, plainEnds });
   }
 
-  #append(stream: StoredStream, part: PartitionAppend, stamp: CommandStamp): AppendOutcome {
+  #append(stream: StoredStream, append: PartitionAppend, stamp: CommandStamp): AppendOutcome {
     const { info } = stream;
-    const { partition, bytes, records } = part;
+    const { partition, bytes, records } = append;
     const { end, keys, seed } = partition;
-    const refused = info.versioned ? this.#findRefusal(info, part, stamp) : undefined;
+    const refused = info.versioned ? this.#findRefusal(info, append, stamp) : undefined;
     if (refused !== undefined) return { code: refused.code, message: refused.message };
     const segmentBytes = Math.min(stamp.segmentBytes, Math.max(maxPartitionBytes(info) / 4, SMALL_SEGMENT_BYTES));
     const [before, keysBefore] = [end.offset, keys.size];
@@ -286,11 +290,11 @@ export class StreamsState {
       const id = digestOf(bytes, record.id, record.key - 1, seed);
       version = this.#recentIds.versionOf(id);
       if (version !== undefined) continue;
-      const links = info.versioned ? keys.extend(keyDigest(part, record), end.position, record.countedBytes) : null;
-      this.#write(stream, part, at, links, segmentBytes);
+      const links = info.versioned ? keys.extend(keyDigest(append, record), end.position, record.countedBytes) : null;
+      this.#write(stream, append, at, links, segmentBytes);
       partition.changedAt = this.index;
       this.#recentIds.add(id, (version = links?.version ?? 0), this.time);
-      if (part.given[at] !== undefined) this.#givenIds.add(part.given[at]!, version, this.time);
+      if (append.givenDigests[at] !== undefined) this.#givenIds.add(append.givenDigests[at]!, version, this.time);
     }
     this.#keyCount += keys.size - keysBefore;
     return [end.offset - before, end.offset, version!];
@@ -298,20 +302,20 @@ export class StreamsState {
 
   #write(
     { info, plainEnds }: StoredStream,
-    part: PartitionAppend,
+    append: PartitionAppend,
     at: number,
     links: KeyLinks | null,
     segmentBytes: number,
   ): void {
-    const { number, partition, bytes, nonces } = part;
-    const record = part.records[at]!;
+    const { partitionNumber, partition, bytes, nonces } = append;
+    const record = append.records[at]!;
     if (nonces === undefined) {
       partition.append(bytes, record, this.time, links, segmentBytes);
-      plainEnds[number] = partition.end.position;
+      plainEnds[partitionNumber] = partition.end.position;
       return;
     }
     const plain = {
-      group: cipherGroup(info, number, this.time, links),
+      group: cipherGroup(info, partitionNumber, this.time, links),
       index: partition.end.offset,
       data: bytes.subarray(record.body, record.end),
     };
@@ -323,18 +327,18 @@ export class StreamsState {
    * Checks an append to a versioned stream for erased keys, version conflicts and size limits. `maxBytes` applies to
    * the records' `countedBytes`.
    */
-  #findRefusal(info: Engine.StreamInfo, part: PartitionAppend, { maxKeys }: CommandStamp): QuorateError | undefined {
-    const { partition, expected, bytes } = part;
-    const textOf = ({ key, keyEnd }: RecordOffsets): string => decoder.decode(bytes.subarray(key, keyEnd));
+  #findRefusal(info: Engine.StreamInfo, append: PartitionAppend, { maxKeys }: CommandStamp): QuorateError | undefined {
+    const { partition, expected, bytes } = append;
+    const keyTextOf = ({ key, keyEnd }: RecordOffsets): string => decoder.decode(bytes.subarray(key, keyEnd));
     const newKeys = new Set<string>();
     let addedBytes = 0;
-    for (const record of part.records) {
+    for (const record of append.records) {
       if (this.#recentIds.versionOf(digestOf(bytes, record.id, record.key - 1, partition.seed)) !== undefined) continue;
-      const digest = keyDigest(part, record);
+      const digest = keyDigest(append, record);
       const key = partition.keys.get(digest);
-      if (key.erasedAt > 0) return keyErased(info, textOf(record));
+      if (key.erasedAt > 0) return keyErased(info, keyTextOf(record));
       if (expected >= 0 && expected !== key.version)
-        return versionConflict(info, textOf(record), expected, key.version);
+        return versionConflict(info, keyTextOf(record), expected, key.version);
       if (key === NEW_KEY) newKeys.add(digest.join());
       addedBytes += record.countedBytes;
     }
@@ -343,15 +347,15 @@ export class StreamsState {
     return newKeys.size > 0 && this.#keyCount + newKeys.size > maxKeys ? tooManyKeys(info, maxKeys) : undefined;
   }
 
-  #erase(info: Engine.StreamInfo, partition: Partition, text: string, { maxKeys }: CommandStamp): void {
+  #erase(info: Engine.StreamInfo, partition: Partition, keyText: string, { maxKeys }: CommandStamp): void {
     if (!info.versioned) return;
-    const digest = digestOfKey(partition, text);
+    const digest = digestOfKey(partition, keyText);
     const key = partition.keys.get(digest);
     if (key === NEW_KEY && this.#keyCount >= maxKeys) throw tooManyKeys(info, maxKeys);
     if (key === NEW_KEY) this.#keyCount++;
     partition.keys.erase(digest, this.index);
     partition.erasedBytes += key.bytes;
-    this.erasures.push({ partition, last: key.last });
+    this.erasures.push({ partition, lastPosition: key.last });
   }
 }
 
@@ -402,17 +406,25 @@ export function splitAppends(
   const { appends, records: bytes } = command;
   const reserved = command.$stream === 'append' ? undefined : command.nonces;
   const all = locateRecords(bytes);
-  const parts: PartitionAppend[] = [];
+  const partitionAppends: PartitionAppend[] = [];
   for (let at = 0, first = 0; at < appends.length; at += 3) {
-    const number = appends[at]!;
+    const partitionNumber = appends[at]!;
     const nonces = reserved && { head: reserved.head, first: reserved.first + first };
     const records = all.slice(first, first + appends[at + 2]!);
-    const given = records.map((_, index) => digestAt(command.given, first + index));
+    const givenDigests = records.map((_, index) => digestAt(command.given, first + index));
     first += records.length;
-    const partition = partitionOf(stream, number);
-    parts.push({ number, partition, expected: appends[at + 1]!, bytes, records, given, nonces });
+    const partition = partitionOf(stream, partitionNumber);
+    partitionAppends.push({
+      partitionNumber,
+      partition,
+      expected: appends[at + 1]!,
+      bytes,
+      records,
+      givenDigests,
+      nonces,
+    });
   }
-  return parts;
+  return partitionAppends;
 }
 
 function tooManyKeys(info: Engine.StreamInfo, maxKeys: number): QuorateError {

@@ -248,7 +248,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
         throw conflict('after your transaction began; roll it back, and begin again');
       const priorCommand = current.commands.find(([other]) => other === id);
       if (priorCommand !== undefined)
-        return resultOf(current, await this.#histories.readCommandEvents(key, priorCommand, call), true);
+        return resultOf(current, await this.#histories.readCommandEvents(key, priorCommand, call), { isRepeat: true });
       if (expected !== undefined && expected !== current.version) {
         const message = `${describeKey()} has version ${current.version}, and ${expected} was expected; load it again`;
         throw Object.assign(new QuorateError('conflict', message), { actualVersion: current.version });
@@ -277,7 +277,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     // Warn about values that JSON changes, such as a `Date` that becomes a string, unless a schema may convert them
     // back.
     if (!this.#schema) warnOfJsonChange(`an event of the stream ${this.#log.name}`, list, link.reporting);
-    if (records.length === 0) return resultOf(current, [], false);
+    if (records.length === 0) return resultOf(current, [], { isRepeat: false });
     const parseEvent = async ({ data }: { readonly data: string }): Promise<Event> =>
       (this.#schema ? await parseData(this.#schema, JSON.parse(data), 'an event') : JSON.parse(data)) as Event;
     // Parse twice, since `evolve` may mutate the events that it receives.
@@ -292,7 +292,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     const after = { state, position, version: current.version + records.length };
     if (position !== null)
       this.#histories.cacheAfterAppend(call.key, current, { ...after, position }, records.at(-1)!, call.id);
-    return resultOf(after, events, false);
+    return resultOf(after, events, { isRepeat: false });
   }
 
   /** Appends the events. Returns `undefined` after a conflict that is known to have written nothing. */
@@ -303,9 +303,10 @@ export class Aggregate<State, Command, Written, Event = Written> {
   ): Promise<AppendResult<Position | null> | undefined> {
     const { clock, engine } = this.#log.link;
     const drafts = records.map(({ id, data }) => ({ id, key, headers, data: JSON.parse(data) as Written }));
+    const mayBePassed = true; // appends for other keys may overtake this append while it is blocked
     const startedAt = clock.now();
     try {
-      return await this.#stream.write(drafts, { expected, signal, ...(query && { query }) }, true);
+      return await this.#stream.write(drafts, { expected, signal, ...(query && { query }) }, mayBePassed);
     } catch (error) {
       if (!isQuorateError(error, 'conflict') || error.outcome === 'unknown') throw error;
       // Without deduplication, or after its window, a retried append can conflict with its own first attempt. So the
@@ -319,7 +320,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
 function resultOf<State, Event>(
   { state, version, position }: AggregateState<State, Position | null>,
   events: readonly Event[],
-  isRepeat: boolean,
+  { isRepeat }: { readonly isRepeat: boolean },
 ): CommandResult<State, Event, Position | null> {
   return { events, state, version, position, isRepeat };
 }

@@ -165,17 +165,17 @@ class KeyScheduler {
   async #handle(entry: WindowEntry, releaseSlot: () => void): Promise<void> {
     const run = this.#run;
     const { record } = entry;
-    const cause = run.failures?.skipCauseOf(record.offset) ?? run.source.keptCauseOf?.(record);
+    const cause = run.failures?.skipCauseOf(record.offset) ?? run.source.requeueCauseOf?.(record);
     if (cause !== undefined) return run.deadLetter(record, cause).then(() => this.#finish(entry));
     const crash = run.crashes.takeCrashFailure(record.offset);
     entry.attempts = crash?.attempts ?? entry.attempts + 1;
-    const result =
-      crash === undefined
-        ? await run.watch(record, () => this.#attempt(record, entry.attempts, releaseSlot))
-        : run.processor.handleFailure(run.originalOf(record), entry.attempts, crash.error, true);
-    if (result === false) return;
-    if (result === true) return this.#finish(entry);
-    if (crash !== undefined) run.failures?.add(record, crash.error, result, crash.attempts);
+    const isCrash = crash !== undefined;
+    const result = isCrash
+      ? run.processor.handleFailure(run.originalOf(record), entry.attempts, crash.error, isCrash)
+      : await run.watch(record, () => this.#attempt(record, entry.attempts, releaseSlot));
+    if (result === 'stopped') return;
+    if (result === 'handled') return this.#finish(entry);
+    if (isCrash) run.failures?.add(record, crash.error, result, crash.attempts);
     if (!this.#keepsSlot(entry)) releaseSlot();
     if ('deadLetterCause' in result)
       return run.deadLetter(record, result.deadLetterCause).then(() => this.#finish(entry));
@@ -195,28 +195,33 @@ class KeyScheduler {
     else void this.#schedule(entry.nextOfKey);
   }
 
-  /** Returns whether the record is finished, or a verdict on its failure. */
-  async #attempt(record: StoredRecord, attempt: number, onStuck: () => void): Promise<boolean | FailureVerdict> {
+  /** Calls the handler once. Returns `handled`, `stopped` if the run is ending, or a verdict if the handler failed. */
+  async #attempt(
+    record: StoredRecord,
+    attempt: number,
+    onStuck: () => void,
+  ): Promise<'handled' | 'stopped' | FailureVerdict> {
     const run = this.#run;
     const { assignment, processor, signal } = run;
     // While the partition is being handed over, start no record beyond the highest one already started. Earlier records
     // still run at first (`closesGaps`), so that the committed offset covers all finished work and the next owner
     // repeats nothing.
     if (signal.aborted || (run.releasing.aborted && (record.offset > this.#highestStartedOffset || !run.closesGaps)))
-      return false;
+      return 'stopped';
     assignment.requireValid();
     this.#highestStartedOffset = Math.max(this.#highestStartedOffset, record.offset);
     try {
       await run.attempt(record, { attempt }, onStuck);
     } catch (error) {
-      if (run.signal.aborted) return false;
+      if (run.signal.aborted) return 'stopped';
       const verdict = processor.handleFailure(run.originalOf(record), attempt, error);
       run.failures?.add(record, error, verdict);
       return verdict;
     }
     // An aborted handler may have returned without finishing its work, so its record does not count as handled.
-    if (!run.signal.aborted) processor.counts.handled++;
-    return !run.signal.aborted;
+    if (run.signal.aborted) return 'stopped';
+    processor.counts.handled++;
+    return 'handled';
   }
 
   #advance(): void {

@@ -350,10 +350,10 @@ async function startsAtEnd(log: Log, info: StreamInfo, group: string, signal: Ab
  * Returns the rules for a replay that an operator requested. Each dead letter gets one attempt, so that the operator
  * sees the outcome without waiting for retries. If `onlyOffset` selects one dead letter, the others are kept unhandled.
  */
-function replayRulesOf({ onlyOffset }: ReplayRequest): Pick<ConsumerSource, 'originalOf' | 'keptCauseOf'> {
+function replayRulesOf({ onlyOffset }: ReplayRequest): Pick<ConsumerSource, 'originalOf' | 'requeueCauseOf'> {
   return {
     originalOf: (letter) => ({ ...decodeDeadLetter(letter), hasOneAttempt: true }),
-    keptCauseOf: (letter) =>
+    requeueCauseOf: (letter) =>
       onlyOffset === undefined || letter.offset === onlyOffset ? undefined : causeOfCopy(letter),
   };
 }

@@ -103,7 +103,7 @@ class TransactionRunner {
 
   /** Returns a cause if an operator's request makes the record a dead letter without an attempt. */
   #requestedCauseOf(record: StoredRecord): DeadLetterCause | undefined {
-    return this.#run.failures?.skipCauseOf(record.offset) ?? this.#run.source.keptCauseOf?.(record);
+    return this.#run.failures?.skipCauseOf(record.offset) ?? this.#run.source.requeueCauseOf?.(record);
   }
 
   /**

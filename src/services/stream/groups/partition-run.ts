@@ -35,7 +35,7 @@ export interface ConsumerSource {
    * Used when only one dead letter is replayed. For every other dead letter it returns the original failure, and that
    * letter is appended to the dead-letter stream again instead of being handled.
    */
-  readonly keptCauseOf?: (letter: StoredRecord) => DeadLetterCause | undefined;
+  readonly requeueCauseOf?: (letter: StoredRecord) => DeadLetterCause | undefined;
 }
 
 /** Busy partitions commit at multiples of this interval, so that a store can write their positions together. */

@@ -104,13 +104,12 @@ export class RecordProcessor {
     const what = `the handler of the group ${group} for ${item}`;
     // In a transaction, do not wait for a stuck handler: the rollback undoes its work, and keeping the transaction open
     // would block the whole partition.
-    const holdMs = delivery.query === undefined ? rules.maxStuckMs : 0;
+    const stuckWaitMs = delivery.query === undefined ? rules.maxStuckMs : 0;
     // Yielding to the event loop would let other code run statements inside SQLite's open transaction.
     const startsAtOnce = rules.table?.database.dialect === 'sqlite';
     await trace(handleChannel, { stream, group, record, attempt: delivery.attempt }, () =>
-      runner.run(
-        { what, item, stuckWaitMs: holdMs, startsAtOnce, signal: delivery.signal, ...stuckOptions },
-        (attempt) => handler(record, rules.timeoutMs === Infinity ? delivery : { ...delivery, signal: attempt.signal }),
+      runner.run({ what, item, stuckWaitMs, startsAtOnce, signal: delivery.signal, ...stuckOptions }, (attempt) =>
+        handler(record, rules.timeoutMs === Infinity ? delivery : { ...delivery, signal: attempt.signal }),
       ),
     );
   }

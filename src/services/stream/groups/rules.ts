@@ -1,3 +1,4 @@
+/** The options of consumers, and their validation into `ConsumerRules`. */
 import { sharedWeakMap } from '../../../base/core/copies.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';

@@ -32,15 +32,15 @@ export class Writer {
   constructor(topics: Topics, logging: LogOptions) {
     // Idempotent and plain producers both wait for all in-sync replicas. Without a partitioner kafkajs prints a
     // warning.
-    const connect = (idempotent: boolean): Promise<KafkaProducer> =>
+    const connect = ({ idempotent }: { readonly idempotent: boolean }): Promise<KafkaProducer> =>
       connectClient(topics.kafka.producer({ idempotent, allowAutoTopicCreation: false, createPartitioner }));
     this.#topics = topics;
     this.#producer = new Connection(topics.clock, async () => {
-      const producer = await ignoreKafkaError(NO_PRODUCER_ID, connect(true));
+      const producer = await ignoreKafkaError(NO_PRODUCER_ID, connect({ idempotent: true }));
       if (producer !== null) return producer;
       const risk = 'Kafka gives no producer id, so retries may duplicate records; grant the ACL IdempotentWrite';
       warn(logging, 'unsafe-setting', risk);
-      return connect(false);
+      return connect({ idempotent: false });
     });
   }
 

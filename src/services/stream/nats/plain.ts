@@ -37,12 +37,15 @@ export async function appendPlain(
       const refused = partition.sizeError(draft, CHAIN_HEADER_BYTES);
       if (refused !== undefined) return { refused };
     }
-    return { records, firsts: all.filter((message) => !unsent.has(message.id) && unsent.set(message.id, message)) };
+    return {
+      records,
+      newMessages: all.filter((message) => !unsent.has(message.id) && unsent.set(message.id, message)),
+    };
   });
   const acks = await publishInOrder(partition, [...unsent.values()], signal);
   return plans.map((plan) => {
     if (plan.refused !== undefined) return { refused: plan.refused };
-    const added = plan.firsts.filter(({ id }) => acks.get(id)!.isNew).length;
+    const added = plan.newMessages.filter(({ id }) => acks.get(id)!.isNew).length;
     return { added, next: Math.max(...plan.records.map(({ id }) => acks.get(id)!.sequence)), version: null };
   });
 }
@@ -101,11 +104,13 @@ export async function sweepPlain(partition: Partition, now: number, signal: Sign
   const state = await partition.state(signal);
   const { maxAgeMs } = state;
   if (partition.stream.versioned) return false;
-  const isShort = maxAgeMs !== null && maxAgeMs < DEDUPE_WINDOW_MS;
-  const byAge = isShort ? await partition.search(signal, state, ({ time }) => time >= now - maxAgeMs) : 0;
-  const byBytes = await firstToKeep(partition, state, signal);
-  await partition.purge(signal, state, Math.max(byAge, byBytes));
-  return byBytes > state.first;
+  const isAgeLimitShort = maxAgeMs !== null && maxAgeMs < DEDUPE_WINDOW_MS;
+  const firstKeptByAge = isAgeLimitShort
+    ? await partition.search(signal, state, ({ time }) => time >= now - maxAgeMs)
+    : 0;
+  const firstKeptByBytes = await firstToKeep(partition, state, signal);
+  await partition.purge(signal, state, Math.max(firstKeptByAge, firstKeptByBytes));
+  return firstKeptByBytes > state.first;
 }
 
 /**

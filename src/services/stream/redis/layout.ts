@@ -16,20 +16,26 @@ export function partitionKey(prefix: string, name: string, partition: number): s
  * Lua: how streams are stored. Each call receives the key {@link NAMES}, the keys from {@link keysOf}, and the keys of
  * the partitions involved.
  *
- * An entry has the id `OFFSET-TOTAL`, where `TOTAL` is the bytes of all records of the partition up to it. That lets
- * retention by size use a binary search. In the script, a `place` is a record's offset, time and byte totals, `share`
- * is a partition's part of `maxBytes`, and `KNOWN_MS` is the deduplication window. Redis cannot roll a script back, so
- * `require_rights` checks the ACL permissions before the first write. Everything else that a stream must not lose is in
- * one hash, which Redis can only evict as a whole:
+ * Each record is an entry of a Redis stream, with the id `OFFSET-TOTAL`. `TOTAL` is the running total of the
+ * partition's record sizes, so that retention by size can use a binary search.
+ *
+ * Names in the script:
+ * - `place`: a record's offset and time, and the running total `before` and `after` the record.
+ * - `share`: `maxBytes` divided by the number of partitions.
+ * - `KNOWN_MS`: the deduplication window.
+ * - `require_rights`: checks the ACL permissions before the first write, because Redis cannot roll a script back.
+ * - `given`: the record ids that the user supplied, which are deduplicated over a longer window.
+ *
+ * All metadata that a stream must not lose is in one hash (`META`), which Redis can only evict as a whole:
  *
  * | Field                     | Value                                                                      |
  * | ------------------------- | -------------------------------------------------------------------------- |
  * | `format`, and each option | as the stream was defined                                                  |
- * | `PARTITION`               | the numbers of `load`                                                      |
+ * | `PARTITION`               | the partition's offsets, sizes and newest time; see `load`                 |
  * | `PARTITION trimmed`       | the start after the last trim, and the time of the record before it        |
- * | `PARTITION key KEY`       | the version of the key; once it is erased, -1 less the records that remain |
- * | `PARTITION VERSION KEY`   | the id of that entry, and its bytes                                        |
- * | `given`                   | the numbers of `load_given`                                                |
+ * | `PARTITION key KEY`       | the key's version; for an erased key, -1 minus the records left to delete  |
+ * | `PARTITION VERSION KEY`   | the entry id and the size of the key's record with that version            |
+ * | `given`                   | the range of batch numbers, the id count and more; see `load_given`        |
  * | `given NUMBER`            | the time of a batch of given ids, and their digests                        |
  * | `#DIGEST`                 | the version of the record with that given id, key and data                 |
  */

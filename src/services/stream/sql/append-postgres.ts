@@ -34,14 +34,14 @@ export async function appendInOneStatement(
     if ('refused' in answer || (versioned && answer.added < append.records.length)) return undefined;
     versions.push(answer.version);
   }
-  const { additions, changed } = planner;
+  const { newRows, changedVersions } = planner;
   const rows = await session.run`WITH locked AS MATERIALIZED (
       SELECT part, end_at, bytes AS used, greatest(last_at, ${session.now}) AS time FROM ${session.table('partitions')}
       WHERE part IN (${parts}) AND (SELECT min(part) FROM ${session.table('pending')} WHERE part IN (${parts})) IS NULL
       ORDER BY part FOR UPDATE),
-    heads AS (SELECT * FROM locked ${versioned ? ifAllFit(session, stream, additions) : NOTHING}),
-    ${versioned ? swapVersions(session, storedVersions, changed) : NOTHING}
-    ${addRecords(session, additions)}`.catch((error: unknown) => {
+    heads AS (SELECT * FROM locked ${versioned ? ifAllFit(session, stream, newRows) : NOTHING}),
+    ${versioned ? swapVersions(session, storedVersions, changedVersions) : NOTHING}
+    ${addRecords(session, newRows)}`.catch((error: unknown) => {
     throw versioned && (isLockTimeout(error) || hasCode(error, NOT_NULL_VIOLATION)) ? new RowLockedError() : error;
   });
   if (rows.length < parts.length) return undefined;
@@ -58,8 +58,8 @@ export async function appendInOneStatement(
 }
 
 /** The SQL condition that the whole call fits into each `locked` partition, according to the stored size limit. */
-function ifAllFit(session: StreamSession, { name }: StreamInfo, additions: readonly NewRecordRow[]): Sql {
-  const bytes = additions.reduce((sum, addition) => sum + addition.bytes, 0);
+function ifAllFit(session: StreamSession, { name }: StreamInfo, newRows: readonly NewRecordRow[]): Sql {
+  const bytes = newRows.reduce((sum, newRow) => sum + newRow.bytes, 0);
   return sql`WHERE NOT EXISTS (
     SELECT 1 FROM locked, ${session.table('streams')} WHERE name = ${name} AND used + ${bytes} > max_bytes / parts)`;
 }
@@ -72,12 +72,12 @@ function ifAllFit(session: StreamSession, { name }: StreamInfo, additions: reado
 function swapVersions(
   session: StreamSession,
   storedVersions: ReadonlyMap<string, number>,
-  changed: ReadonlyMap<string, number>,
+  changedVersions: ReadonlyMap<string, number>,
 ): Sql {
   const json = (versions: ReadonlyMap<string, number>): Sql =>
     sql`(SELECT ${JSON.stringify(Object.fromEntries(versions))}::text::jsonb)`;
   return sql`swapped AS (
-    INSERT INTO ${session.table('versions')} AS v (path, version) SELECT key, value::bigint FROM jsonb_each_text(${json(changed)})
+    INSERT INTO ${session.table('versions')} AS v (path, version) SELECT key, value::bigint FROM jsonb_each_text(${json(changedVersions)})
     WHERE (SELECT set_config('lock_timeout', ${LOCK_TIMEOUT_MS}, true) FROM heads HAVING count(*) > 0) IS NOT NULL
     ON CONFLICT (path) DO UPDATE
     SET version = CASE WHEN v.version = coalesce((${json(storedVersions)} ->> v.path)::bigint, 0) THEN excluded.version END),`;
@@ -88,16 +88,16 @@ function swapVersions(
  * `heads` has the rows of the locked partitions. The column `part` identifies a partition, `place` is the offset,
  * `line` is the `versions` path of the record's key or given id, and `turn` is the record's index in the call.
  */
-function addRecords(session: StreamSession, additions: readonly NewRecordRow[]): Sql {
+function addRecords(session: StreamSession, newRows: readonly NewRecordRow[]): Sql {
   const records = session.table('records');
   // Also drop duplicates of trimmed records, whose user-supplied ids are remembered in the `versions` table.
-  const unlessTrimmed = additions.some(({ version, line }) => version === null && line !== null)
+  const unlessTrimmed = newRows.some(({ version, line }) => version === null && line !== null)
     ? sql`AND (SELECT 1 FROM ${session.table('versions')} WHERE path = given.line AND ${isRemembered(session)}) IS NULL`
     : NOTHING;
   return sql`added AS (
       INSERT INTO ${records} (place, appended_at, ${CONTENT_COLUMNS})
       SELECT end_at + row_number() OVER (PARTITION BY part ORDER BY turn) - 1, time, ${CONTENT_COLUMNS}
-      FROM ROWS FROM (json_to_recordset(${JSON.stringify(additions)}::text::json)
+      FROM ROWS FROM (json_to_recordset(${JSON.stringify(newRows)}::text::json)
         AS (version bigint, bytes integer, part text, id text, record_key text, line text, headers text, data text))
         WITH ORDINALITY given (${CONTENT_COLUMNS}, turn) JOIN heads USING (part)
       WHERE (SELECT 1 FROM ${records} r WHERE r.id = given.id AND r.part = given.part) IS NULL ${unlessTrimmed}

@@ -36,9 +36,9 @@ export function pathsOf(stream: Engine.StreamInfo, { partition, records }: Engin
 
 /** Decides which records of a call are written, and with which versions. */
 export class AppendPlanner {
-  readonly additions: NewRecordRow[] = [];
+  readonly newRows: NewRecordRow[] = [];
   /** The rows to write to the `versions` table: the new version for each primary key (`path`). */
-  readonly changed = new Map<string, number>();
+  readonly changedVersions = new Map<string, number>();
   readonly #stream: Engine.StreamInfo;
   /**
    * The current version of each record key and record id, indexed like the `versions` table. An id that is already
@@ -75,9 +75,9 @@ export class AppendPlanner {
     if (refused !== undefined) return { refused };
     for (const record of newRecords) {
       const version = versioned ? this.#versionOf(keyPathOf(part, record.key!)) + 1 : null;
-      const addition = toRecordRow(part, record, version, givenPaths.get(record));
-      this.additions.push(addition);
-      this.#bytes.set(part, (this.#bytes.get(part) ?? 0) + addition.bytes);
+      const newRow = toRecordRow(part, record, version, givenPaths.get(record));
+      this.newRows.push(newRow);
+      this.#bytes.set(part, (this.#bytes.get(part) ?? 0) + newRow.bytes);
       this.#set(idPathOf(part, record.id), version ?? 1);
       if (version !== null) this.#set(keyPathOf(part, record.key!), version);
     }
@@ -91,7 +91,7 @@ export class AppendPlanner {
   /** Stores the versions, and removes the rows that were inserted only as locks. */
   async save(session: StreamSession): Promise<void> {
     if (!this.#stream.versioned) return;
-    await saveVersions(session, this.changed);
+    await saveVersions(session, this.changedVersions);
     const unused = [...this.#versions.keys()].filter((path) => this.#versionOf(path) === 0);
     await session.delete('versions', 'path', unused);
   }
@@ -120,7 +120,7 @@ export class AppendPlanner {
 
   #set(path: string, version: number): void {
     this.#versions.set(path, version);
-    this.changed.set(path, version);
+    this.changedVersions.set(path, version);
   }
 }
 
@@ -167,7 +167,7 @@ function withEndOffsets(
  * Appends in a transaction of our own.
  *
  * @param blocked - appends whose keys a user's transaction has locked. They are refused unless they are duplicates
- * @throws RowLockedError; Backlog if pending records must get their offsets first
+ * @throws RowLockedError; PendingRecordsError if pending records must get their offsets first
  */
 export async function appendDirectly(
   session: StreamSession,
@@ -180,27 +180,29 @@ export async function appendDirectly(
     info,
     appends.map(({ partition }) => partOf(info, partition)),
   );
-  const paths = (isBlocked: boolean): string[] =>
+  const pathsWhere = ({ isBlocked }: { readonly isBlocked: boolean }): string[] =>
     appends.filter((append) => blocked.has(append) === isBlocked).flatMap((append) => pathsOf(info, append));
-  const lockedVersions = info.versioned ? await lockVersions(session, paths(false), 'never') : undefined;
+  const lockedVersions = info.versioned
+    ? await lockVersions(session, pathsWhere({ isBlocked: false }), 'never')
+    : undefined;
   // Assign offsets to pending records only after the keys are locked. A user's transaction may have committed earlier
   // versions of these keys just before, and those must get the lower offsets.
   await locked.assignAllOffsets();
   const stream = (info.versioned && (await find(session, info.name))) || info;
   const versions = lockedVersions ?? (await findStoredIds(session, info, ['records'], appends));
   if (blocked.size > 0)
-    for (const [path, version] of await readVersions(session, paths(true)))
+    for (const [path, version] of await readVersions(session, pathsWhere({ isBlocked: true })))
       if (version !== 0) versions.set(path, version);
   const planner = new AppendPlanner(
     stream,
     versions,
-    new Map(Array.from(locked.heads, ([part, { bytes }]) => [part, bytes])),
+    new Map(Array.from(locked.partitionRows, ([part, { bytes }]) => [part, bytes])),
   );
   const answers = appends.map((append) => planner.admit(append, blocked.has(append)));
   await planner.save(session);
-  await locked.add(planner.additions);
+  await locked.add(planner.newRows);
   await locked.save();
-  return withEndOffsets(answers, appends, (partition) => locked.heads.get(partOf(info, partition))!.end);
+  return withEndOffsets(answers, appends, (partition) => locked.partitionRows.get(partOf(info, partition))!.end);
 }
 
 /**
@@ -234,7 +236,7 @@ export async function appendPending(
   await planner.save(session);
   await session.insert(
     'pending',
-    planner.additions.map((addition) => ({ ...addition, appended_at: session.now })),
+    planner.newRows.map((newRow) => ({ ...newRow, appended_at: session.now })),
   );
   if (session.dialect === 'postgres')
     await session.run`SELECT pg_notify(${channelOf(session.prefix)}::text, ${stream.id}::text)::text`; // Prisma cannot read `void`

@@ -31,10 +31,14 @@ function infoOf(row: Row): StreamInfo {
 
 /**
  * Looks up a stream by name.
- * @param isLatest - whether MySQL bypasses the transaction's snapshot, which takes a shared lock
+ * With `readsLatest`, MySQL bypasses the transaction's snapshot, which takes a shared lock.
  */
-export async function find(session: StreamSession, name: string, isLatest = false): Promise<StreamInfo | undefined> {
-  const lock = isLatest && session.dialect === 'mysql' ? raw('LOCK IN SHARE MODE') : NOTHING;
+export async function find(
+  session: StreamSession,
+  name: string,
+  { readsLatest = false } = {},
+): Promise<StreamInfo | undefined> {
+  const lock = readsLatest && session.dialect === 'mysql' ? raw('LOCK IN SHARE MODE') : NOTHING;
   const [row] = await session.run`SELECT * FROM ${session.table('streams')} WHERE name = ${name} ${lock}`;
   return row && infoOf(row);
 }
@@ -51,7 +55,7 @@ async function insert(session: StreamSession, stream: StreamDefinition): Promise
   const insertion = session.insertion('streams', [{ name, id, parts, hash, versioned: Number(versioned) }]);
   const onConflict = session.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE name = name' : 'ON CONFLICT DO NOTHING';
   await session.run`${insertion} ${raw(onConflict)}`;
-  return find(session, name, true);
+  return find(session, name, { readsLatest: true });
 }
 
 /** Returns `stream` with the definition's limits, or the same object if they are unchanged. */
@@ -103,7 +107,7 @@ export async function open(session: StreamSession, definition: StreamDefinition)
 export async function requireStream(session: StreamSession, stream: StreamInfo): Promise<StreamInfo> {
   let found = await find(session, stream.name);
   if (found?.id === stream.id) return found;
-  if (session.dialect === 'mysql') found = await find(session, stream.name, true);
+  if (session.dialect === 'mysql') found = await find(session, stream.name, { readsLatest: true });
   else if (session.dialect === 'postgres') {
     // If the snapshot hides the stream, this insert causes a serialization failure, and the user retries the
     // transaction.

@@ -21,7 +21,7 @@ interface PartitionRow {
  * Thrown when pending records need offsets first. The caller runs `assignOffsets` in separate transactions, and
  * retries.
  */
-export class Backlog extends Error {
+export class PendingRecordsError extends Error {
   readonly parts: readonly string[];
 
   constructor(parts: readonly string[]) {
@@ -49,14 +49,14 @@ export async function findIds(
  */
 export class LockedPartitions {
   /** The rows of the locked partitions, by partition id. They are changed in memory, and written by `save`. */
-  readonly heads: ReadonlyMap<string, PartitionRow>;
+  readonly partitionRows: ReadonlyMap<string, PartitionRow>;
   /** The current time, by the database's clock. */
   readonly now: number;
   readonly #session: StreamSession;
 
-  private constructor(session: StreamSession, heads: ReadonlyMap<string, PartitionRow>, now: number) {
+  private constructor(session: StreamSession, partitionRows: ReadonlyMap<string, PartitionRow>, now: number) {
     this.#session = session;
-    this.heads = heads;
+    this.partitionRows = partitionRows;
     this.now = now;
   }
 
@@ -70,11 +70,11 @@ export class LockedPartitions {
     const rows = await session.run`SELECT part, start_at, end_at, bytes, last_at, ${session.now} AS now
       ${session.from('partitions', 'part', parts)} ORDER BY part ${session.lock('wait')}`;
     if (rows.length < parts.length) throw streamDeleted(stream);
-    const heads = rows.map(({ part, start_at, end_at, bytes, last_at }): [string, PartitionRow] => [
+    const partitionRows = rows.map(({ part, start_at, end_at, bytes, last_at }): [string, PartitionRow] => [
       textOf(part),
       { start: Number(start_at), end: Number(end_at), bytes: Number(bytes), lastAt: Number(last_at) },
     ]);
-    return new LockedPartitions(session, new Map(heads), Number(rows[0]!['now']));
+    return new LockedPartitions(session, new Map(partitionRows), Number(rows[0]!['now']));
   }
 
   /**
@@ -83,7 +83,7 @@ export class LockedPartitions {
   async assignOffsets(): Promise<boolean> {
     const session = this.#session;
     const pending = sql`SELECT seq, part, id, bytes, appended_at, version, line FROM ${session.table('pending', 'by_order')}
-      WHERE part IN (${[...this.heads.keys()]}) ORDER BY part, seq`;
+      WHERE part IN (${[...this.partitionRows.keys()]}) ORDER BY part, seq`;
     const rows = await session.run`${session.first(MAX_RECORDS, pending)}`;
     // Deduplicate here, because concurrent transactions do not see each other's ids.
     const ids = rows.map((row) => textOf(row['id']));
@@ -99,7 +99,7 @@ export class LockedPartitions {
       const part = textOf(row['part']);
       if (trimmed.has(givenPaths[index] ?? '')) return [];
       if (seen.size === seen.add(`${part},${ids[index]}`).size) return [];
-      const { place: offset, time } = this.#allocate(part, Number(row['bytes']), Number(row['appended_at']));
+      const { offset, time } = this.#allocate(part, Number(row['bytes']), Number(row['appended_at']));
       return sql`SELECT ${Number(row['seq'])} AS wanted, ${offset} AS new_place, ${time} AS new_time`;
     });
     const join = session.dialect === 'mysql' ? sql`STRAIGHT_JOIN` : sql`CROSS JOIN`;
@@ -115,36 +115,36 @@ export class LockedPartitions {
     return rows.length === MAX_RECORDS;
   }
 
-  /** Like `assignOffsets`, but throws `Backlog` if pending records may remain. */
+  /** Like `assignOffsets`, but throws `PendingRecordsError` if pending records may remain. */
   async assignAllOffsets(): Promise<void> {
-    if (await this.assignOffsets()) throw new Backlog([...this.heads.keys()]);
+    if (await this.assignOffsets()) throw new PendingRecordsError([...this.partitionRows.keys()]);
   }
 
   /** Writes records at the ends of their partitions. */
-  add(additions: readonly NewRecordRow[]): Promise<void> {
-    const rows = additions.map((addition) => {
-      const { place: offset, time } = this.#allocate(addition.part, addition.bytes, this.now);
-      return { ...addition, place: offset, appended_at: time };
+  add(newRows: readonly NewRecordRow[]): Promise<void> {
+    const rows = newRows.map((newRow) => {
+      const { offset, time } = this.#allocate(newRow.part, newRow.bytes, this.now);
+      return { ...newRow, place: offset, appended_at: time };
     });
     return this.#session.insert('records', rows);
   }
 
   /** Writes the updated partition rows. */
   save(): Promise<void> {
-    const rows = Array.from(this.heads, ([part, head]) => ({
+    const rows = Array.from(this.partitionRows, ([part, partitionRow]) => ({
       part,
-      start_at: head.start,
-      end_at: head.end,
-      bytes: head.bytes,
-      last_at: head.lastAt,
+      start_at: partitionRow.start,
+      end_at: partitionRow.end,
+      bytes: partitionRow.bytes,
+      last_at: partitionRow.lastAt,
     }));
     return this.#session.upsert('partitions', 'part', 'start_at, end_at, bytes, last_at', rows);
   }
 
-  #allocate(part: string, bytes: number, time: number): { readonly place: number; readonly time: number } {
-    const head = this.heads.get(part)!;
-    head.bytes += bytes;
-    head.lastAt = Math.max(head.lastAt, time);
-    return { place: head.end++, time: head.lastAt };
+  #allocate(part: string, bytes: number, time: number): { readonly offset: number; readonly time: number } {
+    const partitionRow = this.partitionRows.get(part)!;
+    partitionRow.bytes += bytes;
+    partitionRow.lastAt = Math.max(partitionRow.lastAt, time);
+    return { offset: partitionRow.end++, time: partitionRow.lastAt };
   }
 }

@@ -1,6 +1,6 @@
 /**
  * The read queries of the SQL stream engine. The column `part` identifies a partition, `place` is a record's offset,
- * and `line` is the path of its key. `Backlog` is thrown when committed records still need offsets.
+ * and `line` is the path of its key. `PendingRecordsError` is thrown when committed records still need offsets.
  */
 import { QuorateError } from '../../../base/core/errors.js';
 import { markPrepared } from '../../../io/sql/prepared.js';
@@ -9,7 +9,7 @@ import { NOTHING } from '../../../io/sql/session.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
 import * as Engine from '../engine.js';
 import { keyErased, streamDeleted, trimmed } from '../errors.js';
-import { Backlog } from './partitions.js';
+import { PendingRecordsError } from './partitions.js';
 import { ERASED, keyPathOf, partOf, RECORD_COLUMNS, recordOf, type StreamSession } from './tables.js';
 
 type KeyQuery = Parameters<Engine.StreamEngine['readKey']>[1];
@@ -47,7 +47,7 @@ const VERSION_COLUMN = raw('version');
 /**
  * Reads the start offset, end offset and size of each partition.
  * @param mayLag - whether to ignore committed records that have no offset yet, instead of throwing
- * @throws Backlog
+ * @throws PendingRecordsError
  */
 export async function bounds(
   session: StreamSession,
@@ -58,8 +58,8 @@ export async function bounds(
   const rows = await session.run`SELECT part, start_at, end_at, bytes, ${hasPending(session)}
     FROM ${session.table('partitions')} p WHERE part IN (${parts})`;
   if (rows.length < parts.length) throw streamDeleted(stream);
-  const behind = rows.filter((row) => row['pending'] !== null).map((row) => textOf(row['part']));
-  if (behind.length > 0 && !mayLag) throw new Backlog(behind);
+  const pendingParts = rows.filter((row) => row['pending'] !== null).map((row) => textOf(row['part']));
+  if (pendingParts.length > 0 && !mayLag) throw new PendingRecordsError(pendingParts);
   const byPart = new Map(rows.map((row) => [textOf(row['part']), row]));
   return parts.map((part) => {
     const { start_at, end_at, bytes } = byPart.get(part)!;
@@ -72,7 +72,7 @@ export async function bounds(
  *
  * @param isCatchingUp - whether the last page was full. Only then is the statement prepared, because a plan made on a
  * small table would scan all of it.
- * @throws Backlog if committed records still need offsets, unless `mayLag` is set
+ * @throws PendingRecordsError if committed records still need offsets, unless `mayLag` is set
  */
 export async function read(
   session: StreamSession,
@@ -86,17 +86,20 @@ export async function read(
   // Pass the offset as a string, because a number would be inlined into the SQL and prevent reuse of the prepared
   // statement. The subquery hides the value from the planner.
   const first = isPrepared ? sql`(SELECT ${String(from)}::text::bigint)` : from;
-  const rest = sql`${session.table('records', 'PRIMARY')} WHERE part = ${part} AND place >= ${first}`;
-  const sizes = session.first(Engine.MAX_RECORDS, sql`SELECT place AS turn, bytes FROM ${rest} ORDER BY place`);
+  const remainingRows = sql`${session.table('records', 'PRIMARY')} WHERE part = ${part} AND place >= ${first}`;
+  const sizes = session.first(
+    Engine.MAX_RECORDS,
+    sql`SELECT place AS turn, bytes FROM ${remainingRows} ORDER BY place`,
+  );
   // An extra row without an id returns the partition's state from the same snapshot.
   const rows =
-    await session.run`${withPageRows(sizes)} ${pageOf(session, OFFSET_COLUMN, rest, OFFSET_COLUMN, pageEndOf(sizes))}
+    await session.run`${withPageRows(sizes)} ${pageOf(session, OFFSET_COLUMN, remainingRows, OFFSET_COLUMN, pageEndOf(sizes))}
     UNION ALL SELECT start_at, end_at, ${hasPending(session)}, NULL, NULL, NULL, NULL
     FROM ${session.table('partitions')} p WHERE part = ${part}${isPrepared ? raw(markPrepared('')) : NOTHING}`;
-  const head = rows.find((row) => row['id'] === null);
-  if (head === undefined) throw streamDeleted(stream);
-  const { place: start, appended_at: endAt, version: pending } = head;
-  if (pending !== null && !mayLag) throw new Backlog([part]);
+  const stateRow = rows.find((row) => row['id'] === null);
+  if (stateRow === undefined) throw streamDeleted(stream);
+  const { place: start, appended_at: endAt, version: pending } = stateRow;
+  if (pending !== null && !mayLag) throw new PendingRecordsError([part]);
   if (from < Number(start)) throw trimmed(stream, partition, from, Number(start));
   const records = recordsAmong(rows).sort((a, b) => a.offset - b.offset);
   const end = Number(endAt);
@@ -107,7 +110,7 @@ function recordsAmong(rows: readonly Row[]): Engine.StoredRecord[] {
   return rows.filter((row) => row['id'] !== null).map(recordOf);
 }
 
-/** Binary-searches the offsets for a time, so that times need no index. @throws Backlog */
+/** Binary-searches the offsets for a time, so that times need no index. @throws PendingRecordsError */
 export async function offsetAt(
   session: StreamSession,
   stream: Engine.StreamInfo,
@@ -128,30 +131,30 @@ export async function offsetAt(
 
 /**
  * Reads a page of one key's records, and the key's current version.
- * @param inUserTransaction - whether this is the user's transaction, which may have its own pending records
- * @throws Backlog
+ * Set `inUserTransaction` in the user's transaction, which may have its own pending records.
+ * @throws PendingRecordsError
  */
 export async function readKey(
   session: StreamSession,
   stream: Engine.StreamInfo,
   { partition, key, afterVersion }: KeyQuery,
-  inUserTransaction: boolean,
+  { inUserTransaction }: { readonly inUserTransaction: boolean },
 ): ReturnType<Engine.StreamEngine['readKey']> {
   const part = partOf(stream, partition);
   const keyPath = keyPathOf(part, key);
   const where = sql`WHERE line = ${keyPath} AND version > ${afterVersion} AND version <= ${afterVersion + Engine.MAX_RECORDS}`;
-  const sequenced = sql`${session.table('records', 'by_line')} ${where}`;
+  const assigned = sql`${session.table('records', 'by_line')} ${where}`;
   const pending = sql`${session.table('pending', 'by_line')} ${where}`;
-  const sizes = sql`SELECT version AS turn, bytes FROM ${sequenced} UNION ALL SELECT version, bytes FROM ${pending}`;
+  const sizes = sql`SELECT version AS turn, bytes FROM ${assigned} UNION ALL SELECT version, bytes FROM ${pending}`;
   const ifStreamExists = inUserTransaction ? NOTHING : sql`FROM ${session.table('partitions')} WHERE part = ${part}`;
   // An extra row without an id returns the key's version.
-  const rows = await session.run`${withPageRows(sizes)} ${pageOf(session, OFFSET_COLUMN, sequenced, VERSION_COLUMN)}
+  const rows = await session.run`${withPageRows(sizes)} ${pageOf(session, OFFSET_COLUMN, assigned, VERSION_COLUMN)}
     UNION ALL ${pageOf(session, raw('-1'), pending, VERSION_COLUMN)}
     UNION ALL SELECT NULL, NULL, (SELECT version FROM ${session.table('versions')} WHERE path = ${keyPath}), NULL, NULL, NULL, NULL
     ${ifStreamExists}`;
-  const head = rows.find((row) => row['id'] === null);
-  if (head === undefined) throw streamDeleted(stream);
-  const version = Number(head['version'] ?? 0);
+  const stateRow = rows.find((row) => row['id'] === null);
+  if (stateRow === undefined) throw streamDeleted(stream);
+  const version = Number(stateRow['version'] ?? 0);
   if (version === ERASED) throw keyErased(stream, key);
   const records = recordsAmong(rows).sort((a, b) => a.version! - b.version!);
   const describeKey = (): string => `the key ${JSON.stringify(key)} of the stream ${stream.name}`;
@@ -162,7 +165,7 @@ export async function readKey(
     );
   if (records.some((record) => record.offset >= 0 && record.version! > version)) throw damaged('later records exist');
   if (version <= afterVersion) return { records: [], version };
-  if (!inUserTransaction && records.some(({ offset }) => offset < 0)) throw new Backlog([part]);
+  if (!inUserTransaction && records.some(({ offset }) => offset < 0)) throw new PendingRecordsError([part]);
   if (records.at(-1)?.version === afterVersion + records.length) return { records, version };
   // Some versions are missing. That means data loss, except in a MySQL transaction, whose writes can build on newer
   // rows that its snapshot does not show.

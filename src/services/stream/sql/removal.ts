@@ -1,6 +1,6 @@
 /**
  * Trims, sweeps and erases records. The column `part` identifies a partition, `place` is a record's offset, and `line`
- * is the path of its key. `Backlog` is thrown when committed records must get their offsets first.
+ * is the path of its key. `PendingRecordsError` is thrown when committed records must get their offsets first.
  */
 import type { Row } from '../../../io/sql/query.js';
 import { raw, sql, textOf, type Sql } from '../../../io/sql/template.js';
@@ -58,7 +58,7 @@ export async function trimmedTime(session: StreamSession, part: string): Promise
 export async function drop(session: StreamSession, stream: StreamInfo, part: string, rule: DropRule): Promise<boolean> {
   const locked = await LockedPartitions.acquire(session, stream, [part]);
   await locked.assignAllOffsets();
-  const head = locked.heads.get(part)!;
+  const partitionRow = locked.partitionRows.get(part)!;
   /** Returns a batch of the oldest rows, or none if the first row fails `test`, which is the common case. */
   const oldest = async (condition: Sql, test: (row: Row) => boolean): Promise<readonly Row[]> => {
     const all = sql`SELECT place, bytes, appended_at, line FROM ${session.table('records', 'PRIMARY')} WHERE part = ${part} AND ${condition} ORDER BY place`;
@@ -68,30 +68,38 @@ export async function drop(session: StreamSession, stream: StreamInfo, part: str
   };
   const shouldDrop = (row: Row): boolean =>
     rule(
-      { offset: Number(row['place']), time: Number(row['appended_at']), bytesAfter: head.bytes - Number(row['bytes']) },
+      {
+        offset: Number(row['place']),
+        time: Number(row['appended_at']),
+        bytesAfter: partitionRow.bytes - Number(row['bytes']),
+      },
       locked.now,
     );
-  const { start } = head;
+  const { start } = partitionRow;
   let dropped = 0;
-  const rows = await oldest(sql`place >= ${head.start}`, shouldDrop);
+  const rows = await oldest(sql`place >= ${partitionRow.start}`, shouldDrop);
   for (const row of rows) {
     if (!shouldDrop(row)) break;
-    [head.start, head.bytes, dropped] = [Number(row['place']) + 1, head.bytes - Number(row['bytes']), dropped + 1];
+    [partitionRow.start, partitionRow.bytes, dropped] = [
+      Number(row['place']) + 1,
+      partitionRow.bytes - Number(row['bytes']),
+      dropped + 1,
+    ];
   }
   await locked.save();
   if (dropped > 0) await recordTrim(session, stream, part, rows.slice(0, dropped), locked.now);
   const isExpired = (row: Row): boolean => Number(row['appended_at']) < locked.now - DEDUPE_WINDOW_MS;
-  const expired = (await oldest(sql`place < ${head.start}`, isExpired)).filter(isExpired);
+  const expired = (await oldest(sql`place < ${partitionRow.start}`, isExpired)).filter(isExpired);
   if (expired.length > 0) await removeBelow(session, part, Number(expired.at(-1)!['place']) + 1);
   // Trimmed rows are kept for deduplication, and without retention limits no sweep deletes them later. So clear their
   // contents now; otherwise dead letters would still be stored after `dropDead`.
   if (dropped > 0 && (stream.maxBytes ?? stream.maxAgeMs) === null)
     await session.run`UPDATE ${session.table('records')} SET bytes = 0, record_key = NULL, headers = '', data = ''
-      WHERE part = ${part} AND place >= ${start} AND place < ${head.start}`;
+      WHERE part = ${part} AND place >= ${start} AND place < ${partitionRow.start}`;
   return dropped === DROP_BATCH || expired.length === DROP_BATCH;
 }
 
-/** Deletes all records of a key, and marks the key as erased. @throws RowLockedError, Backlog */
+/** Deletes all records of a key, and marks the key as erased. @throws RowLockedError, PendingRecordsError */
 export async function erase(session: StreamSession, stream: StreamInfo, part: string, key: string): Promise<void> {
   const [keyPath, records] = [keyPathOf(part, key), session.table('records')];
   const locked = await LockedPartitions.acquire(session, stream, [part]);
@@ -100,6 +108,6 @@ export async function erase(session: StreamSession, stream: StreamInfo, part: st
   const [row] = await session.run`SELECT sum(bytes) AS bytes FROM ${records} WHERE line = ${keyPath}`;
   await session.run`DELETE FROM ${records} WHERE line = ${keyPath}`;
   await saveVersions(session, [[keyPath, ERASED]]);
-  locked.heads.get(part)!.bytes -= Number(row!['bytes']);
+  locked.partitionRows.get(part)!.bytes -= Number(row!['bytes']);
   await locked.save();
 }

@@ -17,7 +17,7 @@ import { appendDirectly, appendPending } from './append.js';
 import * as catalog from './catalog.js';
 import { trackSession, readInOpenTransaction, withOffsets } from './borrowed-reads.js';
 import { LockedKeys } from './locked-keys.js';
-import { Backlog, LockedPartitions } from './partitions.js';
+import { PendingRecordsError, LockedPartitions } from './partitions.js';
 import * as reads from './reads.js';
 import { beyondRetention, drop, findPartsToSweep, erase, trimmedTime, type DropRule } from './removal.js';
 import { partOf, partsOf, schemaOf, type StreamSession } from './tables.js';
@@ -212,13 +212,16 @@ export class SqlStreamEngine implements Engine.StreamEngine {
     { signal, query }: Engine.InTransaction = {},
   ): EngineResult<'readKey'> {
     const readInTransaction = async (session: StreamSession): EngineResult<'readKey'> =>
-      reads.readKey(session, await catalog.requireStream(session, stream), keyQuery, true);
+      reads.readKey(session, await catalog.requireStream(session, stream), keyQuery, { inUserTransaction: true });
     if (query !== undefined) return this.access.inUserTransaction(query, signal, readInTransaction);
     const page = await readInOpenTransaction(this.access, signal, async (session) => {
       const { records, version } = await readInTransaction(session);
       return { records: await withOffsets(session, partOf(stream, keyQuery.partition), records), version };
     });
-    return page ?? this.#runRead(stream, signal, (session) => reads.readKey(session, stream, keyQuery, false));
+    return (
+      page ??
+      this.#runRead(stream, signal, (session) => reads.readKey(session, stream, keyQuery, { inUserTransaction: false }))
+    );
   }
 
   erase(stream: Engine.StreamInfo, partition: number, key: string, { signal }: CallOptions = {}): Promise<void> {
@@ -279,7 +282,7 @@ export class SqlStreamEngine implements Engine.StreamEngine {
     signal: Signal,
     work: (session: StreamSession, mayLag: boolean) => Promise<Result>,
   ): Promise<Result> {
-    return this.#afterBacklog(stream, signal, (isRetry) =>
+    return this.#withOffsetsAssigned(stream, signal, (isRetry) =>
       this.access.read(signal, (session) => work(session, isRetry)),
     );
   }
@@ -289,11 +292,11 @@ export class SqlStreamEngine implements Engine.StreamEngine {
     signal: Signal,
     work: (session: StreamSession) => Promise<Result>,
   ): Promise<Result> {
-    return this.#afterBacklog(stream, signal, () => this.access.transaction(signal, work));
+    return this.#withOffsetsAssigned(stream, signal, () => this.access.transaction(signal, work));
   }
 
   /** Runs `attempt`. If it hits pending records, assigns their offsets in short transactions and retries. */
-  async #afterBacklog<Result>(
+  async #withOffsetsAssigned<Result>(
     stream: Engine.StreamInfo,
     signal: Signal,
     attempt: (isRetry: boolean) => Promise<Result>,
@@ -302,7 +305,7 @@ export class SqlStreamEngine implements Engine.StreamEngine {
       try {
         return await attempt(isRetry);
       } catch (error) {
-        if (!(error instanceof Backlog)) throw error;
+        if (!(error instanceof PendingRecordsError)) throw error;
         const assignBatch = async (session: StreamSession): Promise<boolean> => {
           const locked = await LockedPartitions.acquire(session, stream, error.parts);
           const hasMore = await locked.assignOffsets();

@@ -54,13 +54,14 @@ export class SqlStreams extends Streams {
 function engineOf(connections: Connections, options: Omit<SqlStreamsOptions, 'database'>): SqlStreamEngine {
   const { store } = options;
   const prefix = checkTable('prefix', options.prefix ?? 'quorate_stream');
-  if (store === undefined) {
+  const ownsStore = store === undefined;
+  if (ownsStore) {
     const engine = new SqlStoreEngine(connections, { prefix, clock: checkClock(options.clock) });
-    return new SqlStreamEngine(connections, prefix, createStore(engine, pickOptions(options, STORE_KEYS)), true);
+    return new SqlStreamEngine(connections, prefix, createStore(engine, pickOptions(options, STORE_KEYS)), ownsStore);
   }
   if (typeof (Object(store) as Partial<CoordinationStore>).openSession !== 'function')
     throw new InvalidOptionError('store', store, 'a CoordinationStore');
-  return new SqlStreamEngine(connections, prefix, store, false);
+  return new SqlStreamEngine(connections, prefix, store, ownsStore);
 }
 
 /**

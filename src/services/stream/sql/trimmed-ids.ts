@@ -77,19 +77,20 @@ export async function recordTrim(
 ): Promise<void> {
   const { count, evictedAt } = (await readQueues(session, [part]))[0]!;
   const since = now - GIVEN_ID_WINDOW_MS;
-  const given = trimmed.filter((row) => row['line'] !== null && Number(row['appended_at']) >= since);
-  const share = Math.floor(Math.min(MAX_PER_STREAM, (maxBytes ?? Infinity) / BYTES_PER_ID) / partitions);
-  const firstKept = Math.max(0, count + given.length - Math.max(MIN_PER_PARTITION, share));
-  const newest = count === 0 ? -1 : await evict(session, part, { firstKept, since }, given.length + EXTRA_EVICTIONS);
+  const givenRows = trimmed.filter((row) => row['line'] !== null && Number(row['appended_at']) >= since);
+  const maxIds = Math.floor(Math.min(MAX_PER_STREAM, (maxBytes ?? Infinity) / BYTES_PER_ID) / partitions);
+  const firstKept = Math.max(0, count + givenRows.length - Math.max(MIN_PER_PARTITION, maxIds));
+  const newest =
+    count === 0 ? -1 : await evict(session, part, { firstKept, since }, givenRows.length + EXTRA_EVICTIONS);
   const last = trimmed.at(-1)!;
   const rows = new Map([
     [trimPath(part, 'start'), Number(last['place']) + 1],
     [trimPath(part, 'remembered'), Number(last['place']) + 1],
     [trimPath(part, 'time'), Number(last['appended_at'])],
-    [trimPath(part, 'count'), count + given.length],
+    [trimPath(part, 'count'), count + givenRows.length],
     [trimPath(part, 'evicted'), Math.max(evictedAt, newest)],
   ]);
-  for (const [index, row] of given.entries()) {
+  for (const [index, row] of givenRows.entries()) {
     const [path, time] = [textOf(row['line']), Number(row['appended_at'])];
     rows.set(path, time).set(queuePath(part, count + index) + path.slice(part.length), time);
   }
