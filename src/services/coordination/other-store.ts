@@ -25,22 +25,22 @@ const hasSibling = (name: string): string =>
 const TABLE_PREFIX_SQL = "left(c.relname, -length('_head'))";
 
 /**
- * The SQL fragments that find each kind of store in the catalog. `where` matches the store's main table, `place`
- * describes its location for the warning, and `usual` tests whether it has the default name.
+ * The SQL fragments that find each kind of store in the catalog. `where` matches the store's main table, `location`
+ * describes it for the warning, and `hasDefaultName` tests whether it has the default name.
  */
 const STORE_KINDS = {
   connectPostgres: {
     other: 'sqlStore',
     option: 'schema',
-    place: "'the schema ' || nspname",
-    usual: "nspname = 'quorate'",
+    location: "'the schema ' || nspname",
+    hasDefaultName: "nspname = 'quorate'",
     where: `c.relname = 'store' AND ${hasSibling("'entries'")} AND ${hasSibling("'sessions'")}`,
   },
   sqlStore: {
     other: 'connectPostgres',
     option: 'prefix',
-    place: `'the tables ' || nspname || '.' || ${TABLE_PREFIX_SQL} || '_*'`,
-    usual: "c.relname = 'quorate_store_head' AND pg_table_is_visible(c.oid)",
+    location: `'the tables ' || nspname || '.' || ${TABLE_PREFIX_SQL} || '_*'`,
+    hasDefaultName: "c.relname = 'quorate_store_head' AND pg_table_is_visible(c.oid)",
     // Exclude the private store that a stream keeps next to its records.
     where: `c.relname ~ '_head$' AND ${hasSibling(`${TABLE_PREFIX_SQL} || '_entries'`)} AND NOT ${hasSibling(`${TABLE_PREFIX_SQL} || '_records'`)}`,
   },
@@ -74,7 +74,7 @@ interface OtherStore {
 
 /** Looks for a store of the other kind. Finds nothing if the role may not read the catalog. */
 async function findOtherStore({ opener, table, query }: StoreTarget): Promise<OtherStore | undefined> {
-  const { place: location, usual: hasDefaultName, where } = STORE_KINDS[STORE_KINDS[opener].other];
+  const { location, hasDefaultName, where } = STORE_KINDS[STORE_KINDS[opener].other];
   const [row] =
     await query(`SELECT ${location} AS place, ${hasDefaultName} AS usual, to_regclass('${table}') IS NULL AS missing
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute ON attrelid = c.oid

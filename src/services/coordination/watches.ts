@@ -122,7 +122,7 @@ function changesBetween(before: Listing, after: Listing): StoreChange[] {
 async function* watchByPush(watch: Watch): Events {
   const { store, signal, report } = watch;
   for (let disconnects = 0; ;) {
-    const { changes, listing, end: unsubscribe } = await retryWatch(store, signal, report, () => subscribe(watch));
+    const { changes, listing, unsubscribe } = await retryWatch(store, signal, report, () => subscribe(watch));
     try {
       yield { type: 'resync', ...listing };
       for (let next = await changes.next(signal); next !== null; next = await changes.next(signal)) {
@@ -146,7 +146,7 @@ async function subscribe({ store, engine, prefix, signal, report }: Watch): Prom
     { signal, report },
   );
   try {
-    return { changes, end: unsubscribe, listing: await engine.list(prefix, signal) };
+    return { changes, unsubscribe, listing: await engine.list(prefix, signal) };
   } catch (error) {
     unsubscribe();
     throw error;
@@ -156,7 +156,7 @@ async function subscribe({ store, engine, prefix, signal, report }: Watch): Prom
 interface Subscription {
   readonly changes: ChangeBuffer;
   readonly listing: Listing;
-  readonly end: () => void;
+  readonly unsubscribe: () => void;
 }
 
 /** How many changes are buffered for a slow consumer. On overflow, it gets a new listing instead. */

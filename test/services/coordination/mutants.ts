@@ -220,8 +220,8 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'deletes a key when its previous lease expires',
     suite: 'test/services/coordination/embedded/state.test.ts',
     file: 'services/coordination/embedded/write.ts',
-    find: "before[4] !== '' && before[4] !== lease)",
-    replace: "before[4] !== '' && lease === '')",
+    find: "oldLease !== '' && oldLease !== lease)",
+    replace: "oldLease !== '' && lease === '')",
   },
   {
     name: "mistakes another process's task for its own after a lost response",

@@ -31,13 +31,13 @@ export interface ConsulRequest<Result> {
   /** The JSON body. A request with a body uses PUT. */
   readonly body?: object;
   /**
-   * Determines how the request is queued and retried. A `wait` is a blocking query. Session maintenance (`upkeep`) is
+   * Determines how the request is queued and retried. A `wait` is a blocking query. Session `maintenance` is
    * never queued, and a `deletion` queues only behind other deletions, so that load cannot expire a lock or delay its
    * release. Every kind except `write` and `deletion` may be retried.
    *
    * @defaultValue `write` with a body, otherwise `read`
    */
-  readonly kind?: 'read' | 'write' | 'deletion' | 'wait' | 'upkeep';
+  readonly kind?: 'read' | 'write' | 'deletion' | 'wait' | 'maintenance';
   readonly signal?: AbortSignal | undefined;
   /** An HTTP status to accept in addition to 200. */
   readonly accept?: number;
@@ -93,9 +93,9 @@ export class ConsulClient {
    */
   request<Result>(request: ConsulRequest<Result>): Promise<Result> {
     const { kind = request.body === undefined ? 'read' : 'write' } = request;
-    if (kind === 'wait' || kind === 'upkeep') return this.#send(request, true);
+    if (kind === 'wait' || kind === 'maintenance') return this.#send(request, { isRepeatable: true });
     const limiter = kind === 'deletion' ? this.#deletionLimiter : this.#requestLimiter;
-    return limiter.run(request.signal, () => this.#send(request, kind === 'read'));
+    return limiter.run(request.signal, () => this.#send(request, { isRepeatable: kind === 'read' }));
   }
 
   /**
@@ -119,7 +119,7 @@ export class ConsulClient {
     return result;
   }
 
-  #send<Result>(request: ConsulRequest<Result>, isRepeatable: boolean): Promise<Result> {
+  #send<Result>(request: ConsulRequest<Result>, { isRepeatable }: { readonly isRepeatable: boolean }): Promise<Result> {
     const { path, body } = request;
     const isWait = request.kind === 'wait';
     const calls = isWait ? this.#blockingCalls : this.#calls;

@@ -67,14 +67,14 @@ export class ConsulSessions {
       return client.request({
         path: `session/renew/${id}`,
         body: {},
-        kind: 'upkeep',
+        kind: 'maintenance',
         signal: renewSignal,
         accept: 404,
         decode,
       });
     };
     const end = (): Promise<void> =>
-      client.request({ path: `session/destroy/${id}`, body: {}, kind: 'upkeep', decode: () => {} });
+      client.request({ path: `session/destroy/${id}`, body: {}, kind: 'maintenance', decode: () => {} });
     return { id, ttlMs, renew, end };
   }
 

@@ -121,7 +121,7 @@ function put(
   if (before === undefined && (value === null || lease === null)) {
     throw refusal('no-such-key', 'a key that is not there has no value or lease to keep');
   }
-  writer.put(key, value ?? before![0], lease ?? before![4]);
+  writer.put(key, value ?? before![ROW_FIELDS.value], lease ?? before![ROW_FIELDS.lease]);
   return { type: 'put', previous: withPrevious && before !== undefined ? [key, before] : null };
 }
 

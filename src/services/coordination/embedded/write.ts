@@ -1,5 +1,5 @@
 import { ROW_BYTES } from './history.js';
-import { FIRST_REVISION, headOf, rangeOf, type Row, type WritableStore } from './rows.js';
+import { FIRST_REVISION, headOf, rangeOf, ROW_FIELDS, type Row, type WritableStore } from './rows.js';
 
 /**
  * The hard size limit of every store, regardless of `maxBytes`. Do not change it: it decides which commands fail, so
@@ -37,14 +37,17 @@ export class RevisionWriter {
     const { rows, leaseNumbers, leased } = this.#state;
     if (lease !== '' && !leaseNumbers.has(lease)) throw refusal('session-lost', `there is no lease ${lease}`);
     const before = rows.get(key) ?? null;
-    const row: Row = [value, before?.[1] ?? this.revision, this.revision, (before?.[3] ?? 0) + 1, lease];
+    const created = before?.[ROW_FIELDS.created] ?? this.revision;
+    const version = (before?.[ROW_FIELDS.version] ?? 0) + 1;
+    const row: Row = [value, created, this.revision, version, lease];
     rows.set(key, row);
-    // Field 4 is the lease. If it changes, move the key from the old lease's index entries to those of the new lease.
-    if (before !== null && before[4] !== '' && before[4] !== lease) leased.delete(`${before[4]} ${key}`);
-    if (lease !== '' && before?.[4] !== lease) leased.set(`${lease} ${key}`, true);
+    // If the lease changes, move the key from the old lease's index entries to those of the new lease.
+    const oldLease = before === null ? '' : before[ROW_FIELDS.lease];
+    if (oldLease !== '' && oldLease !== lease) leased.delete(`${oldLease} ${key}`);
+    if (lease !== '' && oldLease !== lease) leased.set(`${lease} ${key}`, true);
     this.#recordChange(key, before);
     // A new key adds its own length and the row overhead. An existing key only replaces its old value.
-    this.#changedBytes += value.length - (before === null ? -key.length - ROW_BYTES : before[0].length);
+    this.#changedBytes += value.length - (before === null ? -key.length - ROW_BYTES : before[ROW_FIELDS.value].length);
   }
 
   /** Deletes a key. Returns whether it existed. */
@@ -53,9 +56,9 @@ export class RevisionWriter {
     const before = rows.get(key);
     if (before === undefined) return false;
     rows.delete(key);
-    if (before[4] !== '') leased.delete(`${before[4]} ${key}`);
+    if (before[ROW_FIELDS.lease] !== '') leased.delete(`${before[ROW_FIELDS.lease]} ${key}`);
     this.#recordChange(key, before);
-    this.#changedBytes -= key.length + before[0].length + ROW_BYTES;
+    this.#changedBytes -= key.length + before[ROW_FIELDS.value].length + ROW_BYTES;
     return true;
   }
 

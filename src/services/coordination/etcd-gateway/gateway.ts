@@ -118,7 +118,8 @@ function notFound(method: string, path: string, paths: Iterable<string>): Respon
 function toWatchRequests(objects: readonly Fields[]): WatchStreamRequest[] {
   if (objects.length > MAX_WATCH_REQUESTS)
     throw malformed(`a body has at most ${MAX_WATCH_REQUESTS} watch requests; split it`);
-  const requests = objects.flatMap((fields) => toWatchRequest(fields, false) ?? []);
+  const supportsFragments = false;
+  const requests = objects.flatMap((fields) => toWatchRequest(fields, supportsFragments) ?? []);
   if (requests.length === 0) throw malformed('create_request is not provided');
   return requests;
 }

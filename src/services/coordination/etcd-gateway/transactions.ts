@@ -2,7 +2,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { unavailableError } from '../../../io/client/errors.js';
 import type { StoreCalls } from '../embedded/access.js';
 import type { KeyRow } from '../embedded/read.js';
-import { FIRST_REVISION, type Head } from '../embedded/rows.js';
+import { FIRST_REVISION, ROW_FIELDS, type Head } from '../embedded/rows.js';
 import {
   MAX_OPERATIONS,
   satisfies,
@@ -122,7 +122,7 @@ async function evaluateComparison(
   const { rows, revision } = await calls.range({ ...range, keysOnly: what !== 'value' });
   const isMet = (row: KeyRow[1] | undefined): boolean => {
     if (!isLeaseOrdering(comparison)) return satisfies(row, comparison);
-    const [lease, operand] = [BigInt(row?.[4] ?? ''), BigInt(comparison.than)];
+    const [lease, operand] = [BigInt(row?.[ROW_FIELDS.lease] ?? ''), BigInt(comparison.than)];
     return comparison.is === '<' ? lease < operand : lease > operand;
   };
   const unchangedCondition = ([key, row]: KeyRow): Comparison => ({
@@ -130,7 +130,7 @@ async function evaluateComparison(
     to: `${key}\0`,
     what: 'modified',
     is: '=',
-    than: row[2],
+    than: row[ROW_FIELDS.modified],
   });
   if (rows.length === 0) {
     conditions.push({ ...range, what: 'version', is: '=', than: 0 });

@@ -18,16 +18,16 @@ export interface EventPage {
 /** Returns a watch's matching events in the revisions (`after`, `last`]: as many whole revisions as fit in a page. */
 export function firstPage(watch: WatchSpec, allEvents: readonly WatchEvent[], after: number, last: number): EventPage {
   const events: WatchEvent[] = [];
-  let [bytes, wholeBytes, wholeCount] = [0, 0, 0];
+  let [bytes, boundaryBytes, boundaryIndex] = [0, 0, 0];
   for (const event of allEvents) {
     const [key, revision, row] = event;
     if (revision <= after || !isInRange(watch.range, key) || watch.filters.has(row === null ? 'NODELETE' : 'NOPUT'))
       continue;
-    // A new revision starts here, so remember this point as the last place where the page may end.
-    if (revision !== events.at(-1)?.[1]) [wholeBytes, wholeCount] = [bytes, events.length];
+    // A new revision starts here, so this is the latest boundary at which the page may end.
+    if (revision !== events.at(-1)?.[1]) [boundaryBytes, boundaryIndex] = [bytes, events.length];
     bytes += bytesOf(watch, event);
-    if (bytes > PAGE_BYTES && wholeCount > 0)
-      return { events: events.slice(0, wholeCount), bytes: wholeBytes, revision: revision - 1 };
+    if (bytes > PAGE_BYTES && boundaryIndex > 0)
+      return { events: events.slice(0, boundaryIndex), bytes: boundaryBytes, revision: revision - 1 };
     events.push(event);
   }
   return { events, bytes, revision: last };

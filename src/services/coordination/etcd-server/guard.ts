@@ -35,7 +35,8 @@ export function guardMiddleware(guard: RequestGuard, hasLeader: () => boolean): 
 /** Rejects calls that name a disallowed host or come from a web page. */
 function checkSender(guard: RequestGuard, metadata: Metadata): void {
   try {
-    guard.checkHost(metadata['host'] ?? '', false);
+    const isBrowser = false; // the next check rejects all calls from browsers
+    guard.checkHost(metadata['host'] ?? '', isBrowser);
     if ('origin' in metadata || 'sec-fetch-site' in metadata)
       throw new QuorateError('cross-site', 'web pages must not make gRPC calls; use the JSON gateway');
   } catch (error) {

@@ -96,7 +96,8 @@ async function* allFields(inputs: AsyncIterable<unknown>): AsyncGenerator<Fields
 
 async function* watchRequests(requests: AsyncIterable<Fields>): AsyncGenerator<WatchStreamRequest> {
   for await (const fields of requests) {
-    const request = toWatchRequest(fields, true);
+    const supportsFragments = true;
+    const request = toWatchRequest(fields, supportsFragments);
     if (request !== undefined) yield request;
   }
 }

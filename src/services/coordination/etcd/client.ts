@@ -74,15 +74,18 @@ export class EtcdClient {
 
   /** Sends an idempotent request, and retries it if there is no response. */
   read<Answer, Result>(request: EtcdRequest<Answer, Result>): Promise<Result> {
-    return this.#call(request, true);
+    return this.#call(request, { isRepeatable: true });
   }
 
   /** Sends a request that must take effect at most once. */
   write<Answer, Result>(request: EtcdRequest<Answer, Result>): Promise<Result> {
-    return this.#call(request, false);
+    return this.#call(request, { isRepeatable: false });
   }
 
-  #call<Answer, Result>(request: EtcdRequest<Answer, Result>, isRepeatable: boolean): Promise<Result> {
+  #call<Answer, Result>(
+    request: EtcdRequest<Answer, Result>,
+    { isRepeatable }: { readonly isRepeatable: boolean },
+  ): Promise<Result> {
     const { path, body } = request;
     const checkRevision = this.#rollbackDetector.beginCheck();
     const decode = (answer: Answer): Result => {

@@ -45,20 +45,20 @@ export class EtcdEngine implements StoreEngine {
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
     const client = this.#client;
-    const granted = await client.write({
+    const [leaseId, ttlSeconds] = await client.write({
       path: 'lease/grant',
       body: { TTL: Math.ceil(ttlMs / 1000) },
       signal,
       decode: ({ ID, TTL }: { readonly ID: string; readonly TTL: string }) => [BigInt(ID), BigInt(TTL)] as const,
     });
-    const id = String(granted[0]);
+    const id = String(leaseId);
     const renew = (renewSignal: AbortSignal): Promise<boolean> => {
       // The response has no `TTL` if the lease has expired.
       const decode = ({ TTL }: { readonly TTL?: string }): boolean => Number(TTL) > 0;
       return client.read({ path: 'lease/keepalive', body: { ID: id }, signal: renewSignal, decode });
     };
     const end = (): Promise<void> => client.read({ path: 'lease/revoke', body: { ID: id }, decode: () => {} });
-    return { id, ttlMs: Number(granted[1]) * 1000, renew, end };
+    return { id, ttlMs: Number(ttlSeconds) * 1000, renew, end };
   }
 
   get(key: string, signal?: AbortSignal): Promise<Entry | null> {

@@ -198,8 +198,9 @@ export class Bucket {
     config: StreamConfig,
   ): Promise<boolean> {
     if (config.max_msgs_per_subject === 1 && !config.deny_delete) {
+      const erasesData = false; // overwriting the message on disk is not needed
       const remove = ({ manager }: JetStream): Promise<boolean> =>
-        manager.streams.deleteMessage(this.stream, sequence, false);
+        manager.streams.deleteMessage(this.stream, sequence, erasesData);
       return this.#run(signal, 'unknown', remove).catch((error: unknown) => {
         if (wasAlreadyDeleted(error)) return false;
         throw error;

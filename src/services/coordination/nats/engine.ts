@@ -248,8 +248,9 @@ export class NatsEngine implements StoreEngine {
   async untilGone(key: string, signal: AbortSignal): Promise<void> {
     // Subscribe before reading, or a deletion just after the read would go unnoticed until the next poll.
     this.#subscribeToHints();
+    const isExactKey = true;
     for (let entry = await this.get(key, signal); entry !== null; entry = await this.get(key, signal)) {
-      await this.changed(key, { entries: [entry], revision: entry.revision }, signal, true);
+      await this.changed(key, { entries: [entry], revision: entry.revision }, signal, isExactKey);
     }
   }
 

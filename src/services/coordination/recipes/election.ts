@@ -85,8 +85,8 @@ export class Election {
         await work(ticket);
         await sleepInBackground(store.clock, Infinity, signal);
       } catch (error) {
-        const isStop = signal.aborted && [error, ...causesOf(error)].includes(signal.reason);
-        if (!isStop) this.#reportWorkError(error);
+        const isCausedByAbort = signal.aborted && [error, ...causesOf(error)].includes(signal.reason);
+        if (!isCausedByAbort) this.#reportWorkError(error);
       } finally {
         unwatch();
       }

@@ -38,7 +38,7 @@ export class LockHolders {
    * because the store waits only for those callbacks.
    */
   get refusesCaller(): boolean {
-    return this.#isDraining && this.#callerTickets().length === 0;
+    return this.#isDraining && this.#locksOfCaller().length === 0;
   }
 
   /**
@@ -46,17 +46,17 @@ export class LockHolders {
    *
    * @throws ClosedError while the store is closing, unless the caller already holds another lock
    */
-  async run<Result>(ticket: HeldLock, action: () => Result | Promise<Result>): Promise<Result> {
-    const enclosingTickets = this.#callerTickets();
+  async run<Result>(lock: HeldLock, action: () => Result | Promise<Result>): Promise<Result> {
+    const enclosingLocks = this.#locksOfCaller();
     if (this.refusesCaller) throw new ClosedError('the store');
     const ended = deferred();
-    this.#running.set(ticket, ended);
+    this.#running.set(lock, ended);
     runningCount++;
     try {
-      return await (heldLocks === undefined ? action() : heldLocks.run([...enclosingTickets, ticket], action));
+      return await (heldLocks === undefined ? action() : heldLocks.run([...enclosingLocks, lock], action));
     } finally {
       if (--runningCount === 0) heldLocks?.disable();
-      this.#running.delete(ticket);
+      this.#running.delete(lock);
       ended.resolve();
     }
   }
@@ -66,7 +66,7 @@ export class LockHolders {
    * store, each would wait for the other.
    */
   exemptCaller(): void {
-    for (const ticket of this.#callerTickets()) this.#running.get(ticket)!.resolve();
+    for (const lock of this.#locksOfCaller()) this.#running.get(lock)!.resolve();
   }
 
   /**
@@ -78,13 +78,13 @@ export class LockHolders {
     if (this.#running.size === 0) return;
     const ended = Promise.all(Array.from(this.#running.values(), ({ promise }) => promise));
     for (const timeoutMs of [Math.max(deadline - clock.now(), 0), CLOSE_MS]) {
-      for (const ticket of this.#running.keys()) ticket.interrupt(new ClosedError('the store'));
+      for (const lock of this.#running.keys()) lock.interrupt(new ClosedError('the store'));
       await waitAtMost({ clock, timeoutMs }, ended);
     }
   }
 
   /** Returns the locks of this store whose callbacks enclose the calling code. */
-  #callerTickets(): readonly HeldLock[] {
-    return heldLocks?.getStore()?.filter((ticket) => this.#running.has(ticket)) ?? [];
+  #locksOfCaller(): readonly HeldLock[] {
+    return heldLocks?.getStore()?.filter((lock) => this.#running.has(lock)) ?? [];
   }
 }

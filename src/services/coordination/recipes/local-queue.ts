@@ -14,16 +14,14 @@ export const MAX_WAITERS = 100_000;
 const MAX_SHARED = 16;
 
 /**
- * After this many waits were cancelled for lack of a successor, the queue counts as overloaded, and looks for a
- * successor beyond the next waiter. Otherwise, with alternating readers and writers, the next waiter would never be of
- * the same kind, and every wait would be cancelled.
+ * When a call aborts, a waiting call of the same kind (its successor) takes over its position in the store's queue.
+ * Without a successor, the wait is cancelled. Normally only the next waiter is considered. After this many
+ * cancellations the queue counts as overloaded, and searches further: with alternating readers and writers, the next
+ * waiter is never of the same kind, so every wait would be cancelled.
  */
 const MAX_CANCELLED = 3;
 
-/**
- * How many waiters an overloaded queue examines to find a successor: a call that takes over an aborted call's position
- * in the store's queue.
- */
+/** How many waiters an overloaded queue examines to find a successor. */
 const MAX_SEARCHED = 16;
 
 interface Waiter {

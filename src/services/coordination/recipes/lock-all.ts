@@ -54,6 +54,7 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
   const ordered = requested.toSorted((a, b) => (a.prefix < b.prefix ? -1 : 1));
   const description = `the locks ${ordered.map(({ prefix }) => prefix).join(' ')}`;
   const { store } = requested[0]!;
+  /** Takes all locks in order, or none. `Refusal` is `null` if `take` gives up on a busy lock, `never` if it waits. */
   const takeAll = async <Refusal extends null>(
     signal: AbortSignal | undefined,
     take: (lock: QueueLock, signal: AbortSignal) => Promise<Grant | Refusal>,

@@ -121,7 +121,8 @@ export class QueueLock {
   }
 
   async #countFree(callerSignal: AbortSignal): Promise<number> {
-    const { entries } = await this.#queue.inSession(false, callerSignal, (signal) =>
+    const waitsThroughOutages = false;
+    const { entries } = await this.#queue.inSession(waitsThroughOutages, callerSignal, (signal) =>
       this.store.list(this.#conflictPrefix, { signal, limit: 1 }),
     );
     if (entries.length > 0) return 0;

@@ -27,8 +27,8 @@ export interface QueueTicketOptions extends TicketOwner {
   /** Whether to retry after the store temporarily rejects the request. A lost response is always retried. */
   readonly waits: boolean;
   /**
-   * The local queue of this process's calls that wait behind this one. Its `recordOutcome` method passes store errors on to
-   * them.
+   * The other calls of this process that wait for the same lock. Store errors are recorded on them, so that their
+   * timeout errors can mention an outage.
    */
   readonly localQueue: LocalLockQueue | undefined;
 }
