@@ -99,7 +99,9 @@ export class Registration implements AsyncDisposable {
     this.#instance = instance;
     this.#notifyChange();
     // Waiting for the latest state is enough, since later changes include this one.
-    const written = withAnySignal([signal, this.#shutdown.signal], (combined) => this.#waitForState(true, combined));
+    const written = withAnySignal([signal, this.#shutdown.signal], (combined) =>
+      this.#waitForState({ isWritten: true }, combined),
+    );
     await holdProcessUntil(this.#store.clock, written);
   }
 
@@ -116,7 +118,7 @@ export class Registration implements AsyncDisposable {
    *
    * @throws the reason of the signal
    */
-  async #waitForState(isWritten: boolean, signal: AbortSignal): Promise<void> {
+  async #waitForState({ isWritten }: { readonly isWritten: boolean }, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     while ((this.isRegistered && this.#writtenInstance === this.#instance) !== isWritten) {
       await unlessAborted(this.#nextChange.promise, signal);
@@ -132,7 +134,7 @@ export class Registration implements AsyncDisposable {
   async #syncLoop(): Promise<void> {
     const { signal } = this.#shutdown;
     const write = async (): Promise<void> => {
-      await this.#waitForState(false, signal);
+      await this.#waitForState({ isWritten: false }, signal);
       await this.#write();
     };
     try {

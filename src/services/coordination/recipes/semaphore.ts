@@ -72,9 +72,12 @@ export class Semaphore {
   acquire(options: LockOptions = {}): Promise<Grant> {
     const what = `a permit of ${this.#permits.prefix}`;
     const wait = async (signal: AbortSignal | undefined): Promise<Grant> => {
+      const waitsThroughOutages = true;
       const permit = await PermitWaiters.wait(this.#store, this.#kind, signal, (waiters) =>
         retryWhenLost(this.#store, waiters.signal, () =>
-          this.#permits.inSession(true, waiters.signal, (sharedSignal) => this.#takeTurn(waiters, sharedSignal)),
+          this.#permits.inSession(waitsThroughOutages, waiters.signal, (sharedSignal) =>
+            this.#takeTurn(waiters, sharedSignal),
+          ),
         ),
       );
       permit.reportTo(this.#permits.report);
@@ -89,9 +92,11 @@ export class Semaphore {
     const callerSignal = signalOf('tryAcquire', options, this.#permits.logging);
     const isGranted = async ({ place, signal }: QueuePosition): Promise<boolean> =>
       (await this.#filterPermitHolders([place], signal)).length > 0;
+    const waitsThroughOutages = false;
     return tryInRound(this.#store, this.#kind, {
       signal: callerSignal,
-      countFree: (sharedSignal) => this.#permits.inSession(false, sharedSignal, (signal) => this.#countFree(signal)),
+      countFree: (sharedSignal) =>
+        this.#permits.inSession(waitsThroughOutages, sharedSignal, (signal) => this.#countFree(signal)),
       take: (onRefused) => this.#permits.tryJoin(isGranted, callerSignal, SHARED_TICKET, onRefused),
     }).then((permit) => permit && unlessClosing(this.#store, permit));
   }

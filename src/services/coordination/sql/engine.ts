@@ -102,8 +102,8 @@ export class SqlStoreEngine implements StoreEngine {
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
     const lifeMs = Math.ceil(ttlMs) + 1; // add 1 ms, because the database rounds its current time down
-    const id = await this.#changeSession(signal, (tables, id) =>
-      tables.insert('sessions', [{ id, ends_at: sql`${tables.now} + ${lifeMs}` }]),
+    const id = await this.#changeSession(signal, (tables, revision) =>
+      tables.insert('sessions', [{ id: revision, ends_at: sql`${tables.now} + ${lifeMs}` }]),
     );
     return {
       id,

@@ -24,7 +24,7 @@ export async function sendBatch<Result, Details>(
 ): Promise<void> {
   const calls = batch.filter(({ signal }) => !signal.aborted);
   if (calls.length === 0) return;
-  const [signal, unwatch] = signalOfAll(calls.map((call) => call.signal));
+  const [signal, listenerRemovers] = signalOfAll(calls.map((call) => call.signal));
   try {
     const results = await unlessAborted(request(calls, signal), signal);
     for (const [index, result] of results.entries()) calls[index]!.result.resolve(result);
@@ -35,7 +35,7 @@ export async function sendBatch<Result, Details>(
       await sendBatch(calls.slice(half), request);
     } else for (const { result } of calls) result.reject(error);
   }
-  for (const removeListener of unwatch) removeListener();
+  for (const removeListener of listenerRemovers) removeListener();
 }
 
 /** Returns a signal that aborts once all `signals` have aborted, and the functions that remove its listeners. */
@@ -43,11 +43,11 @@ function signalOfAll(signals: readonly AbortSignal[]): [AbortSignal, readonly Ca
   if (signals.length === 1) return [signals[0]!, []];
   const controller = new AbortController();
   if (signals.some(isMaintenance)) markAsMaintenance(controller.signal);
-  let waiting = signals.length;
-  const unwatch = signals.map((signal) =>
+  let notAborted = signals.length;
+  const listenerRemovers = signals.map((signal) =>
     onAbort(signal, () => {
-      if (--waiting === 0) controller.abort(signal.reason);
+      if (--notAborted === 0) controller.abort(signal.reason);
     }),
   );
-  return [controller.signal, unwatch];
+  return [controller.signal, listenerRemovers];
 }

@@ -45,12 +45,12 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
   /** Runs all queries on one snapshot. `isStale` means that an expired session's keys have not been deleted yet. */
   async list(queries: readonly RangeQuery[]): Promise<{ readonly listings: Listing[]; readonly isStale: boolean }> {
     const expired = sql`SELECT count(*) FROM ${this.table('sessions')} WHERE ends_at <= ${this.now}`;
-    const found = queries.map(
+    const selects = queries.map(
       ({ range: [from, to], limit }, index) => sql`SELECT * FROM (
         SELECT ${index} AS listing, path, base64, revision, 0 AS expired FROM ${this.table('entries')}
         WHERE path >= ${from} AND path < ${to} ORDER BY path LIMIT ${limit}) found`,
     );
-    const rows = await this.run`${joinSql(found, ' UNION ALL ')}
+    const rows = await this.run`${joinSql(selects, ' UNION ALL ')}
       UNION ALL SELECT NULL, NULL, NULL, coalesce(max(revision), 0), (${expired}) FROM ${this.table('head')}`;
     const head = rows.find((row) => row['path'] === null)!;
     const listings = queries.map(() => ({ entries: [] as StoredEntry[], revision: toRevision(head['revision']) }));

@@ -18,7 +18,7 @@ import { Connection, type ConnectionOptions } from './connection.js';
 import { isDisposable } from './empty-folders.js';
 import { listEntries, readEntry, type ZnodeReader } from './listing.js';
 import type { AccessList, Stat, Transaction, Watcher } from './load.js';
-import { EMPTY, ZnodeRequests, revisionOf } from './nodes.js';
+import { ANY_VERSION, EMPTY, ZnodeRequests, revisionOf } from './nodes.js';
 import { splitKey, type ZnodePaths } from './paths.js';
 import { Predecessors } from './predecessors.js';
 import { Renewals } from './renewals.js';
@@ -173,7 +173,7 @@ export class ZooKeeperEngine implements StoreEngine {
     const renew = async (signal: AbortSignal): Promise<boolean> => {
       const sentAt = clock.now();
       // Renew with a write, because a read would succeed even on a follower that is partitioned from the leader.
-      const stat = await new ZnodeRequests(connection, signal).write(this.#paths.syncPath, EMPTY, -1);
+      const stat = await new ZnodeRequests(connection, signal).write(this.#paths.syncPath, EMPTY, ANY_VERSION);
       if (stat?.czxid.equals(czxid) !== true) abandon(new SessionLostError('the root node of the store was deleted'));
       renewals.add({ sentAt, answeredAt: clock.now() });
       return true;
@@ -197,7 +197,7 @@ export class ZooKeeperEngine implements StoreEngine {
   async #sync(nodes: ZnodeRequests): Promise<Stat> {
     const { syncPath } = this.#paths;
     for (;;) {
-      const stat = await nodes.write(syncPath, EMPTY, -1);
+      const stat = await nodes.write(syncPath, EMPTY, ANY_VERSION);
       if (stat !== null) {
         this.#cluster = stat.ctime.readBigInt64BE().toString(16);
         return stat;
@@ -230,12 +230,12 @@ export class ZooKeeperEngine implements StoreEngine {
       // znode has not been recreated by another session. Its own version is not checked here, so that unconditional
       // writes do not conflict.
       if (found?.ephemeralOwner.toString('hex') === session)
-        return transaction.check(this.#paths.folder(key), folder!.version).setData(path, data, -1);
-      if (found !== null) transaction.remove(path, -1); // a znode's session cannot be changed
+        return transaction.check(this.#paths.folder(key), folder!.version).setData(path, data, ANY_VERSION);
+      if (found !== null) transaction.remove(path, ANY_VERSION); // a znode's session cannot be changed
       return transaction
         .create(path, EMPTY, this.#acl, mode)
-        .setData(path, data, -1) // only the response to setData includes the revision
-        .setData(this.#paths.folder(key), EMPTY, -1);
+        .setData(path, data, ANY_VERSION) // only the response to setData includes the revision
+        .setData(this.#paths.folder(key), EMPTY, ANY_VERSION);
     };
     const write = { ...conditions, key, isDeletion: false, addOperations };
     const checkRevision = this.#rollbacks.beginCheck();
@@ -243,7 +243,8 @@ export class ZooKeeperEngine implements StoreEngine {
   }
 
   async delete(key: string, conditions: WriteConditions, callerSignal?: AbortSignal): Promise<boolean> {
-    const addOperations = (transaction: Transaction): Transaction => transaction.remove(this.#paths.value(key), -1);
+    const addOperations = (transaction: Transaction): Transaction =>
+      transaction.remove(this.#paths.value(key), ANY_VERSION);
     const write = { ...conditions, key, isDeletion: true, addOperations };
     return (await this.#run(callerSignal, (nodes) => this.#write(nodes, write))) !== null;
   }
@@ -292,7 +293,7 @@ export class ZooKeeperEngine implements StoreEngine {
   async #removeFolders(nodes: ZnodeRequests, key: string): Promise<void> {
     for (let { folder } = splitKey(key); isDisposable(folder); { folder } = splitKey(folder.slice(0, -1))) {
       const removed = await nodes
-        .remove(this.#paths.folder(folder), -1)
+        .remove(this.#paths.folder(folder), ANY_VERSION)
         .catch(reportUnlessOutage(this.#options.report));
       if (!removed) return;
     }

@@ -5,6 +5,9 @@ import type { AccessList, Stat, Transaction, Watcher } from './load.js';
 /** The data of nodes that hold no value. */
 export const EMPTY = Buffer.alloc(0);
 
+/** Passed as the expected version of a znode to skip the version check. */
+export const ANY_VERSION = -1;
+
 /** The revision of a node; `0n` for none. */
 export const revisionOf = (stat: Stat | null | undefined): bigint => stat?.mzxid.readBigUInt64BE() ?? 0n;
 
@@ -38,7 +41,7 @@ export class ZnodeRequests {
   /**
    * Sets a znode's data, and returns its new stat.
    *
-   * @param version - the version that the znode must have, or `-1` for any
+   * @param version - the version that the znode must have, or {@link ANY_VERSION}
    */
   async write(path: string, data: Buffer, version: number): Promise<Stat | null> {
     const answer = await this.#connection.request<[Stat]>(this.#signal, (client, done) =>
@@ -51,7 +54,7 @@ export class ZnodeRequests {
     return this.#connection.request(this.#signal, (client, done) => client.create(path, EMPTY, access, mode, done));
   }
 
-  /** Removes a znode. Fails if the znode has children. @param version - `-1` for any */
+  /** Removes a znode that has the given version (or {@link ANY_VERSION}). Fails if the znode has children. */
   remove(path: string, version: number): Promise<[] | null> {
     return this.#connection.request(this.#signal, (client, done) => client.remove(path, version, done));
   }
