@@ -78,11 +78,13 @@ function timeCases(test: ClockTest): ConformanceCase[] {
         last = now;
       }
     }),
+    // `now()` increases as time passes.
     test('moves on while time passes', async (clock, advance) => {
       const start = clock.now();
       await advance(10);
       assert(clock.now() > start, `now() to advance from ${start} in 10 ms`, clock.now());
     }),
+    // `wall()` returns milliseconds since the Unix epoch.
     test('tells the time of the day as milliseconds', async (clock) => {
       const wall = clock.wall();
       assert(Number.isFinite(wall) && wall >= 0, 'wall() to be milliseconds since the Unix epoch', wall);
@@ -92,6 +94,7 @@ function timeCases(test: ClockTest): ConformanceCase[] {
 
 function soonCases(test: ClockTest): ConformanceCase[] {
   return [
+    // `soon()` runs each callback once, in order, and never synchronously.
     test('calls soon once, in order, and not within the call', async (clock, advance) => {
       const called: number[] = [];
       for (const i of [0, 1, 2]) clock.soon!(() => called.push(i));
@@ -125,6 +128,7 @@ function timerCases(test: ClockTest, { earlyMs }: ClockSupports): ConformanceCas
       assertEqual('how often the timer fired', times.length, 1);
       assert(times[0]! >= 15 - earlyMs, `a timer of 15 ms to fire at most ${earlyMs} ms early`, times[0]);
     }),
+    // A delay of 2^31 ms or more, even `Infinity`, does not overflow and fire at once.
     test('takes delays beyond what platforms know, Infinity among them, for long', async (clock, advance) => {
       let firedCount = 0;
       const cancels = [2 ** 31, 2 ** 32 + 5, Infinity].map((ms) => clock.after(ms, () => firedCount++));
@@ -188,6 +192,7 @@ function orderCases(test: ClockTest, { orderedTies }: ClockSupports): Conformanc
 
 function cancelCases(test: ClockTest): ConformanceCase[] {
   return [
+    // A cancelled timer never fires, and cancelling twice is harmless.
     test('fires nothing that was cancelled, however often', async (clock, advance) => {
       let firedCount = 0;
       const cancels = [0, 5, 10].map((ms) => clock.after(ms, () => firedCount++));
@@ -204,6 +209,7 @@ function cancelCases(test: ClockTest): ConformanceCase[] {
       await advance(30);
       assertEqual('the timers that fired', firedNames.sort(), ['first', 'third']);
     }),
+    // Cancelling a timer inside or after its own callback has no effect.
     test('takes a cancel after the timer fired, and within it, for nothing', async (clock, advance) => {
       let firedCount = 0;
       const cancel = clock.after(1, () => {

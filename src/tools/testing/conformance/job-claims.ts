@@ -14,6 +14,7 @@ const keyedJobs = (...ids: string[]) => ids.map((id) => ({ id, key: id[0]! }));
 
 function orderCases(test: JobTest): ConformanceCase[] {
   return [
+    // Jobs start by priority, and within one priority in the order in which they became due.
     test('starts jobs by priority, then by the time since when they could start', async (f) => {
       for (const [id, priority] of [
         ['low', -1000],
@@ -32,6 +33,7 @@ function orderCases(test: JobTest): ConformanceCase[] {
       await f.assertJob('high', { state: 'running', attempts: 1, token: high.token });
       for (const id of ['one', 'z', 'y', 'x', 'low']) await f.claimNext(id);
     }),
+    // A delayed job does not start early, and `nextInMs` says when to claim again.
     test('starts no job before its time, and says when to come back', async (f) => {
       const now = await f.now();
       await f.add({ id: 'delay', delayMs: HOUR, runAt: now, priority: 9 }, { id: 'at', delayMs: 1, runAt: now + HOUR });
@@ -44,6 +46,7 @@ function orderCases(test: JobTest): ConformanceCase[] {
       const { runAt } = await f.claimNext('soon');
       assert(runAt! >= now + SHORT_MS && (await f.now()) >= runAt!, 'a job to wait for its delay', runAt);
     }),
+    // `nextInMs` is 0 if a claim reached `maxJobs` while more jobs were due.
     test('says when to come back for jobs that a full claim left', async (f) => {
       await f.add('a', 'b');
       assertEqual('nextInMs', (await f.claim({ maxJobs: 1 })).nextInMs, 0);
@@ -53,6 +56,7 @@ function orderCases(test: JobTest): ConformanceCase[] {
       await f.pass(SHORT_MS);
       await f.claimNext('urgent');
     }),
+    // A key with a backlog does not starve other keys: its next job queues behind jobs that were already due.
     test('puts the next job of a hot key behind those that could start earlier', async (f) => {
       await f.add(...keyedJobs(...numberedIds(50).map((n) => `h${n}`)));
       const first = await f.claimNext('h0');
@@ -85,6 +89,7 @@ function keyCases(test: JobTest): ConformanceCase[] {
       await f.finish(running);
       await f.claimOnly(['k1']);
     }),
+    // A delayed or retrying job blocks the later jobs of its key, until it is removed.
     test('lets a delay or a retry hold up its key, until the job is removed', async (f) => {
       await f.add({ id: 'k0', key: 'k', delayMs: HOUR }, ...keyedJobs('k1', 'k2', 'k3', 'k4', 'k5'));
       await f.assertNone({}, HOUR);
@@ -141,6 +146,7 @@ function limitCases(test: JobTest): ConformanceCase[] {
       await f.add('b');
       await f.assertNone(limits, HOUR);
     }),
+    // `keyRate` remembers a key's earlier starts even if the key had no jobs for a while.
     test('limits the rate of each key, also of one that had no jobs meanwhile', async (f) => {
       const limits = { keyRate: { limit: 2, windowMs: 2 * HOUR } };
       for (const id of ['k0', 'k1']) {
@@ -155,6 +161,7 @@ function limitCases(test: JobTest): ConformanceCase[] {
       await f.assertNone(limits, HOUR);
     }),
     ...(['rate', 'keyRate'] as const).map((name) =>
+      // Raising or removing a rate limit takes effect at once. If it is restored, earlier starts still count.
       test(`does not let jobs wait for a former ${name}, and counts on when it comes back`, async (f) => {
         const rateOf = (limit: number, windowMs: number) => ({ [name]: { limit, windowMs } });
         const oldLimits = rateOf(1, 9 * HOUR);
@@ -179,6 +186,7 @@ function limitCases(test: JobTest): ConformanceCase[] {
 
 function leaseCases(test: JobTest): ConformanceCase[] {
   return [
+    // A job with an expired lease is reclaimed before any other job, and its former worker can no longer settle it.
     test('gives a job whose lease ran out to the next claim first, and refuses its former worker', async (f) => {
       await f.add(...keyedJobs('k0', 'k1'));
       const expiredClaim = await f.claimNext('k0', { ttlMs: SHORT_MS });
@@ -222,6 +230,7 @@ function leaseCases(test: JobTest): ConformanceCase[] {
       await f.finish([late]);
       await f.assertNone();
     }),
+    // A retried claim is idempotent: it returns the same jobs, renews their leases, and counts no extra attempt.
     test('answers a repeated claim with its jobs alone, renewed and counted once', async (f) => {
       const limits = { rate: { limit: 2, windowMs: HOUR } };
       await f.add('a');
@@ -240,6 +249,7 @@ function leaseCases(test: JobTest): ConformanceCase[] {
 
 function settleCases(test: JobTest): ConformanceCase[] {
   return [
+    // A settlement stores `progress`, `checkpoint` and `outcome`. An omitted field keeps its value.
     test('stores what a worker says, and keeps texts that are left out', async (f) => {
       await f.add('a');
       const first = await f.claimNext('a');
@@ -261,6 +271,7 @@ function settleCases(test: JobTest): ConformanceCase[] {
         finishedAt,
       );
     }),
+    // Each settlement in a batch succeeds or fails independently.
     test('answers each settlement by itself', async (f) => {
       await f.add('a', 'b', 'c', { id: 'later', delayMs: HOUR });
       const [first, second] = await f.claimOnly(['a', 'b', 'c']);

@@ -44,6 +44,7 @@ function addCases(test: JobTest): ConformanceCase[] {
       assertEqual('a job that does not exist', await f.engine.get(f.queue, 'c'), null);
       assertEqual('states', await f.engine.states(f.queue, ['c', 'a']), [null, 'waiting']);
     }),
+    // Adding a job is a no-op if the queue already has a job with that id, in any state.
     test('drops a job whose id its queue has, in any state', async (f) => {
       assertEqual('adding an id twice in one call', await f.add('a', 'b', { id: 'a', input: '2' }, 'c'), [
         true,
@@ -101,6 +102,7 @@ function limitCases(test: JobTest): ConformanceCase[] {
       );
       assertEqual('adding after a removal', await add('child'), [false, true]);
     }),
+    // One call can add 1,000 jobs, and one sweep removes at most 1,000.
     test('takes 1,000 jobs in a call, and sweeps no more at once', async (f) => {
       const ids = numberedIds(MAX_BATCH);
       await f.add(...ids);
@@ -163,6 +165,7 @@ const ODD_STRINGS = [
 
 function stringCases(test: JobTest): ConformanceCase[] {
   return [
+    // Unusual strings are stored unchanged, and similar ids and keys stay distinct.
     test('keeps odd texts, and tells odd ids and keys apart', async (f) => {
       const drafts = ODD_STRINGS.map((id) => ({ id, key: id, input: id, meta: id }));
       assertEqual('the results of add', await f.add(...drafts), new Array(ODD_STRINGS.length).fill(true));
@@ -186,6 +189,7 @@ function stringCases(test: JobTest): ConformanceCase[] {
         isEven,
       );
     }),
+    // Strings of 1 MiB are stored intact, and a response ends with the first item that takes it over 2 MiB.
     test('keeps texts of 1 MiB, and ends an answer with the item that passes 2 MiB', async (f) => {
       const large = '😀"\\\n\''.repeat(MAX_TEXT_BYTES / 8);
       const assertAtMostThree = (label: string, { length }: readonly unknown[]) =>
@@ -250,6 +254,7 @@ async function assertOutcomes(f: JobFixture, id: string, expected: readonly Chil
 
 function childCases(test: JobTest): ConformanceCase[] {
   return [
+    // A parent starts once all its children have ended, and can read the outcome of each.
     test('starts a parent when each child has finished or was removed, and keeps how', async (f) => {
       const otherQueue = f.withQueue('x');
       assertEqual('the result of adding a parent', await f.add(parent(f, 'p', ...otherQueue.jobs('z', 'y', 'x'))), [
@@ -273,6 +278,7 @@ function childCases(test: JobTest): ConformanceCase[] {
       ] as const;
       for (const from of [0, 2, 3]) await assertOutcomes(f, 'p', outcomes.slice(from), from);
     }),
+    // Children are enqueued ahead of their parent, and are not added if the parent is a duplicate.
     test('adds children before their parent, at any depth, and only with it', async (f) => {
       const key = 'k';
       await f.add(
@@ -289,6 +295,7 @@ function childCases(test: JobTest): ConformanceCase[] {
 
 function childRetryCases(test: JobTest): ConformanceCase[] {
   return [
+    // A child that fails and is retried counts as one child, and the parent sees its latest outcome.
     test('counts a child once that ends twice, and tells its last end', async (f) => {
       await f.add(parent(f, 'p', 'a', 'b'));
       const [first, second] = await f.claimOnly(['a', 'b']);
@@ -309,6 +316,7 @@ function childRetryCases(test: JobTest): ConformanceCase[] {
         ['fixed', 'late'].map((outcome) => ({ state: 'done', outcome })),
       );
     }),
+    // Removing a parent keeps its children, which do not affect a new parent with the same id.
     test('leaves the children of a removed parent, and hides them from a later one with its id', async (f) => {
       await f.add(parent(f, 'p', 'early', 'late'));
       const [early, late] = await f.claimOnly(['early', 'late']);

@@ -69,6 +69,7 @@ function upsertCases(test: FeatureTest): ConformanceCase[] {
       const [id] = await engine.upsert(f.queue, jobsToUpsert(f, 'replace', 'b'));
       await f.assertJob(id!, { input: 'b', checkpoint: null });
     }),
+    // Repeated upserts cannot postpone a job beyond `maxDelayMs`. Once due, it keeps its position in the queue.
     test('upsert', 'delays a replaced job by at most maxDelayMs, and then keeps its turn', async (f, engine) => {
       skipUnless(engine.caps.maxDelay === true, 'maxDelay');
       const replace = (id: string) =>
@@ -95,6 +96,7 @@ function upsertCases(test: FeatureTest): ConformanceCase[] {
 
 function cancelCases(test: FeatureTest): ConformanceCase[] {
   const runningJobCases = (['dead', 'removed'] as const).map((mode) =>
+    // Cancelling a running job only marks it. It blocks its key until a worker settles it.
     test('cancel', `holds the key of a running job that is to end as ${mode}`, async (f, engine) => {
       const renew = async ({ id, claim }: ClaimedTestJob) =>
         (await engine.exchange(f.queue, [{ id, claim, type: 'renew', ttlMs: 1 }], null)).answers;
@@ -114,6 +116,7 @@ function cancelCases(test: FeatureTest): ConformanceCase[] {
   );
   return [
     ...runningJobCases,
+    // If a cancelled child succeeds anyway, its parent sees a normal success.
     test('cancel', 'leaves no mark on a cancelled child that succeeds', async (f, engine) => {
       await f.add({ id: 'parent', children: { group: f.queue, jobs: f.jobs('a') } });
       const child = await f.claimNext('a');
@@ -195,6 +198,7 @@ function diagnosticCases(test: FeatureTest): ConformanceCase[] {
       const waiting = (await f.pages('waiting', 2)).flat().filter(({ key }) => key === 'k');
       assertEqual('the order of jobs from list', idsOf(waiting), ['z', '9', '10', 'a']);
     }),
+    // `stalls` reports the earliest lease expiry, and the key that has been blocked longest.
     test('stalls', 'reports the first lease and the key that is blocked longest', async (f, engine) => {
       assertFields('an empty queue', await engine.stalls(f.queue), {
         firstLeaseEndsAt: null,

@@ -13,6 +13,7 @@ export function operatingCases(test: JobTest): ConformanceCase[] {
 
 function queryCases(test: JobTest): ConformanceCase[] {
   return [
+    // `counts` returns the number of jobs in each state, and how long the oldest due job has waited.
     test('counts jobs, and tells for how long the oldest could have started', async (f) => {
       const emptyCounts = { waiting: 0, running: 0, done: 0, dead: 0, delayed: 0, oldestMs: 0, isPaused: false };
       const assertCounts = async (expected: object) =>
@@ -78,6 +79,7 @@ function queryCases(test: JobTest): ConformanceCase[] {
 
 function actionCases(test: JobTest): ConformanceCase[] {
   return [
+    // A paused queue starts no jobs, but still accepts new jobs and the results of running ones.
     test('starts nothing in a paused queue, and takes jobs and settlements', async (f) => {
       await f.add('lost', 'ends');
       const [lost, finishing] = await f.claimOnly(['lost', 'ends']);
@@ -91,6 +93,7 @@ function actionCases(test: JobTest): ConformanceCase[] {
       await f.other.setPaused(f.queue, false);
       await f.claimOnly(['lost', 'new']);
     }),
+    // Retrying a dead job resets its attempts, and puts it behind the other jobs of its key.
     test('makes a dead job wait again, last of its key and with no attempts', async (f) => {
       await f.add(...numberedIds(3).map((id) => ({ id, key: 'k' })));
       const first = await f.claimNext('0');
@@ -145,6 +148,7 @@ function scheduleCases(test: JobTest): ConformanceCase[] {
   const readSchedules = async (f: JobFixture, name: string | null) =>
     (await f.other.schedules(f.queue, name)).schedules.map(({ name, text }) => [name, text]);
   return [
+    // `changeSchedule` is a compare-and-swap that adds its jobs atomically.
     test('changes a schedule and adds its jobs in one step, if it is as expected', async (f) => {
       const change = (expected: string | null, text: string | null, ...jobs: NewJob[]) =>
         f.engine.changeSchedule(f.queue, { name: 's', expected, text, jobs });

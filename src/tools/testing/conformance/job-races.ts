@@ -38,6 +38,7 @@ const LIMITS: readonly (readonly [string, JobLimits, number])[] = [
 function atomicityCases(test: JobTest): ConformanceCase[] {
   return [
     ...LIMITS.map(([label, limits, count]) =>
+      // Concurrent claims never get the same job, and together stay within each limit.
       test(`gives ${label} to claims at the same time`, async (f) => {
         const isKeyed = label.includes('key');
         await f.add(...numberedIds(20).map((id) => ({ id, key: isKeyed ? 'k' : null })));
@@ -55,6 +56,7 @@ function atomicityCases(test: JobTest): ConformanceCase[] {
         await f.assertNone(limits);
       }),
     ),
+    // Of several concurrent calls that add the same id or change the same schedule, exactly one succeeds.
     test('lets one of several calls at the same time add an id, or change a schedule', async (f) => {
       const ids = numberedIds(5);
       const added = await inParallel(f, (engine, i) => engine.add(f.jobs(...(i < 3 ? ids : [...ids].reverse()))));
@@ -70,6 +72,7 @@ function atomicityCases(test: JobTest): ConformanceCase[] {
       }
       assertFields('counts', await f.engine.counts(f.queue), { waiting: 7 });
     }),
+    // With `caps.exactMaxJobs`, concurrent adds never exceed `maxJobs`.
     test('holds maxJobs against adds at the same time, if it promises so', async (f) => {
       await inParallel(f, (engine, i) =>
         engine.add(f.jobs({ id: String(i), maxJobs: 3 })).catch((error: unknown) => {
@@ -84,6 +87,7 @@ function atomicityCases(test: JobTest): ConformanceCase[] {
 
 function handoverCases(test: JobTest): ConformanceCase[] {
   return [
+    // A job that is added just as the previous job of its key ends still becomes claimable.
     test('strands no job that is added while the one before it ends', async (f) => {
       const jobsOfRound = (i: number) => numberedIds(6).map((key) => ({ id: `${key}-${i}`, key }));
       await f.add(...jobsOfRound(0));

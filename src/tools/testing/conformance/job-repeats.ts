@@ -42,6 +42,7 @@ function retryCases(test: JobTest): ConformanceCase[] {
       await f.settle(first, { type: 'retry', delayMs: 0 });
       for (const id of ['second', 'first']) await f.claimNext(id);
     }),
+    // Retried dead jobs count towards `maxJobs` again, and removing finished jobs frees no capacity.
     test('counts dead jobs against maxJobs once they wait again, and gains no room from finished ones', async (f) => {
       await f.add('a', 'b', 'c', 'd');
       await f.finish(await f.claimOnly(['a', 'b', 'c', 'd']), 'dead');

@@ -56,6 +56,7 @@ function singleJobCases(test: RoundTripTest): ConformanceCase[] {
         await f.take(2, { limits: { keyConcurrency: 2 } });
       }),
     ),
+    // `upsert` never deduplicates against a job that has already run, or whose id the user chose.
     test('never takes a job that has run or has its own id for a duplicate', async (f, engine) => {
       await f.add({ id: 'ran', key: 'a' });
       await f.finish([await f.claimNext('ran')], 'dead');
@@ -86,6 +87,7 @@ function jobTreeCases(test: RoundTripTest): ConformanceCase[] {
         }
       }),
     ),
+    // A parent keeps its position in its key while it waits for a retried child in another queue.
     test('keeps the place of a parent that waits for a retried child in another queue', async (f, engine) => {
       const otherQueue = f.withQueue('x');
       await f.add(

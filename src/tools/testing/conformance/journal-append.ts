@@ -74,6 +74,7 @@ function contentCases(test: JournalTest): ConformanceCase[] {
       const read = await (await fixture.reopen()).read('g', 1, 2);
       assertEqual('the data', [read[0]?.data, read[1]?.data.length], [data, 0]);
     }),
+    // For a `subarray`, only the viewed bytes are stored, not the whole underlying buffer.
     test('takes views of larger memory for what they show', async (journal, fixture) => {
       const buffer = encoder.encode('before-inside-behind');
       await journal.append([{ group: 'g', index: 1, data: buffer.subarray(7, 13) }]);
@@ -113,6 +114,7 @@ function contentCases(test: JournalTest): ConformanceCase[] {
 
 function truncationCases(test: JournalTest): ConformanceCase[] {
   return [
+    // Overwriting an entry discards all later entries.
     test('replaces an entry and discards all behind it', async (journal, fixture) => {
       await journal.append(entries('g', 1, 4));
       await journal.append([entry('g', 2, 'new')]);
@@ -151,6 +153,7 @@ function truncationCases(test: JournalTest): ConformanceCase[] {
 
 function rejectionCases(test: JournalTest): ConformanceCase[] {
   return [
+    // An append that would leave a gap in the indexes is rejected as a whole.
     test('refuses a gap, and then takes nothing of the call', async (journal, fixture) => {
       await rejects('a first entry with index 2', 'invalid-option', () => journal.append([entry('g', 2)]));
       await journal.append([entry('g', 1)]);
@@ -159,6 +162,7 @@ function rejectionCases(test: JournalTest): ConformanceCase[] {
       await journal.append([entry('g', 2)]);
       assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g1:g1', 'g2:g2']);
     }),
+    // A gap is detected even while the previous append is still in flight.
     test('refuses a gap behind an append that is under way', async (journal, fixture) => {
       const first = journal.append([entry('g', 1)]);
       const gap = rejects('a gap', 'invalid-option', () => journal.append([entry('g', 3)]));
@@ -166,6 +170,7 @@ function rejectionCases(test: JournalTest): ConformanceCase[] {
       await Promise.all([first, gap, second]);
       assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g1:g1', 'g2:g2']);
     }),
+    // An invalid record is rejected, and the journal stays usable.
     test('refuses what is no record, and goes on', async (journal) => {
       const data = new Uint8Array(1);
       const invalidRecords: JournalRecord[] = [

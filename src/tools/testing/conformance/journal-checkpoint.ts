@@ -35,6 +35,7 @@ const KEEP_ALL: CheckpointOptions = { keepFrom: 1, carry: [] };
 
 function compactionCases(test: JournalTest): ConformanceCase[] {
   return [
+    // A checkpoint and its `carry` records replace the entries below `keepFrom`.
     test('puts a checkpoint and what it carries in the place of what is below keepFrom', replacesEntriesBelowKeepFrom),
     test('keeps all entries with keepFrom 1, but no records with index 0', async (journal, fixture) => {
       await journal.append([metadataRecord('g', 'vote'), ...entries('g', 1, 3), metadataRecord('g', 'later vote')]);
@@ -42,6 +43,7 @@ function compactionCases(test: JournalTest): ConformanceCase[] {
       const expected = ['g=state', 'g1:g1', 'g2:g2', 'g3:g3'];
       assertEqual('the replayed records', await replayAll(await fixture.reopen()), expected);
     }),
+    // A new checkpoint replaces the previous one and its `carry` records.
     test('puts a newer checkpoint in the place of the older one and of what that carried', async (journal, fixture) => {
       await journal.append(entries('g', 1, 4));
       await journal.checkpoint('g', chunksOf('first'), {
@@ -90,6 +92,7 @@ function appendAfterCheckpointCases(test: JournalTest): ConformanceCase[] {
       await reopened.append([entry('g', 10)]);
       assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g=state', 'g10:g10']);
     }),
+    // The next valid index is remembered even after a checkpoint has compacted all entries.
     test('still knows the last entry when a checkpoint has dropped it', async (journal, fixture) => {
       await journal.append(entries('g', 1, 2));
       await journal.checkpoint('g', chunksOf('state'), { keepFrom: 3, carry: [] });
@@ -156,6 +159,7 @@ function inProgressCases(test: JournalTest): ConformanceCase[] {
       await rejects('a gap', 'invalid-option', () => journal.append([entry('g', 5)]));
       assertEqual('the records replayed after reopening', await replayAll(await fixture.reopen()), expected);
     }),
+    // Entries that are overwritten during a checkpoint survive it, even if they are below `keepFrom`.
     test('keeps a truncation below keepFrom that comes while a checkpoint is written', async (journal, fixture) => {
       await journal.append(entries('g', 1, 5));
       const gate = gatedChunks('state');
@@ -167,6 +171,7 @@ function inProgressCases(test: JournalTest): ConformanceCase[] {
       await journal.append([entry('g', 3, 'new')]);
       assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g=state', 'g2:new', 'g3:new']);
     }),
+    // A second concurrent checkpoint of the same group is rejected. Other groups are not blocked.
     test('has one checkpoint of a group at a time, whatever other groups do', async (journal) => {
       const gate = gatedChunks('state');
       const done = journal.checkpoint('g', gate.chunks, KEEP_ALL);
@@ -183,6 +188,7 @@ function inProgressCases(test: JournalTest): ConformanceCase[] {
 
 function chunkCases(test: JournalTest): ConformanceCase[] {
   return [
+    // A checkpoint can be read in chunks, and a newer checkpoint has a higher `sequence`.
     test('reads a checkpoint in pieces with a growing sequence', async (journal, fixture) => {
       const state = Array.from({ length: 50_000 }, (_, i) => `${i},`).join('');
       await journal.checkpoint('g', chunksOf('old'), KEEP_ALL);
@@ -201,6 +207,7 @@ function chunkCases(test: JournalTest): ConformanceCase[] {
       assert(read === state, 'the chunks read to add up to the state', read);
       assert((await replayAll(reopened))[0] === `g=${state}`, 'the replayed chunks to add up to the state');
     }),
+    // Reading past the end of a checkpoint returns an empty chunk.
     test('gives an empty piece behind the end of a checkpoint', async (journal) => {
       await journal.checkpoint('g', chunksOf('state'), KEEP_ALL);
       for (const offset of [5, 99]) {
@@ -210,6 +217,7 @@ function chunkCases(test: JournalTest): ConformanceCase[] {
       const last = await journal.readCheckpoint('g', 3, 9);
       assertEqual('the last chunk', [last?.offset, decodeText(last?.data)], [3, 'te']);
     }),
+    // A checkpoint's `sequence` keeps increasing after the journal is reopened.
     test('gives sequences that grow across openings', async (journal, fixture) => {
       let last = -1;
       for (let current = journal, round = 0; round < 3; round++, current = await fixture.reopen()) {

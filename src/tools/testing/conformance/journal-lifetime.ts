@@ -54,6 +54,7 @@ function closeCases(test: JournalTest, supports: JournalSupports): ConformanceCa
       await rejects('replay', 'closed', () => replayAll(journal));
       await rejects('a replay created before close', 'closed', () => replay[Symbol.asyncIterator]().next());
     }),
+    // A checkpoint that `close` interrupts has no effect.
     test('changes nothing by a checkpoint that is cut off by closing', async (journal, fixture) => {
       await journal.append([entry('g', 1)]);
       const gate = gatedChunks('state');
@@ -77,6 +78,7 @@ function reopenCases(test: JournalTest): ConformanceCase[] {
         assertEqual('the replayed records', await replayAll(await fixture.reopen()), expected);
       }
     }),
+    // Gaps in the indexes are still rejected after the journal is reopened.
     test('knows after an opening which entry may come next', async (journal, fixture) => {
       await journal.append([...entries('g', 1, 3), ...entries('h', 1, 1)]);
       const reopened = await fixture.reopen();
@@ -85,6 +87,7 @@ function reopenCases(test: JournalTest): ConformanceCase[] {
       await reopened.append([entry('g', 4), entry('h', 2)]);
       assertEqual('the entries read', formatRecords(await reopened.read('g', 3, 9)), ['g3:g3', 'g4:g4']);
     }),
+    // A checkpoint also replaces the records written before the journal was reopened.
     test('replaces by a checkpoint what was stored before an opening', async (journal, fixture) => {
       await journal.append([...entries('g', 1, 3), metadataRecord('g', 'vote')]);
       await journal.checkpoint('g', chunksOf('old'), { keepFrom: 2, carry: [metadataRecord('g', 'carried')] });
@@ -92,6 +95,7 @@ function reopenCases(test: JournalTest): ConformanceCase[] {
       await reopened.checkpoint('g', chunksOf('new'), { keepFrom: 3, carry: [] });
       assertEqual('the replayed records', await replayAll(await fixture.reopen()), ['g=new', 'g3:g3']);
     }),
+    // No record of a rejected append appears after the journal is reopened.
     test('finds nothing of what it refused', async (journal, fixture) => {
       await journal.append([entry('g', 1)]);
       await rejects('a gap', 'invalid-option', () => journal.append([metadataRecord('g', 'vote'), entry('g', 7)]));
@@ -122,6 +126,7 @@ function crashCases(test: JournalTest): ConformanceCase[] {
       const expected = ['g=state', 'g0:carried', 'g3:g3', 'g4:new', 'h1:h1'];
       assertEqual('what has survived', await replayAll(await fixture.crash()), expected);
     }),
+    // After a power cut, the surviving entries are a prefix of the appended ones, and include all acknowledged ones.
     test('keeps a prefix of what was under way when the power went', async (journal, fixture) => {
       let current = journal;
       for (let round = 0, next = 1; round < 8; round++, next += 20) {
@@ -139,6 +144,7 @@ function crashCases(test: JournalTest): ConformanceCase[] {
         if (rest.length > 0) await current.append(rest);
       }
     }),
+    // A checkpoint is atomic under a power cut.
     test('has the old state or the new one, whole, when the power goes during a checkpoint', async (journal, fixture) => {
       let current = journal;
       await current.append(entries('g', 1, 30));

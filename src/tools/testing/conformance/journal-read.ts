@@ -45,6 +45,7 @@ function rangeCases(test: JournalTest): ConformanceCase[] {
         [1, 1, 1, 2, 2, 3, 3],
       );
     }),
+    // `maxBytes` defaults to 1 MiB.
     test('reads a megabyte at a time when it is not told otherwise', async (journal) => {
       for (let index = 1; index <= 5; index++) await journal.append([entry('g', index, 'x'.repeat(300_000))]);
       assertEqual('the number of entries of 300,000 bytes', (await journal.read('g', 1, 5)).length, 3);
@@ -77,6 +78,7 @@ function rangeCases(test: JournalTest): ConformanceCase[] {
 
 function edgeCases(test: JournalTest): ConformanceCase[] {
   return [
+    // Reads work while an append is in flight.
     test('reads on while appends are under way', async (journal) => {
       await journal.append(entries('g', 1, 3));
       const appended = journal.append(entries('g', 4, 200));
@@ -92,6 +94,7 @@ function edgeCases(test: JournalTest): ConformanceCase[] {
         formatRecords(entries('g', 199, 200)),
       );
     }),
+    // Records that `read` has returned do not change when their entries are overwritten.
     test('leaves what it read as it was when entries are replaced', async (journal) => {
       await journal.append(entries('g', 1, 3));
       const read = await journal.read('g', 1, 3);
@@ -99,6 +102,7 @@ function edgeCases(test: JournalTest): ConformanceCase[] {
       await journal.checkpoint('g', chunksOf('state'), { keepFrom: Infinity, carry: [] });
       assertEqual('the entries read before the replacement', formatRecords(read), formatRecords(entries('g', 1, 3)));
     }),
+    // Invalid ranges, offsets and sizes are rejected.
     test('refuses to read what is no range', async (journal) => {
       await journal.append([entry('g', 1)]);
       const invalidReads = [
@@ -141,6 +145,7 @@ function replayCases(test: JournalTest): ConformanceCase[] {
       for (const items of all)
         assertEqual('the replayed records', items, [...formatRecords(entries('g', 1, 50)), 'h0:vote']);
     }),
+    // A replay continues even if the caller does not consume a checkpoint's chunks.
     test('replays on when the chunks of a checkpoint are not taken', async (journal, fixture) => {
       await journal.append([entry('g', 1), entry('h', 1)]);
       await journal.checkpoint('g', chunksOf('x'.repeat(300_000)), {
@@ -153,7 +158,9 @@ function replayCases(test: JournalTest): ConformanceCase[] {
       }
       assertEqual('the replayed records', items, ['g=?', 'g0:carried', 'g1:g1', 'h1:h1']);
     }),
+    // Replaying one group yields the same items for that group as a full replay.
     test('replays one group as it does among all', replaysOneGroup),
+    // A group is replayed in this order: its checkpoint, the checkpoint's `carry` records, its other records.
     test('replays the checkpoint of each group, then what it carried, before the records of the group', replaysGroups),
   ];
 }

@@ -47,6 +47,7 @@ export function parsingCases<Message, Command, Output, Write, State>(
   });
   return [
     {
+      // `parseMessage` returns `undefined` for values that are not messages.
       name: 'drops what is no message',
       async run() {
         const garbage = [

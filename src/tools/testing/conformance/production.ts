@@ -99,6 +99,7 @@ export function productionCases(setup: ProductionSetup): readonly ConformanceCas
         checkDisruption(fixture, storage, { losesData: key === 'lostData' }),
       ),
     ),
+    // The recipes work with only the documented permissions.
     ...test('runs locks, watches, ids and tasks with the least rights', leastRights, runsRecipes),
     ...test('runs locks, watches, ids and tasks under the settings of an operator', operatorSettings, runsRecipes),
     ...test('hands a lock over at the same cost when ten times as many wait', load, (fixture, storage) =>

@@ -19,6 +19,7 @@ function valueCases(test: StoreTest): ConformanceCase[] {
       assertEqual('the entry', [entry?.key, entry?.text, entry?.revision], ['a', 'one', revision]);
       assertEqual('a key that was never stored', await store.get('b'), null);
     }),
+    // Any string, any bytes and the empty value are stored unchanged.
     test('keeps texts of all characters, bytes of all values, and nothing at all', async (store) => {
       const text = 'é 日本 🐑 "\\\r\n\u0000\uFEFF';
       const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
@@ -72,6 +73,7 @@ function conditionCases(test: StoreTest): ConformanceCase[] {
         store.put('a', '4', { ifRevision: second }),
       );
     }),
+    // A revision from before a key was deleted and recreated no longer matches (the ABA problem).
     test('does not take a key that was created again for the old one', async (store) => {
       const old = await store.put('a', 'old');
       await store.delete('a');
@@ -89,6 +91,7 @@ function conditionCases(test: StoreTest): ConformanceCase[] {
       await Promise.all(clients.map((client) => increment(client, 10)));
       assertEqual('the sum', (await store.get('sum'))?.text, '30');
     }),
+    // A write with `guard` succeeds only while that lock is held.
     test('makes a write depend on a lock', async (store) => {
       skipUnless(store.caps.guards, 'caps.guards');
       const guard = { key: 'lock', token: await store.put('lock', 'me') };
@@ -138,6 +141,7 @@ function listCases(test: StoreTest): ConformanceCase[] {
         3,
       );
     }),
+    // Keys that look like paths, patterns or escapes are treated literally.
     test('takes keys as they are', async (store) => {
       for (const key of [...EDGE_CASE_KEYS].reverse()) await store.put(key, `value of ${key}`);
       const { entries } = await store.list('');
@@ -154,6 +158,7 @@ function listCases(test: StoreTest): ConformanceCase[] {
       ]);
       for (const key of EDGE_CASE_KEYS) assertEqual(`deleting ${key}`, await store.delete(key), true);
     }),
+    // `previous` returns the entry that precedes a revision in a queue.
     test('finds who stands before in a queue', async (store) => {
       const tokens: bigint[] = [];
       for (const key of ['q/c', 'q/a', 'q/b']) tokens.push(await store.put(key, ''));
@@ -168,6 +173,7 @@ function listCases(test: StoreTest): ConformanceCase[] {
         'q/c',
       );
     }),
+    // `enqueue` appends to a queue, and rejects a name that is already in it.
     test('takes the last place in a queue, once', async (store) => {
       await store.put('other', '');
       const first = await store.enqueue('q/', 'b', 'one');
@@ -183,6 +189,7 @@ function listCases(test: StoreTest): ConformanceCase[] {
 
 function limitCases(test: StoreTest): ConformanceCase[] {
   return [
+    // Keys and values up to the limits in `caps` are accepted, and larger ones get a specific error code.
     test('takes keys and values up to its limits, and names those beyond', async (store) => {
       const { maxKeyBytes, maxValueBytes } = store.caps;
       const key = 'k'.repeat(maxKeyBytes);

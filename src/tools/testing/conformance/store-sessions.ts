@@ -44,6 +44,7 @@ function closeCases(test: StoreTest): ConformanceCase[] {
 
 function expiryCases(test: StoreTest): ConformanceCase[] {
   return [
+    // A session that is not renewed expires, but not before its TTL.
     test('ends the session of an owner that is silent, and not before its time', async (store, fixture) => {
       const { ttlMs, maxExpiryDelayMs } = fixture;
       const nonRenewing = await fixture.openNonRenewing();

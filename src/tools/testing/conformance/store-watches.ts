@@ -10,6 +10,7 @@ export function watchCases(test: StoreTest): ConformanceCase[] {
 
 function changeCases(test: StoreTest): ConformanceCase[] {
   return [
+    // A watch starts with a `resync` event that lists the existing keys.
     test('begins a watch with all that is there', async (store, fixture) => {
       await store.put('a/1', 'one');
       await store.put('b', 'other');
@@ -33,6 +34,7 @@ function changeCases(test: StoreTest): ConformanceCase[] {
         'delete a/1',
       ]);
     }),
+    // A watch reports the writes of other clients, and converges to the stored state.
     test('tells what other clients change, until the same is seen everywhere', async (store, fixture) => {
       const clients = [store, await fixture.open()];
       const watcher = await fixture.watch(store, 'a/');
@@ -58,6 +60,7 @@ function changeCases(test: StoreTest): ConformanceCase[] {
 
 function waitAndCloseCases(test: StoreTest): ConformanceCase[] {
   return [
+    // A `put` event carries the revision that `put` returned to the writer.
     test('gives a put the revision that the writer got', async (store, fixture) => {
       const watcher = await fixture.watch(store, 'a');
       const revision = await store.put('a', '1');

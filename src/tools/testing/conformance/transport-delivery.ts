@@ -25,7 +25,9 @@ export function deliveryCases(test: TransportTest, supports: TransportSupports):
     test('carries every kind of value', deliversEveryValueType),
     test('never calls a listener inside send or listen', neverReenters),
     test('keeps channels apart', isolatesChannels),
+    // Received bytes are not overwritten by later messages.
     test('keeps bytes that have arrived as they are while others arrive', keepsReceivedBytes),
+    // `channel(name)` always returns the same object, whose `supports` describes the transport.
     test('has one channel of a name, which says what it supports', reusesChannels),
     ...(supports.ordered ? [test('keeps the order of thousands of messages', keepsOrder)] : []),
     ...(supports.loss ? [] : [test('loses none of the messages that it took', losesNoMessages)]),

@@ -9,11 +9,14 @@ export function lifetimeCases(test: TransportTest, supports: TransportSupports):
   return [
     test('closes more than once, and by await using', closesTwice),
     test('sends and delivers nothing once it is closed', isSilentAfterClose),
+    // `setAddress(id, null)` removes an address, and is harmless for an unknown peer.
     test('forgets an address when told null, whether it knew one or not', forgetsAddresses),
     ...(supports.notices
       ? [
           test('tells listeners of peers that come and go', reportsPeerChanges),
+          // A new listener gets an `up` event for each peer that is already connected.
           test('tells those who listen late of the peers that are there', notifiesLateListeners),
+          // A listener that stops at once gets none of its pending peer events.
           test('tells nothing to who stopped listening before it was told', skipsStoppedListeners),
           test('tells its own listeners that peers are gone when it closes', reportsPeersDownOnClose),
           test('returns false for a peer that has gone', refusesDisconnectedPeers),

@@ -149,6 +149,7 @@ function operatorCases(test: GroupTest): ConformanceCase[] {
         [offsets[1], offsets[1]],
       );
     }),
+    // The committed offset survives a pause and resume, and a member that joins briefly (a canary).
     test('a pause and a canary that are undone leave the position as it was', async (members, offsets) => {
       const { fixture, stream, assignments } = members;
       await members.join('one', fixture.engine);
@@ -165,6 +166,7 @@ function operatorCases(test: GroupTest): ConformanceCase[] {
       await members.untilOwnedBy('one');
       assertEqual('the offset after the canary', assignments.get(0)!.offset, offsets[1]);
     }),
+    // A seek restarts an assigned partition at the new offset, and a late commit does not overwrite that offset.
     test('a seek begins a running partition again, and a late commit does not undo it', async (members, offsets) => {
       const { fixture, stream, assignments } = members;
       await members.join('one', fixture.engine);

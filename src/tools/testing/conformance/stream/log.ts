@@ -72,6 +72,7 @@ export function recordCases(test: StreamTest): ConformanceCase[] {
       );
       assertEqual('the versions of a plain stream', [version, last.version], [null, null]);
     }),
+    // Unusual strings in ids, keys, data and headers are stored unchanged.
     test('odd texts come back as they were', async (fixture) => {
       const stream = await fixture.open();
       const records = createRecords([
@@ -140,6 +141,7 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
       const before = pages.map((page) => page.slice(0, -1).reduce((sum, record) => sum + recordBytes(record), 0));
       assert(Math.max(...before) <= MAX_PAGE_BYTES, 'a page to end with the record that passes 1 MiB', before);
     }),
+    // `offsetAt` finds the first record at or after a timestamp.
     test('a time leads to the first record of that time', async (fixture) => {
       const stream = await fixture.open();
       for (const id of ['a', 'b', 'c']) await fixture.wait(15).then(() => fixture.append(stream, [id]));
@@ -154,6 +156,7 @@ export function sizeCases(test: StreamTest): ConformanceCase[] {
       );
     }),
     test(
+      // A record with a duplicate id is dropped, even within one append.
       'a known id is dropped, also within one call',
       async (fixture) => {
         const stream = await fixture.open();
@@ -270,6 +273,7 @@ async function untilSwept(fixture: StreamFixture, stream: StreamInfo, start: num
 export function retentionCases(baseTest: StreamTest): ConformanceCase[] {
   const test: StreamTest = (name, run) => baseTest(name, run, 'administers');
   return [
+    // Reading a trimmed offset fails with `trimmed`.
     test('a read behind the trim is an error', async (fixture) => {
       const stream = await fixture.open();
       await fixture.append(stream, ['a', 'b', 'c']);
@@ -325,6 +329,7 @@ export function retentionCases(baseTest: StreamTest): ConformanceCase[] {
 export function streamCases(baseTest: StreamTest): ConformanceCase[] {
   const test: StreamTest = (name, run) => baseTest(name, run, 'administers');
   return [
+    // Reopening a stream never changes its layout, and keeps any retention limit that is not given.
     test('opening again keeps the layout and the limits that are left out', async (fixture) => {
       const stream = await fixture.open({ maxBytes: 5e9, maxAgeMs: 86_400_000 });
       assertEqual('the limits', [stream.maxBytes, stream.maxAgeMs], [5e9, 86_400_000]);
@@ -337,6 +342,7 @@ export function streamCases(baseTest: StreamTest): ConformanceCase[] {
       const listed = (await fixture.other.list()).find(({ name }) => name === fixture.name);
       assertEqual('the stream in the list', listed, { ...stream, maxBytes: null });
     }),
+    // Streams with similar names do not share records.
     test('streams with like names are apart', async (fixture) => {
       const names = ['.a', '.A', '_a', '.a.0', '.'.padEnd(128 - fixture.name.length, 'n')].map(
         (end) => fixture.name + end,
@@ -350,6 +356,7 @@ export function streamCases(baseTest: StreamTest): ConformanceCase[] {
         .filter((name) => name.startsWith(fixture.name));
       assertEqual('the list', listed, names.sort());
     }),
+    // A recreated stream has a new id, and calls on the deleted stream fail.
     test('a stream that is made again is another one', async (fixture) => {
       const old = await fixture.open();
       await fixture.append(old, ['a', 'b']);

@@ -7,6 +7,7 @@ import { idsOf, type StreamTest } from './fixture.js';
  */
 export function partitionCases(test: StreamTest): ConformanceCase[] {
   return [
+    // `offsetAt` searches only the given partition.
     test('a time leads to a record of its own partition', async (fixture) => {
       const stream = await fixture.open();
       await fixture.append(stream, ['a', 'b', 'c']);
