@@ -9,7 +9,10 @@ import { releaseClaim, LeaseGrant } from './grant.js';
 import { pollMs } from './options.js';
 import type { RemoteLease } from './remote-lease.js';
 
-/** Acquires one Lease for the calls of a mutex or an election. */
+/**
+ * Acquires a Kubernetes Lease on behalf of a `LeaseMutex` or `LeaseElection`. Local calls queue up, and only the first
+ * one polls the API server.
+ */
 export class Contender {
   readonly #remote: RemoteLease;
   readonly #abortsOnRelease: boolean;

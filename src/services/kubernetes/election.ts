@@ -142,10 +142,10 @@ export class LeaseElection implements AsyncDisposable {
       this.#contender.acquire('campaign', { ...options, signal }),
     );
     this.#term = { grant, stopped };
-    const ended = stopSignals.find(({ aborted }) => aborted); // closed or resigned just as the campaign was won
-    if (ended === undefined) return grant;
+    const abortedSignal = stopSignals.find(({ aborted }) => aborted); // closed or resigned just as the campaign was won
+    if (abortedSignal === undefined) return grant;
     await grant.release();
-    throw ended.reason;
+    throw abortedSignal.reason;
   }
 
   async #stepDown(reason: ClosedError): Promise<void> {

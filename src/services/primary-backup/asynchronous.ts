@@ -6,9 +6,10 @@ import type { FailoverOutput } from './messages.js';
 import type { PrimaryBackupServer, PrimaryBackupState } from './state.js';
 
 /*
- * Asynchronous mode commits like synchronous mode, when the whole in-sync set has an entry. Only the primary applies
- * entries earlier, as soon as they are on its own disk. So backups and snapshots never include the effects of entries
- * that a failover can lose, and a former primary discards those effects by restarting from its own snapshot.
+ * In asynchronous mode, as in synchronous mode, an entry is committed once the whole in-sync set has it. The difference
+ * is that the primary applies and acknowledges an entry before that, as soon as it is on its own disk. So backups and
+ * snapshots never include the effects of entries that a failover can lose, and a former primary discards those effects
+ * by restarting from its own snapshot.
  *
  * A later epoch may overwrite the entries that a former primary has acknowledged. So a marker in the journal keeps the
  * last acknowledged position until the loss is reported. An epoch is one primary's tenure, which the log calls a term.
@@ -27,8 +28,8 @@ export function appliableIndex({ state }: PrimaryBackupServer): number {
 /**
  * After a restart, recovers the last entry that this server acknowledged to clients as the primary. It normally comes
  * from a marker in the journal. If the server stopped while it was the primary and has no marker from that epoch, it
- * may have acknowledged its whole log. A marker from an earlier epoch (`notedIn`) is then stale: version 0.2.0, which
- * ignores markers, has run since.
+ * may have acknowledged its whole log. In that case, a marker written in an earlier epoch (`notedIn`) is a leftover:
+ * the server has since run version 0.2.0, which ignores markers.
  */
 export function restoreAcknowledged(state: PrimaryBackupState, id: NodeId): void {
   const { log, votedFor, currentTerm } = state;

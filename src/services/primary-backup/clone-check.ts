@@ -9,8 +9,8 @@ import { MAX_ENDS, type EpochRecord } from './record.js';
 import type { PrimaryBackupState } from './state.js';
 
 /**
- * A member that may be a clone marks the cluster's record in the store, and waits this many election timeouts to see
- * whether a running primary removes the mark. A primary reads the record once per timeout.
+ * How many election timeouts a possible clone waits for a running primary to react (see {@link CloneCheck}). A primary
+ * reads the record once per timeout.
  */
 const WAIT_TIMEOUTS = 3;
 

@@ -12,8 +12,8 @@ import type { PrimaryBackupState } from './state.js';
  */
 
 /**
- * Forgets the commit index that was persisted before the restart (`notedCommit`) if `forced`, the epoch of the last
- * forced promotion, is later than this log's last entry.
+ * Forgets the commit index from before the restart (`notedCommit`) if a promotion was forced after this log's last
+ * entry. `forced` is the epoch of the last forced promotion.
  */
 export function applyForcedPromotion(state: PrimaryBackupState): void {
   if ((state.store.record?.forced ?? 0) > lastTerm(state.log)) delete state.notedCommit;

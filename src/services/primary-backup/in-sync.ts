@@ -72,9 +72,8 @@ export function pauseSince({ now, options }: PrimaryBackupServer, dueAt: number)
 
 /**
  * Runs once per heartbeat interval: measures the backups' lag, and recomputes the in-sync set, unless an earlier write
- * to the store may still be in flight. A backup keeps up if it has reached `lag.index`, and has responded (`heardAt`)
- * after `lag.since`. `isUnsure` means that the last write had an unknown outcome, and `isClose` that a backup's lag is
- * at most half of `maxLagMs`.
+ * to the store may still be in flight. A backup keeps up if it has reached `lag.index`, and has responded after
+ * `lag.since`. See `Office` and `Lag` for the fields.
  */
 export function updateInSync(member: PrimaryBackupServer, primary: Office): void {
   const { state, options, now } = member;

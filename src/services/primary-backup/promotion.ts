@@ -37,7 +37,7 @@ import { readRecord, writeRecord } from './store-requests.js';
  * 3. It claims the next epoch with a compare-and-swap on the record. So each epoch has one primary, and the in-sync set
  *    cannot have changed since step 1.
  * 4. It fences enough of that set that the former primary cannot commit, and checks that none of them has a more recent
- *    log. If commits need the whole set, fencing itself is enough.
+ *    log. If commits need the whole set, it only has to fence itself.
  */
 
 type MessageOf<Type> = FailoverMessage & { readonly type: Type };

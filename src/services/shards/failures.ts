@@ -50,7 +50,8 @@ export class ShardFailures {
   /**
    * Counts the failure of an attempt that ran for `ranMs`.
    *
-   * @param isSlowFailureUsual - whether long attempts fail on all processes. Such a failure then begins a new series
+   * @param isSlowFailureUsual - whether every process has recently failed after a long attempt. If so, such a failure
+   * begins a new streak
    */
   add(shard: number, ranMs = 0, isSlowFailureUsual = false): void {
     const now = this.#clock.now();

@@ -4,7 +4,7 @@
 export interface Preferences {
   /** The shards that keep failing in this member, each with the time of its first failure. */
   readonly declines: Readonly<Record<number, number>>;
-  /** Whether the member takes no shards while all shards have an owner, during `joinDelayMs`. */
+  /** Whether the member is still within its `joinDelayMs`, and so takes no shards from live owners. */
   readonly waits: boolean;
   /**
    * Whether the leftover shards of an uneven division go to the members that sort first by name, instead of staying
@@ -37,8 +37,8 @@ type Owners = (string | undefined)[];
 
 /**
  * Assigns shards to members as evenly as possible, with the fewest moves. All members compute the same result from the
- * same input. A move towards the result never changes it, so members that have seen different numbers of moves still
- * agree.
+ * same input. Moving a shard to its planned owner never changes the plan, so members agree even if some have not seen
+ * the latest moves.
  *
  * @param owners - the current owner of each shard; `undefined` if it is free
  * @param members - the members that accept shards. Any other owner is leaving

@@ -1,6 +1,7 @@
 /**
  * Keeps one process's shards in line with the assignment plan, by creating and deleting ownership keys in the store.
- * The keys are bound to a store session, and `record.term` identifies that session.
+ * The keys are bound to a store session. A term is the membership of a process during one session, and `record.term` is
+ * its id.
  */
 import { isQuorateError } from '../../base/core/errors.js';
 import type { LogOptions } from '../../base/core/report.js';
@@ -15,7 +16,7 @@ import { ShardOwnership, type OwnershipOptions } from './ownership.js';
 import { prefixOf, requireLayout, type Layout, type ShardView, type ShardMemberRecord } from './layout.js';
 import { isCurrent, planPreferred, PROTOCOL_VERSION } from './plan.js';
 
-/** The settings shared by all terms of a member. A term is its membership during one store session. */
+/** The settings shared by all terms of a member. */
 export interface TermSettings extends Omit<OwnershipOptions, 'failed'>, Layout {
   readonly store: CoordinationStore;
   readonly view: ShardView;

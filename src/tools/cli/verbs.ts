@@ -4,7 +4,7 @@ import { quoteArg, usageError } from './shell.js';
 export interface Grammar<Verb extends string> {
   readonly command: string;
   /** The operands of each verb: a description, and their minimum and maximum count. The first verb is the default. */
-  readonly verbs: Readonly<Record<Verb, readonly [takes: string, least: number, most: number]>>;
+  readonly verbs: Readonly<Record<Verb, readonly [description: string, min: number, max: number]>>;
   /** The verbs that accept each option. Unlisted options are accepted by all verbs. */
   readonly verbsByOption: Readonly<Record<string, readonly NoInfer<Verb>[] | undefined>>;
   /** The verbs for troubleshooting, which a usage error lists separately. */

@@ -15,9 +15,9 @@ const MAX_VALUES = 100_000;
 const OMITTED = '…';
 
 /**
- * Converts any value to JSON. `bigint`, `Infinity` and `NaN` become strings, bytes base64, a `Map` an object, a `Set`
- * an array, and a date ISO 8601. An error keeps `name`, `message`, and any `code`, `outcome` and `cause`. Functions and
- * `undefined` are omitted.
+ * Converts any value to JSON. `bigint`, `Infinity` and `NaN` become strings, bytes become base64, a `Map` becomes an
+ * object, a `Set` an array, and a date an ISO 8601 string. An error keeps `name`, `message`, and any `code`, `outcome`
+ * and `cause`. Functions and `undefined` are omitted.
  */
 export function toJson(value: unknown): Json {
   return new Conversion().convert(value) ?? null;

@@ -160,6 +160,7 @@ function limiterPrefixOf(key: string): string {
   return key.slice(0, key.indexOf('/') + 1);
 }
 
+/** Replaces the key of each charge with its stored form: prefixed and escaped, or hashed if it is too long. */
 async function withStoredKeys(prefix: string, charges: readonly Charge[]): Promise<Charge[]> {
   const stored: Charge[] = [];
   for (const { key, cost, times } of charges) {

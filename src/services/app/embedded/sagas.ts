@@ -1,6 +1,6 @@
 /*
- * The saga state of an embedded app keeps within a memory quota by compacting finished sagas. These collections track
- * that quota.
+ * The saga state of an embedded app keeps within a memory quota by compacting finished sagas. Compacting a saga drops
+ * its bulky data, but keeps its id and outcome. These collections track the quota.
  *
  * During a rolling upgrade, a leader running quorate 0.3 updates only `sagaBytes`, so the others may have stale or
  * missing entries. A compacted saga stays in `rows` (all sagas) and `ended` (finished sagas by end time), and counts
@@ -35,7 +35,7 @@ const quotaCollections = {
    * An index of the finished sagas that can still be compacted: maps a compaction stage and the saga's key in `ended`
    * to the bytes that the stage would free.
    */
-  compactable: /* @__PURE__ */ orderedMap<[stage: number, place: string], number>(),
+  compactable: /* @__PURE__ */ orderedMap<[stage: number, endedKey: string], number>(),
   /** The sum of `compactable`. */
   compactableBytes: /* @__PURE__ */ counter(),
   /** The sagas that ended before this time have been added to `compactable`. */

@@ -1,4 +1,7 @@
-/** Determines which schemas hold an app's tables, and which kind of store the app uses. */
+/**
+ * Determines which schemas hold an app's tables, and which kind of key-value store the app uses. On PostgreSQL the
+ * store is either a schema of its own, or plain tables beside those of jobs, streams and sagas.
+ */
 import { QuorateError } from '../../../base/core/errors.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.js';
@@ -223,6 +226,7 @@ async function createStore(
   await query(storeSchemaOf('postgres', qualifierIn('postgres', mainSchema.name) + appTableNames(prefix).store)[0]!);
 }
 
+/** Describes a layout that is probably a mistake: one app split over two schemas, or two apps that share a store. */
 function layoutWarningOf({ mainSchema, store, others, shadowed }: SchemaScan, naming: TableNaming): string | undefined {
   const guide = 'docs/guide/engines/app-sql.md';
   if (shadowed !== undefined && hasApp(mainSchema))

@@ -17,7 +17,7 @@ import {
 import '../embedded/add-job-type.js';
 
 /**
- * Opens an application with a `state` on the engine that a URL names. This overload repeats the last one, and comes
+ * Opens an application with a `state` on the engine that a URL names. This is a copy of the last overload. It comes
  * first so that a URL of type `any` does not match the `Database` overload.
  */
 export function openApp<State extends AnyState = never>(

@@ -147,7 +147,7 @@ export function betweenUserStatements(database: Database): Database {
   });
 }
 
-const candidates: Drivers = {
+const SQLITE_DRIVERS: Drivers = {
   'node:sqlite': sqliteDriver('node:sqlite', 'DatabaseSync'),
   'better-sqlite3': sqliteDriver('better-sqlite3'),
   libsql: sqliteDriver('libsql'),
@@ -160,5 +160,8 @@ const candidates: Drivers = {
 export function sqliteDrivers(): Drivers {
   const files = Object.keys(nodeModule.createRequire(process.execPath).cache);
   const isLoaded = (name: string): boolean => files.some((file) => file.includes(`node_modules${sep}${name}${sep}`));
-  return { ...Object.fromEntries(Object.entries(candidates).filter(([name]) => isLoaded(name))), ...candidates };
+  return {
+    ...Object.fromEntries(Object.entries(SQLITE_DRIVERS).filter(([name]) => isLoaded(name))),
+    ...SQLITE_DRIVERS,
+  };
 }

@@ -27,10 +27,10 @@ const DRAIN_ADVICE = 'let a worker of the old engine finish it, and move again';
 const RUNNING = 'is running; stop its worker, and move again. After a crash, wait until its lease has expired';
 const MAYBE_RUNNING = `is running or has lost its worker; ${DRAIN_ADVICE}`;
 const HAS_CHECKPOINT = `has a checkpoint, which the new engine cannot import; ${DRAIN_ADVICE}`;
-const RELATED = `has a parent or children; ${DRAIN_ADVICE}`;
+const HAS_PARENT_OR_CHILDREN = `has a parent or children; ${DRAIN_ADVICE}`;
 const ID_TAKEN = `the new engine has another job with this id; ${DRAIN_ADVICE}`;
 const KEY_IN_USE = 'has lost its worker, and its key has jobs on the new engine; move again once those have finished';
-const SAME_KEY = 'has the key of a job that stays; move again once that job has finished';
+const KEY_LEFT_BEHIND = 'has the key of a job that stays; move again once that job has finished';
 const DEAD = 'is dead; retry it or remove it on the old engine';
 const CHANGED_DURING_MOVE = 'changed during the move; stop all producers, and move again';
 const PAUSED = 'was paused, and is paused on the new engine too; start it there with jobs resume';
@@ -64,8 +64,9 @@ export async function* moveJobs(
   const source = createCaller(from);
   const target = createCaller(to);
   if (queues[0] !== undefined) await requireDistinct(source, target, queues[0]);
-  // A fencing token never exceeds its engine's time in microseconds: tokens jump only on a restore or a move, and only
-  // to that time. So the source's time is a safe lower bound for the target's tokens.
+  // The target must issue higher fencing tokens than the source did, so raise them to the source's current time in
+  // microseconds. No token of the source exceeds that time: tokens jump only on a restore or a move, and only to the
+  // time of the jump.
   const { now } = await source((engine, options) => engine.schedules('any', 'any', options));
   await target(async (engine, options) => engine.raiseTokens?.(1000 * now, options));
   for (const queue of queues)
@@ -89,7 +90,7 @@ function toNewJob({ queue, id, key, priority, input, meta }: JobFields, runAt: n
   return { queue, id, key, priority, input, meta, runAt, delayMs: 0, maxJobs: 2 ** 31 - 1, children: null };
 }
 
-/** The move of one queue. */
+/** Moves one queue from the source engine to the target, and records the jobs that must stay behind. */
 class QueueMove {
   readonly #source: EngineCaller;
   readonly #target: EngineCaller;
@@ -210,7 +211,7 @@ class QueueMove {
     if (state === 'running' && !expired?.has(id) && !(existsOnTarget && (await this.#isUnclaimedSinceCopy(job))))
       return expired === null ? MAYBE_RUNNING : RUNNING;
     if (state === 'dead' && (isRelated || !this.#canImportHistory)) return DEAD;
-    if (isRelated) return RELATED;
+    if (isRelated) return HAS_PARENT_OR_CHILDREN;
     if (job.checkpoint !== null && !this.#canImportHistory) return HAS_CHECKPOINT;
     if (existsOnTarget) return (await this.#isIdTaken(job)) ? ID_TAKEN : null;
     return state === 'running' && key !== null && !(await this.#isKeyFree(key)) ? KEY_IN_USE : null;
@@ -297,7 +298,7 @@ class QueueMove {
     for await (const jobs of this.#pages())
       for (const { id, key } of jobs)
         if (!this.#skippedIds.has(id))
-          this.#leftBehind.add(this.#skippedKeys.has(key) ? SAME_KEY : CHANGED_DURING_MOVE, id);
+          this.#leftBehind.add(this.#skippedKeys.has(key) ? KEY_LEFT_BEHIND : CHANGED_DURING_MOVE, id);
   }
 
   /**

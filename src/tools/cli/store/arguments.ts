@@ -63,8 +63,8 @@ const ESCAPE = '\0';
 
 function parseKeyCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
   const isOperand = (index: number): boolean => !/^--(store|member|cluster|secret-file)$/.test(args[index - 1] ?? '');
-  const marked = args.map((arg, index) => (/^-\.?\d/.test(arg) && isOperand(index) ? ESCAPE + arg : arg));
-  const { values, positionals } = parseOptions(marked, { ...STORE_OPTIONS, ...MOVE_OPTIONS });
+  const escapedArgs = args.map((arg, index) => (/^-\.?\d/.test(arg) && isOperand(index) ? ESCAPE + arg : arg));
+  const { values, positionals } = parseOptions(escapedArgs, { ...STORE_OPTIONS, ...MOVE_OPTIONS });
   const json = values.json ?? false;
   if (values.help === true) return { type: 'help', topic: 'kv', json };
   const [verb, key, value, ...rest] = positionals.map((arg) => arg.replace(ESCAPE, ''));

@@ -53,6 +53,7 @@ export async function operate(command: OperateCommand, streams: Streams): Promis
   }
 }
 
+/** Connects to the chosen replication group, and runs the operation. `isStore` says whether the group hosts a store. */
 async function operateOn(
   connection: ConnectStoreOptions & { readonly group: string },
   isStore: boolean,

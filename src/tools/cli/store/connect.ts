@@ -85,8 +85,8 @@ export async function connectTo(choice: StoreChoice): Promise<CoordinationStore>
     );
   const scheme = /^([a-z+]+):/.exec(choice.url)?.[1] ?? '';
   if (!Object.hasOwn(engines, scheme)) {
-    const knownParameters = Object.keys(engines).map((name) => `${name}://`);
-    throw usageError(`--store must begin with ${knownParameters.join(', ')}, found ${shownScheme(choice.url)}`);
+    const schemes = Object.keys(engines).map((name) => `${name}://`);
+    throw usageError(`--store must begin with ${schemes.join(', ')}, found ${shownScheme(choice.url)}`);
   }
   return engines[scheme]!.connect(await parseEngineUrl(scheme, choice.url));
 }

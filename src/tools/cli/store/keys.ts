@@ -16,7 +16,7 @@ export async function runKeyCommand(
   { out, isTerminal = false, closed }: Streams,
 ): Promise<number> {
   const print = (data: object, text: string): void => out(json ? `${JSON.stringify(data)}\n` : text);
-  const format: Format = isTerminal ? escapeControls : (exact) => exact;
+  const format: Format = isTerminal ? escapeControls : (raw) => raw;
   switch (type) {
     case 'get': {
       const entry = await store.get(key);

@@ -27,7 +27,7 @@ import {
 /** The timeout for collecting stream counts, in milliseconds. It allows for thousands of groups. */
 const COUNT_TIMEOUT_MS = 60_000;
 
-const PENDING = 'no consumer has finished that yet';
+const PENDING_NOTE = 'no consumer has finished that yet';
 
 /**
  * Runs a `quorate stream` command on the engine at `command.at`, or prints the help if `command` is `null`. Returns the
@@ -147,7 +147,7 @@ async function runGroupAction(
       const result = await skipStuckRecord(stream, group.name, action);
       return printDone(
         result,
-        result.isDone ? 'has passed the record; see its dead letters' : `was asked to skip the record; ${PENDING}`,
+        result.isDone ? 'has passed the record; see its dead letters' : `was asked to skip the record; ${PENDING_NOTE}`,
       );
     }
     case 'replay-dead': {
@@ -157,7 +157,7 @@ async function runGroupAction(
         result,
         result.isDone
           ? `has replayed ${letters}, and now has ${result.dead}`
-          : `was asked to replay ${letters}; ${PENDING}`,
+          : `was asked to replay ${letters}; ${PENDING_NOTE}`,
       );
     }
     case 'drop': {

@@ -85,7 +85,10 @@ export async function readConfig(path: string, warn: Warn): Promise<Configuratio
   return { options, fleet: fleet === null ? null : checkFleet(fleet) };
 }
 
-/** Resolves each `cwd` against the configuration's folder, unless it exists only inside version directories. */
+/**
+ * Resolves each program's `cwd` against the folder of the configuration file. A `cwd` that exists only inside the
+ * directories of deployed versions stays relative, so that it follows each deploy.
+ */
 function resolvePrograms(
   programs: Readonly<Record<string, ProgramOptions>>,
   folder: string,
@@ -138,7 +141,7 @@ function withKnownKeys(file: object, warn: Warn): ConfigFile {
   const pickKnown = (path: string, part: unknown, keys: string): unknown => {
     if (!isObject(part)) return part;
     const names = keys.split(/\s+/);
-    for (const name of Object.keys(part)) if (!names.includes(name)) warn(ignoredText(path, name, names));
+    for (const name of Object.keys(part)) if (!names.includes(name)) warn(ignoredKeyWarning(path, name, names));
     return pickOptions(part, keys);
   };
   const config = pickKnown('', file, TOP_KEYS) as Record<string, unknown>;
@@ -149,7 +152,7 @@ function withKnownKeys(file: object, warn: Warn): ConfigFile {
   return config as unknown as ConfigFile;
 }
 
-function ignoredText(path: string, name: string, names: readonly string[]): string {
+function ignoredKeyWarning(path: string, name: string, names: readonly string[]): string {
   const suggestion = suggestName(name, names);
   const section = SECTIONS.find(([keys]) => keys.split(/\s+/).includes(name))?.[1];
   const unknown = `there is no such option${suggestion === undefined ? '' : `; did you mean ${suggestion}?`}`;

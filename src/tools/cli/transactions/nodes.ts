@@ -49,6 +49,7 @@ async function collectReports(operator: CommitOperator, nodes: readonly string[]
   return { reportsByNode, errorsByNode };
 }
 
+/** Applies a manual commit or abort on each node where the transaction is in doubt. */
 async function settle(
   operator: CommitOperator,
   { id, decision, reason, json }: Extract<NodeCommand, { readonly type: 'end' }>,
@@ -57,8 +58,8 @@ async function settle(
 ): Promise<void> {
   let hasSettled = false;
   for (const [node, { inDoubt }] of reportsByNode) {
-    const isComplete = inDoubt.length < MAX_SHOWN;
-    if (isComplete && !inDoubt.includes(id)) continue;
+    const isListComplete = inDoubt.length < MAX_SHOWN;
+    if (isListComplete && !inDoubt.includes(id)) continue;
     try {
       await operator.settle(node, id, decision, `${userInfo().username}@${hostname()}: ${reason}`);
     } catch (error) {

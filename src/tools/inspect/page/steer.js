@@ -1,6 +1,6 @@
 /**
- * The status page's command dialog, with which an operator steers a member or one of its components ("parts"). The
- * dialog has the id `steer`, and each button that opens it names its target in `data-steer`.
+ * The status page's command dialog, in which an operator runs commands on a member or one of its components ("parts").
+ * The dialog has the id `steer`, and each button that opens it names its target in `data-steer`.
  */
 import { element, show } from './dom.js';
 import { sendCommand } from './source.js';

@@ -13,10 +13,10 @@ import { capitalize } from './words.js';
 /** @typedef {Record<string, (data: any, context: import('./details.js').ViewContext) => Child[]>} Renderers */
 
 /** The detail views, which are read again at each poll. @type {Renderers} */
-const details = { job: renderJob, transaction: renderTransaction, group: renderGroup };
+const liveViews = { job: renderJob, transaction: renderTransaction, group: renderGroup };
 
 /** The views that are read again only after a command, so that rows do not move under the pointer. @type {Renderers} */
-const snapshots = {
+const staticViews = {
   jobs: renderJobPage,
   transactions: renderTransactionPage,
   'dead-letters': renderDeadLetterPage,
@@ -27,9 +27,9 @@ const route = Object.fromEntries(new URLSearchParams(location.search));
 
 /** The name of the current view; empty on the overview. */
 export const viewName =
-  Object.keys({ ...details, ...snapshots, find: null }).find((name) => name === route['view']) ?? '';
+  Object.keys({ ...liveViews, ...staticViews, find: null }).find((name) => name === route['view']) ?? '';
 
-/** @type {Child[] | null} */
+/** The cached content of the current view. @type {Child[] | null} */
 let content = null;
 
 /** Makes the next {@link loadView} read from the server. */
@@ -71,7 +71,7 @@ export async function loadView(parts) {
       children,
     );
   try {
-    if (content === null || viewName in details)
+    if (content === null || viewName in liveViews)
       content = await (viewName === 'find' ? search(parts) : readView(parts));
     return section(content).cloneNode(true);
   } catch (error) {
@@ -84,7 +84,7 @@ async function readView(parts) {
   const { part = '', view: _, ...query } = route;
   const data = await fetchJson(`views/${encodeURIComponent(part)}/${viewName}${urlOf(query)}`);
   setCommandTarget(part, { [part]: parts[part] }, '');
-  const render = /** @type {Renderers[string]} */ (details[viewName] ?? snapshots[viewName]);
+  const render = /** @type {Renderers[string]} */ (liveViews[viewName] ?? staticViews[viewName]);
   return render(data, { route, button: buttonFactory(part, parts[part].commands) });
 }
 
@@ -92,21 +92,22 @@ async function readView(parts) {
 async function search(parts) {
   const { id } = route;
   const links = [];
-  const gaps = [];
+  const searchProblems = [];
   for (const part of searchableParts(parts)) {
     try {
       /** @type {import('../views/view.js').SearchResult} */
       const { matches, isComplete } = await fetchJson(`views/${part}/find${urlOf({ id })}`);
       links.push(...matches.map(({ title, query }) => link({ part, ...query }, title)));
-      if (!isComplete) gaps.push(element('p', { class: 'stalled' }, `There is too much in ${part} to search it all.`));
+      if (!isComplete)
+        searchProblems.push(element('p', { class: 'stalled' }, `There is too much in ${part} to search it all.`));
     } catch (error) {
-      gaps.push(renderError(error, `the search in ${part} failed: `));
+      searchProblems.push(renderError(error, `the search in ${part} failed: `));
     }
   }
-  if (links[0] && links.length === 1 && gaps.length === 0) location.replace(links[0].href);
+  if (links[0] && links.length === 1 && searchProblems.length === 0) location.replace(links[0].href);
   const items = links.map((match) => element('li', {}, match));
   const none = element('p', { class: 'none' }, 'No job, saga or dead letter was found with this id.');
-  return [renderTitle('Results for', id), items.length > 0 ? element('ul', {}, items) : none, ...gaps];
+  return [renderTitle('Results for', id), items.length > 0 ? element('ul', {}, items) : none, ...searchProblems];
 }
 
 /** @param {unknown} error */

@@ -1,7 +1,7 @@
 /**
  * Combines the collectors of an app's components into one. Workers, consumers and limiters come and go, so they are
- * listed again at each scrape: `workOf` returns the running workers and consumers, with their metrics source in
- * `measured`.
+ * listed again at each scrape: `workOf` lists the running workers and consumers, and the field `measured` of each is
+ * the object to collect metrics from.
  */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';

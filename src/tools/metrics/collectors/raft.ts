@@ -155,12 +155,12 @@ export function raftMetrics<Status extends AnyStatus>(source: ObservedLog<Status
   const { node, transport, journal } = 'node' in source ? source : { node: source };
   const read = (): LogReading<Status> => {
     const status = node.status();
-    const disk = journal as { status?: () => { readonly syncSeconds?: HistogramStatus } } | undefined;
+    const fileJournal = journal as { status?: () => { readonly syncSeconds?: HistogramStatus } } | undefined;
     return {
       node: status,
       measured: status.metrics,
       peers: transport?.status().peers.filter(({ id }) => Object.hasOwn(status.addresses, id)) ?? [],
-      syncSeconds: disk?.status?.().syncSeconds,
+      syncSeconds: fileJournal?.status?.().syncSeconds,
     };
   };
   return collector(read, metrics);

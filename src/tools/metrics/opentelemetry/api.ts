@@ -75,15 +75,15 @@ export function checkOpenTelemetry(
     options,
   );
   const api = checkOptions('api', apiPackage, "the package: import * as api from '@opentelemetry/api'") as OtelApi;
-  const shared = (globalThis as Record<symbol, unknown>)[GLOBAL_API_KEY] as
+  const globalState = (globalThis as Record<symbol, unknown>)[GLOBAL_API_KEY] as
     | Readonly<Record<string, unknown>>
     | undefined;
-  const registered = shared?.[signal];
+  const registered = globalState?.[signal];
   const provider = signal === 'metrics' ? api.metrics.getMeterProvider() : api.trace.getTracerProvider();
   if (registered === undefined) {
     onWarning(`OpenTelemetry records no ${signal}: no SDK is registered for it. Start the SDK before this call`);
   } else if (registered !== provider) {
-    const version = String(shared?.['version']);
+    const version = String(globalState?.['version']);
     onWarning(
       `OpenTelemetry records no ${signal}: the SDK uses another copy of @opentelemetry/api, ${version}. Install one version for both; npm ls @opentelemetry/api shows them`,
     );

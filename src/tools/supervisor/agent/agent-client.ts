@@ -18,7 +18,7 @@ import { Mailbox, readJson } from './state-files.js';
 import { STATUS_FILE, type AgentStatus, type PublishedStatus } from './status.js';
 
 /** How long an agent may take to answer, in milliseconds. */
-const DEADLINE_MS = 10_000;
+const ANSWER_TIMEOUT_MS = 10_000;
 const POLL_MS = 20;
 const FETCH_POLL_MS = 150;
 
@@ -96,12 +96,14 @@ export class AgentClient {
     const id = randomBytes(8).toString('hex');
     const readAnswer = mailbox.ask(id, request);
     try {
-      for (const deadline = systemClock.now() + DEADLINE_MS; ; await sleep(systemClock, POLL_MS, signal)) {
+      for (const deadline = systemClock.now() + ANSWER_TIMEOUT_MS; ; await sleep(systemClock, POLL_MS, signal)) {
         const answer = readAnswer() as AgentAnswer | null;
         if (answer?.ok === true) return answer;
         if (answer !== null) throw new QuorateError(answer.code, answer.message);
         if (systemClock.now() >= deadline)
-          throw new TimeoutError('the agent', DEADLINE_MS, { outcome: mailbox.withdraw(id) ? 'failed' : 'unknown' });
+          throw new TimeoutError('the agent', ANSWER_TIMEOUT_MS, {
+            outcome: mailbox.withdraw(id) ? 'failed' : 'unknown',
+          });
       }
     } finally {
       mailbox.withdraw(id);

@@ -99,9 +99,9 @@ export class Assignments {
   recordOutdated(program: Program, version: string | null): boolean {
     const { name } = program;
     if (isChanging(this.#record, name) || (this.#versions.of(name) ?? version) !== version) return true;
-    const lost: StartSpec = { ...toStartSpec(program, version ?? this.#firstVersion), isLost: true };
+    const unknownSpec: StartSpec = { ...toStartSpec(program, version ?? this.#firstVersion), isLost: true };
     const { starts, deployed } = this.#record;
-    this.#record = { ...this.#record, starts: { ...starts, [deployed]: { ...starts[deployed], [name]: lost } } };
+    this.#record = { ...this.#record, starts: { ...starts, [deployed]: { ...starts[deployed], [name]: unknownSpec } } };
     return false;
   }
 
@@ -136,8 +136,8 @@ export class Assignments {
         withTarget(this.#record, { starts: this.#targetSpecs(), isDeployed: this.#versions.isDeployed }, members),
       );
       this.#isDirty = false;
-      // If the new change has already assigned its options to a program, `members` still shows that program's state
-      // from before its restart. Wait for the next call.
+      // A new change may assign its options to some programs at once. `members` still shows their state from before the
+      // restart, so do not advance the change until the next call.
       if (this.#record.rollout !== rollout && Object.values(this.#record.versions).includes(this.#record.rollout!.to))
         return;
     }

@@ -90,7 +90,7 @@ export interface Download extends VersionSource {
   readonly version: string;
 }
 
-const EMPTY: VersionRecord = { versions: {}, rollout: null };
+const EMPTY_RECORD: VersionRecord = { versions: {}, rollout: null };
 
 /** A snapshot of a fleet's data in the store. */
 export interface FleetView {
@@ -141,8 +141,8 @@ function startSpecOf(view: FleetView, host: string, program: string): StartSpec 
 /** The version that a member should run, or `null` if its agent decides. */
 export function versionIn(view: FleetView, host: string, program: string): string | null {
   const { plan, record } = view;
-  const first = (startSpecOf(view, host, program) ?? plan).version;
-  return record.versions[memberName(host, program)] ?? record.deployed ?? first ?? null;
+  const initialVersion = (startSpecOf(view, host, program) ?? plan).version;
+  return record.versions[memberName(host, program)] ?? record.deployed ?? initialVersion ?? null;
 }
 
 /**
@@ -235,7 +235,7 @@ export interface FleetStatus {
 /** Builds a view from a fleet's store entries. */
 export function buildView(prefix: string, entries: Iterable<Entry>): FleetView {
   let plan: FleetPlan = { programs: {} };
-  let record = EMPTY;
+  let record = EMPTY_RECORD;
   let revision = 0n;
   let planRevision: bigint | undefined;
   const hosts = new Map<string, HostRecord>();

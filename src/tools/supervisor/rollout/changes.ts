@@ -137,7 +137,7 @@ export function withTarget(before: ChangeRecord, target: TargetSpecs, members: r
   });
 }
 
-/** Applies added and removed programs, and the changes that need no restart. */
+/** Returns the record with the differences applied that need no restart, such as added and removed programs. */
 function withoutRestart(record: ChangeRecord, { starts, isDeployed }: TargetSpecs): ChangeRecord {
   const update = (change: string): StartSpecs =>
     Object.fromEntries(

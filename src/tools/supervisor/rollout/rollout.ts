@@ -376,7 +376,7 @@ const TOO_MANY_ERRORS = 5;
  * verdict.
  */
 export function decideFromVerdicts(verdicts: readonly Measure[]): 'on' | 'back' | 'wait' {
-  const lastErrors = verdicts.length - 1 - verdicts.findLastIndex((verdict) => verdict !== 'error');
-  if (verdicts.includes('bad') || lastErrors >= TOO_MANY_ERRORS) return 'back';
+  const consecutiveErrors = verdicts.length - 1 - verdicts.findLastIndex((verdict) => verdict !== 'error');
+  if (verdicts.includes('bad') || consecutiveErrors >= TOO_MANY_ERRORS) return 'back';
   return verdicts.at(-1) === 'good' ? 'on' : 'wait';
 }

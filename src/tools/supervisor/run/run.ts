@@ -18,9 +18,9 @@ const RUN_VARIABLE = 'QUORATE_RUN';
 /** The initial interval for polling processes that send no exit event, in milliseconds. */
 const FIRST_POLL_MS = 5;
 /** The maximum polling interval, in milliseconds. */
-const POLL_MS = 100;
+const MAX_POLL_MS = 100;
 
-const UNKNOWN: Exit = { code: null, signal: null };
+const UNKNOWN_EXIT: Exit = { code: null, signal: null };
 
 /** One execution of a program, from its start until all its processes have exited. */
 export class Run {
@@ -93,8 +93,8 @@ export class Run {
   }
 
   async #waitForExit(): Promise<Exit> {
-    while (isAlive(this.#id!)) await sleepInBackground(this.#clock, POLL_MS);
-    return UNKNOWN;
+    while (isAlive(this.#id!)) await sleepInBackground(this.#clock, MAX_POLL_MS);
+    return UNKNOWN_EXIT;
   }
 
   #processes(): ReturnType<typeof findProcessTree> {
@@ -118,7 +118,7 @@ export class Run {
       if (processes.length === 0 && !isWaiting && !wasStarting) return;
       if (mustKill || !sentTerm) signalAll(processes, mustKill ? 'SIGKILL' : 'SIGTERM');
       sentTerm ||= processes.length > 0;
-      await sleepInBackground(this.#clock, exponentialMs(FIRST_POLL_MS, polls, POLL_MS));
+      await sleepInBackground(this.#clock, exponentialMs(FIRST_POLL_MS, polls, MAX_POLL_MS));
     }
   }
 
@@ -134,6 +134,6 @@ async function waitForChildExit(child: ChildProcess): Promise<Exit> {
     const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
     return { code, signal };
   } catch (error) {
-    return { ...UNKNOWN, error: reasonOf(error) }; // the system is out of processes or file descriptors
+    return { ...UNKNOWN_EXIT, error: reasonOf(error) }; // the system is out of processes or file descriptors
   }
 }

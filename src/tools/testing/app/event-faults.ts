@@ -43,7 +43,7 @@ const [MAX_BURST, BURST_MS] = [2, 180_000];
 const DISTURBANCES = { maxDelayMs: 10, maxWriteMs: 10 };
 
 /** What each fault does to a process, for error messages. */
-const EFFECTS: Readonly<Record<PointFault, string>> = {
+const FAULT_DESCRIPTIONS: Readonly<Record<PointFault, string>> = {
   crash: 'crashed',
   freeze: `froze for ${LONGEST_FAULT_MS / 1000} s`,
   rejection: 'got a rejection',
@@ -146,7 +146,7 @@ export class EventFaults {
     if (phase !== 'timer' && !isCallPhase(phase)) world.expectWork(QUIET_MS); // polling must not keep the app busy
     const fault = this.#activeFault === undefined ? plan(point) : undefined;
     if (fault === undefined) return false;
-    const event = `process ${simProcess.id} ${EFFECTS[fault]} ${description}`;
+    const event = `process ${simProcess.id} ${FAULT_DESCRIPTIONS[fault]} ${description}`;
     world.history.addFault(event, userFrames(point.origin));
     this.#recoveredAt = world.timeline.clock.now() + LONGEST_FAULT_MS + (fault === 'freeze' ? QUIET_MS : 0);
     if (fault === 'rejection' || fault === 'lost response') {

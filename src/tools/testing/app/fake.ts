@@ -11,7 +11,7 @@ const RESPONSE_MS = 10;
  * Maps each proxied result to the original object, so that the fake gets its own object back in a call such as
  * `pool.release(connection)`.
  */
-const handles = new WeakMap<object, unknown>();
+const originalsByProxy = new WeakMap<object, unknown>();
 
 /** A function of a fake. One that is not declared `async` counts as asynchronous once it has returned a promise. */
 interface FakeMethod {
@@ -51,7 +51,7 @@ function wrap<Value extends object>(name: string, value: Value, owner: object | 
         return (callWithFaultPoints({ name, isAsync: true }, async () => owner) as Promise<unknown>).then(
           ...(args as []),
         );
-      const unwrapped = args.map((arg: object) => handles.get(arg) ?? arg);
+      const unwrapped = args.map((arg: object) => originalsByProxy.get(arg) ?? arg);
       const result = callWithFaultPoints(method, () => Reflect.apply(real as () => unknown, owner, unwrapped));
       return owner !== undefined && result === owner ? (self ?? owner) : wrapResult(name, result);
     },
@@ -86,7 +86,7 @@ function wrapResult(name: string, result: unknown): unknown {
         hasAsyncMethod(classOf(result))));
   if (!isHandle) return result;
   const wrapper = wrap(`${name}()`, result, undefined);
-  handles.set(wrapper, result);
+  originalsByProxy.set(wrapper, result);
   return wrapper;
 }
 

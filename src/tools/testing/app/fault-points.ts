@@ -50,7 +50,7 @@ interface RunningActivity extends Activity {
 }
 
 /** The maximum number of jobs, saga steps and stream records that are tracked to report duplicate executions. */
-const MAX_REMEMBERED = 10_000;
+const MAX_TRACKED_ITEMS = 10_000;
 
 /**
  * How many calls with the same name get their own fault points within one activity. Later calls reuse the last label,
@@ -251,7 +251,7 @@ export class FaultPoints {
   #recordRun(name: string, id: NodeId): void {
     if (this.inject === undefined) return;
     this.#processesByWork.set(name, [...(this.#processesByWork.get(name) ?? []), id]);
-    evictOldest(this.#processesByWork, MAX_REMEMBERED);
+    evictOldest(this.#processesByWork, MAX_TRACKED_ITEMS);
   }
 }
 

@@ -40,10 +40,10 @@ export function tearingFiles(random: () => number, delay: () => Promise<void>): 
         const from = position + Math.floor(random() * (length + 1));
         const to = Math.min(position + length, size);
         if (from >= to) continue;
-        const old = new Uint8Array(length);
-        old.set(before);
+        const originalBytes = new Uint8Array(length);
+        originalBytes.set(before);
         if (to === size && before.length === 0) await files.truncate(name, from);
-        else await files.write(name, from, old.subarray(from - position, to - position));
+        else await files.write(name, from, originalBytes.subarray(from - position, to - position));
       }
       unsynced.clear();
     },

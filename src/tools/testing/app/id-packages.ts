@@ -1,6 +1,6 @@
 // Makes the ids from the nanoid and uuid packages reproducible in a simulated test. Both keep state in module
-// variables, which outlive a test app, and neither has an API to reset it. Unless it is reset here, a second run with
-// the same seed gets different ids.
+// variables, which outlive a test app, and neither has an API to reset that state. Without the resets here, a second
+// run with the same seed would get different ids.
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { inMicrotask } from '../../../base/core/microtask.js';

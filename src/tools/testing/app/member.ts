@@ -36,7 +36,7 @@ const RESTART_MS = 1000;
  * Heartbeats per election timeout. Fewer than in production, where the rate would make heartbeats half of all simulated
  * events in an idle app.
  */
-const HEARTBEATS = 4;
+const HEARTBEATS_PER_TIMEOUT = 4;
 
 /** One incarnation of a member's process, from start to crash or stop. */
 interface Incarnation {
@@ -212,7 +212,7 @@ export class SimulatedMember implements Member {
     const { owner: simProcess, transport } = incarnation;
     const options: TestAppOptions = this.#world.settings.options;
     const engine = await openAppReplica({
-      heartbeatIntervalMs: Math.ceil(this.#world.settings.electionTimeoutMs / HEARTBEATS),
+      heartbeatIntervalMs: Math.ceil(this.#world.settings.electionTimeoutMs / HEARTBEATS_PER_TIMEOUT),
       ...pickOptions(options, MEMBER_KEYS),
       ...settings,
       state,

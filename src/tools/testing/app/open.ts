@@ -63,8 +63,9 @@ export async function openTestApp(rawOptions: object = {}, main?: unknown): Prom
   timedOut?.throwIfAborted();
   const fixture = options.database === undefined ? undefined : await openDatabaseFixture(options.database, options);
   timedOut?.throwIfAborted();
-  const quiet = explorationRun && options.log === undefined && { onError() {} }; // the trace already records the errors
-  const world = new AppWorld({ ...settings, options: { ...quiet, ...options } }, explorationRun?.replay);
+  // During exploration, the trace already records the errors.
+  const quietOptions = explorationRun && options.log === undefined && { onError() {} };
+  const world = new AppWorld({ ...settings, options: { ...quietOptions, ...options } }, explorationRun?.replay);
   const members = new Members(world, (id) => new SimulatedMember(id, state, world, program));
   const restoreGlobals = simulateGlobals(world);
   let restoreData: (() => void) | undefined;

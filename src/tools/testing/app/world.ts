@@ -167,8 +167,8 @@ export class AppWorld extends World {
 
   /**
    * Keeps the virtual clock running for `DIRECT_CALL_MS` after the test calls a member's app directly. Normally a
-   * pending call does that with `hold()`. But a member shares one hold among all its pending calls, so the test's call
-   * may not take one, and would hang.
+   * pending call keeps it running by calling `hold()`. But a member calls `hold()` only once for all its pending calls,
+   * so without this the test's call could hang.
    */
   #onDirectCall(): void {
     inMicrotask(() => this.#holdCount === 0 && this.timeline.clock.after(DIRECT_CALL_MS, this.hold()));

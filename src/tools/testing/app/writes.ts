@@ -8,8 +8,8 @@ type Method = (...args: unknown[]) => Promise<unknown>;
  * Wraps the app's common write methods with fault points: places where a test can crash or freeze the process. Each
  * point is named after its method, and users' `replay` options depend on those names.
  *
- * The engines report all other writes through `writeObserved`. Reads need no points, because a fault at the next point
- * has the same effect.
+ * All other writes get their fault points from the engines, which call `writeObserved`. Reads need no points, because a
+ * fault at the next point has the same effect.
  */
 export function observeWrites(app: App, simProcess: SimulatedProcess, state: AnyState): void {
   const observed = new WeakSet<object>();

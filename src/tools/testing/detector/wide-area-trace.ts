@@ -69,12 +69,12 @@ function burstyDelays(random: RandomState): () => number {
   const burstChance = LOSS_RATE / (1 - LOSS_RATE) / meanBurst;
   const slowRunChance = SLOW_SHARE / (1 - SLOW_SHARE) / MEAN_SLOW_RUN;
   let slow = false;
-  let toLose = 0;
+  let lossesLeft = 0;
   return () => {
     slow = nextRandom(random) < (slow ? 1 - 1 / MEAN_SLOW_RUN : slowRunChance);
-    if (toLose > 0) return --toLose > 0 ? Infinity : delay(random, slow);
+    if (lossesLeft > 0) return --lossesLeft > 0 ? Infinity : delay(random, slow);
     if (nextRandom(random) >= burstChance) return delay(random, slow);
-    toLose = Math.min(Math.floor(0x1_0000_0000 / (nextUint32(random) + 1)), LONGEST_BURST);
+    lossesLeft = Math.min(Math.floor(0x1_0000_0000 / (nextUint32(random) + 1)), LONGEST_BURST);
     return Infinity;
   };
 }

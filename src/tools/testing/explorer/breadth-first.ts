@@ -24,7 +24,7 @@ export interface SearchStats {
 }
 
 /** The parent of an initial state. */
-const NONE = 0xffff_ffff;
+const NO_PARENT = 0xffff_ffff;
 
 /**
  * Breadth-first search. States get ids in discovery order, so the table doubles as the queue: all ids above the current
@@ -56,7 +56,7 @@ class BreadthFirst<State> {
     const budget = this.#budget;
     budget.progress = () => this.#progress();
     const current = new Uint32Array(width);
-    this.#space.initial(() => this.#add(NONE));
+    this.#space.initial(() => this.#add(NO_PARENT));
     let levelEnd = 0;
     for (let id = 0; id < this.#states.size && budget.stopped === null; id++) {
       if (id === levelEnd) {
@@ -103,7 +103,7 @@ class BreadthFirst<State> {
 
   #chain(last: number): readonly Uint32Array[] {
     const chain: Uint32Array[] = [];
-    for (let id = last; id !== NONE; id = this.#parents[id]!) chain.push(this.#states.get(id));
+    for (let id = last; id !== NO_PARENT; id = this.#parents[id]!) chain.push(this.#states.get(id));
     return chain.reverse();
   }
 }

@@ -2,9 +2,9 @@ import { isBytes } from '../../../base/core/bytes.js';
 import { isMap, isSet } from '../../../base/core/realms.js';
 
 /**
- * A total order on plain data, by structure and not by identity or by when a value was first seen: numbers before
- * strings before everything else; arrays and objects by their parts. 0 exactly for values that are equal by structure.
- * Sets and Maps compare in the order of their sorted members.
+ * Compares two plain values by structure, giving a total order. Numbers sort before strings, and strings before all
+ * other types. Arrays and objects are compared part by part. Returns 0 only for structurally equal values. Sets and
+ * Maps compare in the order of their sorted members.
  */
 export function compareValues(a: unknown, b: unknown): number {
   if (a === b) return 0;

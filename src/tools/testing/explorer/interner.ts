@@ -13,7 +13,7 @@ const SET = 1;
 const MAP = 2;
 const BYTES = 3;
 /** The first tag for plain objects. Each distinct list of field names gets its own tag. */
-const SHAPES = 4;
+const FIRST_SHAPE_TAG = 4;
 
 /** Deeper nesting indicates a cycle, or a value that does not belong in a model. */
 const MAX_DEPTH = 64;
@@ -125,7 +125,7 @@ export class Interner {
     const names = Object.keys(value).sort();
     const shapeName = JSON.stringify(names);
     let shape = this.#shapes.get(shapeName);
-    if (shape === undefined) this.#shapes.set(shapeName, (shape = SHAPES + this.#shapes.size));
+    if (shape === undefined) this.#shapes.set(shapeName, (shape = FIRST_SHAPE_TAG + this.#shapes.size));
     const scratch = this.#scratch(depth, names.length + 1);
     scratch[0] = shape;
     for (let i = 0; i < names.length; i++) scratch[i + 1] = this.id(value[names[i]!], depth + 1);

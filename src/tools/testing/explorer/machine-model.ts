@@ -88,11 +88,11 @@ export interface MachineModel<Message, Command, Output, Write, State, History = 
    */
   renumber?(state: State, by: number): void;
   /**
-   * Set it if a message that has no effect now can never have one later, even after crashes: it changes neither its
-   * receiver nor the node that gets the reply. This holds if nodes only move forward, as with growing ballots or terms.
-   * The explorer then drops such messages from an unordered network, which saves many states. Messages that have an
-   * effect stay, so a machine that mistakes a late answer for a new one is still caught. The explorer does not verify
-   * this setting: compare the results of a small model with and without it.
+   * Set it if a message that has no effect now can never have one later, even after crashes. A message has no effect if
+   * it changes neither its receiver nor the node that gets the reply. This holds if nodes only move forward, as with
+   * growing ballots or terms. The explorer then drops such messages from an unordered network, which saves many states.
+   * Messages that have an effect stay, so a machine that mistakes a late answer for a new one is still caught. The
+   * explorer does not verify this setting: compare the results of a small model with and without it.
    * @defaultValue `false`
    */
   readonly monotonic?: boolean;

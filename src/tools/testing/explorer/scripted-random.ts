@@ -17,8 +17,8 @@ export const IDLE_RANDOM: Readonly<RandomState> = { a: 0, b: 0, c: 0, d: 0 };
  * output is 9c + 1, which is solved for c.
  */
 export function scriptedRandom(first: number, second: number): RandomState {
-  const [one, two] = [toUint32(first), toUint32(second)];
-  return { a: one, b: 0, c: Math.imul(two - 1, INVERSE_OF_9) >>> 0, d: 0 };
+  const [firstOutput, secondOutput] = [toUint32(first), toUint32(second)];
+  return { a: firstOutput, b: 0, c: Math.imul(secondOutput - 1, INVERSE_OF_9) >>> 0, d: 0 };
 }
 
 /** How many numbers were drawn from a {@link scriptedRandom}. */

@@ -25,18 +25,18 @@ export function explain<State, Input, Output>(
     .sort((a, b) => a.returnedAt - b.returnedAt || a.index - b.index);
   const stepsPerProbe = Math.ceil(steps / Math.log2(returned.length + 1));
   let order: readonly number[] = [];
-  let [possible, impossible] = [0, returned.length];
-  while (impossible - possible > 1) {
-    const middle = Math.floor((possible + impossible) / 2);
+  let [validCount, invalidCount] = [0, returned.length];
+  while (invalidCount - validCount > 1) {
+    const middle = Math.floor((validCount + invalidCount) / 2);
     const prefix = prefixOf(operations, returned.slice(0, middle));
     const hindsight = model.hindsight?.(prefix);
     const search = hindsight === null ? null : new Search(model, prefix, hindsight);
     const state = search === null ? 'impossible' : search.run(stepsPerProbe, bytes);
-    if (state === 'impossible') impossible = middle;
-    else possible = middle;
+    if (state === 'impossible') invalidCount = middle;
+    else validCount = middle;
     if (state === 'found') order = search!.order();
   }
-  return { order, stuckAt: returned[impossible - 1]!.index, state: stateAfter(order, model, operations) };
+  return { order, stuckAt: returned[invalidCount - 1]!.index, state: stateAfter(order, model, operations) };
 }
 
 /**

@@ -29,28 +29,28 @@ export function queueHindsight(
   operations: readonly QueueOperation[],
   step: QueueModel['step'],
 ): Hindsight<QueueState, QueueInput, QueueOutput> | null {
-  const blind = operations.filter(isBlind);
-  const firstBlindCall = blind.reduce((first, { calledAt }) => Math.min(first, calledAt), Infinity);
+  const blindDequeues = operations.filter(isBlind);
+  const firstBlindCall = blindDequeues.reduce((first, { calledAt }) => Math.min(first, calledAt), Infinity);
   const lifetimes = new Map<string, ValueLifetime>();
   const byValue = groupByValue(operations);
-  for (const [text, { puts, dequeues }] of byValue) {
-    const required = dequeues.filter((take) => operations[take]!.returnedAt !== Infinity);
-    if (required.length > puts.length) return null;
-    if (puts.length === 1 && dequeues.length <= 1)
-      lifetimes.set(text, lifetimeOf({ puts, dequeues }, operations, firstBlindCall));
+  for (const [text, { enqueues, dequeues }] of byValue) {
+    const required = dequeues.filter((index) => operations[index]!.returnedAt !== Infinity);
+    if (required.length > enqueues.length) return null;
+    if (enqueues.length === 1 && dequeues.length <= 1)
+      lifetimes.set(text, lifetimeOf({ enqueues, dequeues }, operations, firstBlindCall));
   }
   const values = [...lifetimes.values()];
-  const empty = emptyDequeuesOf(operations);
-  if (!narrowSpans([...values, ...empty])) return null;
+  const emptyDequeues = emptyDequeuesOf(operations);
+  if (!narrowSpans([...values, ...emptyDequeues])) return null;
   const ordered = sortLifetimes(values);
-  const isAllKnown = blind.length === 0 && lifetimes.size === byValue.size;
+  const isAllKnown = blindDequeues.length === 0 && lifetimes.size === byValue.size;
   const mayOvertake = (later: ValueLifetime, earlier: ValueLifetime): boolean =>
-    !isAllKnown || mayBeEmptyBetween(later, earlier, empty);
+    !isAllKnown || mayBeEmptyBetween(later, earlier, emptyDequeues);
   const valueInfos = describeValues(operations, lifetimes);
   return {
-    step: pruningStep(step, (value) => valueInfos.get(value)!.lifetime, ordered, blind.length),
+    step: pruningStep(step, (value) => valueInfos.get(value)!.lifetime, ordered, blindDequeues.length),
     key: (state) => state.map((value) => valueInfos.get(value)!.name).join(' '),
-    windows: windowsOf([...values, ...empty], operations),
+    windows: windowsOf([...values, ...emptyDequeues], operations),
     pairs: enqueueConstraints(ordered, mayOvertake),
     eager: new Set(
       values.flatMap(({ dequeueSpan, dequeueIndex }) =>

@@ -40,7 +40,7 @@ export interface ValueLifetime {
 
 /** The indexes of the operations that enqueue and dequeue one value. */
 export interface ValueOperations {
-  readonly puts: number[];
+  readonly enqueues: number[];
   readonly dequeues: number[];
 }
 
@@ -49,12 +49,12 @@ export function groupByValue(operations: readonly QueueOperation[]): Map<string,
   const byValue = new Map<string, ValueOperations>();
   const entryOf = (value: unknown): ValueOperations => {
     const text = canonicalText(value);
-    const entry = byValue.get(text) ?? { puts: [], dequeues: [] };
+    const entry = byValue.get(text) ?? { enqueues: [], dequeues: [] };
     byValue.set(text, entry);
     return entry;
   };
   for (const [i, { input, output }] of operations.entries()) {
-    if (input.op === 'enqueue') entryOf(input.value).puts.push(i);
+    if (input.op === 'enqueue') entryOf(input.value).enqueues.push(i);
     else if (output !== undefined && output !== null) entryOf(output.value).dequeues.push(i);
   }
   return byValue;
@@ -67,18 +67,18 @@ export function groupByValue(operations: readonly QueueOperation[]): Map<string,
  *   value, unless another one certainly did
  */
 export function lifetimeOf(
-  { puts, dequeues }: ValueOperations,
+  { enqueues, dequeues }: ValueOperations,
   operations: readonly QueueOperation[],
   firstBlindCall: number,
 ): ValueLifetime {
-  const enqueueSpan = spanOf(operations[puts[0]!]!);
+  const enqueueSpan = spanOf(operations[enqueues[0]!]!);
   const dequeueSpan = dequeues.length === 0 ? { from: Infinity, until: Infinity } : spanOf(operations[dequeues[0]!]!);
   const isBlind = dequeueSpan.until === Infinity && firstBlindCall !== Infinity;
   if (isBlind) dequeueSpan.from = Math.min(dequeueSpan.from, firstBlindCall);
   return {
     enqueueSpan,
     dequeueSpan,
-    enqueueIndex: puts[0]!,
+    enqueueIndex: enqueues[0]!,
     dequeueIndex: isBlind ? NONE : (dequeues[0] ?? NONE),
     isSeen: dequeues.length > 0,
   };

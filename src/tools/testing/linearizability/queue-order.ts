@@ -78,8 +78,8 @@ function byTime(a: Timed, b: Timed): number {
 }
 
 /**
- * Sorts narrowed lifetimes so that each value follows all values that certainly precede it. This works because none of
- * such a predecessor's four bounds is later, and not all are equal.
+ * Sorts narrowed lifetimes so that each value follows all values that certainly precede it. Sorting by the four bounds
+ * of the spans achieves that: a predecessor has no later bound, and at least one earlier bound.
  *
  * Two adjacent values with no certain order can be swapped, provided that the dequeue of each, if any, is known.
  * Suppose y is enqueued at p, and x directly after it at q. Then x can instead be enqueued at max(p,

@@ -8,9 +8,9 @@ import { layOut, type Bar, type Lane, type Layout, type TimelineItem, type Tick 
 const NAMES_WIDTH = 92;
 const ROW_HEIGHT = 30;
 const BAR_HEIGHT = 22;
-const TOP = 40;
-const BOTTOM = 36;
-const TICK_EVERY = 110;
+const TOP_MARGIN = 40;
+const BOTTOM_MARGIN = 36;
+const TICK_SPACING = 110;
 const NAME_LENGTH = 11;
 
 interface Colours {
@@ -33,7 +33,7 @@ export interface Drawing {
 /** Draws a standalone SVG with a lane for each process, and a bar from call to return for each operation. */
 export function drawTimeline(items: readonly TimelineItem[], culprit: number | null, title: string): Drawing {
   const layout = layOut(items, NAMES_WIDTH);
-  const bottom = TOP + layout.rows * ROW_HEIGHT;
+  const bottom = TOP_MARGIN + layout.rows * ROW_HEIGHT;
   const names = layout.lanes.map((lane, i) => drawLane(lane, i, NAMES_WIDTH - 4));
   const parts = [
     `<title>${escapeXml(title)}</title>`,
@@ -43,7 +43,7 @@ export function drawTimeline(items: readonly TimelineItem[], culprit: number | n
     drawLimit(layout, culprit, bottom),
     ...layout.bars.map((bar) => drawBar(bar, bar.index === culprit)),
   ];
-  const height = bottom + BOTTOM;
+  const height = bottom + BOTTOM_MARGIN;
   return { timeline: svg(layout.right, height, parts), names: svg(NAMES_WIDTH - 4, height, names) };
 }
 
@@ -54,7 +54,7 @@ function svg(width: number, height: number, parts: readonly string[]): string {
 }
 
 function drawLane({ process, firstRow, rows }: Lane, i: number, right: number): string {
-  const [y, height] = [TOP + firstRow * ROW_HEIGHT, rows * ROW_HEIGHT];
+  const [y, height] = [TOP_MARGIN + firstRow * ROW_HEIGHT, rows * ROW_HEIGHT];
   const fill = i % 2 === 0 ? '#f6f8fa' : '#ffffff';
   const lane = `<rect x="0" y="${y}" width="${px(right)}" height="${height}" fill="${fill}"/>`;
   const name = escapeXml(truncate(process, NAME_LENGTH));
@@ -66,9 +66,9 @@ function drawAxis(ticks: readonly Tick[], bottom: number): string {
   let next = 0;
   for (const { at, x } of ticks) {
     if (x < next) continue;
-    next = x + TICK_EVERY;
+    next = x + TICK_SPACING;
     parts.push(
-      `<line x1="${px(x)}" y1="${TOP}" x2="${px(x)}" y2="${bottom + 5}" stroke="#d0d7de" stroke-width="0.7"/>`,
+      `<line x1="${px(x)}" y1="${TOP_MARGIN}" x2="${px(x)}" y2="${bottom + 5}" stroke="#d0d7de" stroke-width="0.7"/>`,
       `<text x="${px(x)}" y="${bottom + 19}" font-size="11" text-anchor="middle" fill="#6e7781">${timeText(at)}</text>`,
     );
   }
@@ -92,8 +92,8 @@ function drawLimit({ bars }: Layout, culprit: number | null, bottom: number): st
   const bar = bars.find(({ index }) => index === culprit);
   if (bar === undefined) return '';
   const x = px(bar.right);
-  const text = `<text x="${x}" y="${TOP - 16}" text-anchor="end" font-weight="600" fill="${CULPRIT_COLOURS.stroke}">cannot be placed</text>`;
-  const line = `<line x1="${x}" y1="${TOP - 10}" x2="${x}" y2="${bottom}" stroke="${CULPRIT_COLOURS.stroke}" stroke-dasharray="5 3"/>`;
+  const text = `<text x="${x}" y="${TOP_MARGIN - 16}" text-anchor="end" font-weight="600" fill="${CULPRIT_COLOURS.stroke}">cannot be placed</text>`;
+  const line = `<line x1="${x}" y1="${TOP_MARGIN - 10}" x2="${x}" y2="${bottom}" stroke="${CULPRIT_COLOURS.stroke}" stroke-dasharray="5 3"/>`;
   return text + line;
 }
 
@@ -127,7 +127,7 @@ function tooltipOf({ operation, label }: Bar, index: number): string {
 }
 
 function middleOf(row: number): number {
-  return TOP + row * ROW_HEIGHT + ROW_HEIGHT / 2;
+  return TOP_MARGIN + row * ROW_HEIGHT + ROW_HEIGHT / 2;
 }
 
 function timeText(at: number): string {

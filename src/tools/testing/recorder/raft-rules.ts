@@ -87,6 +87,7 @@ function kindOf(message: RaftMessage): string {
 /** The fields of an acknowledgement of entries or of snapshot chunks. Other messages lack them. */
 type Acknowledgement = Partial<Omit<AppendAccepted, 'type'> & Omit<InstallSnapshotReply, 'type'>>;
 
+/** Whether `later` acknowledges more of the same log or snapshot than `earlier`, which makes `earlier` redundant. */
 function isBeyond(later: Acknowledgement, earlier: Acknowledgement): boolean {
   const positionOf = ({ matchIndex, offset = NaN, installed }: Acknowledgement): number =>
     installed === true ? Infinity : (matchIndex ?? offset);

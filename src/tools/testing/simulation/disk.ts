@@ -16,7 +16,7 @@ export interface SimulatedCheckpoint<Write, Checkpoint> {
   readonly carry: readonly Write[];
 }
 
-/** The index of a corrupted record; -1 for the checkpoint. */
+/** The position of corrupted data. `index` is that of a record, or -1 for the checkpoint. */
 interface Damage {
   readonly index: number;
   /** Whether the record was the last on the disk. A reader then mistakes the corruption for a torn write. */

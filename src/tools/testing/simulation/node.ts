@@ -51,7 +51,7 @@ interface PostponedAction {
 /** The maximum rounds of effects after one step. Beyond this, the machine is considered to loop forever. */
 const MAX_TAKES = 1000;
 const START = { type: 'start' };
-const NO_START = { type: 'refusesToStart' };
+const REFUSES_TO_START = { type: 'refusesToStart' };
 const WAKE = { type: 'wake' } as const;
 
 /**
@@ -120,7 +120,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   start(): void {
     if (!this.disk.open()) {
       this.lost = true;
-      return this.#environment.record(this.id, NO_START);
+      return this.#environment.record(this.id, REFUSES_TO_START);
     }
     this.#environment.record(this.id, START);
     const { machine, application } = this.#protocol.start(this.id, this.disk);
@@ -191,8 +191,8 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     this.#pauses += this.#pauses % 2;
     this.#diskWorking = false;
     this.#failureDownMs = null;
-    const reached = { type: 'reachedTheDisk', ...this.disk.crash(() => this.#environment.random()) };
-    if (reached.operations + reached.records > 0) this.#environment.record(this.id, reached);
+    const survivedWrites = { type: 'reachedTheDisk', ...this.disk.crash(() => this.#environment.random()) };
+    if (survivedWrites.operations + survivedWrites.records > 0) this.#environment.record(this.id, survivedWrites);
     this.#environment.statusChanged(this.id, false);
     const stoppedIncarnation = this.#incarnation;
     if (downMs === Infinity) this.lost = true;

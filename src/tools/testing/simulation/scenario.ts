@@ -65,9 +65,9 @@ export interface InferredScenario<Message, Command, Output, Write, State> extend
   Output,
   Write,
   State,
-  any // eslint-disable-line @typescript-eslint/no-explicit-any -- as in start
+  any // eslint-disable-line @typescript-eslint/no-explicit-any -- see the comment at `start`
 > {
-  /* eslint-disable @typescript-eslint/no-explicit-any -- as in start */
+  /* eslint-disable @typescript-eslint/no-explicit-any -- see the comment at `start` */
   /** The safety check that runs after each step of a node: see {@link ScenarioChecks}. */
   check?(
     host: SimulatedHost<Command, Write, State, null, any>,
@@ -79,7 +79,7 @@ export interface InferredScenario<Message, Command, Output, Write, State> extend
    *
    * @defaultValue the machine that the model creates
    */
-  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- a type that followed from the result could not be used for it
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- the disk types are inferred from the result
   start?(id: NodeId, disk: SimulatedDisk<any, any>): Machine<Message, Command, Output, Write, State>;
 }
 

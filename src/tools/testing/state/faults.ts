@@ -91,7 +91,7 @@ export class RandomFaults {
   ): Promise<Value> {
     const disturbances = this.#check(workload, options);
     const { network, driver } = this.#world;
-    const [done, before] = [new AbortController(), network.disturbances];
+    const [done, previousDisturbances] = [new AbortController(), network.disturbances];
     this.#options = options;
     network.disturbances = disturbances;
     // Only the first failure is thrown, since it is the root cause. For example, a failed restart makes later calls
@@ -110,7 +110,7 @@ export class RandomFaults {
     };
     const value = await (async () => workload())().catch(recordFailure);
     done.abort();
-    network.disturbances = before;
+    network.disturbances = previousDisturbances;
     if (!this.#members.isClosed) await driver.call(repair()).catch(recordFailure);
     this.#options = null;
     if (failures.length > 0) throw failures[0];

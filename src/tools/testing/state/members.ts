@@ -11,8 +11,8 @@ import type { World } from './world.js';
 
 /**
  * How long to wait after an election for the members to announce their state definition and set the session limits, in
- * milliseconds. A session that opened earlier would get a very long keep-alive interval. The virtual clock counts long
- * timers as activity, so each keep-alive would interrupt its skipping of idle time.
+ * milliseconds. A session that opened before that would get a very long keep-alive interval. Long timers count as
+ * activity, so each of its keep-alives would stop the virtual clock from skipping idle time.
  */
 const ANNOUNCE_MS = 2000;
 

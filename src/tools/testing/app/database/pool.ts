@@ -12,7 +12,7 @@ import type { Statement, StatementResult } from './backend.js';
 import { classify, type StatementKind } from './classify.js';
 import type { SharedSession } from './session.js';
 
-/** An isolated process tries to reach the database at this interval, until the timeout. */
+/** An isolated process retries its connection to the database every `RETRY_MS`, for up to `CONNECT_TIMEOUT_MS`. */
 const [RETRY_MS, CONNECT_TIMEOUT_MS] = [250, 60_000];
 
 type QueryArguments = [statement: string | Statement, values?: unknown, callback?: unknown];

@@ -18,9 +18,11 @@ import { takesSessionLock } from './classify.js';
 import { connectProcess, type ProcessDatabase } from './engine.js';
 import { SessionSettings } from './settings.js';
 
-/** While statements wait, the library's time alternates between running and being paused for these durations. */
+/**
+ * While statements wait for the session, the library's clock alternately runs for `RUN_MS` and pauses for `PAUSE_MS`.
+ */
 const [RUN_MS, PAUSE_MS] = [1, 99];
-/** A transaction that blocks others for this long without a statement is taken for a deadlock. */
+/** A transaction that blocks others for this long without a statement counts as deadlocked. */
 const MAX_IDLE_MS = 100_000;
 
 /** A connection that borrows the session. */

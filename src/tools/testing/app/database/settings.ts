@@ -8,8 +8,8 @@ const SET = /(?:^|;)\s*SET\s+(?:SESSION\s+)?([\w.]+)/gi;
  * whose third argument is `true`.
  */
 const SET_CONFIG = /\bset_config\s*\(\s*(?:'([\w.]+)'|\$(\d+))(?![^,]*,[^,]*,\s*true\s*\))/gi;
-/** The settings that the special forms of SET change for the session. */
-const KEYWORDS: Readonly<Record<string, readonly string[]>> = {
+/** Maps the keyword of a special form of SET, such as `SET TIME ZONE`, to the session settings that it changes. */
+const SETTINGS_BY_KEYWORD: Readonly<Record<string, readonly string[]>> = {
   local: [],
   transaction: [],
   constraints: [],
@@ -24,7 +24,7 @@ const KEYWORDS: Readonly<Record<string, readonly string[]>> = {
 function namesSetBy({ text, values = [] }: Statement): string[] {
   const words = [...stripCommentsAndStrings(text).matchAll(SET)].map(([, word]) => word!.toLowerCase());
   const names = [...text.matchAll(SET_CONFIG)].map(([, name, at]) => name ?? String(values[Number(at) - 1]));
-  return [...words.flatMap((word) => KEYWORDS[word] ?? word), ...names.map((name) => name.toLowerCase())];
+  return [...words.flatMap((word) => SETTINGS_BY_KEYWORD[word] ?? word), ...names.map((name) => name.toLowerCase())];
 }
 
 export class SessionSettings {

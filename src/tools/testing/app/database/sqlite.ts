@@ -21,7 +21,7 @@ interface Prepared {
 /** Matches quorate's own tables. A write to such a table sends a notification on a channel named after the table. */
 const ENGINE_TABLE = /\bquorate_\w+/;
 const MAX_PREPARED = 500;
-/** The simulated time is in a table, because libsql cannot replace SQLite's functions. */
+/** SQL that reads the simulated time. The time is kept in a table, because libsql cannot replace SQLite's functions. */
 const NOW = '(SELECT now FROM quorate_test_clock)';
 const COMMENT_OR_QUOTED = /--.*|\/\*[^]*?\*\/|(['"`])[^]*?\1/g;
 /**
