@@ -39,10 +39,10 @@ export async function buildSettings<Value>(
   await names.learn(schema, mergeLayers(copies));
   // A schema cannot list its setting names, so `names` records which properties the schema reads. A union schema may
   // read more properties once references are resolved and strings are coerced. So repeat with the resolved input
-  // (`draft.read`) until no new name appears.
+  // (`draft.input`) until no new name appears.
   let draft = await buildDraft(copies, schema, names);
-  while (await names.learn(schema, draft.read)) draft = await buildDraft(copies, schema, names);
-  const { layers, result, read: input, references, likelyMistakes } = draft;
+  while (await names.learn(schema, draft.input)) draft = await buildDraft(copies, schema, names);
+  const { layers, result, input, references, likelyMistakes } = draft;
   const reportProblem = collectInto(problems, layers);
   if (result.issues !== undefined) {
     for (const issue of result.issues) {
@@ -232,6 +232,6 @@ function locationOf(layers: readonly NamedLayer[], path: Path): string {
   if (path.length === 0) return '';
   const layer =
     layers.findLast(({ values }) => valueAt(values, path) !== undefined) ??
-    layers.findLast((empty) => empty.placeOf?.(path) !== undefined);
+    layers.findLast((candidate) => candidate.placeOf?.(path) !== undefined);
   return layer === undefined ? locationOf(layers, path.slice(0, -1)) : (layer.placeOf?.(path) ?? layer.name);
 }

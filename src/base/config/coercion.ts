@@ -82,7 +82,7 @@ function parseJsonCandidates(text: string): unknown[] {
 export interface CoercedResult<Output> {
   readonly result: SchemaResult<Output>;
   /** The schema's input: the settings after coercion. */
-  readonly read: unknown;
+  readonly input: unknown;
 }
 
 /** The path of the setting that an issue refers to. */
@@ -102,22 +102,23 @@ export async function validateCoercing<Output>(
   rename: (candidate: unknown, path: Path) => unknown,
 ): Promise<CoercedResult<Output>> {
   let input: unknown = settings;
-  const trials = new Map<string, CoercionAttempts>();
+  const attemptsByPath = new Map<string, CoercionAttempts>();
   const searchedGroups = new Set<string>();
   for (;;) {
     // A schema may return any thenable.
     const result = await schema['~standard'].validate(input);
-    if (result.issues === undefined) return { result, read: input };
+    if (result.issues === undefined) return { result, input };
     const issuesByPath = new Map(result.issues.map((issue) => [JSON.stringify(pathOf(issue)), issue]));
     const replaceAt = createReplacer(); // copy again in each round: the schema may keep or freeze its input
     let hasChanged = false;
     for (const [key, issue] of issuesByPath) {
       const path = pathOf(issue);
-      const trial = trials.get(key) ?? { candidates: coercionsOf(valueAt(input, path)), errorMessages: [] };
-      trials.set(key, trial);
-      const tried = trial.errorMessages.push(issue.message);
-      if (trial.candidates.length === 1 || tried > trial.candidates.length) continue;
-      const candidate = tried < trial.candidates.length ? trial.candidates[tried] : bestForError(trial);
+      const attempts = attemptsByPath.get(key) ?? { candidates: coercionsOf(valueAt(input, path)), errorMessages: [] };
+      attemptsByPath.set(key, attempts);
+      const triedCount = attempts.errorMessages.push(issue.message);
+      if (attempts.candidates.length === 1 || triedCount > attempts.candidates.length) continue;
+      const candidate =
+        triedCount < attempts.candidates.length ? attempts.candidates[triedCount] : bestForError(attempts);
       input = replaceAt(input, path, rename(candidate, path));
       hasChanged = true;
     }
@@ -129,7 +130,7 @@ export async function validateCoercing<Output>(
         ? undefined
         : await coerceGroup(schema, input, pathOf(issuesByPath.get(first)!));
     searchedGroups.add(first);
-    if (coerced === undefined) return { result, read: input };
+    if (coerced === undefined) return { result, input };
     input = coerced;
   }
 }

@@ -11,7 +11,7 @@ import { isDeepEqual, pathKey, createReplacer, valueAt, type Path } from './tree
 interface StringSetting {
   readonly path: Path;
   /** The candidate values: the string itself, then its possible coercions. The last candidate is always a list. */
-  readonly readings: readonly unknown[];
+  readonly candidates: readonly unknown[];
   readonly output: unknown;
 }
 
@@ -40,13 +40,13 @@ export async function coerceBehindFallbacks<Value>(
 ): Promise<{ readonly value: Value; readonly replaced: readonly Path[] }> {
   const strings = stringsIn(input, []).map(([path, text]) => ({
     path,
-    readings: coercionsOf(text),
+    candidates: coercionsOf(text),
     output: valueAt(value, path),
   }));
   let remaining = await findFallbackHits(
     schema,
     input,
-    strings.filter(({ readings: candidates, output }) => candidates[0] !== output),
+    strings.filter(({ candidates, output }) => candidates[0] !== output),
   );
   for (const pick of CANDIDATE_PICKERS) {
     if (remaining.length === 0) break;
@@ -65,8 +65,7 @@ export async function coerceBehindFallbacks<Value>(
   }
   // Do not report a setting that is absent from the output, because the schema may have renamed it.
   const replacedByFallback = remaining.filter(
-    ({ readings: candidates, output }) =>
-      output !== undefined && !candidates.some((candidate) => isDeepEqual(candidate, output)),
+    ({ candidates, output }) => output !== undefined && !candidates.some((candidate) => isDeepEqual(candidate, output)),
   );
   return { value, replaced: replacedByFallback.map(({ path }) => path) };
 }
@@ -112,5 +111,5 @@ function withCandidates(
   pick: (candidates: readonly unknown[]) => unknown,
 ): unknown {
   const replaceAt = createReplacer();
-  return strings.reduce((all, { path, readings: candidates }) => replaceAt(all, path, pick(candidates)), input);
+  return strings.reduce((all, { path, candidates }) => replaceAt(all, path, pick(candidates)), input);
 }

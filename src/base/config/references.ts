@@ -58,8 +58,8 @@ export class ReferenceResolver {
   readonly #layers: readonly ConfigLayer[];
   readonly #reportProblem: ReportProblem;
   readonly #warn: ReportProblem;
-  /** The expanded value of each setting, by path. `'open'` marks an expansion in progress, to detect cycles. */
-  readonly #resolved = new Map<string, Expansion | 'open'>();
+  /** The expanded value of each setting, by path. An expansion in progress is marked, to detect cycles. */
+  readonly #resolved = new Map<string, Expansion | 'expanding'>();
   /** Caches the expanded value of each variable definition. */
   readonly #expanded = new Map<Definition, Expansion>();
   /** Variables that were assigned by `${A:=x}`. */
@@ -93,9 +93,9 @@ export class ReferenceResolver {
   #resolveAt(path: Path, value: unknown): Expansion {
     const key = JSON.stringify(path);
     const cached = this.#resolved.get(key);
-    if (cached === 'open') return this.#fail(path, 'refers to itself');
+    if (cached === 'expanding') return this.#fail(path, 'refers to itself');
     if (cached !== undefined) return cached;
-    this.#resolved.set(key, 'open');
+    this.#resolved.set(key, 'expanding');
     const found = typeof value === 'string' ? this.#resolveSetting(value, path) : this.#resolveChildren(value, path);
     const resolved = found.size > MAX_EXPANDED_SIZE ? this.#fail(path, 'is too large after expansion') : found;
     this.#resolved.set(key, resolved);
@@ -110,9 +110,9 @@ export class ReferenceResolver {
   #resolveChildren(value: unknown, path: Path): Expansion {
     if (!Array.isArray(value) && !isGroup(value)) return { value, size: 1 };
     const parts = Object.entries(value).map(([name, part]) => [name, this.#resolveAt([...path, name], part)] as const);
-    const weight = parts.reduce((sum, [, part]) => sum + part.size, 1);
-    if (Array.isArray(value)) return { value: parts.map(([, part]) => part.value), size: weight };
-    return { value: Object.fromEntries(parts.map(([name, part]) => [name, part.value])), size: weight };
+    const size = parts.reduce((sum, [, part]) => sum + part.size, 1);
+    if (Array.isArray(value)) return { value: parts.map(([, part]) => part.value), size };
+    return { value: Object.fromEntries(parts.map(([name, part]) => [name, part.value])), size };
   }
 
   #resolveSetting(text: string, path: Path): Expansion {

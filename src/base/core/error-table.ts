@@ -1,3 +1,7 @@
+/**
+ * The table of all error codes. Each code maps to an `ErrorMeaning`, which says whether a retry can help, which side is
+ * at fault, and which gRPC or HTTP status to use.
+ */
 import type { Outcome } from './errors.js';
 
 /** The kinds of errors. The guide to errors explains each, and lists its codes. */

@@ -1,3 +1,7 @@
+/**
+ * The code that `AnchorHash` and `MementoHash` share. Both map a key to a numbered bucket, and each bucket that is in
+ * use belongs to one node.
+ */
 import { MalformedError } from '../core/errors.js';
 import { checkNumber } from '../core/options.js';
 import {

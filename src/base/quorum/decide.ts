@@ -1,3 +1,4 @@
+/** Evaluates a quorum system against votes, a set of members, or log indexes. */
 import { InvalidOptionError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkList, checkRecord } from '../core/options.js';

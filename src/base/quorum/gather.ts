@@ -137,9 +137,9 @@ export const DEFAULT_TIMEOUT_MS = 5000;
 /** The range of delays that timers support. */
 export const DELAY_RANGE = { min: 1, max: 0x7fff_ffff, integer: false };
 
-// The states of a member, starting with YES: the member has accepted. The values are ordered, so that `hasReached` can
-// test whether the members at or above a state form a quorum. At YES, the call succeeds. At PENDING, the members
-// already asked may be enough. At NOT_ASKED, more members must be asked.
+// The four states of a member. YES means that the member has accepted. The values are ordered, so that `hasReached` can
+// test whether the members at or above a state form a quorum. With a quorum at YES, the call succeeds. With a quorum at
+// PENDING, the members already asked may be enough. With a quorum only at NOT_ASKED, more members must be asked.
 const YES = 1;
 /** The member was asked, and has not responded yet. */
 const PENDING = 0;

@@ -1,3 +1,4 @@
+/** Pairs of quorum systems whose quorums must intersect: for reads and writes, and for the phases of Paxos. */
 import type { NodeId } from '../core/node-id.js';
 import { checkNumber } from '../core/options.js';
 import { requireIntersection } from './intersection.js';

@@ -1,3 +1,4 @@
+/** Exponential backoff, and the retry loops that use it. */
 import type { Clock } from '../core/clock.js';
 import { isTemporary } from '../core/error-meaning.js';
 import { isQuorateError } from '../core/errors.js';

@@ -267,8 +267,8 @@ export class Runner {
     const ended = new AbortController();
     const wait = async (): Promise<void> => {
       await sleepInBackground(this.#options.clock, GRACE_MS, ended.signal);
-      await withAnySignal([ended.signal, attempt.released, attemptOptions.holdUntil], (any) =>
-        this.#awaitStuck(attemptOptions, attempt, any),
+      await withAnySignal([ended.signal, attempt.released, attemptOptions.holdUntil], (signal) =>
+        this.#awaitStuck(attemptOptions, attempt, signal),
       );
       if (ended.signal.aborted) return;
       attempt.isAbandoned = true;
@@ -280,19 +280,19 @@ export class Runner {
 
   /** Waits up to `stuckWaitMs` for a stuck handler, and reports it periodically. */
   async #awaitStuck(
-    { what, stuckWaitMs: holdMs, onStuck }: AttemptOptions,
+    { what, stuckWaitMs, onStuck }: AttemptOptions,
     attempt: Attempt,
     signal: AbortSignal,
   ): Promise<void> {
     const { clock, report } = this.#options;
     this.#stuckCount++;
-    for (let waitedMs = 0; waitedMs < holdMs && !signal.aborted; waitedMs += REMINDER_MS) {
+    for (let waitedMs = 0; waitedMs < stuckWaitMs && !signal.aborted; waitedMs += REMINDER_MS) {
       if (waitedMs === 0 && this.#stuckCount <= MAX_STUCK) onStuck?.();
-      const limit = holdMs === Infinity ? 'until it ends' : `up to ${holdMs - waitedMs} ms more`;
+      const limit = stuckWaitMs === Infinity ? 'until it ends' : `up to ${stuckWaitMs - waitedMs} ms more`;
       const problem = `${what} has not stopped ${GRACE_MS + waitedMs} ms after its signal aborted, and the work behind it waits ${limit}`;
       const remedy = 'pass the signal to all that the handler awaits';
       report(new QuorateError('timeout', `${problem}; ${remedy}`, { cause: attempt.reason, outcome: 'unknown' }));
-      await sleepInBackground(clock, Math.min(REMINDER_MS, holdMs - waitedMs), signal);
+      await sleepInBackground(clock, Math.min(REMINDER_MS, stuckWaitMs - waitedMs), signal);
     }
     this.#stuckCount--;
   }

@@ -1,3 +1,4 @@
+/** Helpers that limit a wait with a timeout and an abort signal. */
 import { withCallerStack } from '../core/caller-stack.js';
 import type { Cancel, Clock } from '../core/clock.js';
 import { TimeoutError, type Outcome } from '../core/errors.js';

@@ -1,3 +1,6 @@
+/**
+ * Checks that the objects that a user passes to a node, such as a state machine or a journal, follow their interfaces.
+ */
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { isPromise } from '../../base/core/callback-results.js';
 

@@ -1,3 +1,4 @@
+/** Validates, sorts and compares lists of cluster members. */
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNodeId, isNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkRecord } from '../../base/core/options.js';

@@ -1,3 +1,4 @@
+/** Helpers for reporting the errors of a cluster node. */
 import { callListeners } from '../../base/core/call-listener.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';

@@ -1,3 +1,4 @@
+/** Parses the URLs of a single Redis server, a Sentinel setup and a Redis Cluster. */
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkUrl, urlError } from '../client/url.js';
 

@@ -52,7 +52,7 @@ export class RedisConnections {
   #isOpen = true;
 
   constructor(Client: RedisClient, options: RedisConnectionsOptions) {
-    const { address, keys, clock, report, onHint: hint, onGap } = options;
+    const { address, keys, clock, report, onHint, onGap } = options;
     const dial = createDial(Client, options);
     this.#options = options;
     this.#dial = dial;
@@ -60,7 +60,7 @@ export class RedisConnections {
     this.#sentinels = address.kind === 'sentinel' ? new Sentinels({ address, dial, clock, report, onFailover }) : null;
     this.#cluster = address.kind === 'cluster' ? new Cluster(address, dial, keys[0]!) : null;
     const open = (signal: AbortSignal): Promise<Redis> => dial(address.urlOf(this.#host), signal);
-    this.#hints = new Subscription({ clock, report, open, channels: [keys[0]!], onMessage: hint, onGap });
+    this.#hints = new Subscription({ clock, report, open, channels: [keys[0]!], onMessage: onHint, onGap });
   }
 
   /**

@@ -1,3 +1,7 @@
+/**
+ * The wire format of requests and their answers. An envelope wraps a body with the fields that match an answer to its
+ * request.
+ */
 import type { Outcome } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { isCount } from '../../base/core/parsing.js';

@@ -90,12 +90,13 @@ export async function createMissing(
   const parts = schema.map(parseDdl);
   const attempt = async (query: Query): Promise<readonly string[]> => {
     const missing: SchemaPart[] = [];
-    const isNew = (table: string): boolean => missing.some((part) => part.kind === 'table' && part.table === table);
+    const willBeCreated = (table: string): boolean =>
+      missing.some((part) => part.kind === 'table' && part.table === table);
     for (const part of parts) {
       // A table that is about to be created needs all its indexes, but no ALTER TABLE: it is created with all columns.
-      if (isNew(part.table) ? part.kind === 'index' : !(await exists(dialect, query, part))) missing.push(part);
+      if (willBeCreated(part.table) ? part.kind === 'index' : !(await exists(dialect, query, part))) missing.push(part);
     }
-    const optional = missing.filter(({ kind, table }) => kind === 'index' && !isNew(table));
+    const optional = missing.filter(({ kind, table }) => kind === 'index' && !willBeCreated(table));
     const needed = missing.filter((part) => !optional.includes(part));
     if (needed.length > 0) await runDdl(dialect, query, needed);
     for (const part of optional) {
@@ -107,7 +108,7 @@ export async function createMissing(
         )(error);
       });
     }
-    return tablesOf(schema).filter(isNew);
+    return tablesOf(schema).filter(willBeCreated);
   };
   const isRace = (error: unknown, failures: number): boolean =>
     failures <= MAX_RETRIES && ['duplicate', 'conflict'].includes(classifySqlError(error));

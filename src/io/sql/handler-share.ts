@@ -62,7 +62,7 @@ export async function inHandlerShare<Result, Answer>(
   // `true` permits the use of all slots, including the slot that is normally reserved for session renewals.
   let tag: string | undefined = await slots.acquire(waitSignal, true);
   let connection: LeasedConnection | undefined;
-  let [checks, usesSpare] = [0, false];
+  let [checkCount, usesSpare] = [0, false];
   const free = (): void => {
     cancel();
     if (tag !== undefined) slots.free(tag);
@@ -70,7 +70,7 @@ export async function inHandlerShare<Result, Answer>(
   };
   // A handler with no running statement may be waiting for another handler, so keeping its slot could deadlock.
   const freeIfIdle = (): void => {
-    usesSpare = ++checks >= MAX_BLOCKED_CHECKS && share.spareConnections > 0;
+    usesSpare = ++checkCount >= MAX_BLOCKED_CHECKS && share.spareConnections > 0;
     if (usesSpare) share.spareConnections--;
     if (usesSpare || (connection !== undefined && connection.pending === undefined)) free();
     else cancel = after(database.clock, IDLE_CHECK_MS, freeIfIdle);

@@ -1,3 +1,5 @@
+/** Subscribes to PostgreSQL's LISTEN/NOTIFY through a pool of `pg` or `postgres`. */
+
 /**
  * Listens on a PostgreSQL channel, and resolves with a function that stops listening. `onEnd` reports a lost
  * connection, so messages may have been missed. If `isRestored`, the driver is already listening again.

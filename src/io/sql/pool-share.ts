@@ -24,19 +24,22 @@ import { Slots } from './slots.js';
 
 /** The grace period before an aborted call loses its connection. */
 const GRACE_MS = 250;
-/** The grace period for a session renewal. It is longer, because a late renewal is still useful. */
+/**
+ * The grace period for a renewal, which is a call that keeps a session's lease alive. It is longer, because a late
+ * renewal is still useful.
+ */
 const RENEWAL_GRACE_MS = 2000;
 
 /** How long a call without a signal may hold a connection. */
 const MAX_HOLD_MS = 30_000;
 
 /** How long a renewal waits for the pool before it also opens a connection outside the pool. */
-const RENEWAL_STARVED_MS = 100;
+const RENEWAL_POOL_WAIT_MS = 100;
 /**
  * How long any other call waits for the pool before it also connects outside the pool. This prevents a deadlock in
  * which transactions hold all pooled connections while they wait for that call.
  */
-const CALL_STARVED_MS = 250;
+const CALL_POOL_WAIT_MS = 250;
 
 /** How long to wait for a connection on which to kill a statement. */
 const CONNECT_TIMEOUT_MS = 5000;
@@ -127,23 +130,23 @@ class PoolShare {
       throw error;
     });
     const lease = new RevocableConnection(connection, this.#database.dialect, tag);
-    const watch: Promise<unknown> = this.#freeSlotWhenDone(lease, tag, signal).then(() =>
-      this.pendingReleases.delete(watch),
+    const slotFreed: Promise<unknown> = this.#freeSlotWhenDone(lease, tag, signal).then(() =>
+      this.pendingReleases.delete(slotFreed),
     );
-    this.pendingReleases.add(watch);
+    this.pendingReleases.add(slotFreed);
     return lease;
   }
 
   /** Like `acquire`, but also tries `fallback` after a short delay, and uses whichever connection arrives first. */
   acquireWithFallback(fallback: PoolShare, signal: AbortSignal | undefined): Promise<SqlConnection> {
-    const served = new AbortController();
-    return withAnySignal([signal, served.signal], async (waitSignal) => {
+    const raceWon = new AbortController();
+    return withAnySignal([signal, raceWon.signal], async (waitSignal) => {
       const primary = this.acquire(signal, waitSignal);
-      const earlyLease = await waitAtMost(this.#waitLimit(RENEWAL_STARVED_MS), primary);
+      const earlyLease = await waitAtMost(this.#waitLimit(RENEWAL_POOL_WAIT_MS), primary);
       if (earlyLease !== undefined) return earlyLease;
       const attempts = [primary, fallback.acquire(signal, waitSignal)];
       const first = await Promise.any(attempts).catch(() => primary);
-      served.abort();
+      raceWon.abort();
       return releaseOthers(attempts, first);
     });
   }
@@ -153,12 +156,12 @@ class PoolShare {
     const { connectExtra } = this.#pool;
     const pooled = this.#connectUnlessAborted(signal);
     if (connectExtra === undefined) return pooled;
-    const early = await waitAtMost(this.#waitLimit(CALL_STARVED_MS), pooled);
-    if (early !== undefined) return early;
-    const settled = new AbortController();
-    const abort = (): void => settled.abort();
+    const earlyConnection = await waitAtMost(this.#waitLimit(CALL_POOL_WAIT_MS), pooled);
+    if (earlyConnection !== undefined) return earlyConnection;
+    const poolSettled = new AbortController();
+    const abort = (): void => poolSettled.abort();
     pooled.then(abort, abort);
-    const attempts = [pooled, this.#connectOutside(connectExtra, settled.signal)];
+    const attempts = [pooled, this.#connectOutside(connectExtra, poolSettled.signal)];
     return releaseOthers(attempts, await Promise.any(attempts).catch(() => pooled));
   }
 

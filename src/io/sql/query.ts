@@ -1,3 +1,5 @@
+/** Normalizes the query results of all supported SQL drivers to an array of rows with a hidden summary. */
+
 /** A row, keyed by column name. */
 export type Row = Readonly<Record<string, unknown>>;
 

@@ -1,3 +1,4 @@
+/** Builds CREATE TABLE and CREATE INDEX statements for each SQL dialect. */
 import type { SqlDialect } from './database.js';
 
 /**

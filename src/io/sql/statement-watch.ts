@@ -81,6 +81,7 @@ export class StatementWatch {
     return this.#runOnProbe((probe) => this.#isLost(probe, text)).catch(() => ((this.#misses = 0), false));
   }
 
+  /** Runs one check, and returns whether enough checks in a row have missed the statement to give up on it. */
   async #isLost(probe: LeasedConnection, text: string): Promise<boolean> {
     const [{ dialect }, { sessionId, isForHandler }] = [this.#database, this.#connection];
     this.#misses = (await this.#isMissing(probe)) ? this.#misses + 1 : 0;
@@ -91,6 +92,7 @@ export class StatementWatch {
     return OWN_STATEMENT.test(text) || !(await mayBeConnected(dialect, probe.query, sessionId, this.#waitedSeconds));
   }
 
+  /** Whether the server shows no running statement that could be the watched one. */
   async #isMissing({ query }: LeasedConnection): Promise<boolean> {
     const minSeconds = this.#waitedSeconds / 2; // the statement may have spent part of the wait in transit
     return !(await mayBeRunning(this.#database.dialect, query, this.#connection.sessionId, minSeconds));

@@ -1,3 +1,4 @@
+/** Converts the placeholders in the library's own SQL statements to the style that a database or an ORM expects. */
 import { QuorateError } from '../../base/core/errors.js';
 import { checkFunction } from '../../base/core/options.js';
 import { causesOf, reasonOf } from '../../base/core/reason.js';

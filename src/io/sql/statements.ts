@@ -117,7 +117,7 @@ export class Statements {
 
   /** Throws if the transaction has finished or been aborted. @throws QuorateError with code `transaction-over` */
   checkOpen(): void {
-    if (!this.#isFinished) return this.#checkAlive();
+    if (!this.#isFinished) return this.#checkNotFailed();
     const message = 'the transaction of this query has ended; await each query inside the function that got it';
     throw new QuorateError('transaction-over', message);
   }
@@ -127,7 +127,7 @@ export class Statements {
     if (this.#failure?.isFinal !== true) this.#failure = { error, isFinal: true };
   }
 
-  #checkAlive(): void {
+  #checkNotFailed(): void {
     if (this.#failure?.isFinal !== true) return;
     const { error: cause } = this.#failure;
     const message = `an earlier error has ended the transaction: ${fullReasonOf(cause)}; do not catch that error inside the transaction`;
@@ -135,7 +135,7 @@ export class Statements {
   }
 
   async #runNow<Result>(text: string, call: () => Promise<Result>): Promise<Result> {
-    this.#checkAlive();
+    this.#checkNotFailed();
     let result: Result;
     try {
       if (this.#state === 'closed' && isDataStatement(text)) {
@@ -150,7 +150,7 @@ export class Statements {
     }
     if (this.#state !== 'open' || mayEndTransaction(this.dialect, text)) {
       await this.#afterSuccess(text).catch((error: unknown) => this.fail(error));
-      this.#checkAlive();
+      this.#checkNotFailed();
     }
     return result;
   }

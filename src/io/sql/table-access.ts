@@ -144,6 +144,10 @@ export class TableAccess<Session> {
     return this.#prepareAgain(true);
   }
 
+  /**
+   * Locates the tables and creates the missing ones, even if that was done before. `isExplicit` is true if the user
+   * called `createTables`.
+   */
   async #prepareAgain(isExplicit = false): Promise<void> {
     this.#checkOpen();
     this.#prepared = this.#prepare(isExplicit);

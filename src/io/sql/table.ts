@@ -174,17 +174,17 @@ export class SqlTable {
     checkNumber('limit', limit, { min: 1 });
     await this.checkFormat();
     const { dialect } = this.database;
-    const old = `${IS_OLD[dialect]} AND ${condition}`;
+    const filter = `${IS_OLD[dialect]} AND ${condition}`;
     if (dialect === 'mysql') {
       return autocommitWrite(this.database, async (query) => {
-        const remove = statement(dialect, `DELETE FROM ${this.name} WHERE ${old} LIMIT ${limit}`);
+        const remove = statement(dialect, `DELETE FROM ${this.name} WHERE ${filter} LIMIT ${limit}`);
         return changedRows(dialect, query, await remove(query, olderThanMs));
       });
     }
-    const row = dialect === 'postgres' ? 'ctid' : 'rowid';
+    const rowId = dialect === 'postgres' ? 'ctid' : 'rowid';
     // Use an array in PostgreSQL: IN might rerun the subquery for each row, and delete more than `limit`.
-    const isOld = `${row} ${dialect === 'postgres' ? '= ANY(ARRAY(' : 'IN (('}SELECT ${row} FROM ${this.name} WHERE ${old} LIMIT ${limit}))`;
-    const remove = statement(dialect, `DELETE FROM ${this.name} WHERE ${isOld} RETURNING 1 AS deleted`);
+    const isSelected = `${rowId} ${dialect === 'postgres' ? '= ANY(ARRAY(' : 'IN (('}SELECT ${rowId} FROM ${this.name} WHERE ${filter} LIMIT ${limit}))`;
+    const remove = statement(dialect, `DELETE FROM ${this.name} WHERE ${isSelected} RETURNING 1 AS deleted`);
     return (await this.database.connection((query) => remove(query, olderThanMs))).length;
   }
 }

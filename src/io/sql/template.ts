@@ -1,3 +1,4 @@
+/** A template tag for SQL, whose fragments can be nested and run on any dialect. */
 import { createDecoder, encoder } from '../../base/core/utf8.js';
 import type { SqlDialect } from './database.js';
 import type { DriverQuery, Row } from './query.js';

@@ -42,8 +42,8 @@ function skippedVerification(url: string, applied: AppliedTls): string | undefin
   if (applied === undefined) return undefined;
   const { sslmode, ssl, tls, sslverifycert, sslverifyidentity, verifyservercertificate } = normalizedParametersOf(url);
   const { PGSSLMODE, PGSSL } = globalThis.process.env;
-  const inherited = url.startsWith('postgres') ? [PGSSLMODE, PGSSL] : [];
-  const mode = normalize([sslmode, ssl, tls, ...inherited].find(Boolean) ?? '');
+  const environmentModes = url.startsWith('postgres') ? [PGSSLMODE, PGSSL] : [];
+  const mode = normalize([sslmode, ssl, tls, ...environmentModes].find(Boolean) ?? '');
   const asksForName = /^verify(full|identity)$/.test(mode) || isOn(sslverifyidentity);
   if (!asksForName && mode !== 'verifyca' && ![sslverifycert, verifyservercertificate].some(isOn)) return undefined;
   const describe = (fact: string): string =>

@@ -96,11 +96,11 @@ function modeOf(parameters: Parameters, isPostgres: boolean): string | undefined
   const isRequired = isDirect || parameters['channelbinding'] === 'require' || hasAny('usessl', 'requiressl');
   if (!isRequired && !hasAny('sslrootcert', 'sslca', 'sslcert', 'sslkey')) return undefined;
   const { PGSSLMODE, PGSSL } = globalThis.process.env;
-  const inherited = isPostgres ? [PGSSLMODE, PGSSL].find(Boolean) : undefined;
-  if (inherited === undefined) return isDirect ? 'verifyfull' : 'require';
-  return isRequired && /^(disable|false|allow|prefer)$/.test(inherited)
+  const environmentMode = isPostgres ? [PGSSLMODE, PGSSL].find(Boolean) : undefined;
+  if (environmentMode === undefined) return isDirect ? 'verifyfull' : 'require';
+  return isRequired && /^(disable|false|allow|prefer)$/.test(environmentMode)
     ? 'require'
-    : postgresMode(inherited, parameters);
+    : postgresMode(environmentMode, parameters);
 }
 
 /**

@@ -1,3 +1,4 @@
+/** Validation of the options that several transports share: addresses, codecs and error callbacks. */
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 import { callListeners } from '../../base/core/call-listener.js';
 import type { Codec } from '../../base/core/codec.js';

@@ -1,3 +1,4 @@
+/** The channel class that all built-in transports use, and the interface through which it calls its transport. */
 import { callListeners } from '../../base/core/call-listener.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Channel, ChannelListener, ChannelSupport, DropReason } from '../../base/core/transport.js';

@@ -196,8 +196,8 @@ export const storageMutants: readonly Mutant[] = [
     name: "another user's stale lock is mistaken for a live lock",
     suite: 'test/io/storage/file-journal-open.test.ts',
     file: 'io/storage/file/lock.ts',
-    find: "if (code === 'EACCES') resolve('hidden');",
-    replace: "if (code === 'EACCES') resolve('there');",
+    find: "if (code === 'EACCES') resolve('denied');",
+    replace: "if (code === 'EACCES') resolve('held');",
   },
   {
     name: 'a non-byte chunk fails the whole journal',
@@ -259,7 +259,7 @@ export const storageMutants: readonly Mutant[] = [
     name: 'appends that never started report an unknown outcome',
     suite: 'test/io/storage/file-journal-limits.system.test.ts',
     file: 'io/storage/file/batch-writer.ts',
-    find: 'batch.finish(mayBeStored ? failure : refusal)',
+    find: 'batch.finish(mayBeStored ? failure : alreadyFailedError)',
     replace: 'batch.finish(failure)',
   },
   {

@@ -104,12 +104,12 @@ export function rebalance(map: ShardMap, nodes: NodesLike, options: RebalanceOpt
 /** The highest replica count of any shard. Warns if most placed shards have fewer, as after an unfinished move. */
 function defaultReplicas({ shards }: ShardMap): number {
   const counts = shards.map(({ nodes }) => nodes.length).filter((count) => count > 0);
-  const most = counts.reduce((a, b) => Math.max(a, b), 1);
-  if (counts.filter((count) => count < most).length > counts.length / 2) {
-    const message = `rebalance gives every shard ${most} replicas, although most have fewer; pass the option replicas`;
+  const highest = counts.reduce((a, b) => Math.max(a, b), 1);
+  if (counts.filter((count) => count < highest).length > counts.length / 2) {
+    const message = `rebalance gives every shard ${highest} replicas, although most have fewer; pass the option replicas`;
     warnOnce(message, 'invalid-option', () => message);
   }
-  return most;
+  return highest;
 }
 
 interface TargetNode {
@@ -177,7 +177,7 @@ class PlacementSolver {
   /** Chooses each shard's nodes from its candidates. Returns null if the candidates allow no fair plan. */
   #solve(candidates: readonly Candidates[]): string[][] | null {
     const network = this.#createNetwork(candidates);
-    const { links, optional } = this.#connect(
+    const { edgesByShard, optionalEdges } = this.#connect(
       network,
       this.#shufflesCandidates ? candidates.map(shuffleCandidates) : candidates,
     );
@@ -185,11 +185,12 @@ class PlacementSolver {
     // The plan is fair only if the flow fills the minimum share of every node and zone. That is always possible if
     // every node is a candidate: the fair shares are a fractional solution, so an integer one exists (integral flow
     // theorem).
-    const needed = sum(this.#shares.map(Math.floor)) + candidates.length * sum(this.#zones.map(({ min }) => min));
-    // Each replica passes through one zone and one node, which makes `2 * total` units of flow. The minimum shares are
-    // filled if no more than the excess over `needed` uses the optional edges.
-    if (network.run(0, 1) < total || sum(optional.map((edge) => network.flow(edge))) > 2 * total - needed) return null;
-    return links.map((shardEdges, shard) => {
+    const requiredFlow = sum(this.#shares.map(Math.floor)) + candidates.length * sum(this.#zones.map(({ min }) => min));
+    // Each replica passes through one zone and one node, which makes `2 * total` units of flow. Of these,
+    // `requiredFlow` must use the edges for minimum shares, so at most the rest may use the optional edges.
+    if (network.run(0, 1) < total || sum(optionalEdges.map((edge) => network.flow(edge))) > 2 * total - requiredFlow)
+      return null;
+    return edgesByShard.map((shardEdges, shard) => {
       const chosen = shardEdges.nodeIndexes
         .filter((_, i) => network.flow(shardEdges.edges[i]!) > 0)
         .sort((a, b) => a - b);
@@ -218,28 +219,31 @@ class PlacementSolver {
   }
 
   /** Adds all edges. Returns each shard's edges to nodes, and the edges for capacity above the minimum. */
-  #connect(network: FlowNetwork, candidates: readonly Candidates[]): { links: ShardEdges[]; optional: number[] } {
+  #connect(
+    network: FlowNetwork,
+    candidates: readonly Candidates[],
+  ): { edgesByShard: ShardEdges[]; optionalEdges: number[] } {
     const { shards } = this.#map;
     /**
      * The cost of using capacity above a node's or zone's minimum share. It is higher than the cost of copying every
      * replica (1 each), so the solver fills all minimum shares first.
      */
-    const cost = shards.length * this.#replicas + 1;
-    const optional: number[] = [];
+    const optionalCost = shards.length * this.#replicas + 1;
+    const optionalEdges: number[] = [];
     let zoneVertex = 2 + shards.length;
     const firstNodeVertex = zoneVertex + sum(candidates.map(({ size }) => size));
     this.#shares.forEach((share, nodeIndex) => {
-      const least = Math.floor(share);
-      network.addEdge(firstNodeVertex + nodeIndex, 1, least, 0);
-      optional.push(network.addEdge(firstNodeVertex + nodeIndex, 1, Math.ceil(share) - least, cost));
+      const minShare = Math.floor(share);
+      network.addEdge(firstNodeVertex + nodeIndex, 1, minShare, 0);
+      optionalEdges.push(network.addEdge(firstNodeVertex + nodeIndex, 1, Math.ceil(share) - minShare, optionalCost));
     });
-    const links = shards.map(({ nodes }, shard) => {
+    const edgesByShard = shards.map(({ nodes }, shard) => {
       const shardEdges: ShardEdges = { nodeIndexes: [], edges: [] };
       network.addEdge(0, 2 + shard, this.#replicas, 0);
       for (const [zone, nodeIndexes] of candidates[shard]!) {
         const { min, max } = this.#zones[zone]!;
         if (min > 0) network.addEdge(2 + shard, zoneVertex, min, 0);
-        if (max > min) optional.push(network.addEdge(2 + shard, zoneVertex, max - min, cost));
+        if (max > min) optionalEdges.push(network.addEdge(2 + shard, zoneVertex, max - min, optionalCost));
         for (const nodeIndex of nodeIndexes) {
           const copyCost = nodes.includes(this.#nodes[nodeIndex]!.node) ? 0 : 1;
           shardEdges.nodeIndexes.push(nodeIndex);
@@ -249,7 +253,7 @@ class PlacementSolver {
       }
       return shardEdges;
     });
-    return { links, optional };
+    return { edgesByShard, optionalEdges };
   }
 
   /** Each node's fair number of replicas, which may be fractional. */

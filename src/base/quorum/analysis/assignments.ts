@@ -108,6 +108,7 @@ function measureParts(part: Part, measure: SetMeasure, budget: Budget): MeasureT
   return { quorum, none };
 }
 
+/** The undecided cases of `measureParts`, in parallel arrays: each weight sum, ascending, and its aggregated value. */
 interface Sums {
   readonly sums: number[];
   readonly values: number[];

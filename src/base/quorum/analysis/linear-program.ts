@@ -7,8 +7,8 @@ import { QuorateError } from '../../core/errors.js';
 import { loadYalps, type Yalps } from './load-yalps.js';
 
 /**
- * The solver's thresholds for zero, tried in turn until a result is verified. Too small a threshold pivots on rounding
- * errors, and too large a one stops early.
+ * The magnitudes below which the solver treats a number as zero. They are tried in turn until a result is verified. If
+ * the value is too small, the solver pivots on rounding errors; if it is too large, the solver stops early.
  */
 const PRECISIONS = [1e-9, 1e-8, 1e-10, 1e-7];
 const MAX_PIVOTS = 100_000;

@@ -57,9 +57,9 @@ export function minimalSets(system: QuorumSystem, limit: number): Positions[] {
     for (const i of set) values[i] = 1;
     return set.every((i) => {
       values[i] = 0;
-      const critical = !hasReached(system, values, 1);
+      const isNeeded = !hasReached(system, values, 1);
       values[i] = 1;
-      return critical;
+      return isNeeded;
     });
   };
   return [...unique.values()].filter(isMinimal).sort(compareSets);
@@ -75,9 +75,9 @@ interface Combination {
 }
 
 /**
- * A superset of the minimal quorums: each minimal set of parts, combined with each quorum of those parts. Extra ones
- * occur only if a member is named twice or a part is empty. Parts are added one at a time, and duplicates are dropped
- * after each.
+ * Returns candidates that include every minimal quorum. For each minimal set of parts, it combines one quorum of each
+ * part in every possible way. A candidate can be non-minimal only if a member is named twice or a part is empty. Parts
+ * are added one at a time, and duplicates are dropped after each.
  */
 function findCandidates(
   part: Part,
@@ -172,9 +172,9 @@ function createResilienceTest(
     return minimize(system, present).every((member) => {
       const i = members.indexOf(member);
       values[i] = 0;
-      const rest = survives(values, failuresLeft - 1);
+      const stillSurvives = survives(values, failuresLeft - 1);
       values[i] = 1;
-      return rest;
+      return stillSurvives;
     });
   };
   if (failures === 0 || !hasDisjointParts(system)) return (values) => survives(values, failures);

@@ -133,13 +133,13 @@ async function throwNoStrategy(problem: Problem): Promise<never> {
   const limitedMeasures = MEASURES.filter((measure) => limits[measure] !== undefined);
   for (const measure of limitedMeasures) {
     const strategy = (await findStrategy(problem, measure, {}))!;
-    const least = {
+    const bestValue = {
       load: () => strategy.load(readFraction),
       network: () => strategy.networkLoad(readFraction),
       latencyMs: () => strategy.latencyMs(readFraction),
     }[measure]();
-    if (least <= limits[measure]! * (1 + 1e-9)) continue;
-    throw new NoStrategyError(measure, `limits.${measure} is ${limits[measure]}; it must be at least ${least}`);
+    if (bestValue <= limits[measure]! * (1 + 1e-9)) continue;
+    throw new NoStrategyError(measure, `limits.${measure} is ${limits[measure]}; it must be at least ${bestValue}`);
   }
   const limitList = limitedMeasures.map((measure) => `limits.${measure} ${limits[measure]}`).join(' and ');
   throw new NoStrategyError(null, `no strategy meets ${limitList} together; raise one of them`);
@@ -179,20 +179,20 @@ interface MeasuredColumn extends Pick<Column, 'coefficients'> {
 async function findStrategy(problem: Problem, optimize: Measure, limits: Problem['limits']): Promise<Strategy | null> {
   const kinds = requestKindsOf(problem);
   const { columns, rows } = buildProgram(problem, kinds, optimize === 'load' || limits.load !== undefined);
-  const unit = measureScales(problem);
+  const scales = measureScales(problem);
   const definedLimits = Object.entries(limits).filter(([measure]) => limits[measure as Measure] !== undefined);
-  const limited = definedLimits.map(([measure, max], i) => ({
+  const limitRows = definedLimits.map(([measure, max], i) => ({
     measure: measure as Measure,
     row: rows.length + i,
-    max: max / unit[measure as Measure],
+    max: max / scales[measure as Measure],
   }));
   const values = await minimizeCost(
     columns.map(({ coefficients, measures }) => ({
       cost: measures[optimize],
-      atMost: measures.load > 0 ? (limits.load ?? 0) / unit.load / measures.load : 1,
-      coefficients: [...coefficients, ...limited.map(({ measure, row }) => [row, measures[measure]] as const)],
+      atMost: measures.load > 0 ? (limits.load ?? 0) / scales.load / measures.load : 1,
+      coefficients: [...coefficients, ...limitRows.map(({ measure, row }) => [row, measures[measure]] as const)],
     })),
-    [...rows, ...limited.map(({ max }) => ({ max }))],
+    [...rows, ...limitRows.map(({ max }) => ({ max }))],
   );
   if (values === null) return null;
   let at = 0;
@@ -246,7 +246,7 @@ function buildProgram(
 ): { columns: MeasuredColumn[]; rows: Row[] } {
   const { ids, capacities, latenciesMs } = problem;
   const workloads = hasLoads ? problem.workloads : [];
-  const unit = measureScales(problem);
+  const scales = measureScales(problem);
   const latencies = Object.fromEntries(latenciesMs ?? []);
   const positions = new Map(ids.map((member, i) => [member, i]));
   const loadRow = (k: number, member: NodeId): number => kinds.length + k * ids.length + positions.get(member)!;
@@ -254,11 +254,11 @@ function buildProgram(
     quorums.map((quorum): MeasuredColumn => {
       const latencyMs = latenciesMs === null ? 0 : quorumLatencyMs(system, quorum, latencies);
       const loads = workloads.flatMap(({ fraction }, k) =>
-        quorum.map((member) => [loadRow(k, member), loadAt(capacities.get(member)!, fraction) / unit.load] as const),
+        quorum.map((member) => [loadRow(k, member), loadAt(capacities.get(member)!, fraction) / scales.load] as const),
       );
       return {
         coefficients: [[kind, 1], ...loads],
-        measures: { load: 0, network: share * quorum.length, latencyMs: (share * latencyMs) / unit.latencyMs },
+        measures: { load: 0, network: share * quorum.length, latencyMs: (share * latencyMs) / scales.latencyMs },
       };
     }),
   );

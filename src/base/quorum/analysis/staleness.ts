@@ -167,20 +167,19 @@ export function sampleStaleness(options: StalenessOptions): Staleness {
  */
 function sampleVisibility({ members, read, write, delays, random }: StalenessOptions): number {
   const ackTimes: number[] = [];
-  // For each replica, `answered` is the round-trip time of the read, and `from` is the earliest start time at which the
-  // read arrives after the write.
-  const reads: { readonly answered: number; readonly from: number }[] = [];
+  // One read per replica. A read that starts at `earliestStart` or later arrives after the write.
+  const reads: { readonly roundTripMs: number; readonly earliestStart: number }[] = [];
   const draw = (kind: keyof MessageDelays): number => checkMs(`the result of delays.${kind}`, delays[kind](random));
   for (let i = 0; i < members; i++) {
     const arrival = draw('write');
     ackTimes.push(arrival + draw('acknowledge'));
     const requestDelay = draw('read');
-    reads.push({ answered: requestDelay + draw('respond'), from: arrival - requestDelay });
+    reads.push({ roundTripMs: requestDelay + draw('respond'), earliestStart: arrival - requestDelay });
   }
   const acknowledgedAt = ackTimes.sort((a, b) => a - b)[write - 1]!;
   // The order of the responses does not depend on when the read begins.
-  const first = reads.sort((a, b) => a.answered - b.answered).slice(0, read);
-  return Math.min(...first.map(({ from }) => from)) - acknowledgedAt;
+  const fastest = reads.sort((a, b) => a.roundTripMs - b.roundTripMs).slice(0, read);
+  return Math.min(...fastest.map(({ earliestStart }) => earliestStart)) - acknowledgedAt;
 }
 
 /**

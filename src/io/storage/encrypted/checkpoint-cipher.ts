@@ -51,7 +51,7 @@ export class CheckpointCipher {
 
   /** Decrypts a checkpoint. @throws QuorateError with code `journal-key`, `journal-plain` or `journal-damaged` */
   async *open(group: string, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
-    const { head: header, rest } = await splitHeader(chunks);
+    const { header, rest } = await splitHeader(chunks);
     if (!this.#isEncrypted(group, header)) {
       if (header.length > 0) yield header;
       yield* rest;
@@ -158,7 +158,7 @@ async function* splitIntoFrames(chunks: AsyncIterable<Uint8Array>, length: numbe
 
 /** Reads a checkpoint's header, which identifies its key. */
 export async function readHeader(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const { head: header, rest } = await splitHeader(chunks);
+  const { header, rest } = await splitHeader(chunks);
   // Starting and leaving the loop closes the underlying stream.
   for await (const _ of rest) break;
   return header;
@@ -167,7 +167,7 @@ export async function readHeader(chunks: AsyncIterable<Uint8Array>): Promise<Uin
 /** Splits a stream into the header and the remaining chunks. */
 async function splitHeader(
   chunks: AsyncIterable<Uint8Array>,
-): Promise<{ head: Uint8Array; rest: AsyncIterable<Uint8Array> }> {
+): Promise<{ header: Uint8Array; rest: AsyncIterable<Uint8Array> }> {
   const iterator = chunks[Symbol.asyncIterator]() as AsyncIterator<Uint8Array, void>;
   let bytes: Uint8Array = new Uint8Array();
   while (bytes.length < HEADER_BYTES) {
@@ -183,5 +183,5 @@ async function splitHeader(
       await iterator.return?.();
     }
   }
-  return { head: bytes.subarray(0, HEADER_BYTES), rest: rest() };
+  return { header: bytes.subarray(0, HEADER_BYTES), rest: rest() };
 }

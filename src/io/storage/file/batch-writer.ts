@@ -78,10 +78,10 @@ export class BatchWriter {
 
   /** Rejects all pending appends after the journal has stopped. A write in flight may still reach the disk. */
   abandon(): void {
-    const { failure, alreadyFailedError: refusal } = this.#journal;
+    const { failure, alreadyFailedError } = this.#journal;
     for (const batch of this.#batches) {
       const mayBeStored = batch === this.#inFlight || batch.continuesAppend;
-      if (batch.length > 0) batch.finish(mayBeStored ? failure : refusal); // an empty batch has no waiters
+      if (batch.length > 0) batch.finish(mayBeStored ? failure : alreadyFailedError); // an empty batch has no waiters
     }
   }
 

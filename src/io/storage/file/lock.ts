@@ -79,15 +79,15 @@ async function publishClaim(directory: string, name: string): Promise<void> {
 async function checkNotHeld(directory: string, handle: FileHandle, ownName: string): Promise<void> {
   for (const name of await readdir(directory)) {
     if (name === ownName || !LOCK_NAME.test(name)) continue;
-    const state = name.startsWith('lock-') ? await withSocketPath(directory, handle, name, probeLock) : 'gone';
-    if (state !== 'gone') throw lockHeldError(directory, name, state);
+    const state = name.startsWith('lock-') ? await withSocketPath(directory, handle, name, probeLock) : 'stale';
+    if (state !== 'stale') throw lockHeldError(directory, name, state);
     await rm(join(directory, name), { force: true });
   }
 }
 
-function lockHeldError(directory: string, name: string, state: 'there' | 'hidden'): JournalError {
+function lockHeldError(directory: string, name: string, state: 'held' | 'denied'): JournalError {
   const id = name.split('-')[1];
-  if (state === 'there') {
+  if (state === 'held') {
     const message =
       `The journal in ${directory} is open already, in process ${id}. Close it there first; ` +
       'a lock that a dead process left behind is removed automatically';
@@ -126,19 +126,19 @@ export async function listenFailure(directory: string, error: NodeJS.ErrnoExcept
 }
 
 /**
- * Checks whether a process listens on the socket (`there`) or not (`gone`). Returns `hidden` if access is denied. Any
- * other inconclusive result, such as a full backlog, counts as `there`.
+ * Checks whether a process listens on the socket (`held`) or not (`stale`). Returns `denied` if access is denied. Any
+ * other inconclusive result, such as a full backlog, counts as `held`.
  */
-function probeLock(path: string): Promise<'there' | 'gone' | 'hidden'> {
+function probeLock(path: string): Promise<'held' | 'stale' | 'denied'> {
   return new Promise((resolve) => {
     const socket = connect(path);
     socket.once('connect', () => {
       socket.destroy();
-      resolve('there');
+      resolve('held');
     });
     socket.once('error', ({ code }: NodeJS.ErrnoException) => {
-      if (code === 'EACCES') resolve('hidden');
-      else resolve(code === 'ECONNREFUSED' || code === 'ENOENT' ? 'gone' : 'there');
+      if (code === 'EACCES') resolve('denied');
+      else resolve(code === 'ECONNREFUSED' || code === 'ENOENT' ? 'stale' : 'held');
     });
   });
 }

@@ -1,3 +1,4 @@
+/** Encodes and decodes the records in the segment files of a file journal. */
 import type { JournalRecord } from '../../../base/core/journal.js';
 import { crc32 } from './crc32.js';
 

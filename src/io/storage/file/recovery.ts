@@ -43,7 +43,7 @@ export async function recover(
   for (const segment of journal.segments) {
     if (!segment.stub) batchStart = await loadFrames(journal, segment, segment === last);
   }
-  for (const group of journal.groups.values()) checkGroup(journal, group);
+  for (const group of journal.groups.values()) checkGroupComplete(journal, group);
   await checkEnd(journal);
   for (const name of [...unfinished, ...superseded]) await journal.fileLayer.remove(join(journal.directory, name));
   if (last?.stub === false) await repairTail(last, batchStart, journal.metadata.format);
@@ -260,7 +260,8 @@ async function checkEnd({ metadata, segments, directory, end }: JournalState): P
   throw corruption(last.path, last.fileBytes, `${problem}. This file ${why}. ${remedy}`);
 }
 
-function checkGroup(journal: JournalState, group: GroupState): void {
+/** Checks that the journal still has all records that a group's checkpoint relies on. */
+function checkGroupComplete(journal: JournalState, group: GroupState): void {
   if (group.checkpoint === undefined) return;
   const { path, footer } = group.checkpoint;
   if (footer.boundary > journal.end) {

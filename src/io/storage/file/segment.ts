@@ -1,3 +1,4 @@
+/** Segment files, which hold the records of a file journal. A frame is one encoded record. */
 import { join } from 'node:path';
 import { crc32 } from './crc32.js';
 import type { OpenFile } from './file-layer.js';

@@ -29,8 +29,8 @@ export type DropKind = keyof typeof CODES;
  */
 export class DroppedPackets {
   readonly #report: Report;
-  /** The latest drop of each kind. `accepted` is the value of `#acceptedCount` at the time of the drop. */
-  readonly #lastDrops = new Map<DropKind, { problem: PeerProblem; at: number; accepted: number }>();
+  /** The latest drop of each kind, with the number of packets that had been accepted by then. */
+  readonly #lastDrops = new Map<DropKind, { problem: PeerProblem; at: number; acceptedCount: number }>();
   #acceptedCount = 0;
 
   constructor(report: Report) {
@@ -40,8 +40,8 @@ export class DroppedPackets {
   get problems(): PeerProblem[] {
     return [...this.#lastDrops.values()]
       .filter(
-        ({ at, accepted }) =>
-          performance.now() - at < (this.#acceptedCount > accepted ? RECENT_PROBLEM_MS : PROBLEM_RETENTION_MS),
+        ({ at, acceptedCount }) =>
+          performance.now() - at < (this.#acceptedCount > acceptedCount ? RECENT_PROBLEM_MS : PROBLEM_RETENTION_MS),
       )
       .map(({ problem }) => problem);
   }
@@ -53,7 +53,7 @@ export class DroppedPackets {
   recordDrop(kind: DropKind, problem: PeerProblem): void {
     const at = performance.now();
     const shouldReport = at - (this.#lastDrops.get(kind)?.at ?? -Infinity) >= PROBLEM_RETENTION_MS;
-    this.#lastDrops.set(kind, { problem, at, accepted: this.#acceptedCount });
+    this.#lastDrops.set(kind, { problem, at, acceptedCount: this.#acceptedCount });
     if (shouldReport) this.#report(new QuorateError(CODES[kind], `${problem.message}; ${problem.remedy}`));
   }
 }

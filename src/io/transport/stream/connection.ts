@@ -117,16 +117,16 @@ export class Connection {
 
   constructor(
     stream: ByteStream,
-    dialed: NodeId | null,
+    dialedId: NodeId | null,
     localOptions: LocalIdentity & ConnectionLimits,
     owner: ConnectionOwner,
   ) {
     this.#stream = stream;
-    this.dialedId = dialed;
-    this.handshake = new Handshake(localOptions, dialed, () => stream.certificate);
+    this.dialedId = dialedId;
+    this.handshake = new Handshake(localOptions, dialedId, () => stream.certificate);
     this.#owner = owner;
     this.#limits = localOptions;
-    this.remote = dialed ?? stream.remote;
+    this.remote = dialedId ?? stream.remote;
     this.#parser = new FrameParser(MAX_HELLO_BYTES, {
       frame: (bytes) => this.#onFrame(bytes),
       badLength: (length) => this.#badLength(length),

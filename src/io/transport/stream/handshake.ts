@@ -86,8 +86,8 @@ export class Handshake {
    * @param dialed - the node that this side dialed; `null` for an incoming connection
    * @param certificate - returns the peer's certificate; called once its hello has arrived
    */
-  constructor(self: LocalIdentity, dialed: NodeId | null, certificate: () => PeerCertificate | null) {
-    this.#local = self;
+  constructor(local: LocalIdentity, dialed: NodeId | null, certificate: () => PeerCertificate | null) {
+    this.#local = local;
     this.#dialedId = dialed;
     this.#certificate = certificate;
   }

@@ -133,10 +133,10 @@ export class PeerConnections implements ConnectionOwner {
   // The ConnectionOwner methods, which connections call.
 
   connected(connection: Connection): void {
-    const { dialedId: dialed } = connection;
-    if (dialed === null) return;
-    const mismatch = findCertificateMismatch(dialed, connection.certificate);
-    const peer = this.peers.get(dialed);
+    const { dialedId } = connection;
+    if (dialedId === null) return;
+    const mismatch = findCertificateMismatch(dialedId, connection.certificate);
+    const peer = this.peers.get(dialedId);
     if (peer?.probe?.connection === connection) {
       if (!peer.isResponsive) peer.connectMs = performance.now() - peer.probe.dialedAt;
       return connection.destroy();
@@ -144,7 +144,7 @@ export class PeerConnections implements ConnectionOwner {
     if (peer?.attempt === connection && connection.pongCount === 0) peer.connectMs = performance.now() - peer.dialedAt;
     if (mismatch !== null) connection.refuse(mismatch.reason, mismatch.detail); // before sending any hello
     else if (!peer?.connection || peer.hasNewAddress || connection.pongCount >= PONGS_TO_REPLACE) {
-      connection.sendControl(connection.handshake.start(dialed));
+      connection.sendControl(connection.handshake.start(dialedId));
     } else if (peer.connection.supportsPing) connection.ping();
     // The peer does not support pings, so a successful connect is the only evidence that it is alive.
     else peer.connection.markReachable();
@@ -182,8 +182,8 @@ export class PeerConnections implements ConnectionOwner {
   }
 
   /** Records a disconnected peer's latest problem, whichever side dialed. */
-  #recordProblem({ hello, dialedId: dialed, handshake }: Connection, problem: PeerProblem | null): void {
-    const peer = this.peers.get(hello?.id ?? dialed ?? handshake.claimedId ?? '');
+  #recordProblem({ hello, dialedId, handshake }: Connection, problem: PeerProblem | null): void {
+    const peer = this.peers.get(hello?.id ?? dialedId ?? handshake.claimedId ?? '');
     if (peer?.connection === null && problem !== null) peer.problem = problem;
   }
 
@@ -378,8 +378,8 @@ export class PeerConnections implements ConnectionOwner {
   }
 
   /** Redials each silent peer once per outage, so that other peers reconnecting does not increase the dial rate. */
-  #redialSilentPeers(reached: Peer): void {
-    this.#silentPeers.delete(reached);
+  #redialSilentPeers(connectedPeer: Peer): void {
+    this.#silentPeers.delete(connectedPeer);
     for (const peer of this.#silentPeers) {
       this.#silentPeers.delete(peer);
       if (peer.attempt?.wasConnected !== true) this.#redial(peer);
@@ -387,7 +387,7 @@ export class PeerConnections implements ConnectionOwner {
   }
 
   #keepsCurrent(current: Connection, next: Connection, hello: Hello): boolean {
-    const dialerOf = ({ dialedId: dialed }: Connection): NodeId => (dialed === null ? hello.id : this.#options.id);
+    const dialerOf = ({ dialedId }: Connection): NodeId => (dialedId === null ? hello.id : this.#options.id);
     return keepsCurrent(
       { dialer: dialerOf(current), incarnation: current.hello!.incarnation },
       { dialer: dialerOf(next), incarnation: hello.incarnation },

@@ -1,3 +1,4 @@
+/** Validates the TLS options of the TCP and WebSocket transports, and derives client ids from certificates. */
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { isBytes } from '../../../base/core/bytes.js';

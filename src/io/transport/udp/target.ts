@@ -1,3 +1,4 @@
+/** Resolves the configured host name of a UDP peer to an IP address, and keeps the result up to date. */
 import { isIPv4, isIPv6 } from 'node:net';
 import { formatAddress, type HostPort } from '../../../base/core/address.js';
 import { QuorateError } from '../../../base/core/errors.js';
@@ -103,8 +104,8 @@ export class Target {
     return true;
   }
 
-  #fail(why: string, cause?: unknown): void {
-    const error = new QuorateError('address-unresolved', `${this.hostPort.host} ${why}`, { cause });
+  #fail(reason: string, cause?: unknown): void {
+    const error = new QuorateError('address-unresolved', `${this.hostPort.host} ${reason}`, { cause });
     this.#resolver.failed(error, this.#isFailing);
     this.#isFailing = true;
   }
