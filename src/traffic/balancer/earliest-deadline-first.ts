@@ -48,7 +48,9 @@ export class EarliestDeadlineFirst extends UncountedMembers {
    * A tournament tree: slot i holds the winner of slots 2i and 2i + 1. The leaves, in the second half, hold the nodes.
    */
   #winners = new Int32Array(0);
+  /** The virtual time: the deadline of the last pick. */
   #now = 0;
+  /** The virtual time at which deadlines are rebased to 0. It is 0 until the schedule is first built. */
   #resetAt = 0;
   #nextSeq = 0;
 

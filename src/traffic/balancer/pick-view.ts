@@ -77,9 +77,9 @@ export function withBuiltInView<T>(
  */
 function withAvailabilityOf<T>(balancer: Balancer<never>, { excluded, lastResort }: PickView, pick: () => T): T {
   const blocked = [...excluded].filter((node) => isAvailable(balancer, node));
-  const apply = (isOn: boolean): void => {
-    for (const node of blocked) setReasons(balancer, node, isOn ? EXCLUDED : 0);
-    if (lastResort !== undefined) setReasons(balancer, lastResort, isOn ? 0 : EJECTED);
+  const apply = (isRestricted: boolean): void => {
+    for (const node of blocked) setReasons(balancer, node, isRestricted ? EXCLUDED : 0);
+    if (lastResort !== undefined) setReasons(balancer, lastResort, isRestricted ? 0 : EJECTED);
   };
   apply(true);
   try {

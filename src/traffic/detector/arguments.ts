@@ -14,7 +14,10 @@ export function readState(state: readonly number[], length: number): number[] {
   return numbers;
 }
 
-/** Validates the `now` of a query. It may be a little before the last heartbeat (`from`), or 0 for "not started". */
+/**
+ * Validates the current time that is passed to a query such as `isSuspect`. It may be a little before `from`, the time
+ * of the last heartbeat. It may also be 0, which callers use for "not started".
+ */
 export function readNow(now: number, from: number): number {
   return isInOrder(now, from) ? now : validateNow(now, from);
 }

@@ -152,15 +152,16 @@ function chooseInterval(
   const minIntervalMs = checkDuration('minIntervalMs', requirements.minIntervalMs ?? 1);
   const minShiftMs = Math.max(rest.minShiftMs, MIN_SHIFT_MS);
 
-  const longest = detectionMs - minShiftMs;
+  const maxIntervalMs = detectionMs - minShiftMs;
+  // The search covers the intervals between `from` and `to`.
   const from = Math.max(minIntervalMs, detectionMs / MAX_INTERVALS);
-  if (longest < from) throw new UnattainableQualityError(requirement, detectionMs, minIntervalMs + minShiftMs);
+  if (maxIntervalMs < from) throw new UnattainableQualityError(requirement, detectionMs, minIntervalMs + minShiftMs);
   const pArrival = arrivalProbability(link, detectionMs);
   if (link.loss === 1) throw new UnattainableQualityError('mistakeDurationMs', durationMs, Infinity);
   if (pArrival === 0) throw new UnattainableQualityError(requirement, detectionMs, null);
   // A false positive ends at the next timely heartbeat, which takes 1 / pArrival intervals on average. So the limit on
   // its duration also limits the interval. The epsilon allows for rounding.
-  const to = Math.min(longest, pArrival * durationMs * (1 - 2 * Number.EPSILON));
+  const to = Math.min(maxIntervalMs, pArrival * durationMs * (1 - 2 * Number.EPSILON));
   if (to < from) throw new UnattainableQualityError('mistakeDurationMs', durationMs, from / pArrival);
   const search = { link, detectionMs, from, to, arrivalProbability: link.isWorstCase ? 1 : pArrival };
   const found = longestInterval(search, recurrenceMs);

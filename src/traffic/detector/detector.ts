@@ -23,7 +23,8 @@ export const enum Slot {
 }
 
 /**
- * The base class of all detectors except phi accrual: they take heartbeats in order, and suspect the process once a deadline passes.
+ * The base class of all detectors except phi accrual. They take heartbeats in order, and suspect the process once a
+ * deadline passes.
  *
  * Detectors keep their state in shared arrays of up to 64 KiB, which saves 200 bytes each. As with the buffer pool of
  * Node.js, one live detector keeps its whole array in memory.

@@ -156,8 +156,8 @@ function mistakeQuality(link: LinkModel, intervalMs: number, shiftMs: number): M
   );
 }
 
-function toQuality(mistakeRecurrenceMs: number, mistakeDurationMs: number, suspected: number): MistakeQuality {
-  const queryAccuracy = 1 - suspected;
+function toQuality(mistakeRecurrenceMs: number, mistakeDurationMs: number, pSuspected: number): MistakeQuality {
+  const queryAccuracy = 1 - pSuspected;
   const goodPeriodMs = queryAccuracy * mistakeRecurrenceMs;
   const mistakesPerSecond = 1000 / mistakeRecurrenceMs;
   return { mistakeRecurrenceMs, mistakeDurationMs, mistakesPerSecond, goodPeriodMs, queryAccuracy };
@@ -194,12 +194,12 @@ function meanSuspectedMs(link: LinkModel, intervalMs: number, shiftMs: number): 
  * heartbeat j is as likely to be missing one interval later as heartbeat j - 1 is now.
  */
 function firstInFlight(link: LinkModel, intervalMs: number, shiftMs: number, last: number): number {
-  const least = missingProbability(link, shiftMs + intervalMs);
+  const minMissing = missingProbability(link, shiftMs + intervalMs);
   let from = 0;
   let to = last;
   while (from < to) {
     const middle = Math.floor((from + to) / 2);
-    if (1 - least / missingProbability(link, shiftMs - middle * intervalMs) > NEGLIGIBLE) to = middle;
+    if (1 - minMissing / missingProbability(link, shiftMs - middle * intervalMs) > NEGLIGIBLE) to = middle;
     else from = middle + 1;
   }
   return from;
@@ -241,16 +241,17 @@ function integrateDecreasing(
   toleranceFactor = 1,
 ): number {
   let total = 0;
+  // Adds the area of one segment to `total`. `first`, `middle` and `last` are the function's values at those points.
   const add = (from: number, width: number, first: number, middle: number, last: number, halvings: number): void => {
     const left = value(from + width / 4);
     const right = value(from + (3 * width) / 4);
     const coarse = (width / 6) * (first + 4 * middle + last);
     const fine = (width / 12) * (first + 4 * (left + right) + 2 * middle + last);
     const limit = TOLERANCE * toleranceFactor * (total + fine);
-    const hidden = ((first - last) * width) / 4;
+    const maxMissedArea = ((first - last) * width) / 4;
     const hasConverged =
-      Math.abs(fine - coarse) <= limit && hidden <= MAX_HIDDEN_FRACTION * toleranceFactor * (total + fine);
-    if (hasConverged || hidden <= limit || halvings === MAX_HALVINGS) {
+      Math.abs(fine - coarse) <= limit && maxMissedArea <= MAX_HIDDEN_FRACTION * toleranceFactor * (total + fine);
+    if (hasConverged || maxMissedArea <= limit || halvings === MAX_HALVINGS) {
       total += fine + (fine - coarse) / 15;
     } else {
       add(from, width / 2, first, left, middle, halvings + 1);

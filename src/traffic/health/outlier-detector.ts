@@ -86,7 +86,7 @@ interface ServerStats {
   /** The multiplier of the latest ejection, until a request succeeds; then 0. */
   unrecoveredMultiplier: number;
   /** The end time of the server's latest ejection. */
-  until: number;
+  ejectionEnd: number;
 }
 
 /**
@@ -147,7 +147,7 @@ export class OutlierDetector {
     this.update();
     if (this.#nodes.has(node)) return;
     const counts = { requests: 0, failures: 0, consecutiveFailures: 0 };
-    this.#nodes.set(node, { node, ...counts, multiplier: 0, unrecoveredMultiplier: 0, until: -Infinity });
+    this.#nodes.set(node, { node, ...counts, multiplier: 0, unrecoveredMultiplier: 0, ejectionEnd: -Infinity });
   }
 
   /** Forgets a server and its open requests. Returns whether it was there. */
@@ -155,7 +155,7 @@ export class OutlierDetector {
     this.update();
     const server = this.#nodes.get(node);
     if (server === undefined) return false;
-    server.until = NaN; // so that the results of open requests are ignored
+    server.ejectionEnd = NaN; // so that the results of open requests are ignored
     this.#ejected.delete(server);
     return this.#nodes.delete(node);
   }
@@ -166,14 +166,15 @@ export class OutlierDetector {
    */
   begin(node: string): (failed: boolean) => void {
     let server = this.#nodes.get(node);
-    const until = server?.until;
+    const ejectionEnd = server?.ejectionEnd;
     return (failed) => {
       const ended = server;
       server = undefined;
       if (ended === undefined) return;
       const now = this.#update();
       // Ignore a request that began before the server was ejected or removed.
-      if (ended.until === until && !this.#ejected.has(ended)) this.#recordResult(ended, isFailure(failed), now);
+      if (ended.ejectionEnd === ejectionEnd && !this.#ejected.has(ended))
+        this.#recordResult(ended, isFailure(failed), now);
     };
   }
 
@@ -185,7 +186,7 @@ export class OutlierDetector {
     const now = this.#update();
     const server = this.#nodes.get(node);
     if (server === undefined || !this.#ejected.has(server)) return false;
-    server.until = now;
+    server.ejectionEnd = now;
     this.#endExpiredEjections(now);
     this.#emitEvents();
     return true;
@@ -213,8 +214,8 @@ export class OutlierDetector {
   /** The status of each server, in the order in which they were added. O(servers). */
   status(): OutlierStatus[] {
     return [...this.#nodes.values()].map((server) => {
-      const { until, unrecoveredMultiplier: _, ...status } = server;
-      return { ...status, ejectedUntil: this.#ejected.has(server) ? until : null };
+      const { ejectionEnd, unrecoveredMultiplier: _, ...status } = server;
+      return { ...status, ejectedUntil: this.#ejected.has(server) ? ejectionEnd : null };
     });
   }
 
@@ -241,13 +242,13 @@ export class OutlierDetector {
 
   #catchUp(now: number): void {
     if (now >= this.#intervalEnd) {
-      const ended = this.#intervalEnd;
-      const lastEnd = ended + Math.floor((now - ended) / this.#intervalMs) * this.#intervalMs;
+      const firstEnd = this.#intervalEnd;
+      const lastEnd = firstEnd + Math.floor((now - firstEnd) / this.#intervalMs) * this.#intervalMs;
       this.#intervalEnd = lastEnd + this.#intervalMs;
-      this.#endExpiredEjections(ended);
-      this.#ejectOutliers(ended);
+      this.#endExpiredEjections(firstEnd);
+      this.#ejectOutliers(firstEnd);
       // Several intervals may have passed. Those after the first had no requests, so they only decay the multipliers.
-      for (const server of this.#nodes.values()) this.#decayMultiplier(server, ended, lastEnd);
+      for (const server of this.#nodes.values()) this.#decayMultiplier(server, firstEnd, lastEnd);
     }
     this.#endExpiredEjections(now);
     this.#emitEvents();
@@ -257,10 +258,10 @@ export class OutlierDetector {
   #endExpiredEjections(now: number): void {
     this.#dueAt = this.#intervalEnd;
     for (const server of this.#ejected) {
-      if (server.until <= now) {
+      if (server.ejectionEnd <= now) {
         this.#ejected.delete(server);
         this.#pendingEvents.push(() => this.#options.onReturn?.(server.node));
-      } else this.#dueAt = Math.min(this.#dueAt, server.until);
+      } else this.#dueAt = Math.min(this.#dueAt, server.ejectionEnd);
     }
   }
 
@@ -277,7 +278,9 @@ export class OutlierDetector {
    * the end times of the first and last elapsed intervals.
    */
   #decayMultiplier(server: ServerStats, firstEnd: number, lastEnd: number): void {
-    const intervals = Math.floor((lastEnd - Math.max(firstEnd - this.#intervalMs, server.until)) / this.#intervalMs);
+    const intervals = Math.floor(
+      (lastEnd - Math.max(firstEnd - this.#intervalMs, server.ejectionEnd)) / this.#intervalMs,
+    );
     server.multiplier = Math.max(0, server.multiplier - Math.max(0, intervals));
   }
 
@@ -291,10 +294,10 @@ export class OutlierDetector {
     if (server.multiplier * this.#baseEjectionMs < this.#maxEjectionMs) server.multiplier++;
     if (this.#options.intervalMs === undefined) server.unrecoveredMultiplier = server.multiplier;
     const forMs = Math.min(server.multiplier * this.#baseEjectionMs, this.#maxEjectionMs);
-    server.until = now + forMs;
+    server.ejectionEnd = now + forMs;
     server.requests = server.failures = server.consecutiveFailures = 0;
     this.#ejected.add(server);
-    this.#dueAt = Math.min(this.#dueAt, server.until);
+    this.#dueAt = Math.min(this.#dueAt, server.ejectionEnd);
     this.#pendingEvents.push(() => this.#options.onEjection?.(server.node, reason, forMs));
   }
 

@@ -88,7 +88,11 @@ export class RestartRunner {
     return undefined;
   }
 
-  /** Restarts a node. @throws StepError, the reason of the signal */
+  /**
+   * Restarts a node. `done` and `total` count servers, for the progress report.
+   *
+   * @throws StepError, the reason of the signal
+   */
   async restartNode(node: string, done: number, total: number, mode: RestartMode): Promise<void> {
     const actions = this.#actions;
     const { healthyDeadlineMs, settleMs } = this.#durations;
@@ -98,10 +102,10 @@ export class RestartRunner {
       this.#reportProgress({ node, step: name, done, total, rollingBack });
       return runStep(node, name, action);
     };
-    const timed = (name: RestartStep, action: () => unknown): Promise<void> =>
+    const stepWithTimeout = (name: RestartStep, action: () => unknown): Promise<void> =>
       step(name, () => this.#withTimeout(this.#durations.stepDeadlineMs, `the step "${name}" of ${node}`, action));
     const admit = async (): Promise<void> => {
-      await timed('admit', () => actions.admit?.(node));
+      await stepWithTimeout('admit', () => actions.admit?.(node));
       if (actions.admit) this.drained.delete(node);
     };
     // A crashed server cannot be drained or stopped, which must not prevent its rollback.
@@ -113,7 +117,7 @@ export class RestartRunner {
     if (mode === 'restart') await step('check', () => this.#checkOthers(node, 0));
     if (mode === 'rollback') await runStep(node, 'check', () => this.#checkOthers(node, healthyDeadlineMs));
     try {
-      await timed('drain', () => actions.drain(node)).catch(continueIfDown);
+      await stepWithTimeout('drain', () => actions.drain(node)).catch(continueIfDown);
       this.drained.add(node);
       await step('idle', () => this.#untilIdle(node, signal)).catch(continueIfDown);
       // Check the other servers again, since one may have failed during the drain. If the drain cannot be undone, wait
@@ -131,9 +135,9 @@ export class RestartRunner {
       await admit();
       throw signal.reason;
     }
-    await timed('stop', () => actions.stop(node)).catch(continueIfDown);
+    await stepWithTimeout('stop', () => actions.stop(node)).catch(continueIfDown);
     this.drained.delete(node);
-    await timed('start', () => (rollingBack ? actions.startPrevious!(node) : actions.start(node)));
+    await stepWithTimeout('start', () => (rollingBack ? actions.startPrevious!(node) : actions.start(node)));
     await step('healthy', () => this.#untilHealthy(node));
     await admit();
     if (actions.admit && settleMs > 0) await runStep(node, 'healthy', () => this.#untilHealthy(node));

@@ -76,12 +76,12 @@ export async function rollingRestart(
   for (const name of ['inFlight', 'admit'] as const)
     checkFunction(`actions.${name}`, Reflect.get(actions, name) ?? (() => {}));
   if (new Set(names).size < names.length) throw new InvalidOptionError('nodes', nodes, 'a list without duplicates');
-  const restart = new RestartRunner(names, actions, options);
-  await holdProcessUntil(checkClock(options.clock), restartAll(restart, names, options.signal));
+  const runner = new RestartRunner(names, actions, options);
+  await holdProcessUntil(checkClock(options.clock), restartAll(runner, names, options.signal));
 }
 
 async function restartAll(
-  restart: RestartRunner,
+  runner: RestartRunner,
   names: readonly string[],
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -89,11 +89,11 @@ async function restartAll(
   for (const node of names) {
     checkSignal(signal);
     try {
-      await restart.restartNode(node, restarted.length, names.length, 'restart');
+      await runner.restartNode(node, restarted.length, names.length, 'restart');
       restarted.push(node);
     } catch (error) {
       if (!(error instanceof StepError)) throw error;
-      throw await rollBack(restart, error, restarted, names.length);
+      throw await rollBack(runner, error, restarted, names.length);
     }
   }
 }
@@ -103,7 +103,7 @@ async function restartAll(
  * before a healthy one. Stops at the first failure.
  */
 async function rollBack(
-  restart: RestartRunner,
+  runner: RestartRunner,
   failed: StepError,
   restarted: readonly string[],
   total: number,
@@ -112,24 +112,24 @@ async function rollBack(
   const notRolledBack: { node: string; cause: unknown }[] = [];
   const wasStopped = !['check', 'drain', 'idle'].includes(failed.step);
   const pending = new Set(
-    restart.canRollBack ? [...(wasStopped ? [failed.node] : []), ...[...restarted].reverse()] : [],
+    runner.canRollBack ? [...(wasStopped ? [failed.node] : []), ...[...restarted].reverse()] : [],
   );
   // Also roll back the failed node if it is still drained and therefore unhealthy. Only a restart undoes its drain, and
   // the other rollbacks wait for it to be healthy.
-  if (pending.size > 0 && (await restart.isLeftDrained(failed.node))) pending.add(failed.node);
+  if (pending.size > 0 && (await runner.isLeftDrained(failed.node))) pending.add(failed.node);
   let retriesLeft = pending.size;
   while (pending.size > 0) {
-    const down = await restart.findDown(pending);
-    const node = down ?? [...pending].find((one) => restart.drained.has(one)) ?? [...pending][0]!;
+    const down = await runner.findDown(pending);
+    const node = down ?? [...pending].find((candidate) => runner.drained.has(candidate)) ?? [...pending][0]!;
     try {
       const mode = down === undefined ? 'rollback' : 'repair';
-      await restart.restartNode(node, rolledBack.length, rolledBack.length + pending.size, mode);
+      await runner.restartNode(node, rolledBack.length, rolledBack.length + pending.size, mode);
       rolledBack.push(node);
       pending.delete(node);
     } catch (error) {
       if (!(error instanceof StepError)) throw error;
       // If another node with the new version has crashed in the meantime, roll that node back first.
-      if (error.step === 'check' && retriesLeft-- > 0 && (await restart.findDown(pending)) !== undefined) continue;
+      if (error.step === 'check' && retriesLeft-- > 0 && (await runner.findDown(pending)) !== undefined) continue;
       notRolledBack.push({ node, cause: error.cause });
       break; // the same cause might take down the next server too
     }

@@ -132,8 +132,8 @@ export class BalancedFetch implements AsyncDisposable {
     const { signal } = request;
     const pool = this.#pool;
     if (pool.firstList !== undefined) await unlessAborted(pool.firstList, signal);
-    const callMs = this.#hasDefaultTimeout && signal ? callTimeouts.get(signal) : undefined;
-    const timeoutMs = Math.max(pool.timeoutMs, callMs ?? 0);
+    const rpcTimeoutMs = this.#hasDefaultTimeout && signal ? callTimeouts.get(signal) : undefined;
+    const timeoutMs = Math.max(pool.timeoutMs, rpcTimeoutMs ?? 0);
     const deadline = pool.clock.now() + timeoutMs;
     pool.budget.deposit();
     let attempts: HttpAttempts | undefined;
@@ -234,9 +234,11 @@ export class BalancedFetch implements AsyncDisposable {
   }
 
   /**
-   * Whether the request certainly never reached the server. A TLS error names no host, and a refused connection only an
-   * IP address, so either may come from a redirect target after the server processed the request. If a retry depends on
-   * this, an `OPTIONS` probe checks that the server itself fails the same way.
+   * Whether the request certainly never reached the server.
+   *
+   * A TLS error or a refused connection may come from a redirect target, after the server has processed the request.
+   * The error does not always reveal the host: a TLS error names none, and a refused connection only an IP address. If
+   * a retry depends on the answer, an `OPTIONS` probe checks that the server itself fails in the same way.
    */
   async #wasNotSent(error: unknown, server: string, request: BalancedRequest, timeoutMs: number): Promise<boolean> {
     if (!wasNotSent(error, server)) return isResourceExhausted(error) && !hasField(error, 'syscall');

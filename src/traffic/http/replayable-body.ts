@@ -47,7 +47,7 @@ export class ReplayableBody {
   readonly #request: Request;
   readonly #signal: AbortSignal | undefined;
   /** The first buffered chunk; `undefined` once the body is too large to replay, or has failed. */
-  #start: ChunkNode | undefined = {};
+  #firstChunk: ChunkNode | undefined = {};
   #wholeBody: Blob | undefined;
   #bytes = 0;
   #maxBytes = MAX_STREAM_BYTES;
@@ -63,7 +63,7 @@ export class ReplayableBody {
   }
 
   get canReplay(): boolean {
-    return this.#start !== undefined;
+    return this.#firstChunk !== undefined;
   }
 
   /** Calls `listener` once the whole body has been read, when `canReplay` is final. Replaces the previous listener. */
@@ -81,18 +81,18 @@ export class ReplayableBody {
   }
 
   async #prepare(): Promise<void> {
-    const fixed = takeFixedBody(this.#request);
-    this.#reader = (fixed ?? this.#request.body!).getReader();
-    this.#reader.closed.catch(() => (this.#start = undefined));
-    if (fixed === undefined) return;
+    const fixedBody = takeFixedBody(this.#request);
+    this.#reader = (fixedBody ?? this.#request.body!).getReader();
+    this.#reader.closed.catch(() => (this.#firstChunk = undefined));
+    if (fixedBody === undefined) return;
     // Buffer the body, so that it is sent with `Content-Length`. Some servers treat a chunked body as empty.
     this.#maxBytes = MAX_LOADED_BYTES;
     const chunks: Uint8Array[] = [];
-    for (let position = this.#start ?? {}; this.#bytes < MAX_LOADED_BYTES;) {
+    for (let position = this.#firstChunk ?? {}; this.#bytes < MAX_LOADED_BYTES;) {
       const read = await (position.read = this.#read());
       if (read === undefined) {
         this.#wholeBody = new Blob(chunks as Uint8Array<ArrayBuffer>[]);
-        this.#start = {}; // frees the chunks
+        this.#firstChunk = {}; // frees the chunks
         return;
       }
       chunks.push(read.chunk);
@@ -103,8 +103,8 @@ export class ReplayableBody {
   /** Returns the body from its start. */
   open(): Blob | ReadableStream<Uint8Array> {
     if (this.#wholeBody !== undefined) return this.#wholeBody;
-    if (this.#start === undefined) throw new TypeError('the request body failed, or is too large to send again');
-    let position = this.#start;
+    if (this.#firstChunk === undefined) throw new TypeError('the request body failed, or is too large to send again');
+    let position = this.#firstChunk;
     return new ReadableStream<Uint8Array>(
       {
         pull: async (controller) => {
@@ -128,7 +128,7 @@ export class ReplayableBody {
       this.#onComplete?.();
       return undefined;
     }
-    if (this.#bytes >= this.#maxBytes) this.#start = undefined;
+    if (this.#bytes >= this.#maxBytes) this.#firstChunk = undefined;
     this.#bytes += chunk.length;
     return { chunk, next: {} };
   }

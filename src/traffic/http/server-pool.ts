@@ -96,6 +96,7 @@ export class ServerPool<Context = HttpRequest> {
   readonly timeoutMs: number;
   readonly #attemptTimeoutMs: number;
   readonly budget: RetryBudget;
+  /** Which of `maxAttempts` and `budget` the user left at their defaults. */
   readonly defaults: DefaultLimits;
   /** The balancer, wrapped in all its layers. */
   readonly balancer: Balancer<Context>;
@@ -114,7 +115,7 @@ export class ServerPool<Context = HttpRequest> {
   readonly #checks: HealthChecks | undefined;
   readonly #gate: HealthGate<Context> | undefined;
   readonly #servers: ServerSet;
-  readonly #closing = new AbortController();
+  readonly #shutdown = new AbortController();
   readonly #unwatch: Cancel | undefined;
   readonly #warnOnce: WarnOnce;
   readonly #usesPriorities: boolean;
@@ -179,7 +180,7 @@ export class ServerPool<Context = HttpRequest> {
    * process alive until then, since nothing else may be open.
    */
   async #watchSource(source: Source, onError: Report): Promise<void> {
-    const { signal } = this.#closing;
+    const { signal } = this.#shutdown;
     const firstList = deferred();
     const lists = Object.assign(this.#endpointsOf(source, onError), { skipInvalid: skipsInvalid(source) });
     // Resolving in `onEndpoints` is safe: the list is applied right after it returns, before any waiting request
@@ -198,7 +199,7 @@ export class ServerPool<Context = HttpRequest> {
    */
   async *#endpointsOf(source: Source, onError: Report): AsyncGenerator<readonly Endpoint[]> {
     // `return()` cannot interrupt a waiting generator, so without the signal the source would run until its next list.
-    for await (const list of untilAborted(source, this.#closing.signal)) {
+    for await (const list of untilAborted(source, this.#shutdown.signal)) {
       const errors: unknown[] = [];
       let parsed: ListedServer[] = [];
       try {
@@ -330,7 +331,7 @@ export class ServerPool<Context = HttpRequest> {
 
   async #close(): Promise<void> {
     this.#unwatch?.();
-    this.#closing.abort(new ClosedError(this.#name));
+    this.#shutdown.abort(new ClosedError(this.#name));
     this.#gate?.close();
     this.queue?.serveSoon(); // `pick` now rejects the waiting requests
     await this.#checks?.close();

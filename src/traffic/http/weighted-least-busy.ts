@@ -4,7 +4,10 @@ import { hasEqualWeights, type Member } from '../balancer/members.js';
 import { NginxLeastConnections, type SmoothMember } from '../balancer/nginx-least-connections.js';
 import type { StallDetector } from './stall-detector.js';
 
-/** The server chosen by round robin is skipped if its load per unit of weight is over this multiple of another's. */
+/**
+ * The server that round robin chose counts as overloaded if its load per unit of weight is more than this many times
+ * that of another server.
+ */
 const OVERLOAD_FACTOR = 3;
 /** A substitute for an overloaded server must have more than this fraction of the overloaded server's weight. */
 const MIN_RELATIVE_WEIGHT = 1 / 3;

@@ -110,6 +110,7 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
       stop: () => stop.abort(),
       signal: isAborted ? undefined : signal,
     });
+    // End the feed when the client closes, and remove that listener when the watch stops.
     onAbort(
       stop.signal,
       onAbort(client.closed, () => this.#feed.end()),

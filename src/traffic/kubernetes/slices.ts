@@ -118,6 +118,7 @@ function serversOf(slices: readonly Slice[], portOf: (slice: Slice) => number | 
     if (port === undefined) continue;
     for (const pod of slice.pods) {
       const node = formatAddress(pod.host, port);
+      // Of two entries for one address, prefer the one that is not terminating.
       if (byNode.get(node)?.isTerminating !== false) byNode.set(node, pod);
     }
   }

@@ -62,7 +62,7 @@ export class AdaptiveThrottle implements Policy {
   readonly #recentlySent: TimeWindow;
   readonly #recentlyAccepted: TimeWindow;
   /** When the current run of unaccepted calls began. If it lasts a whole window, the server is considered dead. */
-  #waitingSince: number | undefined;
+  #unacceptedSince: number | undefined;
   /**
    * While the server is dead, each call adds its probability of passing to this sum. At 1, a call is sent as a probe.
    */
@@ -89,11 +89,11 @@ export class AdaptiveThrottle implements Policy {
    * accepts it.
    */
   allow(now = this.#clock.now()): boolean {
-    if (countOf(this.#calls, now) === 0) this.#waitingSince = undefined;
+    if (countOf(this.#calls, now) === 0) this.#unacceptedSince = undefined;
     const refusalRate = this.#refusalRate(now);
     this.#calls.add(false, now);
-    this.#waitingSince ??= now;
-    const isDead = now - this.#waitingSince > this.#windowMs;
+    this.#unacceptedSince ??= now;
+    const isDead = now - this.#unacceptedSince > this.#windowMs;
     const isAllowed = refusalRate === 0 || (isDead ? this.#takeProbe(refusalRate) : this.#random() >= refusalRate);
     if (isAllowed) this.#recentlySent.add(false, now);
     return isAllowed;
@@ -103,7 +103,7 @@ export class AdaptiveThrottle implements Policy {
   accept(now = this.#clock.now()): void {
     this.#accepted.add(false, now);
     this.#recentlyAccepted.add(false, now);
-    this.#waitingSince = undefined;
+    this.#unacceptedSince = undefined;
   }
 
   /**

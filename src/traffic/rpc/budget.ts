@@ -1,6 +1,9 @@
 /**
  * Bounds the memory that an RPC server spends on large messages. Calls reserve bytes from a shared budget, and wait
  * while it is exhausted. A call whose transfer stalls is evicted when others need the memory.
+ *
+ * A call can wait at three points: before it reads or encodes a large message (`reserve`), before its handler starts
+ * (`reserve` with 0 bytes), and after its handler has returned a large response (`untilMayExceed`).
  */
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { onDeadline } from '../../base/waiting/index.js';
@@ -43,7 +46,7 @@ const STARTS_PER_SECOND = 64;
 export interface BudgetHolder {
   /**
    * The connection to which the call's memory is charged. If it is unknown, this is the call itself, and the
-   * per-connection cap of `#sharedBytes` does not apply.
+   * per-connection cap of `#cappedBytes` does not apply.
    */
   readonly connection: object;
   /** The called method, if the call may wait in `untilMayExceed`. */
@@ -64,17 +67,18 @@ export class Budget {
   readonly #reservations = new Map<BudgetHolder, { bytes: number; movedBytes: number; idleSeconds: number }>();
   readonly #waiting = new Map<BudgetHolder, { readonly bytes: number; readonly resolve: () => void }>();
   /** The waiting calls whose handlers have already returned, and the total size of their outputs by method. */
-  readonly #delayed = new Set<BudgetHolder>();
-  readonly #delayedBytes = new Map<string | undefined, number>();
+  readonly #waitingResponses = new Set<BudgetHolder>();
+  readonly #waitingResponseBytes = new Map<string | undefined, number>();
+  /** The reserved bytes of each connection. */
   readonly #byConnection = new WeakMap<object, number>();
   #bytes = 0;
   /**
    * The reserved bytes, counting at most `MAX_CONNECTION_SHARE` of the budget for each connection. Admission uses this
    * total, so that one connection that is over its share cannot block the others.
    */
-  #sharedBytes = 0;
-  /** For how many consecutive stall checks `#delayed` has not been empty. */
-  #delayedSeconds = 0;
+  #cappedBytes = 0;
+  /** For how many consecutive stall checks `#waitingResponses` has not been empty. */
+  #responseWaitSeconds = 0;
   #cancelCheck: Cancel | undefined;
 
   constructor(direction: 'receiving' | 'sending', clock: Clock, maxBytes = BUDGET_BYTES) {
@@ -97,7 +101,7 @@ export class Budget {
    */
   hasCapacity(call: BudgetHolder): boolean {
     return (
-      this.#isWithinShare(call, this.maxBytes - this.#sharedBytes) || this.#reservations.keys().next().value === call
+      this.#isWithinShare(call, this.maxBytes - this.#cappedBytes) || this.#reservations.keys().next().value === call
     );
   }
 
@@ -108,9 +112,9 @@ export class Budget {
 
   /** Waits until `mayExceed` is true, and then reserves bytes. `release` also ends the wait. */
   untilMayExceed(call: BudgetHolder, bytes: number): Promise<void> {
-    if (this.#delayed.size === 0) this.#delayedSeconds = 0;
-    this.#delayed.add(call);
-    this.#countDelayed(call, bytes);
+    if (this.#waitingResponses.size === 0) this.#responseWaitSeconds = 0;
+    this.#waitingResponses.add(call);
+    this.#countWaitingResponse(call, bytes);
     return new Promise((resolve) => this.#waiting.set(call, { bytes, resolve }));
   }
 
@@ -122,7 +126,7 @@ export class Budget {
   isBacklogged(call: BudgetHolder): boolean {
     if (this.#bytes < this.maxBytes) return false;
     if (this.#connectionBytes(call) >= this.maxBytes) return true;
-    return (this.#delayedBytes.get(call.path) ?? 0) >= this.maxBytes && !this.mayExceed(call);
+    return (this.#waitingResponseBytes.get(call.path) ?? 0) >= this.maxBytes && !this.mayExceed(call);
   }
 
   /**
@@ -162,7 +166,7 @@ export class Budget {
   }
 
   #admits(call: BudgetHolder, bytes: number): boolean {
-    if (this.#delayed.has(call)) return this.mayExceed(call);
+    if (this.#waitingResponses.has(call)) return this.mayExceed(call);
     return bytes === 0 ? !this.isBacklogged(call) : this.hasCapacity(call);
   }
 
@@ -179,16 +183,16 @@ export class Budget {
     const connectionBytes = this.#connectionBytes(call);
     const share = call.connection === call ? Infinity : MAX_CONNECTION_SHARE * this.maxBytes;
     this.#bytes += change;
-    this.#sharedBytes += Math.min(connectionBytes + change, share) - Math.min(connectionBytes, share);
+    this.#cappedBytes += Math.min(connectionBytes + change, share) - Math.min(connectionBytes, share);
     this.#byConnection.set(call.connection, connectionBytes + change);
   }
 
-  #countDelayed({ path }: BudgetHolder, change: number): void {
-    this.#delayedBytes.set(path, (this.#delayedBytes.get(path) ?? 0) + change);
+  #countWaitingResponse({ path }: BudgetHolder, change: number): void {
+    this.#waitingResponseBytes.set(path, (this.#waitingResponseBytes.get(path) ?? 0) + change);
   }
 
   #endWait(call: BudgetHolder): void {
-    if (this.#delayed.delete(call)) this.#countDelayed(call, -this.#waiting.get(call)!.bytes);
+    if (this.#waitingResponses.delete(call)) this.#countWaitingResponse(call, -this.#waiting.get(call)!.bytes);
     this.#waiting.get(call)?.resolve();
     this.#waiting.delete(call);
   }
@@ -196,19 +200,19 @@ export class Budget {
   /**
    * Admits the waiting calls for which there is now enough memory.
    *
-   * @param starts - the maximum number of waiting handlers to start. If all started at once, their responses would
+   * @param maxStarts - the maximum number of waiting handlers to start. If all started at once, their responses would
    *   exceed the budget again
    */
-  #serveWaiting(starts = 1): void {
+  #serveWaiting(maxStarts = 1): void {
     for (const [call, { bytes }] of this.#waiting) {
-      if (!this.#admits(call, bytes) || (bytes === 0 && starts-- <= 0)) continue;
+      if (!this.#admits(call, bytes) || (bytes === 0 && maxStarts-- <= 0)) continue;
       this.take(call, bytes);
       this.#endWait(call);
     }
   }
 
   #shouldEvict(call: BudgetHolder, idleSeconds: number): boolean {
-    const isUrgent = call.path === undefined || this.#delayedSeconds > MAX_DELAY_SECONDS;
+    const isUrgent = call.path === undefined || this.#responseWaitSeconds > MAX_DELAY_SECONDS;
     if (isUrgent && this.#bytes > MAX_CONNECTION_SHARE * OVERDRAFT_FACTOR * this.maxBytes)
       return idleSeconds > STALL_SECONDS.overdrawn;
     if (idleSeconds <= this.#stallSeconds) return false;
@@ -224,7 +228,7 @@ export class Budget {
       this.#cancelCheck = undefined;
       this.#scheduleCheck();
       this.#serveWaiting(STARTS_PER_SECOND);
-      this.#delayedSeconds = this.#delayed.size === 0 ? 0 : this.#delayedSeconds + 1;
+      this.#responseWaitSeconds = this.#waitingResponses.size === 0 ? 0 : this.#responseWaitSeconds + 1;
       for (const [call, reservation] of [...this.#reservations]) {
         if (reservation.bytes === 0 || this.#waiting.has(call) || !this.#shouldEvict(call, ++reservation.idleSeconds))
           continue;

@@ -13,10 +13,10 @@ import { typeOf } from './json.js';
 type Fields = Record<string, unknown>;
 
 /**
- * Marks the objects (as copied by `recordReads`) whose keys the schema enumerated, for example with a spread. That
- * reads every field, so a read does not prove that the schema needs the field.
+ * The copies made by `recordReads` of objects whose keys the schema enumerated, for example with a spread. That reads
+ * every field, so a read does not prove that the schema needs the field.
  */
-const enumerated = /* @__PURE__ */ new WeakSet<object>();
+const enumeratedObjects = /* @__PURE__ */ new WeakSet<object>();
 
 /** The maximum number of fields to test by removing them and parsing the whole output again. */
 const MAX_TRIALS = 500;
@@ -56,19 +56,20 @@ export function valueOf(result: SchemaResult<unknown>): unknown {
  */
 async function strip(schema: AnySchema, output: unknown, parsed: unknown): Promise<unknown> {
   if (isPlainData(parsed) && (await parsesTo(schema, parsed, parsed))) return parsed;
+  // `read` is a copy of the output that gains each field as the schema reads it through `proxy`.
   const { proxy, read } = recordReads(output);
   // Read the whole parse result, so that values that the schema passes through unread, as `z.unknown()` does, are
   // recorded too.
   readAll(valueOf(await validate(schema, proxy)));
   const reduced = withKeysOf(parsed, read); // some libraries copy all fields, and then delete the unknown ones
-  return withoutUnneeded(schema, (await parsesTo(schema, reduced, parsed)) ? reduced : read, parsed);
+  return withoutUnneededFields(schema, (await parsesTo(schema, reduced, parsed)) ? reduced : read, parsed);
 }
 
 /**
  * Removes fields one at a time if the parse result stays the same. This is needed because a schema that copies an
  * object reads all its fields.
  */
-async function withoutUnneeded(schema: AnySchema, read: unknown, parsed: unknown): Promise<unknown> {
+async function withoutUnneededFields(schema: AnySchema, read: unknown, parsed: unknown): Promise<unknown> {
   const candidates = new Set<string>();
   filterCandidates(parsed, read, (field) => {
     if (candidates.add(field).size > MAX_TRIALS) throw new TypeError(UNKNOWN_FIELDS_MESSAGE);
@@ -99,10 +100,10 @@ function filterCandidates(model: unknown, value: unknown, keep: (field: string) 
     .filter((key) => parsed[key] !== undefined && parsed[key] !== null)
     .join();
   const fields = Object.entries(value).flatMap(([key, field]) => {
-    const isCandidate = enumerated.has(value) && field !== undefined && parsed[key] === undefined;
+    const isCandidate = enumeratedObjects.has(value) && field !== undefined && parsed[key] === undefined;
     if (isCandidate && !keep(JSON.stringify([path, key, shape]))) return [];
     const inner = key in parsed ? parsed[key] : Object.values(parsed).find((renamed) => isEqual(renamed, field));
-    const isRecordEntry = enumerated.has(value) && !isCandidate;
+    const isRecordEntry = enumeratedObjects.has(value) && !isCandidate;
     return [[key, filterCandidates(inner, field, keep, `${path}/${isRecordEntry ? '*' : key}`)] as const];
   });
   return Object.fromEntries(fields);
@@ -137,7 +138,7 @@ function recordReads(value: unknown): { readonly proxy: unknown; readonly read: 
     return proxies.get(key);
   };
   const ownKeys = (target: object): (string | symbol)[] => {
-    enumerated.add(read);
+    enumeratedObjects.add(read);
     return Reflect.ownKeys(target);
   };
   // The target is a copy, because a proxy cannot replace the fields of a frozen object.
@@ -163,7 +164,7 @@ function withKeysOf(model: unknown, value: unknown): unknown {
   if (!hasFields(model) || !hasFields(value)) return value;
   const keys = Object.keys(value).filter((key) => key in model);
   const reduced = Object.fromEntries(keys.map((key) => [key, withKeysOf(model[key], value[key])]));
-  if (enumerated.has(value)) enumerated.add(reduced);
+  if (enumeratedObjects.has(value)) enumeratedObjects.add(reduced);
   return reduced;
 }
 

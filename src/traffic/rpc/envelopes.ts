@@ -68,6 +68,7 @@ export class EnvelopeReader implements Framing {
     for (let offset = 0; ;) {
       const missing = this.#expectedBytes - this.#buffer.length;
       const part = chunk.subarray(offset, (offset += missing));
+      // Buffer only partial data. A prefix or message that lies wholly in this chunk is used without a copy.
       if (part.length < this.#expectedBytes) this.#buffer.add(part);
       if (part.length < missing) return;
       const bytes = part.length === this.#expectedBytes ? part : this.#buffer.take();

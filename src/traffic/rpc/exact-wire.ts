@@ -1,7 +1,10 @@
-// Lets RPC calls distinguish `undefined` from `null`, although codecs encode both as `null`. For a service with `exact:
-// true`, the server wraps `undefined` in a marker object, called a "box". It does so only if the client announces
-// support in the call's metadata; other clients get `null`. With `parseOutput: 'server'`, a box also marks an output
-// that the server has already parsed with its schema, so that the client does not parse it again.
+/**
+ * Lets RPC calls distinguish `undefined` from `null`, although codecs encode both as `null`.
+ *
+ * For a service with `exact: true`, the server wraps `undefined` in a marker object, called a "box". It does so only if
+ * the client announces support in the call's metadata; other clients get `null`. With `parseOutput: 'server'`, a box
+ * also marks an output that the server has already parsed with its schema, so that the client does not parse it again.
+ */
 import type { Call } from './middleware.js';
 
 /** The metadata key, and the only key of a box. */

@@ -104,6 +104,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
       const reading = this.read()?.then((bytes) => void (this.#message = bytes));
       if (reading !== undefined) await reading;
       if (this.kind !== 'none') this.streams = this;
+      // Reserving 0 bytes delays the handler until the backlog of large responses has shrunk.
       else if (this.#resources.memory.sending.isBacklogged(this)) await this.reserveMemory(0);
       this.quota.release();
       if (this.isEnded) return;

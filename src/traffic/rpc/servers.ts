@@ -156,8 +156,8 @@ export class RpcServerList {
     this.#failures.set(id, failures);
     if (failures < MAX_FAILURES) return;
     const { nodes } = this.#balancer;
-    const used = nodes.filter((node) => !this.#avoidedServers.has(node)).length;
-    if (used - 1 >= nodes.length / 2) this.avoid(id);
+    const usableCount = nodes.filter((node) => !this.#avoidedServers.has(node)).length;
+    if (usableCount - 1 >= nodes.length / 2) this.avoid(id);
   }
 
   /** Stops sending calls to a server for {@link AVOID_MS}. */

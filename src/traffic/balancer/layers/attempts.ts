@@ -118,9 +118,9 @@ export interface AttemptRules {
   readonly budget: RetryBudget;
   readonly maxAttempts: number;
   /**
-   * Which limits the user left at their defaults. A default limit does not count attempts that failed to connect, as
-   * long as an untried server may be up. Dead servers look idle, so balancers pick them first, and they would otherwise
-   * use up all attempts. Trying them adds no load.
+   * Which limits the user left at their defaults. A default limit ignores attempts that failed to connect, as long as
+   * an untried server may be up. Balancers pick dead servers first, because they look idle, so those servers would
+   * otherwise use up all attempts. A failed connect adds no load.
    *
    * @defaultValue both limits count every attempt
    */

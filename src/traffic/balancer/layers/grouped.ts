@@ -71,7 +71,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   /** The restrictions on the pick in progress, such as servers to exclude. @internal */
   pickView: PickView | undefined;
   #hasDerivedWeights = false;
-  /** The sample's outermost strategy that picks by a key. */
+  /** The outermost strategy in `#sampleBalancer` that routes by a request's key, if any. */
   readonly #keyedStrategy: HasAffinity<Context> | undefined;
   /** The seed for the hash of a request's key. It differs between nested layers, so that they choose independently. */
   readonly #seed: number;
@@ -311,7 +311,8 @@ export class Group<Key, Context> {
    * scaled as if new servers were not counted in `hosts`.
    */
   get ready(): number {
-    if (this.#newServerCount === this.available) return this.#slowStartFractionSum; // load moves gradually to a group of only new servers
+    // If all healthy servers are new, do not scale the result, so that load moves to the group gradually.
+    if (this.#newServerCount === this.available) return this.#slowStartFractionSum;
     return Math.min(this.available, this.#slowStartFractionSum * (this.hosts / (this.hosts - this.#newServerCount)));
   }
 
@@ -351,9 +352,9 @@ export class Group<Key, Context> {
     return this.#weightOf(() => true);
   }
 
-  #weightOf(counts: (reasons: Reasons) => boolean): number {
+  #weightOf(isIncluded: (reasons: Reasons) => boolean): number {
     let sum = 0;
-    for (const { weight, reasons } of this.#servers.values()) if (counts(reasons)) sum += weight;
+    for (const { weight, reasons } of this.#servers.values()) if (isIncluded(reasons)) sum += weight;
     return Math.min(sum, MAX_WEIGHT);
   }
 

@@ -88,9 +88,9 @@ export class ServerQueue {
     this.checkOpen();
     if (this.length === 0) this.#isSaturated = false;
     const request = { pick };
-    const isNext = this.length === 0 || !(this.#isSaturated || this.#isServeScheduled);
-    const free = isNext ? this.#pickIfFree(request) : undefined;
-    if (free) return free as T;
+    const maySkipQueue = this.length === 0 || !(this.#isSaturated || this.#isServeScheduled);
+    const lease = maySkipQueue ? this.#pickIfFree(request) : undefined;
+    if (lease) return lease as T;
     const waiting = this.#waiting.wait(request, options) as Promise<T>;
     if (this.length === 1 || mayLoseTimers()) this.#poll();
     return await waiting;
@@ -150,13 +150,14 @@ export class ServerQueue {
    */
   #serve(): void {
     if (this.length === 0) return;
-    const refused = new Set<string | undefined>();
+    const failedWaitKeys = new Set<string | undefined>();
     this.#isSaturated = false;
+    // The callback returns a lease to serve a request, `null` to skip it, or `undefined` to stop serving.
     this.#waiting.serve((request) => {
-      if (request.waitKey !== undefined && refused.has(request.waitKey)) return null;
-      const free = this.#pickIfFree(request);
-      if (free !== undefined || this.#isSaturated) return free;
-      refused.add(request.waitKey);
+      if (request.waitKey !== undefined && failedWaitKeys.has(request.waitKey)) return null;
+      const lease = this.#pickIfFree(request);
+      if (lease !== undefined || this.#isSaturated) return lease;
+      failedWaitKeys.add(request.waitKey);
       return null;
     });
   }

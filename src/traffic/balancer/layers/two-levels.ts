@@ -79,6 +79,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     this.#refresh();
     let overloadError: QuorateError | undefined;
     let exhausted: Set<string> | undefined;
+    // `group` is a lease from the group balancer, so `group.node` is the name of a group.
     for (let group = this.#pickGroup(context); group !== undefined; group = this.#pickGroup(context, exhausted)) {
       const found = this.attempt(this.group(group.node), context);
       if (isLease(found)) return observeLease(found, group.done);
@@ -97,8 +98,8 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     const lease = super.pickNode(node);
     if (lease === undefined) return undefined;
     const { key, available } = this.groupOfNode(node)!;
-    const group = this.#groupBalancer.pickNode(key);
-    if (group !== undefined) return observeLease(lease, group.done);
+    const groupLease = this.#groupBalancer.pickNode(key);
+    if (groupLease !== undefined) return observeLease(lease, groupLease.done);
     if (available === 0 && node === this.pickView?.lastResort) return lease;
     lease.done({ aborted: true });
     return undefined;
@@ -150,9 +151,8 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   }
 
   #pickGroup(context: Context, excluded?: ReadonlySet<string>): Lease | undefined {
-    // A view restricts a single pick. Pass one for every retry, even if it excludes no group, because a pick with a
-    // view does not advance a weighted schedule. Do not fall back to an ejected group: the groups that were tried may
-    // merely be full.
+    // A retry must not advance the group balancer's weighted schedule. A pick with a `PickView` does not, so pass a
+    // view even if it excludes no group. Do not fall back to an ejected group, since the tried groups may only be full.
     const view = (excluded ?? this.pickView) && { excluded: excluded ?? new Set<string>(), allowsLastResort: false };
     try {
       return withView(this.#groupBalancer, view, () => this.#groupBalancer.pick(context));

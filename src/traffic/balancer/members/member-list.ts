@@ -56,8 +56,10 @@ export class MemberList {
 
   /** Like `set`, but if a member has no known address and its id looks like an address, connects to that id. */
   setAndDial(members: readonly Member[]): void {
-    const dialed = new Set(this.#options.transport?.status().peers.flatMap(({ id, address }) => (address ? [id] : [])));
-    const addressOf = (id: NodeId): string | null => (ADDRESS.test(id) && !dialed.has(id) ? id : null);
+    const idsWithAddress = new Set(
+      this.#options.transport?.status().peers.flatMap(({ id, address }) => (address ? [id] : [])),
+    );
+    const addressOf = (id: NodeId): string | null => (ADDRESS.test(id) && !idsWithAddress.has(id) ? id : null);
     this.set(members.map(({ id, address }) => ({ id, address: address ?? addressOf(id) })));
   }
 

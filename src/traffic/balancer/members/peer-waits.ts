@@ -17,7 +17,8 @@ const PAUSED_CLOCK_MS = 50;
  */
 export class PeerWaits {
   readonly #clock: Clock;
-  readonly #waiting = new Set<() => void>();
+  /** For each wait in progress, a function that ends the wait if its condition holds. */
+  readonly #conditionChecks = new Set<() => void>();
   #isEnded = false;
 
   constructor(clock: Clock) {
@@ -29,10 +30,10 @@ export class PeerWaits {
     while (!this.#isEnded && !isDone()) {
       const done = deferred();
       const check = (): void => void ((this.#isEnded || isDone()) && done.resolve());
-      this.#waiting.add(check);
+      this.#conditionChecks.add(check);
       askPeers();
       const limit = { clock: this.#clock, timeoutMs: POLL_INTERVAL_MS, signal };
-      await waitAtMost(limit, done.promise).finally(() => this.#waiting.delete(check));
+      await waitAtMost(limit, done.promise).finally(() => this.#conditionChecks.delete(check));
     }
   }
 
@@ -52,7 +53,7 @@ export class PeerWaits {
 
   /** Checks the conditions of all waits again. */
   wake(): void {
-    for (const check of this.#waiting) check();
+    for (const check of this.#conditionChecks) check();
   }
 
   /** Ends all waits, including future waits. */

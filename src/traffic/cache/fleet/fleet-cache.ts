@@ -329,24 +329,25 @@ export class FleetCache<Value> implements AsyncDisposable {
     const body = { type: 'fetch', key, readsDates: true };
     if (timeoutMs === null) return requests.request(owner, body, { signal });
     const { promise, resolve, reject } = deferred<unknown>();
-    const abandon = new AbortController();
-    const unwatch = onAbort(signal, () => abandon.abort(signal.reason));
+    const requestAbort = new AbortController();
+    const unwatch = onAbort(signal, () => requestAbort.abort(signal.reason));
     const ping = (): void => {
-      const options = { timeoutMs, signal: abandon.signal };
+      const options = { timeoutMs, signal: requestAbort.signal };
+      // Repeat the request too, in case it or its response was lost.
       if (this.#mayLoseMessages) requests.request(owner, body, options).then(resolve, () => {});
       requests.request(owner, PING, options).then(() => {
-        if (!abandon.signal.aborted) cancel = this.#clock.after(timeoutMs, ping);
+        if (!requestAbort.signal.aborted) cancelPing = this.#clock.after(timeoutMs, ping);
       }, reject);
     };
-    let cancel = this.#clock.after(timeoutMs, ping);
-    const longestMs = 2 * timeoutMs + (this.#options.loadTimeoutMs ?? 30_000);
-    requests.request(owner, body, { timeoutMs: longestMs, signal: abandon.signal }).then(resolve, reject);
+    let cancelPing = this.#clock.after(timeoutMs, ping);
+    const maxWaitMs = 2 * timeoutMs + (this.#options.loadTimeoutMs ?? 30_000);
+    requests.request(owner, body, { timeoutMs: maxWaitMs, signal: requestAbort.signal }).then(resolve, reject);
     try {
       return await promise;
     } finally {
-      cancel();
+      cancelPing();
       unwatch();
-      abandon.abort(null); // `null` avoids creating an AbortError and its stack trace
+      requestAbort.abort(null); // `null` avoids creating an AbortError and its stack trace
     }
   }
 
@@ -395,11 +396,12 @@ export class FleetCache<Value> implements AsyncDisposable {
   async #fetchLocal(key: string, signal: AbortSignal): Promise<OwnerResponse<Value>> {
     const { ttlMs, staleWhileRevalidateMs = 0, staleIfErrorMs = 0 } = this.#options;
     const fetched = this.#main.fetch(key, { signal });
-    const before = { ...this.#main.entryOf(key) }; // copied, because a background refresh may overwrite the entry
+    // Copy the entry, because a background refresh may overwrite it.
+    const initialEntry = { ...this.#main.entryOf(key) };
     const value = await fetched;
     if (value === undefined) return {};
     if (typeof ttlMs !== 'function') return { value };
-    const entry = [this.#main.entryOf(key), before].find((item) => item?.value === value);
+    const entry = [this.#main.entryOf(key), initialEntry].find((item) => item?.value === value);
     const remainingMs = (entry?.freshUntil ?? Infinity) + staleWhileRevalidateMs - this.#clock.now();
     // If a stale value is served because its load failed, omit its lifetime so that the requester caches it. Otherwise
     // each fetch would reach the failing source.

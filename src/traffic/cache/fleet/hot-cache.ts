@@ -53,8 +53,8 @@ export class HotCache<Value> {
       ...rest
     } = mainOptions;
     const ttlMs = hotTtlMs === undefined ? (mainOptions.ttlMs ?? Infinity) : Infinity;
-    const fixedMs = typeof ttlMs === 'number' ? ttlMs : Infinity;
-    const freshMs = Math.min(fixedMs, checkNumber('hotTtlMs', hotTtlMs ?? 1000, { min: 0, integer: false }));
+    const fixedTtlMs = typeof ttlMs === 'number' ? ttlMs : Infinity;
+    const freshMs = Math.min(fixedTtlMs, checkNumber('hotTtlMs', hotTtlMs ?? 1000, { min: 0, integer: false }));
     this.#clock = clock;
     this.cache = new Cache<string, CachedCopy<Value>>({
       ...rest,
@@ -69,7 +69,7 @@ export class HotCache<Value> {
       },
       notFoundTtlMs: freshMs,
       // Serve stale copies while revalidating, so that a hung owner blocks callers only once.
-      staleWhileRevalidateMs: Math.min(ownerTimeoutMs, fixedMs + graceMs - freshMs),
+      staleWhileRevalidateMs: Math.min(ownerTimeoutMs, fixedTtlMs + graceMs - freshMs),
       staleIfErrorMs: 0,
       loadTimeoutMs: ownerTimeoutMs + 2 * loadTimeoutMs, // the owner's load may fail late, and then this member loads
       load: async (key, context) => {
@@ -81,10 +81,10 @@ export class HotCache<Value> {
 
   async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {
     const entry = this.cache.entryOf(key);
-    const until = (entry?.value as CachedCopy<Value> | undefined)?.expiresAt ?? Infinity;
+    const expiryTime = (entry?.value as CachedCopy<Value> | undefined)?.expiresAt ?? Infinity;
     // Past its hard expiry, a copy must not be served. Mark it as expired instead of deleting it: `delete` would also
     // invalidate a running load, which this caller can join.
-    if (until < Infinity && until <= this.#clock.now()) entry!.freshUntil = -Infinity;
+    if (expiryTime < Infinity && expiryTime <= this.#clock.now()) entry!.freshUntil = -Infinity;
     return (await this.cache.fetch(key, options))?.value;
   }
 }

@@ -81,8 +81,9 @@ export class Invalidator {
         this.#deleteCountAtLeave.set(id, this.#deleteCount);
     for (const id of this.#unresponsive) if (!this.#members.has(id)) this.#unresponsive.delete(id);
     for (const id of members) {
-      const count = before.has(id) ? 0 : this.#deleteCount - (this.#deleteCountAtLeave.get(id) ?? 0);
-      if (count > 0) void this.#send(id, count > MAX_KEYS ? null : new Set(this.#recentDeletes.slice(-count)));
+      const missedCount = before.has(id) ? 0 : this.#deleteCount - (this.#deleteCountAtLeave.get(id) ?? 0);
+      if (missedCount > 0)
+        void this.#send(id, missedCount > MAX_KEYS ? null : new Set(this.#recentDeletes.slice(-missedCount)));
       this.#deleteCountAtLeave.delete(id);
       this.#unlistedPeers.delete(id);
     }
@@ -135,8 +136,8 @@ export class Invalidator {
 
   #queueRetry(member: NodeId, keys: ReadonlySet<string> | null): void {
     const missed = this.#unconfirmedKeys.get(member);
-    const all = missed === null || keys === null ? null : new Set([...(missed ?? []), ...keys]);
-    this.#unconfirmedKeys.set(member, all !== null && all.size > MAX_KEYS ? null : all);
+    const mergedKeys = missed === null || keys === null ? null : new Set([...(missed ?? []), ...keys]);
+    this.#unconfirmedKeys.set(member, mergedKeys !== null && mergedKeys.size > MAX_KEYS ? null : mergedKeys);
     const { clock, random } = this.#options;
     this.#cancelRetry ??= clock.after(backOffMs(BACK_OFF, 1, random), () => void this.#retry());
   }

@@ -23,8 +23,10 @@ export class DeadlineQueue {
   readonly #tickMs: number;
   /** The deadline of each entry; `Infinity` for none. */
   #deadlines = new Float64Array(0);
+  /** The links of the buckets' lists: each entry's next and previous entry. */
   #next = new Int32Array(0);
   #previous = new Int32Array(0);
+  /** The first and last entry of each bucket. */
   readonly #first = new Int32Array(BUCKETS).fill(NONE);
   readonly #last = new Int32Array(BUCKETS).fill(NONE);
   /** A bit for each bucket that is not empty. */

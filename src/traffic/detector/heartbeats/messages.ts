@@ -32,8 +32,8 @@ export interface Heartbeat {
    */
   readonly offsetMs?: number;
   /**
-   * If `true`, the sender gives notice when it ends or withholds heartbeats. Until then, its other messages show that
-   * it is alive.
+   * If `true`, the sender will notify the receiver when it stops or withholds heartbeats. Until then, any message from
+   * the sender shows that it is alive.
    */
   readonly announcesSilence?: boolean;
 }

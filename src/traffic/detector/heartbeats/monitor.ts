@@ -176,8 +176,9 @@ export class Monitor {
     const { intervalMs, firstHeartbeatMs } = this.#options;
     this.graceUntil = now + intervalMs;
     for (const peer of this.#peers.values()) {
-      const countedMs = peer.trusted ? Math.min(intervalMs, peer.intervalMs) : intervalMs;
-      peer.allowForPause(now, Math.max(0, ms - countedMs), firstHeartbeatMs);
+      // One interval of the pause still counts as silence, so that repeated pauses cannot hide a dead peer.
+      const silenceMs = peer.trusted ? Math.min(intervalMs, peer.intervalMs) : intervalMs;
+      peer.allowForPause(now, Math.max(0, ms - silenceMs), firstHeartbeatMs);
     }
   }
 
@@ -280,11 +281,12 @@ export class Monitor {
     peer.condition = condition;
     peer.reason = reason;
     const isGone = condition === 'suspected' || condition === 'stopped';
-    // `downSince` is finite if the peer was already suspected or stopped.
-    if (isGone === peer.downSince < Infinity) return;
+    const wasGone = peer.downSince < Infinity;
+    if (isGone === wasGone) return;
     peer.downSince = isGone ? now : Infinity;
     this.#departedGuests.delete(peer.id);
     if (!isGone || !peer.guest) return;
+    // Move the departed guest to the end of `#peers`, and add it to `#departedGuests`.
     this.#peers.delete(peer.id);
     this.#register(peer);
   }

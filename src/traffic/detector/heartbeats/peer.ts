@@ -135,13 +135,15 @@ export class Peer {
   }
 
   /**
-   * Records that the current incarnation has ended, to recognise its late heartbeats. `certain` is false if that is
-   * only likely.
+   * Records that the current incarnation has ended, so that its late heartbeats are recognised. `isCertain` is false if
+   * it may still be alive, because the incarnation that replaces it has no later start time.
    */
-  retire(now: number, certain: boolean): void {
+  retire(now: number, isCertain: boolean): void {
     if (this.run === null || this.retired.some(({ run }) => run === this.run)) return;
     // The highest sequence number that the incarnation can have sent; Infinity if it sent no heartbeat.
-    const lastDue = certain ? this.last + Math.ceil((now - this.lastHeartbeatAt + MAX_SKEW_MS) / this.intervalMs) : -1;
+    const lastDue = isCertain
+      ? this.last + Math.ceil((now - this.lastHeartbeatAt + MAX_SKEW_MS) / this.intervalMs)
+      : -1;
     this.retired = [...this.retired.slice(1 - MAX_RETIRED), { run: this.run, lastDue }];
     this.detector = null;
   }
@@ -216,9 +218,9 @@ export class Peer {
     this.#origin = -Infinity;
   }
 
-  /** Records a heartbeat. @param timely - false if our own pause may have delayed it */
-  recordHeartbeat({ sequence, sentAt, load, metadata, offsetMs }: Heartbeat, now: number, timely: boolean): void {
-    if (timely && !this.hasUnreliableTiming && offsetMs === undefined) {
+  /** Records a heartbeat. @param isTimely - false if a pause of this process may have delayed it */
+  recordHeartbeat({ sequence, sentAt, load, metadata, offsetMs }: Heartbeat, now: number, isTimely: boolean): void {
+    if (isTimely && !this.hasUnreliableTiming && offsetMs === undefined) {
       this.detector!.heartbeat(now, sequence);
       this.#origin = now - sequence * this.intervalMs;
     } else {
@@ -289,8 +291,8 @@ export function statusOf(peer: Peer, now: number): HeartbeatPeer {
 }
 
 /**
- * A message belongs to the `current` incarnation, or `begins` a new one. Any other verdict drops the message, and names
- * the counter in `HeartbeatCounters` to increment.
+ * `current`: the message belongs to the peer's current incarnation. `begins`: it starts a new incarnation. With any
+ * other value, the message is dropped, and the counter of that name in `HeartbeatCounters` is incremented.
  */
 type IncarnationVerdict = 'current' | 'begins' | 'badRuns' | 'older' | 'retired' | 'stale';
 

@@ -134,7 +134,7 @@ const WEIGHT_OF_ZERO = 0.01;
  */
 function parseSrvRecords(records: readonly SrvRecord[]): DnsAnswer {
   const available = records.filter((record) => record.name !== '' && record.name !== '.');
-  const weighted = new Set(available.filter(({ weight }) => weight > 0).map(({ priority }) => priority));
+  const prioritiesWithWeights = new Set(available.filter(({ weight }) => weight > 0).map(({ priority }) => priority));
   let fault: MalformedError | null = null;
   const endpoints = available.flatMap(({ name, port, priority, weight }): Endpoint[] => {
     const host = canonicalHostName(name);
@@ -142,7 +142,7 @@ function parseSrvRecords(records: readonly SrvRecord[]): DnsAnswer {
       fault ??= new MalformedError(`the SRV record of ${name} has an invalid target, port, priority or weight`);
       return [];
     }
-    const share = weight > 0 ? weight : weighted.has(priority) ? WEIGHT_OF_ZERO : 1;
+    const share = weight > 0 ? weight : prioritiesWithWeights.has(priority) ? WEIGHT_OF_ZERO : 1;
     return [{ node: formatAddress(host, port), weight: share, priority }];
   });
   if (endpoints.length === 0 && fault !== null) throw fault as MalformedError;

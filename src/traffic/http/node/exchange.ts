@@ -1,7 +1,7 @@
 /**
- * The reverse proxy's forwarding of request bodies and responses. The base class `ProxiedRequest`
- * picks servers and retries. Its `call` is the current request to the upstream server, and its `host` is the state that
- * the whole proxy shares.
+ * Forwards the body of a client's request to the upstream server, and the server's response to the client. The base
+ * class `ProxiedRequest` picks servers and retries. It provides `call`, the current request to the upstream server, and
+ * `host`, the state that the whole reverse proxy shares.
  */
 import { STATUS_CODES, type IncomingMessage, type InformationEvent, type ServerResponse } from 'node:http';
 import type { Cancel } from '../../../base/core/clock.js';
@@ -46,7 +46,7 @@ export class Exchange extends ProxiedRequest {
   }
 
   protected get isClientSlow(): boolean {
-    return this.call!.isPaused || (this.call!.lacksBody && !this.#awaitsContinue);
+    return this.call!.isPaused || (this.call!.awaitsRequestBody && !this.#awaitsContinue);
   }
 
   protected prepare(): void {
@@ -91,7 +91,7 @@ export class Exchange extends ProxiedRequest {
 
   #onBodyData(data: Buffer): void {
     if (this.call === undefined) return; // the response finished early, so discard the rest of the request
-    this.isBodyBegun = true;
+    this.hasConsumedBody = true;
     if (this.isAnswered) this.onProgress();
     else this.awaitAnswer(this.host.pool.timeoutMs);
     if (!this.call.outgoing.write(data)) this.request.pause();

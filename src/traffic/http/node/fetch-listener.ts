@@ -51,13 +51,13 @@ async function serve(
 ): Promise<void> {
   if (hasDisconnected(outgoing)) return;
   const disconnected = new AbortController();
-  let reported: unknown;
+  let lastReported: unknown;
   /**
-   * If middleware has consumed the request body, the read error is reported at once, because the handler may swallow
-   * it. If the handler rethrows that error, do not report it twice.
+   * Reports an error unless it was just reported. Reading a body that middleware has consumed is reported at once, in
+   * case the handler swallows the error. But the handler may also rethrow it.
    */
   const reportOnce = (error: unknown): void => {
-    if (error === undefined || error !== reported) report((reported = error));
+    if (error === undefined || error !== lastReported) report((lastReported = error));
   };
   const upload = new Upload(incoming, reportOnce);
   const exchange = { incoming, outgoing, upload, disconnected: disconnected.signal, isEnded: false };

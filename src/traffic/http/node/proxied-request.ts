@@ -32,7 +32,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   /** The hop-by-hop headers that the proxy adds for its connection to the server. */
   protected hopFields: HeaderFields = [];
   /** Whether part of the body has been consumed, which rules out a retry. */
-  protected isBodyBegun = false;
+  protected hasConsumedBody = false;
   protected isEnded = false;
   /** The result to report to the balancer once the response is complete. */
   protected result = ANSWERED;
@@ -72,7 +72,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   }
 
   get canRepeat(): boolean {
-    return !this.isBodyBegun && this.call?.isTooLarge !== true;
+    return !this.hasConsumedBody && this.call?.isTooLarge !== true;
   }
 
   /** Whether response headers have been sent to the client. */

@@ -70,8 +70,8 @@ export class UpstreamCall {
   /**
    * Calls the listener once the request can be written.
    *
-   * @param checkForClose - whether to handle pending input before reusing a keep-alive connection, in case the server has
-   * closed it
+   * @param checkForClose - whether to handle pending input before reusing a keep-alive connection, in case the server
+   * has closed it
    */
   begin(checkForClose: boolean): void {
     const { outgoing } = this;
@@ -104,7 +104,7 @@ export class UpstreamCall {
    * Whether the call is waiting for more of the request body: the client has not sent all of it, and the part received
    * so far was forwarded to the server.
    */
-  get lacksBody(): boolean {
+  get awaitsRequestBody(): boolean {
     return this.isSent && !this.outgoing.writableEnded && this.outgoing.writableLength === 0;
   }
 

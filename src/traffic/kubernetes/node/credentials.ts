@@ -8,8 +8,8 @@ import { normalizePem } from '../../../base/core/pem.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 
-/** Returns a token or a certificate. @param isStale - whether to bypass the cached value */
-export type CredentialSource<Value> = (isStale: boolean) => Value | Promise<Value>;
+/** Returns a token or a certificate. @param forceRefresh - whether to bypass the cached value */
+export type CredentialSource<Value> = (forceRefresh: boolean) => Value | Promise<Value>;
 
 /** How long a file's contents are cached. The kubelet replaces a token at least two minutes before it expires. */
 const REREAD_MS = 60_000;
@@ -49,8 +49,8 @@ export class ServiceAccountFiles {
   async cachedSource(name: string, check: (option: string, text: string) => string): Promise<CredentialSource<string>> {
     let readAt = this.#clock.now();
     let newest = Promise.resolve(await this.read(name, check));
-    return (isStale) => {
-      if (!isStale && this.#clock.now() - readAt < REREAD_MS) return newest;
+    return (forceRefresh) => {
+      if (!forceRefresh && this.#clock.now() - readAt < REREAD_MS) return newest;
       readAt = this.#clock.now();
       const previous = newest;
       return (newest = this.read(name, check).catch((error: unknown) => (this.#report(error), previous)));

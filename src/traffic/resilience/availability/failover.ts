@@ -97,10 +97,10 @@ export class Failover {
     let response: T | undefined;
     try {
       for (const index of this.#order()) {
-        const attempt = { isUsed: false };
+        const attempt = { hasStarted: false };
         try {
           const result = await this.#breakers[index]!.run((signal) => {
-            attempt.isUsed = true;
+            attempt.hasStarted = true;
             return task(this.#targets[index]!, signal);
           }, options);
           const failure = responseFailureOf(result);
@@ -109,9 +109,9 @@ export class Failover {
           response = result;
         } catch (error) {
           checkSignal(options.signal);
-          if (attempt.isUsed && !this.#shouldFailOver(error)) throw error;
+          if (attempt.hasStarted && !this.#shouldFailOver(error)) throw error;
           // A target's own error is more informative than `circuit-open`.
-          if (attempt.isUsed || lastFailure === undefined) lastFailure = { error };
+          if (attempt.hasStarted || lastFailure === undefined) lastFailure = { error };
         } finally {
           if (this.#isStandby) this.#selectTarget();
         }

@@ -39,6 +39,7 @@ export class TimeLimit implements Policy {
   readonly kind: 'attempt-time-limit' | 'total-time-limit';
   readonly #timeoutMs: number;
   readonly #clock: Clock;
+  /** The deadlines of the open calls. A call's `expire` is set to `null` when the call ends. */
   readonly #deadlines: Deadlines<{ expire: (() => void) | null }>;
   #inFlight = 0;
   #timedOut = 0;
@@ -92,7 +93,7 @@ export class TimeLimit implements Policy {
     const unwatch = watchTimeout({ clock: this.#clock, signal }, () => {}, giveUp);
     this.#inFlight++;
     this.#deadlines.add(call, this.#clock.now() + this.#timeoutMs);
-    new Promise<T>((begin) => begin(task(controller.signal))).then(resolve, reject);
+    new Promise<T>((resolveTask) => resolveTask(task(controller.signal))).then(resolve, reject);
     try {
       const result = await promise;
       linkAbortToBody(result, controller, signal);

@@ -106,7 +106,7 @@ export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm 
   checkOptionKeys('gradient2', options, 'initial min max');
   let limit = initial;
   let longTermRttMs = 0;
-  let windows = 0;
+  let windowCount = 0;
   const search = new LimitSearch();
   const filter = new SampleFilter();
   return {
@@ -122,9 +122,10 @@ export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm 
       if (counts && filter.roundRttMs !== undefined)
         limit = Math.min(max, Math.max(min, search.next(limit, filter.roundRttMs, sample.inFlight + 1 > 0.9 * limit)));
       const { recentRttMs } = filter;
-      windows = Math.min(LONG_TERM_WINDOWS, windows + 1);
-      longTermRttMs += (sample.rttMs - longTermRttMs) / windows;
-      if (longTermRttMs > 2 * recentRttMs) longTermRttMs *= 0.95; // decay faster after an overload has inflated the average
+      windowCount = Math.min(LONG_TERM_WINDOWS, windowCount + 1);
+      longTermRttMs += (sample.rttMs - longTermRttMs) / windowCount;
+      // Decay faster after an overload has inflated the average.
+      if (longTermRttMs > 2 * recentRttMs) longTermRttMs *= 0.95;
       if (!isUnderused(limit, sample))
         limit = Math.min(max, Math.max(min, Math.min(search.ceiling, nextLimit(limit, longTermRttMs, recentRttMs))));
     },
@@ -163,7 +164,7 @@ export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
   const random = numberSource('random', options.random, systemRandom);
   let limit = initial;
   let minRttMs = Infinity;
-  let windows = 0;
+  let windowCount = 0;
   const whenToMeasure = (): number => limit * (MEASURE_AFTER + MEASURE_SPREAD * random());
   let measureAt = whenToMeasure();
   /**
@@ -188,8 +189,8 @@ export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
       minRttMs = Math.min(minRttMs, roundRttMs ?? Infinity);
       // Keep the limit until the minimum latency is known. A higher limit would add queueing delay to that measurement.
       if (minRttMs === Infinity && !dropped) return;
-      if (++windows >= measureAt) {
-        [windows, measureAt, probeRoundsLeft] = [0, whenToMeasure(), 2];
+      if (++windowCount >= measureAt) {
+        [windowCount, measureAt, probeRoundsLeft] = [0, whenToMeasure(), 2];
         return;
       }
       const delta = vegasDelta(limit, minRttMs, { ...sample, dropped });
@@ -203,8 +204,8 @@ function vegasDelta(limit: number, minRttMs: number, sample: ConcurrencySample):
   const step = Math.max(1, Math.floor(Math.log10(limit)));
   if (sample.dropped) return -step;
   if (isUnderused(limit, sample)) return 0;
-  const queue = Math.ceil(limit * (1 - minRttMs / sample.rttMs));
-  if (queue <= step) return 6 * step;
-  if (queue < 3 * step) return step;
-  return queue > 6 * step ? -step : 0;
+  const queueLength = Math.ceil(limit * (1 - minRttMs / sample.rttMs));
+  if (queueLength <= step) return 6 * step;
+  if (queueLength < 3 * step) return step;
+  return queueLength > 6 * step ? -step : 0;
 }

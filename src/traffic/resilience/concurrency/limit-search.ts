@@ -42,10 +42,10 @@ export class LimitSearch {
       return limit;
     }
     const reference = (this.#reference ??= { limit, rttMs });
-    const factor = limit / reference.limit;
-    if (factor >= REVIEW_FACTOR && rttMs / reference.rttMs > Math.sqrt(factor)) {
-      // Throughput is limit / latency, so above the square root, latency has grown more than throughput. Go back to
-      // slightly below the reference limit, in case that limit was already too high.
+    const limitRatio = limit / reference.limit;
+    if (limitRatio >= REVIEW_FACTOR && rttMs / reference.rttMs > Math.sqrt(limitRatio)) {
+      // Latency has grown by more than the square root of the limit's growth. Throughput is limit / latency, so it has
+      // grown less than latency. Go back to slightly below the reference limit, in case that was already too high.
       this.#isDraining = true;
       this.slowDown();
       this.ceiling = 0.9 * reference.limit;
@@ -53,8 +53,8 @@ export class LimitSearch {
     }
     // If a much higher limit added almost no latency, the server is not queueing. Use this latency as the new minimum,
     // because any lower value was noise or is out of date.
-    if (factor >= REVIEW_FACTOR && rttMs < 1.1 * reference.rttMs) this.#minRttMs = Math.max(rttMs, reference.rttMs);
-    if (factor >= REVIEW_FACTOR || factor < 1) this.#reference = { limit, rttMs };
+    if (limitRatio >= REVIEW_FACTOR && rttMs < 1.1 * reference.rttMs) this.#minRttMs = Math.max(rttMs, reference.rttMs);
+    if (limitRatio >= REVIEW_FACTOR || limitRatio < 1) this.#reference = { limit, rttMs };
     if (rttMs >= FLAT_LATENCY * this.#minRttMs) return limit;
     const grown = limit * (1 + this.#growth);
     this.#growth = Math.min(MAX_GROWTH, 2 * this.#growth);

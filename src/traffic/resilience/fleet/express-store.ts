@@ -66,7 +66,8 @@ export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLi
     async increment(key) {
       const { allowed, remaining, resetMs, retryAfterMs } = await limiter.consume(key);
       if (allowed) return { totalHits: Math.max(1, maxHits - remaining), resetTime: dateAfter(resetMs) };
-      const [numbers, resetTime] = [refusalsOf(key), dateAfter(retryAfterMs)];
+      const numbers = refusalsOf(key);
+      const resetTime = dateAfter(retryAfterMs);
       numbers[COUNT]!++;
       numbers[UNTIL] = Math.max(numbers[UNTIL]!, resetTime.getTime());
       return { totalHits: maxHits + 1, resetTime };

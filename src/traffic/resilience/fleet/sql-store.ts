@@ -67,7 +67,7 @@ export class SqlStore implements LimitStore {
   readonly #clock: Clock;
   readonly #report: Report;
   /** Whether PostgreSQL has shown that its default isolation is stricter than READ COMMITTED. */
-  #isStrict = false;
+  #hasStrictIsolation = false;
   #sweepCursor = '';
   #sweepAt = -Infinity;
   #chargesUntilSweep = 0;
@@ -134,10 +134,10 @@ export class SqlStore implements LimitStore {
    */
   async #readCommitted(database: Database, upsert: Upsert, values: readonly unknown[]): Promise<readonly Row[]> {
     try {
-      if (!this.#isStrict) return await database.connection((query) => upsert.autocommit(query, ...values));
+      if (!this.#hasStrictIsolation) return await database.connection((query) => upsert.autocommit(query, ...values));
     } catch (error) {
       if (classifySqlError(error) !== 'conflict') throw error;
-      this.#isStrict = true;
+      this.#hasStrictIsolation = true;
     }
     return database.transaction(async (query) => {
       await query('SET TRANSACTION ISOLATION LEVEL READ COMMITTED');
@@ -220,8 +220,8 @@ const ON_CONFLICT = {
 
 /** {@link debtAfter} in PostgreSQL. `$2` is the capacity. */
 function debtAfterSql(debt: string, cost: string, times: string): string {
-  const fitting = `floor(($2::float8 - ${debt}) / nullif(greatest(${cost}, 0), 0))`; // `least` ignores null
-  return `greatest(0, floor(${debt} + ${cost} * least(${times}, ${fitting})))::bigint`;
+  const fittingCalls = `floor(($2::float8 - ${debt}) / nullif(greatest(${cost}, 0), 0))`; // `least` ignores null
+  return `greatest(0, floor(${debt} + ${cost} * least(${times}, ${fittingCalls})))::bigint`;
 }
 
 /** Like {@link debtAfterSql}, for the charge at an index of a JSON list. */

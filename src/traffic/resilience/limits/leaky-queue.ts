@@ -59,10 +59,10 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   /** When the next call may pass, for each key with waiting calls. */
   readonly #deadlines: Deadlines<string>;
   /**
-   * Two timestamps per key: when its next call may pass, and the end of a short catch-up period. During that period,
-   * new calls may pass faster than the usual pace to make up for a late timer.
+   * Two timestamps per key. At the key's offset: when its next call may pass. At offset + 1: the end of a short
+   * catch-up period, in which new calls may pass faster than the usual pace to make up for a late timer.
    */
-  readonly #nextAt: KeyedNumbers;
+  readonly #keyTimes: KeyedNumbers;
   /** The FIFO queue of waiting calls for each key. */
   readonly #queues = new Map<string, LinkedMap<Deferred, Deferred>>();
   #queued = 0;
@@ -80,7 +80,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     const defaultMaxQueued = Math.min(Math.max(1000, Math.ceil(this.#maxWaitMs / this.#intervalMs)), 100_000);
     this.#maxQueued = checkNumber('maxQueued', options.maxQueued ?? defaultMaxQueued, { min: 0 });
     const maxKeys = checkNumber('maxKeys', options.maxKeys ?? 1_000_000, { min: 1 });
-    this.#nextAt = new KeyedNumbers(2, Math.max(this.#intervalMs, TIMER_SLACK_MS), maxKeys);
+    this.#keyTimes = new KeyedNumbers(2, Math.max(this.#intervalMs, TIMER_SLACK_MS), maxKeys);
     this.#clock = checkClock(options.clock);
     this.#deadlines = new Deadlines({
       clock: this.#clock,
@@ -130,9 +130,10 @@ export class LeakyQueue implements Policy, AsyncDisposable {
 
   #tryPassNow(key: string): boolean {
     const now = this.#clock.now();
-    const offset = this.#nextAt.offsetOf(key, now);
-    const { numbers } = this.#nextAt;
+    const offset = this.#keyTimes.offsetOf(key, now);
+    const { numbers } = this.#keyTimes;
     if (this.#queues.has(key) || numbers[offset]! > now) return false;
+    // During the catch-up period, continue the old schedule. Otherwise start a new one now.
     numbers[offset] = (now < numbers[offset + 1]! ? numbers[offset]! : now) + this.#intervalMs;
     return true;
   }
@@ -181,15 +182,15 @@ export class LeakyQueue implements Policy, AsyncDisposable {
 
   #msUntilNext(key: string): number {
     const now = this.#clock.now();
-    return Math.max(0, this.#nextAt.get(key, now) - now);
+    return Math.max(0, this.#keyTimes.get(key, now) - now);
   }
 
   /** Releases the key's calls that are due, and deletes its queue if none is left. */
   #releaseDue(key: string): void {
     const queue = this.#queues.get(key)!;
     const now = this.#clock.now();
-    const offset = this.#nextAt.offsetOf(key, now);
-    const { numbers } = this.#nextAt;
+    const offset = this.#keyTimes.offsetOf(key, now);
+    const { numbers } = this.#keyTimes;
     // Catch up after a late timer, but not so far that a long stall releases a burst.
     numbers[offset] = Math.max(numbers[offset]!, now - Math.max(this.#intervalMs / 2, TIMER_SLACK_MS));
     const hadCalls = queue.size > 0;

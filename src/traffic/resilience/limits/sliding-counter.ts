@@ -38,6 +38,8 @@ export function slidingCounter(rule: RateRule): LimitAlgorithm {
       const elapsed = advance(state, offset, now);
       const current = state[offset + CURRENT]!;
       const free = limit - calls - current;
+      // The previous window's calls count less as time passes. If the new calls fit into the current window, wait until
+      // enough of the previous calls have faded. Otherwise wait into the next window, until the current calls fade.
       if (free >= 0) return windowMs * (1 - free / state[offset + PREVIOUS]!) - elapsed;
       return windowMs - elapsed + Math.max(0, windowMs * (1 - (limit - calls) / current));
     },

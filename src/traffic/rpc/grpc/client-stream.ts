@@ -49,13 +49,14 @@ export class ClientStream {
   readonly #request: GrpcRequest;
   readonly #settings: GrpcSettings;
   readonly #openStreams: OpenCalls<ClientStream>;
-  readonly #releaseProcessHold = holdProcess(systemClock); // real sockets need the system clock, even with a custom clock
+  /** The process is kept alive through the system clock, even with a custom clock, because the sockets are real. */
+  readonly #releaseProcessHold = holdProcess(systemClock);
   readonly #output = deferred<unknown>();
   /**
    * The caller's async context (`AsyncLocalStorage`), restored when its input iterator or `onMetadata` is called. They
    * would otherwise run in the context of whichever call opened the connection.
    */
-  readonly #context: AsyncResource | undefined;
+  readonly #asyncContext: AsyncResource | undefined;
   readonly #unwatch: Cancel | undefined;
   #stream: ClientHttp2Stream | undefined;
   /**
@@ -63,12 +64,12 @@ export class ClientStream {
    * complete.
    */
   #resetController: AbortController | undefined;
-  #head: IncomingHttpHeaders | undefined;
+  #responseHeaders: IncomingHttpHeaders | undefined;
   #messages: IncomingMessages | undefined;
   #isEnded = false;
   #failure: { readonly reason: unknown } | undefined;
   /** The error with which Node.js destroyed the stream. */
-  #cause: unknown;
+  #streamError: unknown;
 
   constructor(request: GrpcRequest, settings: GrpcSettings, open: OpenCalls<ClientStream>) {
     const { leftMs: remainingMs, signal, call } = request.attempt;
@@ -77,7 +78,7 @@ export class ClientStream {
     this.#openStreams = open;
     this.deadline = open.clock.now() + remainingMs;
     if (call.onMetadata !== undefined || request.body instanceof OutgoingItems)
-      this.#context = new AsyncResource('GrpcCall');
+      this.#asyncContext = new AsyncResource('GrpcCall');
     this.#unwatch = signal && onAbort(signal, () => this.#cancel(signal.reason));
   }
 
@@ -104,7 +105,7 @@ export class ClientStream {
     const stream = this.#stream
       .on('response', (head, flags) => this.#onHeaders(head, (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0))
       .on('trailers', (trailers: IncomingHttpHeaders) => this.#onTrailers(trailers))
-      .on('error', (cause: unknown) => (this.#cause = cause))
+      .on('error', (cause: unknown) => (this.#streamError = cause))
       .on('end', ended)
       .on('close', ended);
     if (payload instanceof Uint8Array) stream.end(payload);
@@ -120,7 +121,7 @@ export class ClientStream {
 
   /** Fails the attempt at its deadline. If the server has not responded at all, pings it to check the connection. */
   expire(): void {
-    if (this.#stream !== undefined && this.#head === undefined) this.#request.connection.probe();
+    if (this.#stream !== undefined && this.#responseHeaders === undefined) this.#request.connection.probe();
     this.#cancel(this.#timeoutError());
   }
 
@@ -141,7 +142,7 @@ export class ClientStream {
       return;
     }
     for (let index = 0; !this.#isEnded; index++) {
-      const bytes = await this.#context!.runInAsyncScope(() => body.at(index));
+      const bytes = await this.#asyncContext!.runInAsyncScope(() => body.at(index));
       if (this.#isEnded) return;
       if (bytes === undefined) return void stream.end();
       await writeMessage(stream, bytes, this.#settings.compresses);
@@ -152,7 +153,7 @@ export class ClientStream {
     if (this.#isEnded) return;
     const { attempt, target, connection } = this.#request;
     const [status, headerError] = [parseStatus(head), errorOfHead(head, target.contentType, attempt.to)];
-    this.#head = head;
+    this.#responseHeaders = head;
     connection.markAnswered();
     if (status !== undefined && status.code !== 0 && (isLast || headerError !== undefined))
       return this.#onStatus(status, head);
@@ -183,13 +184,13 @@ export class ClientStream {
    */
   #onEndWithoutTrailers(): void {
     if (this.#isEnded) return;
-    const [stream, head, { connection }] = [this.#stream!, this.#head, this.#request];
+    const [stream, head, { connection }] = [this.#stream!, this.#responseHeaders, this.#request];
     const isEmpty = head !== undefined && stream.readableEnded && !stream.readableDidRead && !stream.rstCode;
     const status = isEmpty && !connection.isLost ? parseStatus(head) : undefined;
     if (status !== undefined) return this.#onStatus(status, head!);
     const refusal = head === undefined ? refusalOf(stream, connection) : undefined;
     const isLate = this.#openStreams.clock.now() >= this.deadline; // servers reset the stream at the deadline
-    this.#end(refusal ?? (isLate ? this.#timeoutError() : errorOfEnd(stream, connection, this.#cause)));
+    this.#end(refusal ?? (isLate ? this.#timeoutError() : errorOfEnd(stream, connection, this.#streamError)));
   }
 
   /**
@@ -198,7 +199,8 @@ export class ClientStream {
    */
   #onStatus(status: GrpcStatus, fields: IncomingHttpHeaders): void {
     const { attempt, target } = this.#request;
-    if (attempt.call.stream === 'none' && fields !== this.#head) this.#emitMetadata(this.#head!, 'headers');
+    if (attempt.call.stream === 'none' && fields !== this.#responseHeaders)
+      this.#emitMetadata(this.#responseHeaders!, 'headers');
     this.#emitMetadata(fields, 'trailers');
     this.#end(status.code === 0 ? undefined : errorOfStatus(status, target.path), true);
   }
@@ -206,7 +208,7 @@ export class ClientStream {
   #emitMetadata(fields: IncomingHttpHeaders, part: 'headers' | 'trailers'): void {
     const { onMetadata } = this.#request.attempt.call;
     if (onMetadata !== undefined)
-      this.#context!.runInAsyncScope(() => callListeners(() => onMetadata(metadataOf(fields), part)));
+      this.#asyncContext!.runInAsyncScope(() => callListeners(() => onMetadata(metadataOf(fields), part)));
   }
 
   /**

@@ -108,7 +108,8 @@ export class Connections {
    */
   #onRetired(server: ServerState, { hasAnswered, readyAt }: Connection, error: QuorateError): void {
     const now = this.#options.clock.now();
-    const count = hasAnswered || now - readyAt > BACKOFF.maxBackoffMs ? 0 : (server.failure?.count ?? 0) + 1;
+    const wasHealthy = hasAnswered || now - readyAt > BACKOFF.maxBackoffMs;
+    const count = wasHealthy ? 0 : (server.failure?.count ?? 0) + 1;
     server.connection = undefined;
     server.failure = count === 0 ? undefined : { error, count, retryAt: now + backOffMs(BACKOFF, count, this.#random) };
     if (count === REPORT_AT_FAILURES) this.#options.report(error);

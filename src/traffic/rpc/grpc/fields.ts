@@ -94,12 +94,12 @@ function percentEncode(text: string): string {
  * there is no `grpc-status`.
  */
 export function parseStatus(fields: IncomingHttpHeaders): GrpcStatus | undefined {
-  const { 'grpc-status': number, 'grpc-message': text = '', 'grpc-status-details-bin': packed } = fields;
-  if (number === undefined) return undefined;
-  if (!/^\d{1,9}$/.test(String(number))) {
+  const { 'grpc-status': codeText, 'grpc-message': text = '', 'grpc-status-details-bin': packed } = fields;
+  if (codeText === undefined) return undefined;
+  if (!/^\d{1,9}$/.test(String(codeText))) {
     return { code: 2, message: 'the server sent a grpc-status that is not a number', details: [] };
   }
-  const code = Number(number);
+  const code = Number(codeText);
   return { code, message: percentDecode(String(text)), details: packed === undefined ? [] : detailsOf(packed, code) };
 }
 

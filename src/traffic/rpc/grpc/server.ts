@@ -138,7 +138,8 @@ export class GrpcServer implements AsyncDisposable {
   /** Replaces the certificates. Only new connections use them. @throws InvalidOptionError */
   setTls(tls: GrpcTlsOptions): void {
     const context = checkGrpcTls(tls, 'server');
-    if (this.#listener instanceof SecureServer && !context.ca === !this.#settings.tls?.ca) {
+    const hasSameClientAuth = !context.ca === !this.#settings.tls?.ca;
+    if (this.#listener instanceof SecureServer && hasSameClientAuth) {
       return this.#listener.setSecureContext(context);
     }
     const allowed = 'of the same kind as when the server was opened; to turn TLS or ca on or off, open a new server';

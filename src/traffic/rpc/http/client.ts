@@ -167,15 +167,15 @@ async function send(input: unknown, call: OutgoingCall, sender: SendSettings): P
 async function request(input: unknown, exchange: HttpCall): Promise<unknown> {
   const { call, sender } = exchange;
   const { negotiation, common } = sender;
-  const agreed = negotiation.choose('', call);
-  const { type, input: inputCodec, output: outputCodec } = agreed ?? common;
+  const negotiated = negotiation.choose('', call);
+  const { type, input: inputCodec, output: outputCodec } = negotiated ?? common;
   try {
     const { type: sentType, bytes } = writeValue(input, type, inputCodec);
     const response = await post(exchange, input === undefined ? undefined : bytes, sentType, type);
     const output = await readBytes(response);
     return hasNoValue(response) ? null : decodeOutput(outputCodec, output);
   } catch (error) {
-    if (agreed === undefined || !negotiation.isRefusal(error, '', call, agreed)) throw error;
+    if (negotiated === undefined || !negotiation.isRefusal(error, '', call, negotiated)) throw error;
     return request(input, exchange);
   }
 }
@@ -265,23 +265,24 @@ function linesOf(
   onAbort(controller.signal, stop);
   sendEach(items, sending, (item) => sending.wait(() => lines.write(encodeLine(mapping.toJson(item))))).then(
     () => lines.end(),
-    (error: unknown) => error !== stopped && controller.abort(withUnknownOutcome(error)), // `stopped` is not a failure: a server that stops reading may still respond
+    // `stopped` is not a failure: a server that stops reading may still respond.
+    (error: unknown) => error !== stopped && controller.abort(withUnknownOutcome(error)),
   );
   return lines.body;
 }
 
 /** Detects support for streamed request bodies. Without it, `fetch` would send the string `[object ReadableStream]`. */
 function canStreamBodies(): boolean {
-  let isRead = false;
+  let readsDuplex = false;
   const init = {
     method: 'POST',
     body: new ReadableStream(),
     get duplex() {
-      isRead = true;
+      readsDuplex = true;
       return 'half';
     },
   };
-  return !new Request('http://localhost', init).headers.has('content-type') && isRead;
+  return !new Request('http://localhost', init).headers.has('content-type') && readsDuplex;
 }
 
 /** Decodes a stream item. A failure has the outcome `unknown`, because the call has already started. */

@@ -32,7 +32,7 @@ const PARSED_JSON_TYPE = 'application/vnd.quorate.parsed+json';
 /** A call in the native HTTP protocol. Streams are sent as JSON lines. */
 export class PlainCall extends FetchCall {
   readonly metadata: Metadata = Object.fromEntries(this.request.headers);
-  protected allowed = ['POST', 'PUT'];
+  protected allowedMethods = ['POST', 'PUT'];
   #maxItemBytes = Infinity;
   #isLabelledAsParsed = false;
   #stopKeepAlive: Cancel | undefined;
@@ -55,7 +55,7 @@ export class PlainCall extends FetchCall {
   protected async read(): Promise<Uint8Array | null> {
     const { request } = this;
     this.path = pathOf(request, this.settings.prefix);
-    if (!this.allowed.includes(request.method))
+    if (!this.allowedMethods.includes(request.method))
       throw new RequestError('method-not-allowed', 'calls must be POST requests');
     const { stream, codecs, takesInput } = this.server.route(this.path);
     const timeoutMs = parseTimeout(request.headers.get(TIMEOUT_HEADER));

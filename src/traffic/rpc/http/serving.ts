@@ -32,10 +32,11 @@ export function checkPrefix(prefix = ''): string {
 /** Extracts `service/method` from the URL. @throws RequestError with code `unknown-method` */
 export function pathOf(request: Request, prefix: string): string {
   const { pathname } = new URL(request.url);
-  const [, service = '', method = '', more] = pathname.startsWith(`${prefix}/`)
+  const [, service = '', method = '', extraSegment] = pathname.startsWith(`${prefix}/`)
     ? pathname.slice(prefix.length).split('/')
     : [];
-  if (more !== undefined || method === '') throw new RequestError('unknown-method', 'the path must be /service/method');
+  if (extraSegment !== undefined || method === '')
+    throw new RequestError('unknown-method', 'the path must be /service/method');
   return `${service}/${method}`;
 }
 
@@ -96,7 +97,7 @@ export abstract class FetchCall extends IncomingCall {
   /** The body of a streamed response. */
   protected output: BodyWriter | undefined;
   /** The HTTP methods that this path allows. */
-  protected abstract allowed: readonly string[];
+  protected abstract allowedMethods: readonly string[];
   readonly #response = deferred<Response>();
   #unwatch: Cancel | undefined;
   #releaseSlot: Cancel | undefined;
@@ -169,7 +170,7 @@ export abstract class FetchCall extends IncomingCall {
     headers.set(ERROR_FIELD, formatErrorField(error));
     if (retryAfterMs !== undefined) headers.set('retry-after', String(Math.ceil(retryAfterMs / 1000)));
     if (status === 401) headers.set('www-authenticate', this.settings.challenge);
-    if (status === 405) headers.set('allow', this.allowed.join(', '));
+    if (status === 405) headers.set('allow', this.allowedMethods.join(', '));
     this.respond(status, bytes, type, [...headers]);
   }
 

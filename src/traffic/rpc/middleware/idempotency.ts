@@ -74,7 +74,7 @@ function userOf(context: CallContext): string {
  * The default scope of idempotency keys when there is no store. Compatibility: it includes the `authorization` token,
  * because users of different tenants may have the same id.
  */
-function ownerInMemory(context: CallContext): string {
+function defaultOwnerInMemory(context: CallContext): string {
   return `${context.from} ${context.metadata.authorization ?? ''} ${userOf(context)}`;
 }
 
@@ -124,15 +124,15 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
       if (context.stream === 'none') context.setGracePeriod(GRACE_MS, store ? 'always' : 'after-timeout');
       return next(input, context);
     };
-    const once = (ownerId: unknown): Promise<unknown> => {
+    const runOnce = (ownerId: unknown): Promise<unknown> => {
       const name = JSON.stringify([context.service, context.method, ownerId, key]);
       const inputChecksum = crc32(codec.encode(canonicalize((store ? context.withoutDefaults(input) : input) ?? null)));
       return keys.once({ name, inputSum: inputChecksum, context, run });
     };
     if (store && owner === undefined) warnerOf(context)('owner', 'invalid-option', () => NO_OWNER_WARNING);
     if (owner === undefined)
-      return once(store ? userOf(context) || [hashKey128(authorization)] : ownerInMemory(context));
+      return runOnce(store ? userOf(context) || [hashKey128(authorization)] : defaultOwnerInMemory(context));
     const result: unknown = owner(context);
-    return isPromise(result) ? result.then(once) : once(result);
+    return isPromise(result) ? result.then(runOnce) : runOnce(result);
   };
 }

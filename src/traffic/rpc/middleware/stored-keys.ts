@@ -297,10 +297,11 @@ export class StoredKeys {
         const results = await Promise.all(entries.map(({ key }) => this.#deleteIfExpired(key)));
         // Servers that sweep at the same time duplicate each other's deletes. After losing a race, add a random delay.
         const jitterMs = results.includes('lost') ? systemRandom() * SWEEP_MS : 0;
+        // The next entry to expire follows the last one that is gone.
         const next = entries[results.map((result) => result === 'kept').lastIndexOf(false) + 1];
         const dueInMs = next && parseInt(next.key.slice(EXPIRY_PREFIX.length)) - this.#clock.wall();
         const pauseMs = dueInMs === undefined ? 0 : Math.min(Math.max(dueInMs, SWEEP_MS), this.#ttlMs);
-        if (jitterMs > 0) offsetMs = jitterMs;
+        if (jitterMs > 0) offsetMs = jitterMs; // later pauses keep this delay, so that the servers stay apart
         if (pauseMs + jitterMs > 0) await sleepInBackground(this.#clock, pauseMs + offsetMs);
       }
     } catch (error) {

@@ -64,7 +64,8 @@ class Writer {
     for (const name in fields) {
       const [field, value] = [fields[name]!, (values as Values)[name]];
       if (value === undefined) continue;
-      if (field[2] === undefined) this.#field(field, value);
+      const isRepeated = field[2] !== undefined;
+      if (!isRepeated) this.#field(field, value);
       else for (const item of value as readonly unknown[]) this.#field(field, item);
     }
     return this;

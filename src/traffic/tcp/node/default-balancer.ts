@@ -52,8 +52,8 @@ export class DefaultTcpBalancer extends WeightedLeastBusy {
     const hangUp = this.#hangUps.get(member);
     if (hangUp !== undefined) hangUp.pickedAt ??= now;
     return observeLease(lease, (result) => {
-      const at = this.#clock.now();
-      if (result === CLOSED_BY_SERVER && at - now < HANG_UP_MS) this.#hangUps.set(member, { at });
+      const endedAt = this.#clock.now();
+      if (result === CLOSED_BY_SERVER && endedAt - now < HANG_UP_MS) this.#hangUps.set(member, { at: endedAt });
     });
   }
 

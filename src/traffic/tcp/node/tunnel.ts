@@ -49,7 +49,7 @@ export class Tunnel {
   /** The result to report to the balancer when an open connection ends. */
   #result = ANSWERED;
   #idleLimitMs = Infinity;
-  #activeAt = 0;
+  #lastActivityAt = 0;
 
   constructor(client: Socket, host: TunnelHost) {
     const { balancer, budget, maxAttempts, defaults, clock, timeoutMs } = host.pool;
@@ -150,14 +150,14 @@ export class Tunnel {
     prepare(upstream);
     if (proxyProtocol) upstream.write(proxyHeaderFor(client, proxyProtocol));
     client.pipe(upstream).pipe(client);
-    const halfClosed = (): void => this.#limitIdleTime(silenceTimeoutMs);
-    client.on('end', halfClosed);
+    const onHalfClose = (): void => this.#limitIdleTime(silenceTimeoutMs);
+    client.on('end', onHalfClose);
     upstream.on('end', () => {
       if (!client.readableEnded) this.#result = CLOSED_BY_SERVER;
     });
-    upstream.on('end', halfClosed).on('close', () => this.#onClose(upstream, client));
+    upstream.on('end', onHalfClose).on('close', () => this.#onClose(upstream, client));
     this.#limitIdleTime(idleTimeoutMs);
-    if (client.readableEnded) halfClosed();
+    if (client.readableEnded) onHalfClose();
   }
 
   /**
@@ -184,7 +184,7 @@ export class Tunnel {
    */
   #limitIdleTime(limitMs: number): void {
     if (this.#state === 'over' || limitMs >= this.#idleLimitMs) return;
-    const recordActivity = (): void => void (this.#activeAt = this.#host.pool.clock.now());
+    const recordActivity = (): void => void (this.#lastActivityAt = this.#host.pool.clock.now());
     if (this.#idleLimitMs === Infinity) {
       this.#client.on('data', recordActivity);
       this.#upstream!.on('data', recordActivity);
@@ -192,12 +192,12 @@ export class Tunnel {
     this.#idleLimitMs = limitMs;
     this.#cancelTimer?.();
     recordActivity();
-    this.#checkIdleTime(this.#activeAt);
+    this.#checkIdleTime(this.#lastActivityAt);
   }
 
   #checkIdleTime(now: number): void {
     const { pool, settings } = this.#host;
-    const remainingMs = this.#activeAt + this.#idleLimitMs - now;
+    const remainingMs = this.#lastActivityAt + this.#idleLimitMs - now;
     if (remainingMs > 0) {
       this.#cancelTimer = onDeadline(pool.clock, remainingMs, (later) => this.#checkIdleTime(later));
       return;

@@ -44,7 +44,7 @@ export class ConnectCall extends FetchCall {
   readonly metadata = Object.assign(metadataOf(Object.fromEntries(this.request.headers)), {
     host: this.request.headers.get('host') ?? new URL(this.request.url).host,
   });
-  protected allowed = ['POST'];
+  protected allowedMethods = ['POST'];
   readonly #query = this.request.method === 'GET' ? new URL(this.request.url).searchParams : undefined;
 
   protected async read(): Promise<Uint8Array | null> {
@@ -52,8 +52,8 @@ export class ConnectCall extends FetchCall {
     this.path = pathOf(request, this.settings.prefix);
     const route = this.server.route(this.path);
     this.kind = route.stream;
-    if (allowsGet(this.kind, route.codecs.get(PROTOBUF_TYPE))) this.allowed = ['GET', 'POST'];
-    if (!this.allowed.includes(request.method)) throw notAllowed(request.method, route);
+    if (allowsGet(this.kind, route.codecs.get(PROTOBUF_TYPE))) this.allowedMethods = ['GET', 'POST'];
+    if (!this.allowedMethods.includes(request.method)) throw notAllowed(request.method, route);
     this.#chooseCodecs(route);
     this.admit();
     this.watch(parseTimeout(request.headers.get(CONNECT_TIMEOUT_HEADER), CONNECT_TIMEOUT_HEADER), () =>

@@ -63,16 +63,19 @@ function splitSchema(source: OpenApiObject, root: string, prefix: string): (read
   if (typeof $schema === 'string' && !$schema.includes('2020-12')) {
     throw new TypeError(`the schema uses ${$schema}, but OpenAPI 3.1 needs draft 2020-12`);
   }
-  const [names, taken] = [new Map<string, string>(), new Set([root])];
+  /** The component name for each key of `$defs`. */
+  const names = new Map<string, string>();
+  const usedNames = new Set([root]);
   for (const key of Object.keys($defs as OpenApiObject)) {
     let name = prefix + (key.replace(/[^\w.-]/g, '_') || '_');
-    while (taken.has(name)) name += '_';
-    taken.add(name);
+    while (usedNames.has(name)) name += '_';
+    usedNames.add(name);
     names.set(key, name);
   }
   const rewrite = (reference: string): string => {
     const pointer = typeof $id === 'string' && reference === $id ? '#' : reference;
     const keys = keysOf(pointer, source);
+    // Replace the start of the pointer, `#/$defs/key` or `#`, with the path of the component.
     const [name, depth] = keys[0] === '$defs' ? [names.get(keys[1]!), 3] : [root, 1];
     return [SCHEMAS + name, ...pointer.split('/').slice(depth)].join('/');
   };

@@ -24,6 +24,7 @@ export function fieldsFromJson(layout: Layout, json: unknown): MessageValues {
   if (wellKnownType === 'Duration') return timeOf(parseDuration(text) ?? refuse('must be a duration such as "1.5s"'));
   if (wellKnownType === 'FieldMask')
     return parseMask(text) ?? refuse('must be paths in camel case, such as "userId,name"');
+  // `Value` has one field for each kind of JSON value. The remaining well-known types keep their value in field 1.
   if (wellKnownType !== undefined) return { [byId[wellKnownType === 'Value' ? kindOf(json) : 1]!.name]: json };
   const values = Object.create(null) as MessageValues;
   for (const key of Object.keys(objectOf(json))) {
