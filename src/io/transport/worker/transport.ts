@@ -133,7 +133,7 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
     try {
       message = channel.codec.decode(body);
     } catch (error) {
-      connection.refuse('malformed', `a message on channel ${channel} is malformed`, error);
+      connection.refuse('malformed', `a message on channel ${name} is malformed`, error);
       return;
     }
     connection.received++;
