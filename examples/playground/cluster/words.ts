@@ -80,7 +80,7 @@ const refusals: Readonly<Record<Refusal, string>> = {
   notLeader: 'Only the leader takes requests.',
   overloaded: 'Too much waits for a majority already.',
   transferring: 'Leadership is being handed over.',
-  changing: 'Another change of members is under way. Wait until it is committed.',
+  changing: 'Another membership change is in progress. Wait until it is committed.',
   invalidChange: 'The change would leave the cluster without a member that votes.',
   noSuccessor: 'No other server can lead.',
   timeout: 'Nobody took over in time.',

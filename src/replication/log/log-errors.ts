@@ -74,7 +74,7 @@ export function proposalLostError(): QuorateError {
 
 /** The node can no longer tell whether a membership change succeeded. Code `proposal-lost`, outcome `unknown`. */
 export function lostChangeError(): QuorateError {
-  return unknownOutcomeError('the change of members', 'look at the members in status()');
+  return unknownOutcomeError('the membership change', 'look at the members in status()');
 }
 
 function unknownOutcomeError(subject: string, advice: string): QuorateError {
@@ -191,6 +191,6 @@ export function silentVoterError(id: NodeId, timeoutMs: number, problems: readon
   const problem = problems.find(({ member }) => member === id);
   const reason = problem === undefined ? '' : ` (${problem.message})`;
   const remedy = 'it stays a learner: start it and make the change again, or remove it ("quorate cluster remove ID")';
-  const message = `the change of members was abandoned, since ${id} did not answer for ${timeoutMs} ms${reason}; ${remedy}`;
+  const message = `the membership change was abandoned, since ${id} did not answer for ${timeoutMs} ms${reason}; ${remedy}`;
   return new QuorateError('timeout', message, { outcome: 'unknown' });
 }

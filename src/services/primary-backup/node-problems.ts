@@ -111,7 +111,7 @@ export function notInSyncError(backups: readonly NodeId[]): QuorateError {
   return new QuorateError('no-successor', `${detail}; wait for the event inSync, or see status().problems`);
 }
 
-/** How many voters must answer after a change of members. */
+/** How many voters must answer after a membership change. */
 export function votersNeeded({ settings, state }: Pick<ProblemContext, 'settings' | 'state'>): number {
   return Math.min(minCopies(settings.tuning), state.store.record?.copies ?? 1);
 }

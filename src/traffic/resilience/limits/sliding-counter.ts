@@ -12,6 +12,7 @@ const [WINDOW, CURRENT, PREVIOUS] = [0, 1, 2];
 export function slidingCounter(rule: RateRule): LimitAlgorithm {
   refuseBurst(rule);
   const { limit, windowMs } = rule;
+  const roundingError = Math.min(1e-9 * limit, 1e-6);
   /** Advances a key to the current window, and returns the milliseconds elapsed in it. */
   const advance = (state: Float64Array, offset: number, now: number): number => {
     const window = Math.floor(now / windowMs);
@@ -28,7 +29,7 @@ export function slidingCounter(rule: RateRule): LimitAlgorithm {
     const elapsed = advance(state, offset, now) / windowMs;
     const calls = limit - state[offset + CURRENT]! - state[offset + PREVIOUS]! * (1 - elapsed);
     // Without this, a floating-point error could turn one remaining call into 0.999…, which rounds down to none.
-    return Math.abs(calls - Math.round(calls)) <= 1e-9 * limit ? Math.round(calls) : calls;
+    return Math.abs(calls - Math.round(calls)) <= roundingError ? Math.round(calls) : calls;
   };
   return {
     width: 3,
