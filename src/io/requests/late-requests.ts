@@ -18,7 +18,7 @@ export interface RequestHooks {
    * Called when the request times out or is aborted. The callback can then wait for a late reply, and must eventually
    * call `release`.
    */
-  keep?(request: LateRequest): void;
+  trackLate?(request: LateRequest): void;
   /**
    * Called after sending, with a function that resends the request. The peer ignores the duplicate if it is still
    * processing the original.

@@ -471,15 +471,15 @@ export class ChannelRequests implements Requests {
   }
 
   /**
-   * Stops waiting for the request, and sends the peer a cancellation. If the caller has a `keep` hook to wait for a
-   * late reply, the request is passed to that hook instead of being cancelled.
+   * Stops waiting for the request, and sends the peer a cancellation. If the caller has a `trackLate` hook to wait for
+   * a late reply, the request is passed to that hook instead of being cancelled.
    */
   #cancel({ to, id, waiter: { hooks } }: PendingRequest): void {
     this.#remove(to, id);
     const cancel = (): void =>
       void (this.#closed || this.#channel.send(to, { type: 'cancel', run: this.#incarnation, id }));
-    if (hooks?.keep === undefined) cancel();
-    else hooks.keep(this.#late.add(to, id, cancel));
+    if (hooks?.trackLate === undefined) cancel();
+    else hooks.trackLate(this.#late.add(to, id, cancel));
   }
 }
 

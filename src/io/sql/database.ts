@@ -1,6 +1,6 @@
 /**
- * `Database` runs transactions on any SQL driver, and retries them after conflicts. A transaction is not retried if it
- * was split (`isSplit`), which means that one of the user's statements has already committed part of it.
+ * `Database` runs transactions on any SQL driver, and retries them after conflicts. A transaction is not retried if one
+ * of the user's statements has already committed part of it.
  */
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
@@ -187,7 +187,7 @@ export class Database {
           if (bounds.closes === true) connection.isBroken = true;
         }
       });
-    return this.retryConflicts(attempt, () => statements?.isSplit !== true);
+    return this.retryConflicts(attempt, () => statements?.isPartlyCommitted !== true);
   }
 
   /**

@@ -1,7 +1,7 @@
 /**
  * Limits how many pool connections are used by the transactions in which user handlers run, so that handlers blocked on
- * a locked table cannot exhaust the application's pool. This quota is called a share, and each running handler holds
- * one of its slots. The library's SQL backends have a separate quota, because handlers may call them.
+ * a locked table cannot exhaust the application's pool. Each running handler holds one slot of this quota. The
+ * library's SQL backends have a separate quota, because handlers may call them.
  */
 import { sharedWeakMap } from '../../base/core/copies.js';
 import { after } from '../../base/waiting/index.js';
@@ -20,13 +20,13 @@ const IDLE_CHECK_MS = 1000;
  */
 const MAX_BLOCKED_CHECKS = 120;
 
-interface HandlerShare {
+interface HandlerQuota {
   readonly slots: Slots;
   /** How many more blocked handlers may free their slots, and still leave one connection to the application. */
   spareConnections: number;
 }
 
-const shares = /* @__PURE__ */ sharedWeakMap<KnownPool, HandlerShare>('handler-share.shares');
+const quotas = /* @__PURE__ */ sharedWeakMap<KnownPool, HandlerQuota>('handler-share.shares');
 
 interface HandlerOptions {
   /** Aborts the attempt: a statement that is still unanswered a second later is killed. */
@@ -37,17 +37,17 @@ interface HandlerOptions {
 
 type Work<Result> = (query: Query) => Result | Promise<Result>;
 
-/** Runs a handler in a transaction, within the handlers' share of the pool. */
+/** Runs a handler in a transaction, within the handlers' quota of the pool. */
 export function handlerTransaction<Result>(
   database: Database,
   work: Work<Result>,
   options?: HandlerOptions,
 ): Promise<Result> {
-  return inHandlerShare(database, work, (tracked) => database.transaction(tracked), options);
+  return withinHandlerQuota(database, work, (tracked) => database.transaction(tracked), options);
 }
 
-/** Like {@link handlerTransaction}, for a transaction that `open` runs. A pool from an unknown driver has no share. */
-export async function inHandlerShare<Result, Answer>(
+/** Like {@link handlerTransaction}, for a transaction that `open` runs. A pool from an unknown driver has no quota. */
+export async function withinHandlerQuota<Result, Answer>(
   database: Database,
   work: Work<Result>,
   open: (work: Work<Result>) => Promise<Answer>,
@@ -55,10 +55,10 @@ export async function inHandlerShare<Result, Answer>(
 ): Promise<Answer> {
   const pool = knownPoolOf(database);
   if (pool === undefined) return open(work);
-  if (!shares.has(pool))
-    shares.set(pool, { slots: new Slots(pool.share), spareConnections: (pool.size ?? 0) - pool.share - 1 });
-  const share = shares.get(pool)!;
-  const { slots } = share;
+  if (!quotas.has(pool))
+    quotas.set(pool, { slots: new Slots(pool.share), spareConnections: (pool.size ?? 0) - pool.share - 1 });
+  const quota = quotas.get(pool)!;
+  const { slots } = quota;
   // `true` permits the use of all slots, including the slot that is normally reserved for session renewals.
   let tag: string | undefined = await slots.acquire(waitSignal, true);
   let connection: LeasedConnection | undefined;
@@ -70,8 +70,8 @@ export async function inHandlerShare<Result, Answer>(
   };
   // A handler with no running statement may be waiting for another handler, so keeping its slot could deadlock.
   const freeIfIdle = (): void => {
-    usesSpare = ++checkCount >= MAX_BLOCKED_CHECKS && share.spareConnections > 0;
-    if (usesSpare) share.spareConnections--;
+    usesSpare = ++checkCount >= MAX_BLOCKED_CHECKS && quota.spareConnections > 0;
+    if (usesSpare) quota.spareConnections--;
     if (usesSpare || (connection !== undefined && connection.pending === undefined)) free();
     else cancel = after(database.clock, IDLE_CHECK_MS, freeIfIdle);
   };
@@ -83,7 +83,7 @@ export async function inHandlerShare<Result, Answer>(
       return work(query);
     });
   } finally {
-    if (usesSpare) share.spareConnections++;
+    if (usesSpare) quota.spareConnections++;
     free();
   }
 }

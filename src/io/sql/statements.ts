@@ -50,7 +50,7 @@ export class Statements {
   /** Listeners to call after the commit. */
   readonly listeners = new Set<() => void>();
   /** Whether a user statement has ended the transaction early, so that part of the work may already be committed. */
-  isSplit = false;
+  isPartlyCommitted = false;
   readonly dialect: SqlDialect;
   readonly connection: LeasedConnection;
   readonly #bounds: TransactionBounds;
@@ -159,7 +159,7 @@ export class Statements {
     const control = transactionControlOf(text);
     const isStillOpen = await isInTransaction(this.dialect, this.connection.query);
     const isNewTransaction = control !== undefined && (control !== 'begin' || this.dialect === 'mysql');
-    if (!isStillOpen || isNewTransaction) this.#markSplit(text);
+    if (!isStillOpen || isNewTransaction) this.#markPartlyCommitted(text);
     if (isStillOpen) this.#state = 'open';
   }
 
@@ -172,12 +172,12 @@ export class Statements {
     const isEnded = transactionControlOf(text) === 'commit' ? undefined : endsTransaction(dialect, error);
     // Return if the transaction is still open. Ask the server when the error alone does not show that.
     if (!(isEnded ?? !(await isInTransaction(dialect, this.connection.query)))) return;
-    if (dialect === 'mysql' && commitsImplicitly(text)) this.#markSplit(text);
+    if (dialect === 'mysql' && commitsImplicitly(text)) this.#markPartlyCommitted(text);
     else this.fail(error);
   }
 
-  #markSplit(text: string): void {
-    this.isSplit = true;
+  #markPartlyCommitted(text: string): void {
+    this.isPartlyCommitted = true;
     if (this.#bounds.indivisible === true) throw new QuorateError('transaction-over', SPLIT_MESSAGE);
     this.#warnOnce(SPLIT_MESSAGE, 'transaction-divided', () => `a transaction is no longer atomic: ${SPLIT_MESSAGE}`);
     if (this.dialect === 'mysql' && locksTables(text)) this.#state = 'locked';

@@ -14,7 +14,7 @@ import { isMemberSource, MemberList } from '../../traffic/balancer/members/membe
 import { PeerWaits } from '../../traffic/balancer/members/peer-waits.js';
 import type { Endpoint } from '../../traffic/health/endpoint.js';
 import { ChangingGroupMachine, type GroupCommand } from './changing-group.js';
-import { MAX_KEPT, type BroadcastOptions } from './machine.js';
+import { DEFAULT_MAX_BUFFERED, type BroadcastOptions } from './machine.js';
 import { parseMessage, type BroadcastMessage } from './messages.js';
 import { initialState, type BroadcastOutput, type BroadcastState } from './state.js';
 
@@ -24,7 +24,8 @@ export interface CausalBroadcastOptions extends BroadcastOptions, ReportOptions 
   readonly transport: Pick<Transport, 'channel' | 'id'>;
   /**
    * The ids of all members, with or without this member; or a source, such as a registry, that yields them on each
-   * change. A source's id of the form `host:port` or a URL is dialed. See also {@link CausalBroadcast.setMembers}.
+   * change. If a source yields an id of the form `host:port` or a URL, the transport connects to that address. See also
+   * {@link CausalBroadcast.setMembers}.
    */
   readonly members: Iterable<NodeId> | AsyncIterable<readonly NodeId[] | readonly Endpoint[]>;
   /** The channel of the transport, the same on all members. @defaultValue `'causal-broadcast'` */
@@ -51,8 +52,9 @@ export interface CausalBroadcastEvents {
    */
   lost: [sender: NodeId, count: number];
   /**
-   * A member restarted, or has not answered for `giveUpAfterMs` since this one started. Values that it sent before that
-   * start and that have not arrived will not be delivered.
+   * A sender's earlier values that have not arrived will not be delivered. If the sender restarted, or had removed the
+   * local member for a while, these are the values that it sent until then. If the sender has not answered for
+   * `giveUpAfterMs` since the local member started, they are the values from before the local member's start.
    */
   resumed: [sender: NodeId];
   /** The broadcast has stopped permanently. Without a listener or `onError`, the error is uncaught. */
@@ -101,7 +103,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     this.#clock = checkedClock;
     this.#waits = new PeerWaits(checkedClock);
     this.#machine = new ChangingGroupMachine(options, state, () => this.#waits.wake());
-    this.#maxUnsent = options.maxKept ?? MAX_KEPT;
+    this.#maxUnsent = options.maxKept ?? DEFAULT_MAX_BUFFERED;
     this.#driver = new ChannelDriver({
       machine: this.#machine,
       clock: checkedClock,
@@ -136,7 +138,8 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
    * afterwards. Returns at once. A value that does not fit into a message is lost, and reported as `too-large`.
    *
    * @throws ClosedError once closed
-   * @throws QuorateError with code `overloaded` if `maxKept` values already wait for the first list of a source
+   * @throws QuorateError with code `overloaded` if `members` is a source that has not yielded a list yet, and
+   * `maxKept` values are already queued
    */
   send(value: unknown): void {
     this.#driver.requireOpen();

@@ -14,7 +14,7 @@ import type { BroadcastCommand, BroadcastOutput, BroadcastState } from './state.
 /** The default of `giveUpAfterMs`. */
 export const GIVE_UP_AFTER_MS = 10_000;
 /** The default of `maxKept`. */
-export const MAX_KEPT = 1000;
+export const DEFAULT_MAX_BUFFERED = 1000;
 
 /** The maximum number of values resent per request. A member that lacks more asks again. */
 const MAX_RESENT = 100;
@@ -77,7 +77,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     const {
       exchangeEveryMs = 200,
       giveUpAfterMs = GIVE_UP_AFTER_MS,
-      maxKept = MAX_KEPT,
+      maxKept = DEFAULT_MAX_BUFFERED,
     } = checkOptions('options', options);
     this.#options = {
       exchangeEveryMs: checkNumber('exchangeEveryMs', exchangeEveryMs, { min: 1, integer: false }),
@@ -137,7 +137,7 @@ export class CausalBroadcastMachine extends BaseMachine<
       peers[peer] = { run: null, known: {}, first: seen[id]! + 1 };
       this.#sendSeen(peer, true);
     }
-    this.#pruneKept();
+    this.#pruneRetained();
     this.#deliver(); // buffered values no longer have to wait for values from the removed members
   }
 
@@ -172,7 +172,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     peer.run = run;
     peer.known = pruneVector(mergeVectors(peer.known, seen), [state.id, ...Object.keys(state.peers)]);
     if (this.#advanceRunPast(Math.max(knownRun ?? 0, seen[state.id] ?? 0))) return;
-    this.#pruneKept();
+    this.#pruneRetained();
     const isKnown = knownRun === state.run;
     if (isKnown) {
       this.#acceptHandshake(from, first);
@@ -298,7 +298,7 @@ export class CausalBroadcastMachine extends BaseMachine<
   }
 
   /** Drops the retained values that all members have received. */
-  #pruneKept(): void {
+  #pruneRetained(): void {
     const { peers, kept } = this.state();
     for (const sender in kept) {
       let seenByAll = Infinity;

@@ -146,12 +146,12 @@ export class Dissemination {
    * that update goes first, so that the receiver can refute it.
    */
   takePiggyback(to: NodeId): Piggyback {
-    const accusation = this.#group.members.accusation(to);
-    const isAccused = accusation !== undefined;
-    if (!isAccused && this.#updates.size + this.#events.size === 0) return { updates: NONE, events: NONE };
-    const updates: MemberUpdate[] = isAccused ? [accusation] : [];
+    const updateToRefute = this.#group.members.updateIfNotAlive(to);
+    const mustRefute = updateToRefute !== undefined;
+    if (!mustRefute && this.#updates.size + this.#events.size === 0) return { updates: NONE, events: NONE };
+    const updates: MemberUpdate[] = mustRefute ? [updateToRefute] : [];
     const events: GroupEvent[] = [];
-    const bytes = this.#group.options.maxPacketBytes - MESSAGE_BYTES - (isAccused ? updateBytes(accusation) : 0);
+    const bytes = this.#group.options.maxPacketBytes - MESSAGE_BYTES - (mustRefute ? updateBytes(updateToRefute) : 0);
     const limit = this.#retransmitLimit();
     if (this.#events.size > 0) this.#eventsFirst = !this.#eventsFirst;
     if (this.#eventsFirst) this.#updates.take(updates, this.#events.take(events, bytes, limit), limit);

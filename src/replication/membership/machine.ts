@@ -47,7 +47,7 @@ export class MembershipMachine implements Machine<
     const group = (this.#group = new Group(resolveOptions(options), state));
     const gossip = (this.#gossip = new Dissemination(group, state));
     this.#memberUpdates = new MemberUpdates(group, gossip);
-    this.#probing = new Probing(group, gossip, state, (name, run, now) => this.#memberUpdates.accuse(name, run, now));
+    this.#probing = new Probing(group, gossip, state, (name, run, now) => this.#memberUpdates.suspect(name, run, now));
     this.#exchange = new Exchange(group, state);
     this.#events = new GroupEvents(group, gossip, state);
     this.#ownRecord = new OwnRecord(group, gossip, {
@@ -275,8 +275,9 @@ export class MembershipMachine implements Machine<
     const { members, time, ask, digest } = sync;
     this.#group.time = Math.max(this.#group.time, time);
     for (const member of members) {
-      const isAccused = member.state === 'failed' || member.state === 'suspect';
-      if (!isAccused || member.name === this.#group.self.name) this.#applyUpdate({ member, accuser: null }, from, now);
+      const isSuspectOrFailed = member.state === 'failed' || member.state === 'suspect';
+      if (!isSuspectOrFailed || member.name === this.#group.self.name)
+        this.#applyUpdate({ member, accuser: null }, from, now);
       else if (member.name !== from && (member.state === 'suspect' || this.#memberUpdates.isLive(member.name)))
         this.#applyUpdate({ member: withState(member, 'suspect'), accuser: from }, from, now);
     }

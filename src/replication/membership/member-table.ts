@@ -95,11 +95,11 @@ export class MemberTable {
 
   latestUpdate(name: NodeId): MemberUpdate | undefined {
     const member = this.get(name);
-    return this.accusation(name) ?? (member && { member, accuser: null });
+    return this.updateIfNotAlive(name) ?? (member && { member, accuser: null });
   }
 
   /** The latest update about a member that is suspected, has failed or has left. */
-  accusation(name: NodeId): MemberUpdate | undefined {
+  updateIfNotAlive(name: NodeId): MemberUpdate | undefined {
     return (this.#suspects.get(name) ?? this.#departedMembers.get(name))?.update;
   }
 

@@ -71,7 +71,7 @@ export class MemberUpdates {
   }
 
   /** Suspects a member after a failed probe, unless it has restarted since. */
-  accuse(name: NodeId, run: string, now: number): void {
+  suspect(name: NodeId, run: string, now: number): void {
     const member = this.#group.members.get(name);
     if (member?.run !== run || !isLive(member)) return;
     this.#group.counters.accused++;

@@ -56,7 +56,7 @@ const NACK_FRACTION = 0.8;
 export class Probing {
   readonly #group: Group;
   readonly #gossip: Dissemination;
-  readonly #accuse: (name: NodeId, run: string, now: number) => void;
+  readonly #onProbeFailed: (name: NodeId, run: string, now: number) => void;
   #sequence: number;
   #slowness: number;
   /** When the current probe fails and the next probe starts. */
@@ -70,16 +70,16 @@ export class Probing {
    */
   readonly #relayedPings = new LinkedMap<number, RelayedPing>();
 
-  /** @param accuse - called when a probed member did not answer */
+  /** @param onProbeFailed - called when a probed member did not answer */
   constructor(
     group: Group,
     gossip: Dissemination,
     state: MembershipState,
-    accuse: (name: NodeId, run: string, now: number) => void,
+    onProbeFailed: (name: NodeId, run: string, now: number) => void,
   ) {
     this.#group = group;
     this.#gossip = gossip;
-    this.#accuse = accuse;
+    this.#onProbeFailed = onProbeFailed;
     const { sequence, slowness, probe, relayed } = state.probing;
     this.#sequence = sequence;
     this.#slowness = slowness;
@@ -187,7 +187,7 @@ export class Probing {
     // so raise its slowness score.
     this.adjustSlowness(probe.helpers.length === 0 ? 1 : probe.helpers.length - probe.nacks);
     this.#probe = null;
-    this.#accuse(probe.target, probe.run, now);
+    this.#onProbeFailed(probe.target, probe.run, now);
   }
 
   #startProbe(now: number): void {

@@ -13,7 +13,7 @@ export interface RetriedCall extends RequestHooks {
   /**
    * Takes over an attempt that the sender has stopped waiting for, so that its late answer can still settle the call.
    */
-  keep(request: LateRequest): void;
+  trackLate(request: LateRequest): void;
   /** Whether an earlier attempt is still open at this member. */
   waitsFor(member: NodeId): boolean;
 }
@@ -55,7 +55,7 @@ export class Attempts implements RetriedCall {
     return this.#openAttempts.length > 0;
   }
 
-  keep(request: LateRequest): void {
+  trackLate(request: LateRequest): void {
     if (this.isEnded) return request.release();
     if (this.isLongPoll) request.cancel();
     // Over the limit, drop an attempt from the middle, which is the least likely to be answered first. On a slow link
@@ -100,7 +100,7 @@ export class BatchedCalls implements RetriedCall {
     return this.#calls.some((call) => call?.waitsFor(member) === true);
   }
 
-  keep(request: LateRequest): void {
+  trackLate(request: LateRequest): void {
     let unreleasedCalls = this.#calls.length;
     const release = (): void => void (--unreleasedCalls === 0 && request.release());
     // An older member refuses a batch with a single answer. The retry handles that refusal.
@@ -109,7 +109,7 @@ export class BatchedCalls implements RetriedCall {
     );
     for (const [at, call] of this.#calls.entries()) {
       if (call === undefined) release();
-      else call.keep({ ...request, answer: answerList.then((answers) => answers[at]), release });
+      else call.trackLate({ ...request, answer: answerList.then((answers) => answers[at]), release });
     }
   }
 }

@@ -135,7 +135,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   /** Pins this route to one cluster id. @internal */
   readonly cluster: ClientCluster;
   /** @internal */
-  readonly keepsAttempts = true;
+  readonly passesLateAnswers = true;
   /** `null` with a custom `Requests` implementation. */
   readonly #memberRequests: MemberRequests | null = null;
   readonly #options: LeaderRouteOptions;

@@ -67,10 +67,10 @@ export class MemberRequests {
     const sentAt = clock.now();
     const elapsedMs = (): number => clock.now() - sentAt;
     const answer = await request(this.#extendTimeout(id, timeoutMs), {
-      keep: (late) => {
+      trackLate: (late) => {
         const pings = this.#latePings.get(id) ?? new Attempts((ms) => this.#recordRoundTrip(id, ms as number));
         this.#latePings.set(id, pings);
-        pings.keep({ ...late, answer: late.answer.then(elapsedMs) });
+        pings.trackLate({ ...late, answer: late.answer.then(elapsedMs) });
       },
     });
     this.#recordRoundTrip(id, elapsedMs());

@@ -33,7 +33,7 @@ export interface Proposer<Result = unknown> {
    */
   readonly news?: (() => AbortSignal) | undefined;
   /** Whether `propose` takes the call as a third argument, and passes late answers to it. @internal */
-  readonly keepsAttempts?: boolean | undefined;
+  readonly passesLateAnswers?: boolean | undefined;
 }
 
 /** Proposes one attempt of a call. A custom proposer gets only the documented arguments. */
@@ -43,7 +43,7 @@ export function proposeAttempt<Result>(
   options: CallOptions | undefined,
   call: RetriedCall | undefined,
 ): Promise<SessionAnswer<Result>> {
-  if (proposer.keepsAttempts !== true) return proposer.propose(command, options);
+  if (proposer.passesLateAnswers !== true) return proposer.propose(command, options);
   const route: {
     propose(command: Uint8Array, options?: CallOptions, call?: RetriedCall): Promise<SessionAnswer<Result>>;
   } = proposer;
@@ -190,9 +190,9 @@ export class RetryingCall<Call, Result> implements RetriedCall {
     this.#earlierAttempts?.end();
   }
 
-  keep(request: LateRequest): void {
+  trackLate(request: LateRequest): void {
     if (this.isEnded) request.release();
-    else (this.#earlierAttempts ??= new Attempts((value) => this.#onLateAnswer(value))).keep(request);
+    else (this.#earlierAttempts ??= new Attempts((value) => this.#onLateAnswer(value))).trackLate(request);
   }
 
   waitsFor(member: NodeId): boolean {

@@ -117,7 +117,7 @@ export async function openSession<Result>(
   const trackingProposer: Proposer = {
     propose: (command, settings, call?: RetriedCall) =>
       (lastAttempt = proposeAttempt(proposer, command, settings, call)),
-    keepsAttempts: true,
+    passesLateAnswers: true,
     news: proposer.news?.bind(proposer),
   };
   try {

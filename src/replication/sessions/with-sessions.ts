@@ -104,7 +104,7 @@ export function withSessions<Result>(
 /** Internal hooks that make sessions cheaper for this package's own state machines. */
 export interface SessionTraits<Result> {
   /** The offset of the session command in an entry's bytes; at or past the end if the entry has none. Default: 0. */
-  readonly startOf?: (data: Uint8Array) => number;
+  readonly commandOffset?: (data: Uint8Array) => number;
   /** Whether a result is immutable, and takes at most {@link SMALL_BYTES} in MessagePack. */
   readonly isSmall: (result: Result) => boolean;
   /**
@@ -166,7 +166,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   constructor(machine: AnyStateMachine<Result>, codec: Codec, traits: SessionTraits<Result>) {
     this.#machine = machine;
     this.#codec = codec;
-    this.#commandOffset = traits.startOf ?? (() => 0);
+    this.#commandOffset = traits.commandOffset ?? (() => 0);
     this.#isSmall = traits.isSmall;
     this.#minResultBytes = traits.minResultBytes;
     this.#warnsOfMalformed = traits.warnsOfMalformed ?? false;

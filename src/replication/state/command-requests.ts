@@ -22,7 +22,7 @@ export class CommandRequests implements Proposer<CallResult> {
   /**
    * Asks the session to pass its call to `propose`, so that a late answer to an earlier attempt can settle the call.
    */
-  readonly keepsAttempts = true;
+  readonly passesLateAnswers = true;
   readonly #clock: Clock;
   readonly #batcher: Batcher<CommandAnswer>;
   #unbatchedUntil: number | null = null;

@@ -45,8 +45,8 @@ export type Gate = (command: Uint8Array, propose: () => Promise<CommandAnswer>) 
 
 /**
  * Proposes session commands to the log. The log holds either calls, which every member runs, or updates, which are the
- * changes that the primary computed (`contents.chain` is then set). The switch from calls to updates is the changeover,
- * and happens once no member requires calls.
+ * changes that the primary computed (`contents.chain` is then set). The log switches from calls to updates once no
+ * member requires calls.
  */
 export class CommandService {
   /** Lets a built-in state enforce its own limits. */

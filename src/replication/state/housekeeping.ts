@@ -42,7 +42,7 @@ const SESSION_LIMITS = { maxSessions: 4096, sessionTimeoutMs: 600_000 };
 
 /**
  * Announces this member's program (its command names and state version) in the log. On the leader it also sets the
- * session limits, removes departed members, and switches the log to updates once that "changeover" is due.
+ * session limits, removes departed members, and switches the log to updates once all members support that.
  */
 export class Housekeeping {
   readonly #options: HousekeepingOptions;

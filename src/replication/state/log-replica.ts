@@ -45,12 +45,12 @@ export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal
   readonly closeResources: () => Promise<void>;
   readonly serveBackup?: ServeBackup;
   /** Whether this replica shares a consensus node that another replica owns. See `SharedMachine`. */
-  readonly isGuest?: boolean;
+  readonly sharesNode?: boolean;
   /**
    * Whether this member requires the log to replicate the commands themselves (`replicate: 'calls'`), rather than their
    * resulting changes.
    */
-  readonly wantsCalls: boolean;
+  readonly requiresCallsMode: boolean;
   readonly revertTo: number | undefined;
 }
 
@@ -167,10 +167,10 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
 
   /** Starts serving clients, and subscribes to the node's events. */
   #start(leaderNotifier: LeaderNotifier): void {
-    const { node, requests, listeners, isGuest = false } = this.#parts;
+    const { node, requests, listeners, sharesNode = false } = this.#parts;
     const { group, state, clock } = this.#settings;
     this.#serve(requests, true);
-    if (!isGuest) requests.onClose.add(announceGroup(this.transport, { group, part: state.part ?? 'state' }, clock));
+    if (!sharesNode) requests.onClose.add(announceGroup(this.transport, { group, part: state.part ?? 'state' }, clock));
     listeners.add(() => this.#maintenance.applied()).add(() => this.capacity.checkSoon());
     node.on('members', () => this.#clusterChanged());
     node.on('leader', () => (this.#clusterChanged(), leaderNotifier.leaderChanged()));

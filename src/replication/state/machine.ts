@@ -22,7 +22,7 @@ import type { AnyState } from './define.js';
 import { ANNOUNCEMENT, BATCHES, UPDATES, type Programs } from './programs.js';
 import { StateClock } from './state-clock.js';
 import { isEmpty, type Warn } from './store.js';
-import { beginChangeover, type Changeover } from './updates/changeover.js';
+import { beginFormatSwitch, type FormatSwitch } from './updates/changeover.js';
 import { UpdateLog, NOT_APPLIED } from './updates/update-log.js';
 import { isEpochStart, isPart } from './updates/update.js';
 
@@ -55,7 +55,7 @@ export interface MachineParts {
   readonly contents: () => StateContents;
   readonly observer: () => ChangeObserver;
   /** Passes commands through session deduplication. `run` receives the payload of each command that must be applied. */
-  readonly throughSessions: (commands: readonly CommittedCommand[], run: RunCommand) => readonly CommandAnswer[];
+  readonly applyDeduplicated: (commands: readonly CommittedCommand[], run: RunCommand) => readonly CommandAnswer[];
 }
 
 type RunCommand = (command: CommittedCommand) => CallResult;
@@ -74,7 +74,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
    * Set when the log has switched between calls and updates. Lists what this member must do because of the switch, such
    * as taking a snapshot.
    */
-  changeover: Changeover | null = null;
+  formatSwitch: FormatSwitch | null = null;
   readonly #definition: AnyState;
   readonly #clock: Clock;
   readonly #newContents: () => StateContents;
@@ -82,7 +82,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
   readonly #sessions: WrappedMachine<CallResult>;
   readonly #callLog: CallLog;
   readonly #updateLog: UpdateLog;
-  /** Runs the commands that pass session deduplication. `throughSessions` sets it for each batch. */
+  /** Runs the commands that pass session deduplication. `applyDeduplicated` sets it for each batch. */
   #run: RunCommand = () => undefined;
 
   constructor(definition: AnyState, { clock, log, onWarning, onApplied = () => {} }: StateMachineOptions) {
@@ -101,7 +101,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
       this.#innerMachine((command) => this.#run(command)),
       messagePackCodec(),
       {
-        startOf: (data) => (this.contents.chain === null ? startOfCommand(data) : 0),
+        commandOffset: (data) => (this.contents.chain === null ? startOfCommand(data) : 0),
         isSmall: (result) => result !== undefined && 'value' in result && isSmall(result.value),
         minResultBytes: definition.leastResultBytes,
       },
@@ -115,7 +115,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
     return {
       contents: () => this.contents,
       observer: () => this.observer,
-      throughSessions: (commands, run) => {
+      applyDeduplicated: (commands, run) => {
         this.#run = run;
         return this.#sessions.apply(commands) as readonly CommandAnswer[]; // state functions are synchronous
       },
@@ -181,7 +181,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
     const { contents } = this;
     const isNew = contents.store.collections.every(({ collection }) => isEmpty(collection));
     contents.chain = { epoch: 0, sequence: 0, version: isNew ? 0 : 1, origin: null };
-    this.changeover = beginChangeover(contents, index, this.#callLog.hasRun);
+    this.formatSwitch = beginFormatSwitch(contents, index, this.#callLog.hasRun);
   }
 
   /**
@@ -190,7 +190,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
   #applyUpdate(entry: CommittedCommand): CommandAnswer {
     if (!isEpochStart(entry.data) && !isPart(entry.data)) return this.#answerCalls(entry.data);
     const answer = this.#updateLog.apply(entry);
-    if (this.contents.chain === null) this.changeover = { needsSnapshot: true, work: [] };
+    if (this.contents.chain === null) this.formatSwitch = { needsSnapshot: true, work: [] };
     return answer;
   }
 

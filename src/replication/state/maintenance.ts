@@ -18,7 +18,7 @@ import type { ReplicaNode } from './replica.js';
 import { RollbackGuard } from './rollback-guard.js';
 import { EFFECTS, TIME_OF_DAY } from './service.js';
 import type { Warn } from './store.js';
-import { finishChangeover, type Changeover } from './updates/changeover.js';
+import { finishFormatSwitch, type FormatSwitch } from './updates/changeover.js';
 import { Dispatcher } from './updates/dispatcher.js';
 import { LogKind } from './updates/log-kind.js';
 import { Versions } from './versions.js';
@@ -41,9 +41,8 @@ const POLL_MS = 1000;
 
 /**
  * A member's background work: it announces its program (its commands and state version), compares clocks with the other
- * members, and reports problems. It also completes a changeover: a switch of the log format between calls (every member
- * runs each command) and updates (the primary replicates the changes). `contents.chain` is `null` while the log holds
- * calls.
+ * members, and reports problems. It also completes a switch of the log format between calls (every member runs each
+ * command) and updates (the primary replicates the changes). `contents.chain` is `null` while the log holds calls.
  */
 export class ReplicaMaintenance {
   readonly peers: Peers;
@@ -51,8 +50,10 @@ export class ReplicaMaintenance {
   readonly dispatcher: Dispatcher;
   readonly commands: CommandService;
   readonly #logKind: LogKind;
-  /** Resolves when a snapshot covers the entries before the last changeover; `null` if no such snapshot is pending. */
-  #pendingChangeover: Promise<void> | null = null;
+  /**
+   * Resolves when a snapshot covers the entries before the last format switch; `null` if no such snapshot is pending.
+   */
+  #pendingSwitch: Promise<void> | null = null;
   readonly #settings: CheckedSettings;
   readonly #parts: ReplicaParts<ReplicaNode>;
   readonly #report: Report;
@@ -72,11 +73,11 @@ export class ReplicaMaintenance {
     { warn, propose, done }: MaintenanceOptions,
   ) {
     const { clock, state: definition } = (this.#settings = settings);
-    const { node: log, machine, transport, requests, wantsCalls, revertTo } = (this.#parts = parts);
+    const { node: log, machine, transport, requests, requiresCallsMode, revertTo } = (this.#parts = parts);
     const { id } = transport;
     const report = (this.#report = reporter({ clock, ...settings.reporting }, 'a background task of a replica failed'));
     const peers = (this.peers = new Peers(log, transport, requests));
-    const kind = (this.#logKind = new LogKind(machine, peers, wantsCalls));
+    const kind = (this.#logKind = new LogKind(machine, peers, requiresCallsMode));
     const rollback = (this.#rollback = definition.revert && revertTo === undefined ? this.#newRollback() : undefined);
     this.#stopPolling = rollback && every(clock, POLL_MS, () => rollback.check());
     const versions = (this.versions = new Versions({ id, definition, machine, kind, revertTo, peers, rollback }));
@@ -153,8 +154,8 @@ export class ReplicaMaintenance {
 
   /** The log format that a restart would replay. */
   get replicates(): 'updates' | 'calls' {
-    const { contents, changeover } = this.#parts.machine;
-    const isChanging = this.#pendingChangeover !== null || changeover?.needsSnapshot === true;
+    const { contents, formatSwitch } = this.#parts.machine;
+    const isChanging = this.#pendingSwitch !== null || formatSwitch?.needsSnapshot === true;
     // Until a snapshot covers a format switch, a restart would still replay entries of the previous format.
     return (contents.chain === null) === isChanging ? 'updates' : 'calls';
   }
@@ -181,18 +182,20 @@ export class ReplicaMaintenance {
 
   #programsChanged(): void {
     const { machine } = this.#parts;
-    const { changeover } = machine;
-    machine.changeover = null;
-    if (changeover !== null) void this.#completeChangeover(changeover);
+    const { formatSwitch } = machine;
+    machine.formatSwitch = null;
+    if (formatSwitch !== null) void this.#completeSwitch(formatSwitch);
     this.clusterChanged();
     if (this.versions.isAnnounced) this.#reportProblems();
   }
 
-  async #completeChangeover(changeover: Changeover): Promise<void> {
-    const finished = finishChangeover(changeover, this.#parts.node, this.#settings.clock).catch(this.#reportFailure);
-    if (changeover.needsSnapshot) this.#pendingChangeover = finished;
+  async #completeSwitch(formatSwitch: FormatSwitch): Promise<void> {
+    const finished = finishFormatSwitch(formatSwitch, this.#parts.node, this.#settings.clock).catch(
+      this.#reportFailure,
+    );
+    if (formatSwitch.needsSnapshot) this.#pendingSwitch = finished;
     await finished;
-    if (this.#pendingChangeover === finished) this.#pendingChangeover = null;
+    if (this.#pendingSwitch === finished) this.#pendingSwitch = null;
     this.#programsChanged(); // Run housekeeping again, to announce the data checksum that the switch produced.
   }
 
@@ -221,7 +224,7 @@ export class ReplicaMaintenance {
   /** Takes a snapshot, so that the next start, which may run another release, replays as few calls as possible. */
   async prepareRestart(): Promise<void> {
     const { machine, node } = this.#parts;
-    await this.#pendingChangeover;
+    await this.#pendingSwitch;
     if (machine.contents.chain === null && machine.contents.store.canRedo && machine.hasRunCalls)
       await node.snapshot().catch(this.#reportFailure);
   }

@@ -237,7 +237,7 @@ export async function openReplicaOn<State extends AnyState, Node extends Replica
 export async function openLogReplica<State extends AnyState, Node extends ReplicaNode>(
   options: LogReplicaOptions<State>,
   openNode: (parts: NodeParts) => Promise<Node>,
-  owned: Pick<ReplicaParts<Node>, 'closeResources' | 'serveBackup' | 'isGuest'> = { closeResources: async () => {} },
+  owned: Pick<ReplicaParts<Node>, 'closeResources' | 'serveBackup' | 'sharesNode'> = { closeResources: async () => {} },
 ): Promise<Replica<State, Node>> {
   const settings = checkClientSettings(options);
   const { transport, journal, onWarning } = options;
@@ -247,7 +247,7 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
     for (const listener of listeners) listener();
   };
   const machine = new CollectionMachine(settings.state, { clock, log: reporting.log, onApplied, onWarning });
-  const wantsCalls = checkReplicate(options, machine.contents.store.canRedo);
+  const requiresCallsMode = checkReplicate(options, machine.contents.store.canRedo);
   const revertTo = checkRevertTo(options);
   const capacity = new CapacityMonitor(transport.id, clock, reporting);
   for (const name of usageQueries(settings.state))
@@ -257,7 +257,18 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
   try {
     const node = await openNode({ transport, journal, clock, group, stateMachine: machine, ...reporting });
     capacity.skipReplay(node);
-    const parts = { node, machine, capacity, listeners, requests, transport, journal, ...owned, wantsCalls, revertTo };
+    const parts = {
+      node,
+      machine,
+      capacity,
+      listeners,
+      requests,
+      transport,
+      journal,
+      ...owned,
+      requiresCallsMode,
+      revertTo,
+    };
     return new LogReplica<State, Node>(settings, parts, options);
   } catch (error) {
     await requests.close();

@@ -90,7 +90,7 @@ function sealObject(value: object, path: string, depthLeft: number): object {
 
 /**
  * Copies an array. Builds no error path for strings and integers, since that would cost more than the copy. The result
- * is preallocated, because a growing array reserves 17 slots.
+ * is preallocated, because V8 reserves 17 slots on the first `push` to an empty array.
  */
 function sealArray(value: readonly unknown[], path: string, depthLeft: number): unknown[] {
   const sealed = new Array<unknown>(value.length);

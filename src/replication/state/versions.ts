@@ -58,7 +58,7 @@ export class Versions {
   /** The commands that this member announces, including the markers for the entry formats that it supports. */
   get commands(): string[] {
     const { definition, kind } = this.#options;
-    return [...Object.keys(definition.commands as object), BATCHES, ...(kind.wantsCalls ? [] : [UPDATES])];
+    return [...Object.keys(definition.commands as object), BATCHES, ...(kind.requiresCallsMode ? [] : [UPDATES])];
   }
 
   /** The version information that this member announces. */

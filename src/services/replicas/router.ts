@@ -83,7 +83,8 @@ export interface ReplicaRouter<Name extends string = string> extends AsyncDispos
  * @typeParam Name - the names of the servers
  * @throws QuorateError with code `no-primary` if no server accepts writes, or if several do and the router cannot tell
  * which is the primary
- * @throws QuorateError with code `wrong-server` for a server of another cluster, one without GTIDs, or a writable one in `replicaOnly`
+ * @throws QuorateError with code `wrong-server` for a server of another cluster, one without GTIDs, or a writable one
+ * in `replicaOnly`
  * @throws InvalidOptionError
  */
 export async function openReplicaRouter<Name extends string>(
@@ -145,8 +146,8 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
         this.#checkStillPrimary(route);
         return result;
       });
-    // Do not retry if part of the transaction has already been committed (`isSplit`).
-    return this.#call('write', run, options, () => statements?.isSplit !== true);
+    // Do not retry if part of the transaction has already been committed.
+    return this.#call('write', run, options, () => statements?.isPartlyCommitted !== true);
   }
 
   async readOn<Result>(

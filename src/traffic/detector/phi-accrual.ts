@@ -130,7 +130,8 @@ abstract class PhiAccrual implements FailureDetector {
 
   /** Returns all that the detector has learned, as numbers for `restore`. */
   state(): readonly number[] {
-    // The format has no field for the outlier count, so that is added to the time of the last heartbeat.
+    // The format has no field for the outlier count. While measuring, the last heartbeat's time equals `#waitStart`, so
+    // the count is added to that time, and `restore` recovers it by subtracting `#waitStart`.
     const lastHeartbeat = this.#isMeasuring ? this.#waitStart + this.#outliers : -Infinity;
     return [this.#waitStart, lastHeartbeat, this.#highestSequence].concat(this.intervalWindow.save(this.savedExtras()));
   }

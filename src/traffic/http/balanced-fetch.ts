@@ -197,11 +197,11 @@ export class BalancedFetch implements AsyncDisposable {
       this.#pending.set(attempt, ms);
       this.#deadlines.add(attempt, startedAt + ms);
     };
-    if (request.keptBody === undefined) return expireAfter(pool.attemptMs(request, remainingMs));
+    if (request.bufferedBody === undefined) return expireAfter(pool.attemptMs(request, remainingMs));
     // The body is buffered for retries, and may turn out too large to resend. So apply the shorter `attemptTimeoutMs`
     // only once the whole body is buffered and a retry is possible.
     expireAfter(remainingMs);
-    request.keptBody.whenComplete(() => {
+    request.bufferedBody.whenComplete(() => {
       const ms = pool.clock.now() - startedAt + pool.attemptMs(request, remainingMs);
       if (ms < remainingMs && this.#pending.has(attempt)) expireAfter(ms);
     });
@@ -217,7 +217,7 @@ export class BalancedFetch implements AsyncDisposable {
     this.#startTimeout(attempt, request, remainingMs);
     let pendingResponse: Promise<Response> | undefined;
     try {
-      if (request.keptBody !== undefined) await unlessAborted(request.keptBody.prepare(), signal);
+      if (request.bufferedBody !== undefined) await unlessAborted(request.bufferedBody.prepare(), signal);
       // A user's own `fetch` may add credentials to each call, so it is never given the target of a redirect.
       pendingResponse = this.#tracksRedirect(request)
         ? fetchTrackingRedirect(url, request, attempt)

@@ -16,8 +16,8 @@ export interface BalancedRequest extends RetryableRequest {
   /** The caller's `Request`, if one was passed instead of a path, or as an `init` with a body. */
   readonly original: Request | undefined;
   readonly init: RequestInit | undefined;
-  /** The body of `original`, if it is kept for retries. */
-  readonly keptBody?: ReplayableBody;
+  /** The body of `original`, if it is buffered for retries. */
+  readonly bufferedBody?: ReplayableBody;
 }
 
 const NO_HEADERS = {};
@@ -129,22 +129,26 @@ export function withReplayableBody(
 ): BalancedRequest {
   const { original, init, signal } = request;
   if (!(original?.body instanceof ReadableStream) || (init?.body ?? null) !== null) return request;
-  const keptBody = new ReplayableBody(original, signal);
+  const bufferedBody = new ReplayableBody(original, signal);
   const mayReplay = isSafe({ ...request, canRepeat: true });
   return {
     ...request,
-    keptBody,
+    bufferedBody,
     get canRepeat() {
-      return mayReplay && keptBody.canReplay;
+      return mayReplay && bufferedBody.canReplay;
     },
   };
 }
 
 /** The first argument of `fetch` for one attempt. */
-export function inputFor(url: string, { original, init, keptBody }: BalancedRequest, hasBody = true): string | Request {
+export function inputFor(
+  url: string,
+  { original, init, bufferedBody }: BalancedRequest,
+  hasBody = true,
+): string | Request {
   if (original === undefined) return url;
-  if (keptBody === undefined && (init?.body ?? null) === null) return new Request(url, original);
-  const body = hasBody && keptBody !== undefined ? keptBody.open() : null;
+  if (bufferedBody === undefined && (init?.body ?? null) === null) return new Request(url, original);
+  const body = hasBody && bufferedBody !== undefined ? bufferedBody.open() : null;
   // The fields of a Request are getters that differ by platform, so a spread cannot copy them.
   const get = (from: Request, key: PropertyKey): unknown => (key === 'body' ? body : Reflect.get(from, key));
   return new Request(url, new Proxy(original, { get }));

@@ -1,8 +1,8 @@
 /**
  * The server side of the service option `parseOutput: 'server'`: the server applies the output schema, and sends only
- * the result. The client must not apply the schema again, or transforms would run twice. So the result is wrapped in a
- * marker object (a "box", see `exact-wire.ts`) for clients that announce support for it. Other clients get the result
- * only if they do not parse outputs, or if parsing it again is harmless.
+ * the result. The client must not apply the schema again, or transforms would run twice. So the result is sent in a
+ * wrapper object (see `exact-wire.ts`) for clients that announce support for it. Other clients get the result only if
+ * they do not parse outputs, or if parsing it again is harmless.
  */
 import { mapInstances, packTypes } from '../../base/codec/value-types.js';
 import { isBytes } from '../../base/core/bytes.js';
@@ -14,7 +14,7 @@ import { decodeValue, encodeValue } from './codecs.js';
 import { isEqual, valueOf } from './compat-exact.js';
 import { andThen, isUnchecked, NO_OUTPUT, validate, type AnySchema } from './contract.js';
 import { notEncodable } from './errors.js';
-import { box, PARSED_KEY, parsedBox, readsBoxes, readsParsed } from './exact-wire.js';
+import { wrapOutput, PARSED_KEY, wrapParsed, acceptsWrappers, acceptsParsed } from './exact-wire.js';
 import { exactJson, json } from './json.js';
 import { messagePack } from './lone-surrogates.js';
 
@@ -28,24 +28,25 @@ export function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCal
   const codec = call.outputCodec ?? messagePack;
   const isJson = codec === json || codec === exactJson;
   const isSchemaless = isJson || codec === messagePack;
-  if (isSchemaless && readsParsed(call)) {
+  if (isSchemaless && acceptsParsed(call)) {
     try {
       const message = packTypes(parsed === undefined ? {} : { output: parsed }, isJson);
-      // Use the marker only if needed. A gateway may have forwarded its own caller's announcement of support, without
-      // being able to read the marker itself.
-      const needsMark = !isUnchecked(schema) || (message.dates ?? message.base64 ?? message.buffers) !== undefined;
-      return needsMark ? parsedBox(message) : box(parsed, call);
+      // Use the wrapper only if needed. A gateway may have forwarded its own caller's announcement of support, without
+      // being able to read the wrapper itself.
+      const needsWrapper = !isUnchecked(schema) || (message.dates ?? message.base64 ?? message.buffers) !== undefined;
+      return needsWrapper ? wrapParsed(message) : wrapOutput(parsed, call);
     } catch (cause) {
       throw notEncodable('the codec', cause);
     }
   }
-  if (isUnchecked(schema)) return box(parsed, call);
+  if (isUnchecked(schema)) return wrapOutput(parsed, call);
   const sent = isSchemaless ? asReceived(parsed, isJson) : parsed;
-  if (call.metadata[PARSED_KEY] === 'plain' || (call.isForeign && !readsBoxes(call))) return box(sent, call);
+  if (call.metadata[PARSED_KEY] === 'plain' || (call.isForeign && !acceptsWrappers(call)))
+    return wrapOutput(sent, call);
   return Promise.allSettled([isSafeToParseAgain(schema, sent, parsed, isSchemaless ? undefined : codec)]).then(
     ([check]) => {
       const isSafe = check.status === 'fulfilled' && check.value; // a transform may throw on its own result
-      if (isSafe || (!readsBoxes(call) && call.tryLabelAsParsed())) return box(sent, call);
+      if (isSafe || (!acceptsWrappers(call) && call.tryLabelAsParsed())) return wrapOutput(sent, call);
       const remedy = `give its contract parseOutput: 'server', or send ${PARSED_KEY}: plain if it does not parse outputs`;
       throw new RequestError('invalid-output', `the client would transform the output a second time; ${remedy}`, {
         outcome: 'unknown',

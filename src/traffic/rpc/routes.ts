@@ -25,7 +25,7 @@ import {
   type StreamKind,
 } from './contract.js';
 import { exactOutput } from './compat-exact.js';
-import { box, hasNoInput } from './exact-wire.js';
+import { wrapOutput, hasNoInput } from './exact-wire.js';
 import { exactJson, json } from './json.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
 import { formatParsed, parseOutput } from './parsed-output.js';
@@ -178,7 +178,7 @@ function buildOutputSteps(
   const warning = `${path} sent its output without the schema's transforms, so they hide nothing; replace exact: true with parseOutput: 'server'`;
   return {
     check: (output, call) => exactOutput(schema, output, () => call.warnOnce(warning, 'invalid-option', () => warning)),
-    format: box,
+    format: wrapOutput,
   };
 }
 
@@ -204,7 +204,7 @@ function withOutputSteps(
     begin?.(call);
     // For a stream, `output` is only the number of items sent. The items themselves were formatted in `checkAll`.
     return andThen(composed(isUndefined ? undefined : input, call), (output) =>
-      (isStream ? box : format)(output, call),
+      (isStream ? wrapOutput : format)(output, call),
     );
   };
 }

@@ -25,7 +25,7 @@ import {
   type ServiceDefinition,
 } from './contract.js';
 import { markCallError } from './errors.js';
-import { announceBoxSupport, announceParsedSupport, isParsedBox, unbox } from './exact-wire.js';
+import { announceWrapperSupport, announceParsedSupport, isParsedWrapper, unwrapOutput } from './exact-wire.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
 import { OutgoingCall, type CallOptions, type ItemReader } from './outgoing-call.js';
 import { isAnyIterable, mapItems } from './streams/send-each.js';
@@ -76,8 +76,8 @@ export function serviceClient<M extends Methods>(
 function parsedOutputSchema(schema: AnySchema): AnySchema {
   const read = (response: unknown): ReturnType<typeof validate> => {
     if (schema === NO_OUTPUT) return { value: undefined };
-    if (!isParsedBox(response)) return validate(schema, unbox(response));
-    const message = Object(unbox(response)) as { readonly output?: unknown };
+    if (!isParsedWrapper(response)) return validate(schema, unwrapOutput(response));
+    const message = Object(unwrapOutput(response)) as { readonly output?: unknown };
     unpackTypes(message);
     return { value: message.output };
   };
@@ -90,16 +90,15 @@ function exactSend(
   name: string,
   { send, codecs = [] }: ClientSettings,
 ): ClientSettings['send'] {
-  // `undefined` is sent in a marker object (a "box"), which a codec with its own schema, such as Protobuf, cannot
-  // encode.
-  const readsBoxes = preferredCodecs(service.codec, codecs).every(
+  // `undefined` is sent in a wrapper object, which a codec with its own schema, such as Protobuf, cannot encode.
+  const supportsWrappers = preferredCodecs(service.codec, codecs).every(
     (codec) => codec.type === JSON_TYPE || codec.of(service.name, name) === undefined,
   );
-  const read = service.methods[name]!.output === NO_OUTPUT ? (): void => {} : unbox;
+  const read = service.methods[name]!.output === NO_OUTPUT ? (): void => {} : unwrapOutput;
   return (input, call) => {
-    if (readsBoxes) announceBoxSupport(call, input);
+    if (supportsWrappers) announceWrapperSupport(call, input);
     if (service.parseOutput === 'server') {
-      if (readsBoxes) announceParsedSupport(call);
+      if (supportsWrappers) announceParsedSupport(call);
       return send(input, call); // `parsedOutputSchema` unwraps the response
     }
     const { reader } = call;

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/base/codec/messagepack.js';
-import { CounterMarks } from '../../../src/replication/merge/replica/counter-marks.js';
+import { CounterTombstones } from '../../../src/replication/merge/replica/counter-marks.js';
 import { MergeStore, type Path } from '../../../src/replication/merge/store.js';
 
 /** The store of the run `own`, with a map of counters `likes`, and a field `title` of another type. */
 function setUp() {
   const store = new MergeStore();
-  const marks = new CounterMarks(store, { likes: { counterDepth: 1 }, title: {} } as never, 'own');
+  const marks = new CounterTombstones(store, { likes: { counterDepth: 1 }, title: {} } as never, 'own');
   store.listen({ added: (entry) => marks.added(entry), removed: (entry) => marks.removed(entry), written() {} });
   const write = (run: string, path: Path, value: unknown[]) =>
     store.entryOf(run, store.write(run, path, messagePackCodec().encode(value), []))!;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { encodeContext } from '../../../src/base/clock/context.js';
 import { decodePeerContext } from '../../../src/replication/merge/replica/peer-context.js';
-import { absorbShares } from '../../../src/replication/merge/types/counter.js';
+import { absorbSubtotals } from '../../../src/replication/merge/types/counter.js';
 import { Site } from '../../../src/replication/merge/types/type.js';
 import { checkHistory, RestartingGroup } from './restarting-group.js';
 import { checkAllOrders, startRun } from './takeover-model.js';
@@ -135,7 +135,7 @@ it.each(['lacks the claim', 'has further events', 'sent a transfer that was drop
       for (const { state } of [run, peer]) state.merge(startRun('a', 3, ['b'], journal).state.encode());
     const { context } = (reason === 'lacks the claim' ? first : peer).state.store;
     run.takeover.onCompared('b', context, reason === 'lacks the claim' || reason === 'knows a rival claim');
-    expect(run.takeover.inherited.size).toBe(0);
+    expect(run.takeover.absorbableRuns.size).toBe(0);
   },
 );
 
@@ -154,7 +154,7 @@ it('deleting a counter removes an absorbed subtotal even after the same run abso
   for (const { counts } of [run, other]) counts.get('n').add(2);
   run.state.merge(other.close());
   for (const { state } of [first, other])
-    absorbShares(new Site(run.state.replica, ['counts', 'n']), new Set([state.actor]));
+    absorbSubtotals(new Site(run.state.replica, ['counts', 'n']), new Set([state.actor]));
   peer.counts.delete('n');
   run.state.merge(peer.state.encode());
   expect(run.counts.get('n').value).toBe(4);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { counter, map, MergeState } from '../../../src/entries/merge.js';
-import { CounterMarks } from '../../../src/replication/merge/replica/counter-marks.js';
+import { CounterTombstones } from '../../../src/replication/merge/replica/counter-marks.js';
 import { CounterTakeover } from '../../../src/replication/merge/replica/counter-takeover.js';
 
 const shape = { counts: map(counter()) };
@@ -11,7 +11,7 @@ export function startRun(id: string, number: number, peers: readonly string[], j
   if (journal !== undefined) state.merge(journal);
   const { store, actor, data } = state;
   store.remover = actor;
-  const marks = new CounterMarks(store, shape, actor);
+  const marks = new CounterTombstones(store, shape, actor);
   store.listen({ added: (entry) => marks.added(entry), removed: (entry) => marks.removed(entry), written: () => {} });
   const takeover = new CounterTakeover(state.replica, shape, () => {});
   takeover.setPeers(peers);
@@ -19,7 +19,7 @@ export function startRun(id: string, number: number, peers: readonly string[], j
     takeover.end();
     return state.encode();
   }
-  return { state, takeover, counts: data.counts, close, sweep: () => marks.sweep(takeover.inherited) };
+  return { state, takeover, counts: data.counts, close, sweep: () => marks.sweep(takeover.absorbableRuns) };
 }
 
 const STEPS = ['sync', 'restart', 'add', 'delete', 'peer deletes', 'switch copy'] as const;

@@ -9,8 +9,8 @@ const lateRequest = (answer: Promise<unknown>) => ({ to: 'a', answer, cancel: vi
 it('a late response to an earlier attempt settles the call, and releases the other attempts', async () => {
   const lost = lateRequest(never());
   const answer = await withAttempts((attempts) => {
-    attempts.keep(lost);
-    attempts.keep(lateRequest(Promise.resolve(7)));
+    attempts.trackLate(lost);
+    attempts.trackLate(lateRequest(Promise.resolve(7)));
     return never();
   });
   expect([answer, lost.release.mock.calls.length]).toEqual([7, 1]);
@@ -18,7 +18,7 @@ it('a late response to an earlier attempt settles the call, and releases the oth
 
 it.each([false, true])('a late request is cancelled only if it is a long poll (%s)', (isLongPoll) => {
   const request = lateRequest(never());
-  Object.assign(new Attempts(() => {}), { isLongPoll }).keep(request);
+  Object.assign(new Attempts(() => {}), { isLongPoll }).trackLate(request);
   expect(request.cancel).toHaveBeenCalledTimes(Number(isLongPoll));
 });
 
@@ -28,7 +28,7 @@ it('a late answer to a batch gives each open call its own result', async () => {
   const batch = new BatchedCalls(calls);
   calls[0]!.end();
   expect(batch.isEnded).toBe(false);
-  batch.keep(lateRequest(Promise.resolve(['x', 'y', 'z'])));
+  batch.trackLate(lateRequest(Promise.resolve(['x', 'y', 'z'])));
   await new VirtualClock().run(1);
   expect(answers).toEqual([undefined, 'y', 'z']);
 });
@@ -36,10 +36,10 @@ it('a late answer to a batch gives each open call its own result', async () => {
 it('a late refusal does not settle a call that has another attempt in flight', async () => {
   const [clock, settled] = [new VirtualClock(), vi.fn()];
   const propose = (_command: Uint8Array, _options?: unknown, call?: RetriedCall): Promise<never> => {
-    call?.keep(lateRequest(Promise.resolve({ type: 'refused', code: 'too-many-sessions' })));
+    call?.trackLate(lateRequest(Promise.resolve({ type: 'refused', code: 'too-many-sessions' })));
     return never();
   };
-  openSession({ propose, keepsAttempts: true }, { clock, callTimeoutMs: 100 }).then(settled, settled);
+  openSession({ propose, passesLateAnswers: true }, { clock, callTimeoutMs: 100 }).then(settled, settled);
   await clock.run(200);
   expect(settled).toHaveBeenCalledWith(expect.objectContaining({ code: 'timeout' }));
 });

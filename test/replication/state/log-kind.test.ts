@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { finishChangeover } from '../../../src/replication/state/updates/changeover.js';
+import { finishFormatSwitch } from '../../../src/replication/state/updates/changeover.js';
 import { LogKind } from '../../../src/replication/state/updates/log-kind.js';
 
 it.each([
@@ -15,10 +15,10 @@ it.each([
   },
 );
 
-it('`finishChangeover` takes snapshots until one covers the applied index', async () => {
+it('`finishFormatSwitch` takes snapshots until one covers the applied index', async () => {
   const clock = new VirtualClock();
   const indexes = [3, 4, 5, 6];
   const log = { status: () => ({ appliedIndex: 5 }), snapshot: async () => indexes.shift() };
-  await Promise.all([finishChangeover({ needsSnapshot: true, work: [] }, log as never, clock), clock.run(1)]);
+  await Promise.all([finishFormatSwitch({ needsSnapshot: true, work: [] }, log as never, clock), clock.run(1)]);
   expect(indexes).toEqual([6]);
 });

@@ -175,9 +175,9 @@ it.each([['a'], ['a', 'b']])(
 );
 
 it.each([
-  [stateV2, 2],
-  [stateV2With({}), 1],
-])('`revertTo` is rejected unless it is older and the state defines `revert` (%#)', async (state, revertTo) => {
+  ['is not older than the version of the state', stateV2, 2],
+  ['is set for a state without a `revert` function', stateV2With({}), 1],
+])('opening a member fails if `revertTo` %s', async (_, state, revertTo) => {
   await expect(new StateCluster<AnyState>().open('a', state, { revertTo })).rejects.toMatchObject({
     option: 'revertTo',
   });

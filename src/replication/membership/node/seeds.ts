@@ -41,8 +41,8 @@ const MAX_RECORDS = 32;
 /** How long to wait for seeds by default: long enough for seeds that start together with this member. */
 export const READY_MS = 10_000;
 
-/** What has answered at a seed's address so far, or the error that prevents joining it. */
-type SeedStatus = 'nothing' | 'this process' | 'a member' | QuorateError;
+/** The result of joining a seed's address so far, or the error that prevents it. `self`: the seed is this process. */
+type SeedStatus = 'no-answer' | 'self' | 'joined' | QuorateError;
 
 /** A configured address. A DNS name has `resolve`, and may stand for many members. */
 interface Seed {
@@ -94,7 +94,7 @@ export class Seeds {
     this.#platform = platform;
     this.#membership = membership;
     this.#transport = transport;
-    for (const address of addresses) this.#statuses.set(address, 'nothing');
+    for (const address of addresses) this.#statuses.set(address, 'no-answer');
     for (const address of this.#statuses.keys()) void this.#joinAndWatch(address);
     void this.#reportIfAlone();
   }
@@ -108,7 +108,7 @@ export class Seeds {
     await sleepInBackground(this.#platform.clock, READY_MS, membership.ended);
     if (this.#wasReadyCalled || membership.ended.aborted || membership.hasLeft || membership.living > 1) return;
     const statuses = [...this.#statuses.values()];
-    if (statuses.includes('nothing') && !statuses.includes('a member'))
+    if (statuses.includes('no-answer') && !statuses.includes('joined'))
       membership.unheard(noSeedError([...this.#statuses.keys()], READY_MS));
   }
 
@@ -138,7 +138,7 @@ export class Seeds {
   /** Whether a seed has answered, or all of them are this process. */
   get isReady(): boolean {
     const statuses = [...this.#statuses.values()];
-    return statuses.includes('a member') || statuses.every((status) => status === 'this process');
+    return statuses.includes('joined') || statuses.every((status) => status === 'self');
   }
 
   #settleWaiters(): void {
@@ -212,14 +212,14 @@ export class Seeds {
     const status = this.#statuses.get(address);
     try {
       const found = resolve
-        ? await this.#probeRecords(await resolve(), status === 'a member')
-        : await this.#identify(address, status === 'nothing' ? Infinity : PROBE_MS);
+        ? await this.#probeRecords(await resolve(), status === 'joined')
+        : await this.#identify(address, status === 'no-answer' ? Infinity : PROBE_MS);
       if (found === undefined || this.#membership.hasLeft) return null; // joining would undo the leave
       const { name } = found;
       if (name !== this.#transport.id) {
         await this.#membership.join({ [name]: found.address }, { signal: this.#membership.ended });
-        this.#setStatus(address, 'a member');
-      } else if (status !== 'a member') this.#setStatus(address, 'this process');
+        this.#setStatus(address, 'joined');
+      } else if (status !== 'joined') this.#setStatus(address, 'self');
       return name;
     } catch (error) {
       // Any other error means that the member was closed, or that the seed is unavailable and will be retried.

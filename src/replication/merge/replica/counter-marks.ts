@@ -1,15 +1,15 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { MergeShape } from '../state.js';
 import { pathOf, type Entry, type MergeStore, type StoreNode } from '../store.js';
-import { markedActorOf, actorsCountedIn } from '../types/counter.js';
+import { cancelledActorOf, actorsCountedIn } from '../types/counter.js';
 
 /**
- * Garbage-collects the tombstones ("marks") of deleted counters. Each tombstone cancels the additions of one run, that
- * is, one incarnation of a replica. It is needed only while concurrent additions of that run may still arrive. So the
- * run itself can remove it, and so can any replica that has seen the run end. An entry's `place` is the tree node of
- * its counter.
+ * Garbage-collects the tombstones of deleted counters. Each tombstone cancels the additions of one run, that is, one
+ * incarnation of a replica. It is needed only while concurrent additions of that run may still arrive. So the run
+ * itself can remove it, and so can any replica that has seen the run end. An entry's `place` is the tree node of its
+ * counter.
  */
-export class CounterMarks {
+export class CounterTombstones {
   readonly #store: MergeStore;
   readonly #shape: MergeShape;
   readonly #run: NodeId;
@@ -28,36 +28,36 @@ export class CounterMarks {
 
   added(entry: Entry): void {
     if (!this.hasWrittenCounter && entry.actor === this.#run) this.hasWrittenCounter = this.#isCounter(entry.place);
-    const run = this.#markedRunOf(entry);
+    const run = this.#cancelledRunOf(entry);
     if (run !== undefined) this.#byRun.set(run, (this.#byRun.get(run) ?? new Set<Entry>()).add(entry));
   }
 
   removed(entry: Entry): void {
-    const run = this.#markedRunOf(entry);
+    const run = this.#cancelledRunOf(entry);
     if (run !== undefined) this.#byRun.get(run)?.delete(entry);
   }
 
   /**
    * Removes the tombstones that are no longer needed. A tombstone whose run still contributes to the counter stays
-   * until the next deletion replaces it. `inherited` lists the ended runs whose subtotals this run has taken over;
-   * their tombstones are treated like this run's own.
+   * until the next deletion replaces it. The tombstones of `absorbableRuns` are treated like this run's own.
    */
-  sweep(inherited?: ReadonlySet<NodeId>): void {
+  sweep(absorbableRuns?: ReadonlySet<NodeId>): void {
     const store = this.#store;
     const contributors = new Map<StoreNode, Set<NodeId>>();
-    for (const [run, marks] of this.#byRun) {
-      const isOwn = run === this.#run || inherited?.has(run);
-      if (marks.size > 0 && !isOwn && store.isKnown(run) && !store.hasEnded(run)) continue;
-      for (const mark of marks) {
-        if (!contributors.has(mark.place)) contributors.set(mark.place, actorsCountedIn(mark.place.entries));
-        if (!contributors.get(mark.place)!.has(run)) store.remove(mark);
+    for (const [run, tombstones] of this.#byRun) {
+      const isOwn = run === this.#run || absorbableRuns?.has(run);
+      if (tombstones.size > 0 && !isOwn && store.isKnown(run) && !store.hasEnded(run)) continue;
+      for (const tombstone of tombstones) {
+        if (!contributors.has(tombstone.place))
+          contributors.set(tombstone.place, actorsCountedIn(tombstone.place.entries));
+        if (!contributors.get(tombstone.place)!.has(run)) store.remove(tombstone);
       }
       this.#byRun.delete(run);
     }
   }
 
-  #markedRunOf(entry: Entry): NodeId | undefined {
-    return this.#isCounter(entry.place) ? markedActorOf(entry) : undefined;
+  #cancelledRunOf(entry: Entry): NodeId | undefined {
+    return this.#isCounter(entry.place) ? cancelledActorOf(entry) : undefined;
   }
 
   #isCounter(node: StoreNode): boolean {

@@ -1,7 +1,7 @@
 /**
  * Keeps CRDT counters from growing with each restart. A run is one lifetime of a replica's process. A counter stores
- * one subtotal, called a share, for each run that added to it. A run that closes cleanly writes an end marker, so that
- * a later run of the same replica can absorb its shares, that is, add them to its own.
+ * one subtotal for each run that added to it. A run that closes cleanly writes an end marker, so that a later run of
+ * the same replica can absorb its subtotals, that is, add them to its own.
  */
 import { hasDot, newestCount, type CausalContext } from '../../../base/clock/context.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
@@ -9,40 +9,40 @@ import { isEmpty } from '../events.js';
 import { RETIREMENTS } from '../retired.js';
 import { replicaOf, type MergeShape } from '../state.js';
 import { CLAIMS, ENDED_RUNS, type Entry } from '../store.js';
-import { absorbShares, actorsCountedIn, markedActorOf, MAX_ABSORBED_SHARES } from '../types/counter.js';
+import { absorbSubtotals, actorsCountedIn, cancelledActorOf, MAX_ABSORBED_SUBTOTALS } from '../types/counter.js';
 import { Site, decodeValue, type Replica } from '../types/type.js';
 
 /** How many counters are rewritten in one change, which is one journal record. */
 const BATCH_SIZE = 2000;
-/** An upper bound on the bytes needed to list one run in a claim or a share, not counting the run's id. */
+/** An upper bound on the bytes needed to list one run in a claim or a subtotal, not counting the run's id. */
 const RUN_BYTES = 64;
-/** The maximum number of peers in an end marker. The shares of a run that had more peers are never absorbed. */
+/** The maximum number of peers in an end marker. The subtotals of a run that had more peers are never absorbed. */
 const MAX_RECORDED_PEERS = 1000;
 
 /**
- * Absorbs the shares of a replica's ended runs into its current run. This needs confirmation from the peers, because
- * the local journal may be a backup whose shares another run has already absorbed.
+ * Absorbs the subtotals of a replica's ended runs into its current run. This needs confirmation from the peers, because
+ * the local journal may be a backup whose subtotals another run has already absorbed.
  *
  * 1. The run writes a claim, an entry that lists the ended runs. The claim replaces their end markers. Other replicas,
  *    even on version 0.4.0, then keep the tombstones of counter deletions that race with step 3.
  * 2. The run waits until every peer has the claim, and until it has all writes that the peer had by then. So if two
- *    runs claim the same ended run, at least one sees the other's claim. All partial deletions of the shares have also
- *    arrived.
- * 3. The run absorbs the shares of the runs that no other claim lists.
- * 4. Each new share lists the shares that it absorbed. If the lists are long, the run repeats step 2 for these writes,
- *    after which the lists can be dropped.
+ *    runs claim the same ended run, at least one sees the other's claim. All partial deletions of the subtotals have
+ *    also arrived.
+ * 3. The run absorbs the subtotals of the runs that no other claim lists.
+ * 4. Each new subtotal lists the subtotals that it absorbed. If the lists are long, the run repeats step 2 for these
+ *    writes, after which the lists can be dropped.
  *
- * A replica that was removed from the peer list could return with an outdated view of a share, and delete it. So an end
- * marker names the run's witnesses: all peers that the run ever had. A run is claimed only by a run that has had all of
- * these peers too.
+ * A replica that was removed from the peer list could return with an outdated view of a subtotal, and delete it. So an
+ * end marker names the run's witnesses: all peers that the run ever had. A run is claimed only by a run that has had
+ * all of these peers too.
  *
  * A run that crashed is never claimed, because it is indistinguishable from a run that is still adding.
  */
 export class CounterTakeover {
   readonly #replica: Replica;
   readonly #shape: MergeShape;
-  /** The runs whose shares only this run may absorb. */
-  readonly inherited = new Set<NodeId>();
+  /** The runs whose subtotals only this run may absorb. */
+  readonly absorbableRuns = new Set<NodeId>();
   readonly #requestEvents: (peer: NodeId) => void;
   /** The peers that have the awaited write, each with its events that this replica still lacked at that time. */
   readonly #confirmedPeers = new Map<NodeId, CausalContext>();
@@ -61,7 +61,7 @@ export class CounterTakeover {
     this.#requestEvents = requestEvents;
     this.#replica = replica;
     this.#shape = shape;
-    replica.inherited = this.inherited;
+    replica.absorbableRuns = this.absorbableRuns;
   }
 
   /** Whether this run holds a claim. If so, it must announce its end, so that the next run can take the claim. */
@@ -114,22 +114,22 @@ export class CounterTakeover {
     if (claim === undefined) return;
     if (this.#countersToRewrite === undefined) {
       if (!this.#isConfirmed()) return;
-      const contested = new Set(this.#claimsSite.entries.filter((other) => other !== claim).flatMap(claimedRuns));
-      for (const run of claimedRuns(claim)) if (!contested.has(run)) this.inherited.add(run);
+      const contested = new Set(this.#claimsLocation.entries.filter((other) => other !== claim).flatMap(claimedRuns));
+      for (const run of claimedRuns(claim)) if (!contested.has(run)) this.absorbableRuns.add(run);
       this.#countersToRewrite = this.#counters();
       this.#awaitedWrite = undefined;
     }
     if (this.#countersToRewrite.length === 0) return this.#finishTakeover();
-    for (const site of this.#countersToRewrite.splice(-BATCH_SIZE)) absorbShares(site, this.inherited);
-    if (this.#countersToRewrite.length > 0 || this.inherited.size <= MAX_ABSORBED_SHARES) return;
+    for (const location of this.#countersToRewrite.splice(-BATCH_SIZE)) absorbSubtotals(location, this.absorbableRuns);
+    if (this.#countersToRewrite.length > 0 || this.absorbableRuns.size <= MAX_ABSORBED_SUBTOTALS) return;
     this.#confirmedPeers.clear();
     this.#awaitedWrite = newestCount(this.#replica.store.context, claim.actor);
   }
 
-  /** Completes step 4, once all peers have confirmed the writes that absorbed the shares. */
+  /** Completes step 4, once all peers have confirmed the writes that absorbed the subtotals. */
   #finishTakeover(): void {
     if (this.#awaitedWrite === undefined || !this.#isConfirmed()) return;
-    this.#replica.settledCount = this.#awaitedWrite;
+    this.#replica.stableSequence = this.#awaitedWrite;
     this.#awaitedWrite = undefined;
   }
 
@@ -165,35 +165,35 @@ export class CounterTakeover {
     const markers = this.#claimableMarkers();
     for (const { entries } of markers.length > 0 ? this.#counters() : []) {
       for (const run of actorsCountedIn(entries)) referencedRuns.add(run);
-      for (const entry of entries) referencedRuns.add(markedActorOf(entry) ?? entry.actor);
+      for (const entry of entries) referencedRuns.add(cancelledActorOf(entry) ?? entry.actor);
     }
     const runs: NodeId[] = [];
     const replacedEntries: Entry[] = [];
     for (const marker of markers) {
-      const claims = this.#claimsSite.entries.filter((claim) => claim.actor === marker.actor);
+      const claims = this.#claimsLocation.entries.filter((claim) => claim.actor === marker.actor);
       const markerRuns = [marker.actor, ...claims.flatMap(claimedRuns).filter((run) => referencedRuns.has(run))];
       if ((runs.length + markerRuns.length) * (actor.length + RUN_BYTES) > maxValueBytes) continue;
       runs.push(...markerRuns);
       replacedEntries.push(marker, ...claims);
     }
     if (!runs.some((run) => referencedRuns.has(run))) return;
-    this.#awaitedWrite = this.#claimsSite.write(runs, replacedEntries);
+    this.#awaitedWrite = this.#claimsLocation.write(runs, replacedEntries);
     this.#claim = store.entryOf(actor, this.#awaitedWrite);
   }
 
-  get #claimsSite(): Site {
+  get #claimsLocation(): Site {
     return new Site(this.#replica, CLAIMS);
   }
 
   #counters(): Site[] {
     return Object.entries(this.#shape).flatMap(([name, { counterDepth }]) =>
-      counterDepth === undefined ? [] : sitesBelow(new Site(this.#replica, [name]), counterDepth),
+      counterDepth === undefined ? [] : locationsBelow(new Site(this.#replica, [name]), counterDepth),
     );
   }
 }
 
-function sitesBelow(site: Site, depth: number): Site[] {
-  return depth === 0 ? [site] : site.keys.flatMap((key) => sitesBelow(site.at(key), depth - 1));
+function locationsBelow(location: Site, depth: number): Site[] {
+  return depth === 0 ? [location] : location.keys.flatMap((key) => locationsBelow(location.at(key), depth - 1));
 }
 
 function claimedRuns(claim: Entry): NodeId[] {

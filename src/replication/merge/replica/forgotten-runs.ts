@@ -20,31 +20,34 @@ const REQUIRED_REPORTS = 4;
  *
  * Runs forgotten since this replica opened are remembered. Any other run counts as forgotten if it is still unknown
  * after this replica has caught up with all peers, as of a time after the session named it. To rule out delayed
- * reports, comparisons carry a sequence number (a "question"), which peers echo.
+ * reports, comparisons carry a sequence number, which peers echo.
  */
 export class ForgottenRuns {
   readonly #store: MergeStore;
-  readonly #sendQuestion: (question: number) => void;
-  /** For each unknown run: its question number, and how often each peer has reported since. */
-  readonly #unknownRuns = new Map<NodeId, { readonly question: number; readonly reports: Map<NodeId, number> }>();
-  /** The question number of each event that a session waits for. */
+  readonly #sendSequence: (sequence: number) => void;
+  /** For each unknown run: its sequence number, and how often each peer has reported since. */
+  readonly #unknownRuns = new Map<NodeId, { readonly sequence: number; readonly reports: Map<NodeId, number> }>();
+  /** The sequence number of each event that a session waits for. */
   readonly #awaitedEvents = new Map<string, number>();
-  /** The question number in each peer's latest report, which proves that the report is newer than that question. */
+  /**
+   * The sequence number in each peer's latest report, which proves that the report is newer than the comparison with
+   * that number.
+   */
   #echoedByPeer = new Map<NodeId, number>();
   /** The last sequence number sent to the peers. */
-  #lastQuestion = 0;
+  #lastSequence = 0;
 
-  constructor(store: MergeStore, ask: (question: number) => void) {
+  constructor(store: MergeStore, sendSequence: (sequence: number) => void) {
     this.#store = store;
-    this.#sendQuestion = ask;
+    this.#sendSequence = sendSequence;
   }
 
   /** Whether all replicas have forgotten a run. */
   has(run: NodeId): boolean {
     if (this.#store.isForgotten(run)) return true;
     if (!this.#store.isKnown(run) && !this.#unknownRuns.has(run) && this.#unknownRuns.size < MAX_PENDING) {
-      this.#unknownRuns.set(run, { question: ++this.#lastQuestion, reports: new Map() });
-      this.#sendQuestion(this.#lastQuestion);
+      this.#unknownRuns.set(run, { sequence: ++this.#lastSequence, reports: new Map() });
+      this.#sendSequence(this.#lastSequence);
     }
     return false;
   }
@@ -54,8 +57,8 @@ export class ForgottenRuns {
     const event = `${run} ${count}`;
     if (!this.#awaitedEvents.has(event)) {
       if (this.#awaitedEvents.size >= MAX_PENDING) this.#awaitedEvents.delete(this.#awaitedEvents.keys().next().value!);
-      this.#awaitedEvents.set(event, ++this.#lastQuestion);
-      this.#sendQuestion(this.#lastQuestion);
+      this.#awaitedEvents.set(event, ++this.#lastSequence);
+      this.#sendSequence(this.#lastSequence);
     }
     return Math.min(...this.#echoedByPeer.values()) >= this.#awaitedEvents.get(event)!;
   }
@@ -68,14 +71,14 @@ export class ForgottenRuns {
    * Records that this replica has caught up with a peer. A run that is still unknown after all peers have reported must
    * have been garbage-collected, so it is marked as forgotten in the store. Returns whether any run was marked.
    *
-   * @param answered - the question number that the peer echoed in its report; `null` from an older version
+   * @param echoed - the sequence number that the peer echoed in its report; `null` from an older version
    */
-  recordReport(peer: NodeId, answered: number | null, peers: readonly NodeId[]): boolean {
-    if (this.#echoedByPeer.has(peer)) this.#echoedByPeer.set(peer, answered ?? 0);
+  recordReport(peer: NodeId, echoed: number | null, peers: readonly NodeId[]): boolean {
+    if (this.#echoedByPeer.has(peer)) this.#echoedByPeer.set(peer, echoed ?? 0);
     let hasForgottenAny = false;
-    for (const [run, { question, reports }] of this.#unknownRuns) {
-      if (answered === null) reports.set(peer, (reports.get(peer) ?? 0) + 1);
-      else if (answered >= question) reports.set(peer, REQUIRED_REPORTS);
+    for (const [run, { sequence, reports }] of this.#unknownRuns) {
+      if (echoed === null) reports.set(peer, (reports.get(peer) ?? 0) + 1);
+      else if (echoed >= sequence) reports.set(peer, REQUIRED_REPORTS);
       const haveAllReported = peers.every((other) => (reports.get(other) ?? 0) >= REQUIRED_REPORTS);
       if (haveAllReported && !this.#store.isKnown(run)) {
         this.#store.forget(run);

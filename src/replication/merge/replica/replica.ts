@@ -19,7 +19,7 @@ import { isEmpty } from '../events.js';
 import { MergeState, type MergedData, type MergeShape } from '../state.js';
 import type { MergeStore } from '../store.js';
 import { ChangeListeners } from './change-listeners.js';
-import { CounterMarks } from './counter-marks.js';
+import { CounterTombstones } from './counter-marks.js';
 import { CounterTakeover } from './counter-takeover.js';
 import { ForgottenRuns } from './forgotten-runs.js';
 import {
@@ -118,7 +118,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #members: MemberList;
   readonly #state: MergeMachineState;
   readonly #takeover: CounterTakeover;
-  readonly #counterTombstones: CounterMarks;
+  readonly #counterTombstones: CounterTombstones;
   readonly #joinLeave: JoinLeaveTracker;
   readonly #positions: Positions;
   readonly #forgottenRuns: ForgottenRuns;
@@ -150,14 +150,14 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#takeover = new CounterTakeover(replica, options.shape, (peer) =>
       this.#driver.command({ type: 'compare', peer }),
     );
-    this.#counterTombstones = new CounterMarks(store, options.shape, actor);
+    this.#counterTombstones = new CounterTombstones(store, options.shape, actor);
     this.#joinLeave = new JoinLeaveTracker(store, actor, options.clock);
     this.#positions = new Positions(store, options.group, this.#forgottenRuns, () =>
       this.#runHousekeeping(() => store.addEvent(actor)),
     );
     const sweep = (): void =>
       this.#runHousekeeping(() => {
-        this.#counterTombstones.sweep(this.#takeover.inherited);
+        this.#counterTombstones.sweep(this.#takeover.absorbableRuns);
         this.#takeover.advance();
         this.#takeover.askPeers();
       });

@@ -7,64 +7,64 @@ import type { Entry } from '../store.js';
 import { decodeValue, type MergeType, type Site } from './type.js';
 
 /*
- * A CRDT counter whose value is the sum of per-replica subtotals, called shares. A share holds the sum of its owner's
- * additions, and the number of the write that started the sum (`sumStart`). Only the owner changes a share, by
- * replacing its entry. A replica that deletes the counter may race with additions by other owners. So it leaves a mark
- * (a tombstone) with the amount that it removed, which is subtracted from later totals with the same `sumStart`. An
- * owner removes the marks on its share when it starts a new sum; `replica/counter-marks.ts` removes the rest.
+ * A CRDT counter whose value is the sum of per-replica subtotals. A subtotal holds the sum of its owner's additions,
+ * and the sequence number of the write that started the sum (`sumStart`). Only the owner changes a subtotal, by
+ * replacing its entry. A replica that deletes the counter may race with additions by other owners. So it leaves a
+ * tombstone with the amount that it removed, which is subtracted from later totals with the same `sumStart`. An owner
+ * removes the tombstones of its subtotal when it starts a new sum; `replica/counter-marks.ts` removes the rest.
  *
- * A share may absorb the shares of ended processes. It lists them in `absorbed`, so that a concurrent deletion still
- * applies. `replica/counter-takeover.ts` ensures that a share is absorbed only once; versions up to 0.3.0 do not.
+ * A subtotal may absorb the subtotals of ended processes. It lists them in `absorbed`, so that a concurrent deletion
+ * still applies. `replica/counter-takeover.ts` ensures that each is absorbed only once; versions up to 0.3.0 do not.
  */
 
-/** A decoded counter entry: a replica's share, or a deletion mark on a share. */
+/** A decoded counter entry: a replica's subtotal, or the tombstone of a subtotal. */
 interface CounterPart {
   readonly entry: Entry;
-  /** The actor that owns the share, or the marked share. */
+  /** The actor that owns the subtotal; for a tombstone, the owner of the deleted subtotal. */
   readonly owner: NodeId;
-  /** The sum of a share, or the amount that a mark removed. */
+  /** The value of a subtotal, or the amount that a tombstone removed. */
   readonly total: number;
-  /** The sequence number of the write that started the sum; `null` for a mark. */
+  /** The sequence number of the write that started the sum; `null` for a tombstone. */
   readonly sumStart: number | null;
-  /** The number of the owner's latest write that this entry covers. */
-  readonly count: number;
-  /** The absorbed shares that are included in `total`. */
-  readonly absorbed: readonly AbsorbedShare[];
+  /** The sequence number of the owner's latest write that this entry covers. */
+  readonly sequence: number;
+  /** The absorbed subtotals that are included in `total`. */
+  readonly absorbed: readonly AbsorbedSubtotal[];
   /**
-   * Set only if this entry was written to absorb shares. It is the sequence number of the owner's last real addition to
-   * the sum, or 0 if there was none.
+   * Set only if this entry was written to absorb subtotals. It is the sequence number of the owner's last real addition
+   * to the sum, or 0 if there was none.
    */
   readonly lastAdded?: number | undefined;
 }
 
-type Share = CounterPart & { readonly sumStart: number };
+type Subtotal = CounterPart & { readonly sumStart: number };
 
 /**
- * An earlier process's subtotal that was folded into another actor's subtotal. Holds that process's id,
- * its last write number, the amount, and the number of the write that folded it in.
+ * An ended process's subtotal that was added to another actor's subtotal. `sequence` is the sequence number of the
+ * ended process's last write, and `absorbedAt` that of the write that absorbed the subtotal.
  */
-type AbsorbedShare = readonly [owner: NodeId, count: number, total: number, at: number];
+type AbsorbedSubtotal = readonly [owner: NodeId, sequence: number, total: number, absorbedAt: number];
 
 const OVERFLOW_WARNING = 'a merged counter exceeds the safe integers, so its value is rounded; count in larger units';
 
 /** An integer that several replicas add to concurrently. No addition is lost or counted twice. */
 export class MergedCounter {
-  readonly #site: Site;
+  readonly #location: Site;
   readonly #min: number;
 
   /** @internal */
-  constructor(site: Site, min: number) {
-    this.#site = site;
+  constructor(location: Site, min: number) {
+    this.#location = location;
     this.#min = min;
   }
 
-  /** The sum of what all replicas added, as far as this replica knows. O(shares). */
+  /** The sum of what all replicas added, as far as this replica knows. O(subtotals). */
   get value(): number {
-    const parts = new CounterParts(this.#site.entries);
+    const parts = new CounterParts(this.#location.entries);
     let value = 0;
-    for (const share of parts.shares.values()) value += parts.remaining(share);
+    for (const subtotal of parts.subtotals.values()) value += parts.remaining(subtotal);
     if (!Number.isSafeInteger(value))
-      this.#site.replica.store.warnOnce(OVERFLOW_WARNING, 'overflow', () => OVERFLOW_WARNING);
+      this.#location.replica.store.warnOnce(OVERFLOW_WARNING, 'overflow', () => OVERFLOW_WARNING);
     return value;
   }
 
@@ -76,56 +76,60 @@ export class MergedCounter {
    */
   add(amount = 1): void {
     checkNumber('amount', amount, { min: this.#min });
-    const { store, actor, inherited } = this.#site.replica;
-    const parts = new CounterParts(entriesFromShareOf(actor, this.#site.entries));
-    const share = parts.shares.get(actor);
-    const continuesSum = share !== undefined && !parts.isRemoved(share);
-    const sumStart = continuesSum ? share.sumStart : newestCount(store.context, actor) + 1;
-    const replaced = parts.entriesOf(actor, (part) => part.sumStart !== null || part.count < sumStart);
-    const total = continuesSum ? share.total + amount : amount;
+    const { store, actor, absorbableRuns } = this.#location.replica;
+    const parts = new CounterParts(entriesFromSubtotalOf(actor, this.#location.entries));
+    const subtotal = parts.subtotals.get(actor);
+    const continuesSum = subtotal !== undefined && !parts.isRemoved(subtotal);
+    const sumStart = continuesSum ? subtotal.sumStart : newestCount(store.context, actor) + 1;
+    const replaced = parts.entriesOf(actor, (part) => part.sumStart !== null || part.sequence < sumStart);
+    const total = continuesSum ? subtotal.total + amount : amount;
     if (!Number.isSafeInteger(total))
       throw new QuorateError('overflow', 'the counter would exceed the safe integers; use another key');
-    this.#site.write(
-      continuesSum && mustKeepAbsorbedList(this.#site, share) ? [total, sumStart, share.absorbed] : [total, sumStart],
+    this.#location.write(
+      continuesSum && mustKeepAbsorbedList(this.#location, subtotal)
+        ? [total, sumStart, subtotal.absorbed]
+        : [total, sumStart],
       replaced,
     );
-    if (!continuesSum && inherited?.size) absorbShares(this.#site, inherited);
+    if (!continuesSum && absorbableRuns?.size) absorbSubtotals(this.#location, absorbableRuns);
   }
 }
 
 /**
- * A share's list of absorbed shares is written again with every addition. So a list longer than this is
+ * A subtotal's list of absorbed subtotals is written again with every addition. So a list longer than this is
  * dropped once no concurrent deletion can need it.
  */
-export const MAX_ABSORBED_SHARES = 8;
+export const MAX_ABSORBED_SUBTOTALS = 8;
 
-function mustKeepAbsorbedList(site: Site, share: Share): boolean {
-  const { absorbed } = share;
-  if (absorbed.length <= MAX_ABSORBED_SHARES) return absorbed.length > 0;
-  if (absorbed.some(([, , , at]) => at > (site.replica.settledCount ?? 0))) return true;
-  const parts = new CounterParts(site.entries);
-  return absorbed.some((other) => parts.isExcluded(other, share));
+function mustKeepAbsorbedList(location: Site, subtotal: Subtotal): boolean {
+  const { absorbed } = subtotal;
+  if (absorbed.length <= MAX_ABSORBED_SUBTOTALS) return absorbed.length > 0;
+  if (absorbed.some(([, , , absorbedAt]) => absorbedAt > (location.replica.stableSequence ?? 0))) return true;
+  const parts = new CounterParts(location.entries);
+  return absorbed.some((other) => parts.isExcluded(other, subtotal));
 }
 
 /**
- * Moves the shares of ended processes (`runs`) into this process's share, without changing the counter's value. A
- * single share is left alone until this process has a share of its own. Moving it would save no entry, and a replica
- * that runs on an old backup could no longer delete it.
+ * Moves the subtotals of ended processes into this process's subtotal, without changing the counter's value. A
+ * single subtotal is left alone until this process has a subtotal of its own. Moving it would save no entry, and a
+ * replica that runs on an old backup could no longer delete it.
  */
-export function absorbShares(site: Site, runs: ReadonlySet<NodeId>): void {
-  const { store, actor } = site.replica;
-  const parts = new CounterParts(site.entries);
-  const own = parts.shares.get(actor);
+export function absorbSubtotals(location: Site, endedActors: ReadonlySet<NodeId>): void {
+  const { store, actor } = location.replica;
+  const parts = new CounterParts(location.entries);
+  const own = parts.subtotals.get(actor);
   if (own !== undefined && own.absorbed.length > 0) return;
-  const shares = Array.from(parts.shares.values()).filter((share) => runs.has(share.owner) && parts.isDisjoint(share));
-  const owners = shares.flatMap(({ owner, absorbed }) => [owner, ...absorbed.map(([other]) => other)]);
+  const subtotals = Array.from(parts.subtotals.values()).filter(
+    (subtotal) => endedActors.has(subtotal.owner) && parts.isDisjoint(subtotal),
+  );
+  const owners = subtotals.flatMap(({ owner, absorbed }) => [owner, ...absorbed.map(([other]) => other)]);
   const replaced = owners.flatMap((owner) => parts.entriesOf(owner));
   const nextWrite = newestCount(store.context, actor) + 1;
-  const absorbed = shares
-    .filter((share) => parts.hasAdditions(share))
-    .map((share): AbsorbedShare => [share.owner, share.count, parts.remaining(share), nextWrite]);
+  const absorbed = subtotals
+    .filter((subtotal) => parts.hasAdditions(subtotal))
+    .map((subtotal): AbsorbedSubtotal => [subtotal.owner, subtotal.sequence, parts.remaining(subtotal), nextWrite]);
   if (absorbed.length === 0) return replaced.forEach((entry) => store.remove(entry));
-  const sum = own !== undefined && !parts.isRemoved(own) ? own : { total: 0, sumStart: nextWrite, count: 0 };
+  const sum = own !== undefined && !parts.isRemoved(own) ? own : { total: 0, sumStart: nextWrite, sequence: 0 };
   if (sum !== own && absorbed.length === 1) return;
   let { total } = sum;
   for (const [, , amount] of absorbed) {
@@ -133,32 +137,32 @@ export function absorbShares(site: Site, runs: ReadonlySet<NodeId>): void {
     // Leave at least half of the safe range for this process's additions.
     if (!Number.isSafeInteger(amount) || !Number.isSafeInteger(2 * total)) return;
   }
-  replaced.push(...parts.entriesOf(actor, (part) => part.sumStart !== null || part.count < sum.sumStart));
-  site.write([total, sum.sumStart, absorbed, sum.count], replaced);
+  replaced.push(...parts.entriesOf(actor, (part) => part.sumStart !== null || part.sequence < sum.sumStart));
+  location.write([total, sum.sumStart, absorbed, sum.sequence], replaced);
 }
 
 /**
  * Skips the entries that `add` need not decode. Returns the actor's own subtotal and all later entries, which include
  * any tombstone for it; or all entries if the actor has no subtotal.
  */
-function entriesFromShareOf(actor: NodeId, entries: readonly Entry[]): readonly Entry[] {
-  const at = entries.findLastIndex((entry) => entry.actor === actor && markedActorOf(entry) === undefined);
-  return at <= 0 ? entries : entries.slice(at);
+function entriesFromSubtotalOf(actor: NodeId, entries: readonly Entry[]): readonly Entry[] {
+  const start = entries.findLastIndex((entry) => entry.actor === actor && cancelledActorOf(entry) === undefined);
+  return start <= 0 ? entries : entries.slice(start);
 }
 
-/** The MessagePack header of a three-item array. Every mark starts with it, so other entries need no decoding. */
+/** The MessagePack header of a three-item array. Every tombstone starts with it, so other entries need no decoding. */
 const THREE_ITEM_ARRAY_HEADER = 0x93;
 
-/** If the entry is a deletion mark, returns the actor whose share it removes; otherwise `undefined`. */
-export function markedActorOf(entry: Entry): NodeId | undefined {
+/** If the entry is a tombstone, returns the actor whose subtotal it removes; otherwise `undefined`. */
+export function cancelledActorOf(entry: Entry): NodeId | undefined {
   const part = entry.value[0] === THREE_ITEM_ARRAY_HEADER ? parse(entry) : null;
   return part?.sumStart === null ? part.owner : undefined;
 }
 
-/** The actors that have a share in a counter. */
+/** The actors that have a subtotal in a counter. */
 export function actorsCountedIn(entries: readonly Entry[]): Set<NodeId> {
-  const shares = Array.from(new CounterParts(entries).shares.values());
-  return new Set(shares.flatMap(({ owner, absorbed }) => [owner, ...absorbed.map(([other]) => other)]));
+  const subtotals = Array.from(new CounterParts(entries).subtotals.values());
+  return new Set(subtotals.flatMap(({ owner, absorbed }) => [owner, ...absorbed.map(([other]) => other)]));
 }
 
 /** A counter with more entries than this caches their decoded form. */
@@ -173,16 +177,16 @@ function parseCached(entry: Entry): CounterPart | null {
 
 /** The decoded entries of a counter. While a replica catches up, an owner may have several entries; the newest wins. */
 class CounterParts {
-  readonly shares = new Map<NodeId, Share>();
-  readonly marks = new Map<NodeId, CounterPart>();
+  readonly subtotals = new Map<NodeId, Subtotal>();
+  readonly tombstones = new Map<NodeId, CounterPart>();
   readonly #parts: readonly CounterPart[];
   #absorbers: Map<NodeId, NodeId[]> | undefined;
 
   constructor(entries: readonly Entry[]) {
     this.#parts = entries.map(entries.length > MANY_ENTRIES ? parseCached : parse).filter((part) => part !== null);
     for (const part of this.#parts) {
-      const newest: Map<NodeId, CounterPart> = part.sumStart === null ? this.marks : this.shares;
-      if (part.count > (newest.get(part.owner)?.count ?? 0)) newest.set(part.owner, part);
+      const newest: Map<NodeId, CounterPart> = part.sumStart === null ? this.tombstones : this.subtotals;
+      if (part.sequence > (newest.get(part.owner)?.sequence ?? 0)) newest.set(part.owner, part);
     }
   }
 
@@ -191,54 +195,59 @@ class CounterParts {
     return this.#parts.filter((part) => part.owner === owner && matches(part)).map(({ entry }) => entry);
   }
 
-  /** The amount that a share still contributes, after deletions. */
-  remaining(share: Share): number {
-    if (this.isRemoved(share)) return 0;
-    const mark = this.marks.get(share.owner);
-    const removedUpTo = mark !== undefined && mark.count >= share.sumStart ? mark.count : 0;
-    let remaining = share.total - (removedUpTo > 0 ? mark!.total : 0);
-    // Subtract the amount (`other[2]`) of each excluded share, unless the mark already covers the write that absorbed
-    // it (`other[3]`).
-    for (const other of share.absorbed)
-      if (other[3] > removedUpTo && this.isExcluded(other, share)) remaining -= other[2];
+  /** The amount that a subtotal still contributes, after deletions. */
+  remaining(subtotal: Subtotal): number {
+    if (this.isRemoved(subtotal)) return 0;
+    const tombstone = this.tombstones.get(subtotal.owner);
+    const removedUpTo = tombstone !== undefined && tombstone.sequence >= subtotal.sumStart ? tombstone.sequence : 0;
+    let remaining = subtotal.total - (removedUpTo > 0 ? tombstone!.total : 0);
+    // Subtract each excluded subtotal, unless the tombstone already covers the write that absorbed it.
+    for (const other of subtotal.absorbed) {
+      const [, , amount, absorbedAt] = other;
+      if (absorbedAt > removedUpTo && this.isExcluded(other, subtotal)) remaining -= amount;
+    }
     return remaining;
   }
 
-  /** Whether all of a share was removed. */
-  isRemoved({ owner, count }: Pick<Share, 'owner' | 'count'>): boolean {
-    return (this.marks.get(owner)?.count ?? 0) >= count;
+  /** Whether all of a subtotal was removed. */
+  isRemoved({ owner, sequence }: Pick<Subtotal, 'owner' | 'sequence'>): boolean {
+    return (this.tombstones.get(owner)?.sequence ?? 0) >= sequence;
   }
 
-  /** Whether a share holds an addition that was not deleted. Absorbing a share is not an addition. */
-  hasAdditions(share: Share): boolean {
-    if (this.isRemoved(share)) return false;
-    const { owner, lastAdded, absorbed } = share;
-    if (lastAdded === undefined || !this.isRemoved({ owner, count: lastAdded })) return true;
-    return absorbed.some((other) => !this.isExcluded(other, share));
+  /** Whether a subtotal holds an addition that was not deleted. Absorbing a subtotal is not an addition. */
+  hasAdditions(subtotal: Subtotal): boolean {
+    if (this.isRemoved(subtotal)) return false;
+    const { owner, lastAdded, absorbed } = subtotal;
+    if (lastAdded === undefined || !this.isRemoved({ owner, sequence: lastAdded })) return true;
+    return absorbed.some((other) => !this.isExcluded(other, subtotal));
   }
 
-  /** Whether no other share includes any part of this share. */
-  isDisjoint({ owner, absorbed }: Share): boolean {
+  /** Whether no other subtotal includes any part of this subtotal. */
+  isDisjoint({ owner, absorbed }: Subtotal): boolean {
     return (
       this.#absorbersOf(owner).length === 0 &&
-      absorbed.every(([other]) => !this.shares.has(other) && this.#absorbersOf(other).length === 1)
+      absorbed.every(([other]) => !this.subtotals.has(other) && this.#absorbersOf(other).length === 1)
     );
   }
 
-  /** Whether an absorbed share must be subtracted, because it was deleted concurrently or is counted elsewhere. */
-  isExcluded([owner, count]: AbsorbedShare, by: Share): boolean {
+  /**
+   * Whether an absorbed subtotal must be subtracted from `container`: it was deleted concurrently, or is counted
+   * elsewhere.
+   */
+  isExcluded([owner, sequence]: AbsorbedSubtotal, container: Subtotal): boolean {
     return (
-      this.shares.has(owner) ||
-      this.isRemoved({ owner, count }) ||
-      this.#absorbersOf(owner).some((absorber) => absorber < by.owner)
+      this.subtotals.has(owner) ||
+      this.isRemoved({ owner, sequence }) ||
+      this.#absorbersOf(owner).some((absorber) => absorber < container.owner)
     );
   }
 
   #absorbersOf(owner: NodeId): NodeId[] {
     if (this.#absorbers === undefined) {
       this.#absorbers = new Map();
-      for (const share of this.shares.values()) {
-        for (const [other] of share.absorbed) this.#absorbers.set(other, [...this.#absorbersOf(other), share.owner]);
+      for (const subtotal of this.subtotals.values()) {
+        for (const [other] of subtotal.absorbed)
+          this.#absorbers.set(other, [...this.#absorbersOf(other), subtotal.owner]);
       }
     }
     return this.#absorbers.get(owner) ?? [];
@@ -246,7 +255,8 @@ class CounterParts {
 }
 
 /**
- * Decodes a share, `[total, sumStart, absorbed?, lastAdded?]`, or a mark, `[total, owner, count]`; otherwise `null`.
+ * Decodes a subtotal, `[total, sumStart, absorbed?, lastAdded?]`, or a tombstone, `[total, owner, sequence]`; otherwise
+ * `null`.
  */
 function parse(entry: Entry): CounterPart | null {
   const parts = decodeValue(entry);
@@ -254,7 +264,7 @@ function parse(entry: Entry): CounterPart | null {
   const [total, second, third, lastAdded] = parts as unknown[];
   if (typeof total !== 'number' || !Number.isSafeInteger(total)) return null;
   if (isCount(second)) {
-    const absorbed = Array.isArray(third) ? third.filter(isAbsorbedShare) : [];
+    const absorbed = Array.isArray(third) ? third.filter(isAbsorbedSubtotal) : [];
     // Not a counter entry: this is the layout of a register.
     if (second === 0 || (third !== undefined && !Array.isArray(third))) return null;
     return {
@@ -262,46 +272,46 @@ function parse(entry: Entry): CounterPart | null {
       owner: entry.actor,
       total,
       sumStart: second,
-      count: entry.count,
+      sequence: entry.count,
       absorbed,
       lastAdded: isCount(lastAdded) ? lastAdded : undefined,
     };
   }
   return isNodeId(second) && isCount(third)
-    ? { entry, owner: second, total, sumStart: null, count: third, absorbed: [] }
+    ? { entry, owner: second, total, sumStart: null, sequence: third, absorbed: [] }
     : null;
 }
 
-function isAbsorbedShare(value: unknown): value is AbsorbedShare {
+function isAbsorbedSubtotal(value: unknown): value is AbsorbedSubtotal {
   if (!Array.isArray(value)) return false;
-  const [owner, count, total, at] = value as unknown[];
-  return isNodeId(owner) && isCount(count) && Number.isSafeInteger(total) && isCount(at);
+  const [owner, sequence, total, absorbedAt] = value as unknown[];
+  return isNodeId(owner) && isCount(sequence) && Number.isSafeInteger(total) && isCount(absorbedAt);
 }
 
-/** Deletes the counter: removes this replica's share, and writes a mark for each other share. */
-function clear(site: Site): void {
-  const { store, actor } = site.replica;
-  const parts = new CounterParts(site.entries);
-  const removed = new Map<NodeId, Pick<CounterPart, 'count' | 'total'>>();
-  for (const { absorbed } of parts.shares.values()) {
-    for (const [owner, count, total] of absorbed) if (store.isKnown(owner)) removed.set(owner, { count, total });
+/** Deletes the counter: removes this replica's subtotal, and writes a tombstone for each other subtotal. */
+function clear(location: Site): void {
+  const { store, actor } = location.replica;
+  const parts = new CounterParts(location.entries);
+  const removed = new Map<NodeId, Pick<CounterPart, 'sequence' | 'total'>>();
+  for (const { absorbed } of parts.subtotals.values()) {
+    for (const [owner, sequence, total] of absorbed) if (store.isKnown(owner)) removed.set(owner, { sequence, total });
   }
-  for (const share of parts.shares.values()) removed.set(share.owner, share);
-  removed.delete(actor); // only this replica adds to its own share, so it needs no mark
-  for (const [owner, { count, total }] of removed) {
-    // An older share may arrive after the mark on a newer share. Keep that mark, which covers more.
-    if (!parts.isRemoved({ owner, count })) site.write([total, owner, count], parts.entriesOf(owner));
+  for (const subtotal of parts.subtotals.values()) removed.set(subtotal.owner, subtotal);
+  removed.delete(actor); // only this replica adds to its own subtotal, so it needs no tombstone
+  for (const [owner, { sequence, total }] of removed) {
+    // An older subtotal may arrive after the tombstone of a newer subtotal. Keep that tombstone, which covers more.
+    if (!parts.isRemoved({ owner, sequence })) location.write([total, owner, sequence], parts.entriesOf(owner));
   }
   for (const entry of parts.entriesOf(actor)) store.remove(entry);
 }
 
-function exists(site: Site): boolean {
-  const parts = new CounterParts(site.entries);
-  return Array.from(parts.shares.values()).some((share) => parts.hasAdditions(share));
+function exists(location: Site): boolean {
+  const parts = new CounterParts(location.entries);
+  return Array.from(parts.subtotals.values()).some((subtotal) => parts.hasAdditions(subtotal));
 }
 
 function counterType(min: number): MergeType<MergedCounter> {
-  return { view: (site) => new MergedCounter(site, min), clear, isThere: exists, counterDepth: 0 };
+  return { view: (location) => new MergedCounter(location, min), clear, isThere: exists, counterDepth: 0 };
 }
 
 const signedCounterType = /* @__PURE__ */ counterType(Number.MIN_SAFE_INTEGER);

@@ -20,18 +20,18 @@ const MAX_UPDATES = 16;
 /** A document of another library, such as Yjs or Automerge, stored as its updates. */
 export class MergedDocument {
   /** The handle to this value's path in the replica's store. */
-  readonly #site: Site;
+  readonly #location: Site;
   readonly #merge: MergeUpdates;
 
   /** @internal */
-  constructor(site: Site, merge: MergeUpdates) {
-    this.#site = site;
+  constructor(location: Site, merge: MergeUpdates) {
+    this.#location = location;
     this.#merge = merge;
   }
 
   /** Returns all updates combined into one; apply it to an empty document. `undefined` if there are none. */
   get(): Uint8Array | undefined {
-    return this.#combine(this.#site.entries);
+    return this.#combine(this.#location.entries);
   }
 
   /**
@@ -42,7 +42,7 @@ export class MergedDocument {
   reader(): () => Uint8Array | undefined {
     const seen = new WeakSet<Entry>();
     return () => {
-      const entries = this.#site.entries.filter((entry) => !seen.has(entry));
+      const entries = this.#location.entries.filter((entry) => !seen.has(entry));
       const update = this.#combine(entries);
       for (const entry of entries) seen.add(entry);
       return update;
@@ -58,15 +58,15 @@ export class MergedDocument {
   update(update: Uint8Array): void {
     checkBytes('update', update);
     const merged = this.#mergedWith(update);
-    if (merged === null) this.#site.writeBytes(copyBytes(update), []);
-    else this.#site.writeBytes(merged.update, merged.replaced);
+    if (merged === null) this.#location.writeBytes(copyBytes(update), []);
+    else this.#location.writeBytes(merged.update, merged.replaced);
   }
 
   /** Merges an update with earlier small updates. Returns `null` if there are too few of them, or they do not fit. */
   #mergedWith(update: Uint8Array): { readonly update: Uint8Array; readonly replaced: readonly Entry[] } | null {
-    const { maxValueBytes } = this.#site.replica;
+    const { maxValueBytes } = this.#location.replica;
     // Updates above half the value limit are never merged, so a document can be many times larger than that limit.
-    const small = this.#site.entries.filter(({ value }) => 2 * value.length <= maxValueBytes);
+    const small = this.#location.entries.filter(({ value }) => 2 * value.length <= maxValueBytes);
     if (small.length < MAX_UPDATES) return null;
     let bytes = update.length;
     // Merge only updates of similar size. The merged result is sent to peers again, and this way each byte is resent
@@ -75,7 +75,7 @@ export class MergedDocument {
       .sort((a, b) => a.value.length - b.value.length)
       .filter(({ value }) => value.length <= 2 * bytes && (bytes += value.length) <= maxValueBytes);
     if (fitting.length === 0) return null;
-    const replaced = this.#site.entries.filter((entry) => fitting.includes(entry));
+    const replaced = this.#location.entries.filter((entry) => fitting.includes(entry));
     const result = this.#merge([...replaced.map(({ value }) => copyBytes(value)), update]);
     const merged = copyBytes(checkBytes('the result of merge', result));
     return merged.length <= maxValueBytes ? { update: merged, replaced } : null;
@@ -86,7 +86,7 @@ export class MergedDocument {
    * removed ones.
    */
   delete(): void {
-    this.#site.clear();
+    this.#location.clear();
   }
 }
 
@@ -94,5 +94,5 @@ export class MergedDocument {
 export function document(merge: MergeUpdates): MergeType<MergedDocument> {
   checkFunction('merge', merge, 'a function that merges updates, such as Y.mergeUpdates');
   const checked: MergeUpdates = (updates) => checkSync('merge', merge(updates));
-  return plainType((site) => new MergedDocument(site, checked));
+  return plainType((location) => new MergedDocument(location, checked));
 }

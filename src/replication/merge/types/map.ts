@@ -7,18 +7,18 @@ import type { MergeType, Site } from './type.js';
  */
 export class MergedMap<K extends Key, View> {
   /** The handle to this value's path in the replica's store. */
-  readonly #site: Site;
+  readonly #location: Site;
   readonly #type: MergeType<View>;
 
   /** @internal */
-  constructor(site: Site, type: MergeType<View>) {
-    this.#site = site;
+  constructor(location: Site, type: MergeType<View>) {
+    this.#location = location;
     this.#type = type;
   }
 
   /** The value of a key, to read and to change. @throws QuorateError with code `invalid-key` for an invalid key */
   get(key: K): View {
-    return this.#type.view(this.#site.at(checkKey(key)));
+    return this.#type.view(this.#location.at(checkKey(key)));
   }
 
   /** Whether the key exists. */
@@ -32,18 +32,18 @@ export class MergedMap<K extends Key, View> {
    */
   delete(key: K): boolean {
     const existed = this.has(key);
-    if (existed) this.#type.clear(this.#site.at(checkKey(key)));
+    if (existed) this.#type.clear(this.#location.at(checkKey(key)));
     return existed;
   }
 
   /** The keys at the time of the call, in no particular order. O(keys). */
   keys(): K[] {
-    return (this.#site.keys as readonly K[]).filter((key) => this.#exists(key));
+    return (this.#location.keys as readonly K[]).filter((key) => this.#exists(key));
   }
 
   #exists(key: K): boolean {
-    const site = this.#site.at(key);
-    return site.replica.store.find(site.path) !== undefined && this.#type.isThere(site);
+    const location = this.#location.at(key);
+    return location.replica.store.find(location.path) !== undefined && this.#type.isThere(location);
   }
 }
 
@@ -51,14 +51,14 @@ export class MergedMap<K extends Key, View> {
  * A {@link MergedMap} of values of one kind, which may be maps too: `map(counter())`, `map(map(register<string>()))`.
  */
 export function map<View, K extends Key = string>(valueType: MergeType<View>): MergeType<MergedMap<K, View>> {
-  const view = (site: Site): MergedMap<K, View> => new MergedMap(site, valueType);
+  const view = (location: Site): MergedMap<K, View> => new MergedMap(location, valueType);
   return {
     view,
     ...(valueType?.counterDepth !== undefined && { counterDepth: valueType.counterDepth + 1 }),
-    clear: (site) => {
-      const mapView = view(site);
+    clear: (location) => {
+      const mapView = view(location);
       for (const key of mapView.keys()) mapView.delete(key);
     },
-    isThere: (site) => view(site).keys().length > 0,
+    isThere: (location) => view(location).keys().length > 0,
   };
 }

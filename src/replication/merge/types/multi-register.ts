@@ -3,16 +3,16 @@ import { plainType, decodeValue, type MergeType, type Site } from './type.js';
 /** A register that keeps all concurrent writes, until a later write replaces them. */
 export class MergedMultiRegister<Value> {
   /** The handle to this value's path in the replica's store. */
-  readonly #site: Site;
+  readonly #location: Site;
 
   /** @internal */
-  constructor(site: Site) {
-    this.#site = site;
+  constructor(location: Site) {
+    this.#location = location;
   }
 
   /** Copies of the current values: one, or several after concurrent writes. The order is the same on all replicas. */
   get(): Value[] {
-    const entries = [...this.#site.entries].sort((a, b) => (a.actor < b.actor ? -1 : 1));
+    const entries = [...this.#location.entries].sort((a, b) => (a.actor < b.actor ? -1 : 1));
     return entries.map((entry) => decodeValue(entry) as Value).filter((value) => value !== undefined);
   }
 
@@ -21,16 +21,16 @@ export class MergedMultiRegister<Value> {
    * @throws NotEncodableError
    */
   set(value: Value): void {
-    this.#site.write(value);
+    this.#location.write(value);
   }
 
   /** Removes all values that this replica sees. */
   delete(): void {
-    this.#site.clear();
+    this.#location.clear();
   }
 }
 
-const multiRegisterType = /* @__PURE__ */ plainType((site) => new MergedMultiRegister<unknown>(site));
+const multiRegisterType = /* @__PURE__ */ plainType((location) => new MergedMultiRegister<unknown>(location));
 
 /**
  * A {@link MergedMultiRegister} of plain data. Use it when no write may be lost, and the program or the user can

@@ -6,27 +6,27 @@ import { encodeWithPrefix, plainType, decodeValue, type MergeType, type Site } f
 /** A last-writer-wins register. Of two concurrent writes, the one with the later timestamp wins on all replicas. */
 export class MergedRegister<Value> {
   /** The handle to this value's path in the replica's store. */
-  readonly #site: Site;
+  readonly #location: Site;
 
   /** @internal */
-  constructor(site: Site) {
-    this.#site = site;
+  constructor(location: Site) {
+    this.#location = location;
   }
 
   /** A copy of the value; `undefined` when there is none. */
   get(): Value | undefined {
-    return winningWrite(this.#site.entries)?.value as Value | undefined;
+    return winningWrite(this.#location.entries)?.value as Value | undefined;
   }
 
   /** Sets the value, which must be plain data. @throws NotEncodableError */
   set(value: Value): void {
     const { ms, counter } = this.#nextTimestamp();
-    this.#site.writeBytes(encodeWithPrefix([ms, counter], value));
+    this.#location.writeBytes(encodeWithPrefix([ms, counter], value));
   }
 
   /** Removes the value. A concurrent write on another replica is kept. */
   delete(): void {
-    this.#site.clear();
+    this.#location.clear();
   }
 
   /**
@@ -34,8 +34,8 @@ export class MergedRegister<Value> {
    * does not advance the clock.
    */
   #nextTimestamp(): HybridTimestamp {
-    const { clock } = this.#site.replica;
-    const last = winningWrite(this.#site.entries);
+    const { clock } = this.#location.replica;
+    const last = winningWrite(this.#location.entries);
     if (last === undefined) return clock.now();
     try {
       return clock.receive(last.stamp);
@@ -83,7 +83,7 @@ function parse(entry: Entry): RegisterWrite | undefined {
   return isHybridTimestamp(stamp) ? { stamp, actor: entry.actor, value } : undefined;
 }
 
-const registerType = /* @__PURE__ */ plainType((site) => new MergedRegister<unknown>(site));
+const registerType = /* @__PURE__ */ plainType((location) => new MergedRegister<unknown>(location));
 
 /**
  * A {@link MergedRegister} of plain data: for titles, settings, and other values where one of two concurrent writes may

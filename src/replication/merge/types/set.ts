@@ -8,51 +8,51 @@ import { hasEntries, plainType, type MergeType, type Site } from './type.js';
  */
 export class MergedSet<Element extends Key> implements Iterable<Element> {
   /** The handle to this value's path in the replica's store. */
-  readonly #site: Site;
+  readonly #location: Site;
 
   /** @internal */
-  constructor(site: Site) {
-    this.#site = site;
+  constructor(location: Site) {
+    this.#location = location;
   }
 
   /** How many elements there are. */
   get size(): number {
-    return this.#site.size;
+    return this.#location.size;
   }
 
   /** Adds a string or a number. @throws QuorateError with code `invalid-key` for an invalid element */
   add(element: Element): this {
-    this.#site.at(checkKey(element)).writeBytes(EMPTY_VALUE);
+    this.#location.at(checkKey(element)).writeBytes(EMPTY_VALUE);
     return this;
   }
 
   /** Removes an element, and returns whether it was there. */
   delete(element: Element): boolean {
-    const site = this.#site.at(checkKey(element));
-    const existed = hasEntries(site);
-    site.clear();
+    const location = this.#location.at(checkKey(element));
+    const existed = hasEntries(location);
+    location.clear();
     return existed;
   }
 
   /** Whether the set contains the element. */
   has(element: Element): boolean {
-    return hasEntries(this.#site.at(checkKey(element)));
+    return hasEntries(this.#location.at(checkKey(element)));
   }
 
   /** Removes all elements that this replica sees. */
   clear(): void {
-    this.#site.clear();
+    this.#location.clear();
   }
 
   /** The elements at the time of the call, in no particular order. */
   [Symbol.iterator](): Iterator<Element> {
-    return (this.#site.keys as readonly Element[])[Symbol.iterator]();
+    return (this.#location.keys as readonly Element[])[Symbol.iterator]();
   }
 }
 
 const EMPTY_VALUE = new Uint8Array(0);
 
-const setType = /* @__PURE__ */ plainType((site) => new MergedSet<Key>(site));
+const setType = /* @__PURE__ */ plainType((location) => new MergedSet<Key>(location));
 
 /** A {@link MergedSet} of strings or numbers. For larger elements use a `map` of registers. */
 export function set<Element extends Key = string>(): MergeType<MergedSet<Element>> {

@@ -1,6 +1,6 @@
 /**
  * The building blocks of the CRDT types. Each type provides a view, such as a counter or a set, over the store's
- * entries at one path. A `Site` is the handle to that path.
+ * entries at one path.
  */
 import type { HybridClock } from '../../../base/clock/hybrid.js';
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
@@ -29,12 +29,12 @@ export interface Replica {
     readonly allHave: (entry: Entry) => boolean;
   };
   /** This replica's ended incarnations whose counter subtotals this incarnation may take over. @internal */
-  inherited?: ReadonlySet<NodeId>;
+  absorbableRuns?: ReadonlySet<NodeId>;
   /**
-   * A sequence number of this incarnation's writes. Every deletion that was concurrent with a write up to that number
-   * has arrived here. @internal
+   * This incarnation's writes up to this sequence number are causally stable: every deletion that was concurrent with
+   * one of them has arrived here. @internal
    */
-  settledCount?: number;
+  stableSequence?: number;
   /** Called when the wall clock is far behind the last write to a register, with the difference in milliseconds. */
   clockWentBack?: (ms: number) => void;
   /** Compares the wall clock with the last write to a register. */
@@ -49,18 +49,18 @@ export interface Replica {
  */
 export interface MergeType<View> {
   /** Returns the object for reading and changing the value at a path. */
-  readonly view: (site: Site) => View;
+  readonly view: (location: Site) => View;
   /** Removes the value at a path, as far as this replica has seen it. */
-  readonly clear: (site: Site) => void;
+  readonly clear: (location: Site) => void;
   /** Whether a path that has entries holds a visible value. */
-  readonly isThere: (site: Site) => boolean;
+  readonly isThere: (location: Site) => boolean;
   /** How many keys lead from a value of this type to its counters, if it has any. @internal */
   readonly counterDepth?: number;
 }
 
 const codec = /* @__PURE__ */ messagePackCodec();
 
-/** A handle to a path in a replica. The path need not have entries. */
+/** The location of a value: a handle to one path in a replica's store. The path need not have entries. */
 export class Site {
   readonly replica: Replica;
   readonly path: Path;
@@ -139,11 +139,11 @@ export function decodeValue({ value }: Pick<Entry, 'value'>): unknown {
 }
 
 /** Whether any entry exists at or below a path. */
-export function hasEntries(site: Site): boolean {
-  return site.replica.store.find(site.path) !== undefined;
+export function hasEntries(location: Site): boolean {
+  return location.replica.store.find(location.path) !== undefined;
 }
 
 /** Creates a type with the usual semantics: a value exists while it has entries, and clearing it removes them. */
-export function plainType<View>(view: (site: Site) => View): MergeType<View> {
-  return { view, clear: (site) => site.clear(), isThere: hasEntries };
+export function plainType<View>(view: (location: Site) => View): MergeType<View> {
+  return { view, clear: (location) => location.clear(), isThere: hasEntries };
 }

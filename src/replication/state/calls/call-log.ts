@@ -76,7 +76,7 @@ export class CallLog {
 
   #applyCommands(commands: readonly CommittedCommand[]): readonly CommandAnswer[] {
     this.#stamps.begin(commands);
-    return this.#parts.throughSessions(commands, this.#run);
+    return this.#parts.applyDeduplicated(commands, this.#run);
   }
 
   /**

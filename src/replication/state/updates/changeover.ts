@@ -7,10 +7,10 @@ import { encodeSnapshot } from '../snapshot.js';
 import type { UpdateChain } from './update.js';
 
 /**
- * A changeover is a switch of a state's log between two formats: calls, which every member runs, and updates, which are
- * the changes that the primary computed. This is the work that a member must do after the switch.
+ * The work that a member must do after a state's log has switched between its two formats: calls, which every member
+ * runs, and updates, which are the changes that the primary computed.
  */
-export interface Changeover {
+export interface FormatSwitch {
   /**
    * Whether to take a snapshot, so that a restart does not replay the entries before the switch. A newer release could
    * get other results from the logged calls, and an older release cannot read updates.
@@ -25,7 +25,7 @@ export interface Changeover {
  * checksum of its data. `chain` is the position in the new log of updates, and its `version` is 0 for a state that was
  * never used.
  */
-export function beginChangeover({ store, chain }: StateContents, index: number, hasRunCalls: boolean): Changeover {
+export function beginFormatSwitch({ store, chain }: StateContents, index: number, hasRunCalls: boolean): FormatSwitch {
   if (chain!.version === 0 && !hasRunCalls) return { needsSnapshot: false, work: [] };
   const collections = store.collections.sort((a, b) => (a.name < b.name ? -1 : 1));
   const blocks = encodeSnapshot({ time: 0, programs: {} }, collections);
@@ -47,8 +47,8 @@ function* recordChecksum(chain: UpdateChain, index: number, blocks: Iterable<Uin
  *
  * @throws the errors of the log's `snapshot`
  */
-export async function finishChangeover(
-  { needsSnapshot, work }: Changeover,
+export async function finishFormatSwitch(
+  { needsSnapshot, work }: FormatSwitch,
   log: ReplicatedLog,
   clock: Clock,
 ): Promise<void> {

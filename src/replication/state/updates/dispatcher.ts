@@ -1,7 +1,7 @@
 /**
  * Chooses the primary: the one member that runs a state's commands, and replicates their changes as "updates". This
- * applies only while the log holds updates, in which case `contents.chain` is set. The primary is normally the leader;
- * a follower that acts as the primary is called the deputy.
+ * applies only while the log holds updates, in which case `contents.chain` is set. The primary is normally the leader,
+ * but the leader may appoint a follower as acting primary.
  */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
@@ -39,21 +39,21 @@ export interface DispatcherOptions {
 /** The requests that members send each other. */
 export type MemberRequest =
   /**
-   * The leader asks its deputy, a follower that acts as the primary in its place, to run session commands. An empty
-   * list only renews the deputy's role.
+   * The leader asks the acting primary, a follower, to run session commands. An empty list only renews the follower's
+   * lease.
    */
   | { readonly $run: readonly Uint8Array[] }
-  /** The deputy asks the leader to propose an entry. */
+  /** The acting primary asks the leader to propose an entry. */
   | { readonly $propose: Uint8Array }
   /** A member failed to commit an update whose commands took `$slow` milliseconds. */
   | { readonly $slow: number; readonly run?: SlowRun | null };
 
 /** How often the leader re-evaluates which member should be the primary, in milliseconds. */
 const CHECK_EVERY_MS = 500;
-/** How long a deputy keeps its role without a renewal, in milliseconds. */
-const DEPUTY_LEASE_MS = 3 * CHECK_EVERY_MS;
+/** How long an acting primary keeps its role without a renewal, in milliseconds. */
+const LEASE_MS = 3 * CHECK_EVERY_MS;
 
-/** How long the leader waits for its deputy to answer. */
+/** How long the leader waits for the acting primary to answer. */
 const ANSWER_TIMEOUT_MS = 5000;
 
 /** An update that failed to commit is reported if its commands ran for at least this long. */
@@ -71,23 +71,26 @@ const SLOW_FOR_MS = 60_000;
 /**
  * Routes commands to the primary, the member that runs them. That is the leader, unless its program version differs
  * from the data's, or commands are so slow that they would trigger an election. Then the leader appoints a follower as
- * its deputy, which proposes its updates through the leader.
+ * acting primary, which proposes its updates through the leader.
  */
 export class Dispatcher {
-  /** How many requests were sent to a deputy. Their answers may arrive before this member has applied their changes. */
+  /**
+   * How many requests were sent to an acting primary. Their answers may arrive before this member has applied their
+   * changes.
+   */
   delegatedCount = 0;
   readonly #options: DispatcherOptions;
   readonly #primary: Primary;
   readonly #stopChecking: Cancel;
-  /** The current deputy; set only on the leader. */
-  #deputy: NodeId | null = null;
+  /** The follower that acts as the primary, if any; set only on the leader. */
+  #actingPrimary: NodeId | null = null;
   #isRenewing = false;
-  /** For each unresponsive member, until when it is not chosen as deputy. */
+  /** For each unresponsive member, until when it is not chosen as acting primary. */
   readonly #skippedUntil = new Map<NodeId, number>();
   /** The duration of the last slow run of commands, and the time until which the leader delegates because of it. */
   #lastSlowRun = { ms: 0, until: -Infinity };
-  /** On a deputy: when its role expires. */
-  #deputyUntil = -Infinity;
+  /** On an acting primary: when its role expires. */
+  #leaseUntil = -Infinity;
   #timer: { readonly at: number; readonly cancel: Cancel } | null = null;
   #isClosed = false;
 
@@ -104,8 +107,8 @@ export class Dispatcher {
         if ((machine.contents.chain?.epoch ?? 0) < index) await log.read();
         await confirmTime();
       },
-      // Another primary has taken over, so stop acting as deputy until the leader renews the role.
-      displaced: () => (this.#deputyUntil = -Infinity),
+      // Another primary has taken over, so stop acting as primary until the leader renews the role.
+      displaced: () => (this.#leaseUntil = -Infinity),
       tooSlow: (ms, wasMigration, run) => this.#onTooSlow(ms, wasMigration, run),
     });
     const needsPrimary = machine.contents.store.canRedo;
@@ -127,7 +130,9 @@ export class Dispatcher {
     const { peers } = this.#options;
     if (this.#isFollower) peers.refresh();
     if (this.#isFollower) return Promise.reject(new NotLeaderError(peers.leader));
-    return this.#deputy === null ? this.#primary.submit(commands) : this.#delegate(this.#deputy, commands);
+    return this.#actingPrimary === null
+      ? this.#primary.submit(commands)
+      : this.#delegate(this.#actingPrimary, commands);
   }
 
   /** Answers another member. */
@@ -135,13 +140,13 @@ export class Dispatcher {
     const { log, clock } = this.#options;
     if ('$propose' in request) return log.propose(request.$propose);
     if ('$slow' in request) return this.#recordSlow(request.$slow, request.run ?? null);
-    this.#deputyUntil = clock.now() + DEPUTY_LEASE_MS;
+    this.#leaseUntil = clock.now() + LEASE_MS;
     return request.$run.length > 0 ? this.#primary.submit(request.$run) : (this.#wakeForWork(), []);
   }
 
   /** To be called when the leader changes. */
   leaderChanged(): void {
-    this.#deputyUntil = -Infinity;
+    this.#leaseUntil = -Infinity;
     if (this.#isFollower) this.#primary.resign(new NotLeaderError(this.#options.peers.leader));
     this.reconcile();
   }
@@ -156,48 +161,49 @@ export class Dispatcher {
   reconcile(): void {
     const { peers, machine } = this.#options;
     if (this.#isClosed) return;
-    const previousDeputy = this.#deputy;
-    this.#deputy = peers.leader === peers.id && machine.contents.chain !== null ? this.#chooseDeputy() : null;
-    if (this.#deputy === null) return this.#wakeForWork();
-    if (previousDeputy === null)
+    const previous = this.#actingPrimary;
+    this.#actingPrimary =
+      peers.leader === peers.id && machine.contents.chain !== null ? this.#chooseActingPrimary() : null;
+    if (this.#actingPrimary === null) return this.#wakeForWork();
+    if (previous === null)
       this.#primary.resign(new QuorateError('transferring', 'another member is taking over the commands; try again'));
-    if (!this.#isRenewing || previousDeputy !== this.#deputy) void this.#renewDeputy(this.#deputy);
+    if (!this.#isRenewing || previous !== this.#actingPrimary) void this.#renewLease(this.#actingPrimary);
   }
 
   /** The follower that should run the commands; `null` if the leader should run them itself. */
-  #chooseDeputy(): NodeId | null {
+  #chooseActingPrimary(): NodeId | null {
     const { peers, versions, clock } = this.#options;
     const now = clock.now();
     const isSlow = now < this.#lastSlowRun.until;
     for (const candidates of [versions.migrating, versions.serving]) {
       if (candidates.includes(peers.id) && !isSlow) return null;
       const responsive = candidates.filter((member) => !(now < this.#skippedUntil.get(member)!));
-      // Keep the current deputy even if it looks unreachable: a slow command may have made its connection time out.
-      if (isSlow && responsive.includes(this.#deputy!)) return this.#deputy;
+      // Keep the acting primary even if it looks unreachable: a slow command may have made its connection time out.
+      if (isSlow && responsive.includes(this.#actingPrimary!)) return this.#actingPrimary;
       const others = peers.reachable(responsive);
-      if (others.length > 0) return others.includes(this.#deputy!) ? this.#deputy : others[0]!;
+      if (others.length > 0) return others.includes(this.#actingPrimary!) ? this.#actingPrimary : others[0]!;
       if (candidates.includes(peers.id)) return null;
     }
     return null;
   }
 
-  async #renewDeputy(deputy: NodeId): Promise<void> {
+  async #renewLease(follower: NodeId): Promise<void> {
     this.#isRenewing = true;
-    // Ignore a failed renewal: `#delegate` already replaces an unresponsive deputy, and commands report their own
+    // Ignore a failed renewal: `#delegate` already replaces an unresponsive follower, and commands report their own
     // errors.
-    await this.#delegate(deputy, []).catch(() => {});
+    await this.#delegate(follower, []).catch(() => {});
     this.#isRenewing = false;
   }
 
-  async #delegate(deputy: NodeId, commands: readonly Uint8Array[]): Promise<readonly CommandAnswer[]> {
+  async #delegate(follower: NodeId, commands: readonly Uint8Array[]): Promise<readonly CommandAnswer[]> {
     const { peers, clock } = this.#options;
     if (commands.length > 0) this.delegatedCount++;
     const timeoutMs = ANSWER_TIMEOUT_MS + (clock.now() < this.#lastSlowRun.until ? 2 * this.#lastSlowRun.ms : 0);
     try {
-      return (await peers.ask(deputy, { $run: commands }, { timeoutMs })) as readonly CommandAnswer[];
+      return (await peers.ask(follower, { $run: commands }, { timeoutMs })) as readonly CommandAnswer[];
     } catch (error) {
       const { kind } = meaningOf(error);
-      if (kind === 'no-answer' || kind === 'not-taken' || kind === 'stopped') this.#skipMember(deputy);
+      if (kind === 'no-answer' || kind === 'not-taken' || kind === 'stopped') this.#skipMember(follower);
       throw error;
     }
   }
@@ -205,8 +211,8 @@ export class Dispatcher {
   #skipMember(member: NodeId): void {
     const now = this.#options.clock.now();
     for (const [other, until] of this.#skippedUntil) if (until < now) this.#skippedUntil.delete(other);
-    this.#skippedUntil.set(member, now + DEPUTY_LEASE_MS);
-    if (member === this.#deputy) this.reconcile();
+    this.#skippedUntil.set(member, now + LEASE_MS);
+    if (member === this.#actingPrimary) this.reconcile();
   }
 
   #onTooSlow(ms: number, wasMigration: boolean, run: SlowRun | null): void {
@@ -240,7 +246,9 @@ export class Dispatcher {
   get #isPrimary(): boolean {
     const { peers, clock, machine } = this.#options;
     if (machine.contents.chain === null || this.#isClosed) return false;
-    return peers.leader === peers.id ? this.#deputy === null : this.#isFollower && clock.now() < this.#deputyUntil;
+    return peers.leader === peers.id
+      ? this.#actingPrimary === null
+      : this.#isFollower && clock.now() < this.#leaseUntil;
   }
 
   /** Wakes the primary if it must migrate the data, switch the log back to calls, or handle due expiries and calls. */

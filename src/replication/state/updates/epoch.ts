@@ -97,7 +97,7 @@ export class Epoch {
     store.scheduler.hideExpired(this.#time);
     const refusal =
       this.#lostRuns.refusalOf(call) ??
-      this.#addInternal(store.migrate(name, otherVersion, ++this.#lastCommandNumber, this.#time));
+      this.#addInternalResult(store.migrate(name, otherVersion, ++this.#lastCommandNumber, this.#time));
     this.#measureRun(call);
     if (refusal !== null) return `${name} from version ${this.version} to ${to} failed: ${refusal.message}`;
     this.#migratedFrom = this.version;
@@ -116,7 +116,7 @@ export class Epoch {
   }
 
   /** Whether the next due item is an expired entry. */
-  get hasExpired(): boolean {
+  get isExpiryNext(): boolean {
     const { next, nextCall } = this.contents.store.scheduler;
     return this.hasDueWork && next !== nextCall;
   }
@@ -126,11 +126,11 @@ export class Epoch {
    *
    * @param runsCalls - `false` stops at the first scheduled call
    */
-  runDue(runsCalls: boolean): void {
+  runDueWork(runsCalls: boolean): void {
     const { scheduler } = this.contents.store;
     const until = this.#lastMeasuredAt + SLOW_MS;
     const shouldContinue = (): boolean =>
-      this.#lastMeasuredAt < until && (runsCalls ? this.hasDueWork : this.hasExpired);
+      this.#lastMeasuredAt < until && (runsCalls ? this.hasDueWork : this.isExpiryNext);
     // New commands keep running while a backlog of expired entries is deleted. So that the backlog still shrinks, raise
     // this step's quota by the number of entries added since the last step.
     const added = Math.max(scheduler.size - this.#sizeWithBacklog, 0);
@@ -139,24 +139,24 @@ export class Epoch {
       const [, command] = scheduler.next!;
       if (count >= EXPIRIES_PER_UPDATE && command !== lastCommand) break;
       lastCommand = command;
-      this.#runSlot(scheduler.next!);
+      this.#runDueItem(scheduler.next!);
     }
     // Run the due scheduled calls now, instead of leaving them queued behind the backlog of expired entries.
     for (
       let count = 0;
-      count < EXPIRIES_PER_UPDATE && runsCalls && shouldContinue() && this.hasExpired && this.hasDueCall;
+      count < EXPIRIES_PER_UPDATE && runsCalls && shouldContinue() && this.isExpiryNext && this.hasDueCall;
       count++
     )
-      this.#runSlot(scheduler.nextCall!);
+      this.#runDueItem(scheduler.nextCall!);
     this.#sizeWithBacklog = this.hasDueWork ? scheduler.size : Infinity;
   }
 
   /** Processes one item of the timetable: deletes an expired entry, or runs a scheduled call. */
-  #runSlot(slot: ExpirySlot): void {
+  #runDueItem(slot: ExpirySlot): void {
     const { scheduler, changes } = this.contents.store;
     if (slot === scheduler.nextCall) scheduler.hideExpired(this.#time);
     const call = changes.during(() => scheduler.takeNext(slot));
-    this.#addInternal(undefined);
+    this.#addInternalResult(undefined);
     if (call === null) return;
     [scheduler.runningCallTime] = slot;
     this.#runScheduled(call, slot);
@@ -169,7 +169,7 @@ export class Epoch {
     const description = `the scheduled command ${call.name} (id ${call.id})`;
     if (store.hasCommand(call.name)) {
       // Clone the stored arguments, so that they are mutable, as in any other call.
-      const refusal = this.#addInternal(
+      const refusal = this.#addInternalResult(
         this.#runCall(structuredClone({ name: call.name, args: call.args }), ++this.#lastCommandNumber, slot.join()),
       );
       if (refusal !== null)
@@ -180,7 +180,7 @@ export class Epoch {
     }
     store.context.begin(++this.#lastCommandNumber, this.#time);
     store.changes.during(() => call.postpone(UNKNOWN_RETRY_MS));
-    this.#addInternal(undefined);
+    this.#addInternalResult(undefined);
     if (this.#reportedUnknownCommands.has(call.name)) return;
     this.#reportedUnknownCommands.add(call.name);
     const remedy = 'deploy a release that has the command, or cancel the call; until then it waits';
@@ -189,7 +189,7 @@ export class Epoch {
 
   /** Runs a call, unless it was abandoned as too slow. */
   #runCall(call: StateCall, index: number, source: CallSource): CallResult {
-    const error = this.#lostRuns.refusesAny ? this.#lostRuns.refusalOf(idOf(source)) : undefined;
+    const error = this.#lostRuns.refusesAny ? this.#lostRuns.refusalOf(callIdOf(source)) : undefined;
     if (error !== undefined) return this.#refuse(error);
     const result = this.contents.store.run(call, index, this.#time);
     this.#measureRun(source);
@@ -206,14 +206,14 @@ export class Epoch {
     const ms = this.#clock.now() - this.#lastMeasuredAt;
     this.#lastMeasuredAt += ms;
     if (ms >= (this.#slowestRun?.ms ?? SLOW_MS))
-      this.#slowestRun = { id: `${this.index} ${this.#lastCommandNumber}`, call: idOf(source), ms };
+      this.#slowestRun = { id: `${this.index} ${this.#lastCommandNumber}`, call: callIdOf(source), ms };
   }
 
   /**
    * Adds the changes of a command that no client waits for, such as an expiry or a migration. Returns its error, or
    * `null` on success.
    */
-  #addInternal(result: CallResult): Refusal | null {
+  #addInternalResult(result: CallResult): Refusal | null {
     const outcome = isRefused(result) ? result : this.#addToUpdate(0, undefined);
     return isRefused(outcome) ? outcome.error : null;
   }
@@ -295,7 +295,7 @@ export class Epoch {
 type CallSource = string | Uint8Array;
 
 /** A call id that stays the same when a client retries the command. */
-function idOf(source: CallSource): string {
+function callIdOf(source: CallSource): string {
   if (typeof source === 'string') return source;
   const command = parseSessionCommand(source);
   return command?.type === 'command' ? `${command.session} ${command.sequence}` : `${crc32(source)}`;

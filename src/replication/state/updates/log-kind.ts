@@ -6,22 +6,22 @@ import { UPDATES } from '../programs.js';
 
 /**
  * Decides when a state switches between its two replication modes. In `calls` mode the log contains the commands, and
- * every member runs them. In `updates` mode it contains the changes that the primary computed. The switch to `updates`
- * is the "changeover". `contents.chain` is the position in the sequence of updates, and is `null` in `calls` mode.
+ * every member runs them. In `updates` mode it contains the changes that the primary computed. `contents.chain` is the
+ * position in the sequence of updates, and is `null` in `calls` mode.
  *
- * Also finds members whose data had diverged before the changeover. For that, each member writes an `origin` to the
- * log: the index of the changeover, and a checksum of its data at that index.
+ * Also finds members whose data had diverged before the switch to `updates`. For that, each member writes an `origin`
+ * to the log: the index of the switch, and a checksum of its data at that index.
  */
 export class LogKind {
   /** Whether this member has the option `replicate: 'calls'`. */
-  readonly wantsCalls: boolean;
+  readonly requiresCallsMode: boolean;
   readonly #machine: CollectionMachine;
   readonly #peers: Peers;
 
-  constructor(machine: CollectionMachine, peers: Peers, wantsCalls: boolean) {
+  constructor(machine: CollectionMachine, peers: Peers, requiresCallsMode: boolean) {
     this.#machine = machine;
     this.#peers = peers;
-    this.wantsCalls = wantsCalls;
+    this.requiresCallsMode = requiresCallsMode;
   }
 
   /** Whether the log is still in `calls` mode, although all members support `updates` and none asks for `calls`. */
@@ -29,7 +29,7 @@ export class LogKind {
     const { chain, programs } = this.#machine.contents;
     return (
       chain === null &&
-      !this.wantsCalls &&
+      !this.requiresCallsMode &&
       programs.allSupport(UPDATES) &&
       !this.#peers.anyLacksFeature('state-updates')
     );
@@ -47,7 +47,7 @@ export class LogKind {
   shouldSwitchBack(version: number): boolean {
     const { programs } = this.#machine;
     return (
-      this.wantsCalls &&
+      this.requiresCallsMode &&
       this.#peers.others.every((member) => programs.isKnownToLack(member, UPDATES)) &&
       this.#obstacleToCalls(version) === null
     );
@@ -62,18 +62,18 @@ export class LogKind {
   }
 
   /**
-   * Whether a member's data was in the minority at the changeover: more members share another checksum than its own.
+   * Whether a member's data was in the minority at the switch: more members share another checksum than its own.
    */
   isOutvoted(member: NodeId): boolean {
-    const own = this.#changeoverChecksumOf(member);
+    const own = this.#checksumAtSwitch(member);
     if (own === null) return false;
-    const checksums = this.#peers.all.map((id) => this.#changeoverChecksumOf(id));
+    const checksums = this.#peers.all.map((id) => this.#checksumAtSwitch(id));
     const countOf = (origin: string | null): number => checksums.filter((other) => other === origin).length;
     return checksums.some((other) => haveDiverged(own, other) && countOf(other) > countOf(own));
   }
 
-  /** A member's `origin`: the changeover index and the checksum of its data there. `null` if unknown. */
-  #changeoverChecksumOf(member: NodeId): string | null {
+  /** A member's `origin`: the index of the switch, and the checksum of its data there. `null` if unknown. */
+  #checksumAtSwitch(member: NodeId): string | null {
     const { chain, programs } = this.#machine.contents;
     return (member === this.#peers.id ? chain?.origin : programs.factsOf(member)?.origin) ?? null;
   }
@@ -82,10 +82,10 @@ export class LogKind {
     const { id, others } = this.#peers;
     const { chain } = this.#machine.contents;
     const differing = others.filter((member) =>
-      haveDiverged(this.#changeoverChecksumOf(id), this.#changeoverChecksumOf(member)),
+      haveDiverged(this.#checksumAtSwitch(id), this.#checksumAtSwitch(member)),
     );
     const problems = differing.map((member) => divergedProblem(member, id));
-    const obstacle = this.wantsCalls && chain !== null ? this.#obstacleToCalls(chain.version) : null;
+    const obstacle = this.requiresCallsMode && chain !== null ? this.#obstacleToCalls(chain.version) : null;
     if (obstacle === null) return problems;
     const message = `${id} has replicate: 'calls', but the log cannot go back to calls: ${obstacle}`;
     return [
@@ -109,7 +109,7 @@ export function divergedProblem(member: NodeId, other: string): MemberProblem {
 }
 
 /**
- * Whether two members had different data at the same changeover. Each argument has the form `INDEX CHECKSUM`, so
+ * Whether two members had different data at the same switch. Each argument has the form `INDEX CHECKSUM`, so
  * `parseInt` reads the index.
  */
 function haveDiverged(own: string | null, other: string | null): boolean {

@@ -65,7 +65,7 @@ export class Primary {
   readonly lostRuns = new LostRuns();
   readonly #options: PrimaryOptions;
   readonly #limits = new ProposalLimits();
-  #current: { readonly epoch: Epoch; readonly outbox: UpdateSender } | null = null;
+  #current: { readonly epoch: Epoch; readonly sender: UpdateSender } | null = null;
   #waiting: QueuedRequest[] = [];
   #waitingBytes = 0;
   /**
@@ -73,7 +73,7 @@ export class Primary {
    * requests, which are at the front of the queue. They all run with the timestamp `time`, after the scheduled calls
    * that are due by then.
    */
-  #round: { readonly time: number; requests: number } | null = null;
+  #batch: { readonly time: number; requests: number } | null = null;
   #isBeginningEpoch = false;
   #isStepScheduled = false;
   /**
@@ -141,15 +141,15 @@ export class Primary {
     if (contents.chain === null) return this.#rejectWaiting(replacedError());
     this.applied(); // A restored snapshot may have ended the epoch, and `applied` may not have been called for it yet.
     if (this.#current === null) return void this.#beginEpoch();
-    const { epoch, outbox } = this.#current;
-    if (!outbox.hasCapacity) return;
+    const { epoch, sender } = this.#current;
+    if (!sender.hasCapacity) return;
     const begunAt = clock.now();
     const requests: QueuedRequest[] = [];
     const prepared = this.#prepareUpdate(epoch, requests);
-    if (prepared !== null) this.#send(epoch, outbox, prepared, requests, clock.now() - begunAt);
+    if (prepared !== null) this.#send(epoch, sender, prepared, requests, clock.now() - begunAt);
     if (prepared?.update.isLast === true) this.resign(replacedError());
     const hasMoreDue = prepared !== null && epoch.hasDueWork;
-    if (this.#waiting.length === 0 && this.#round === null && !hasMoreDue) return;
+    if (this.#waiting.length === 0 && this.#batch === null && !hasMoreDue) return;
     this.#isStepScheduled = true;
     soon(clock, this.#step);
   };
@@ -164,7 +164,7 @@ export class Primary {
       if (typeof index === 'number') await prepare(index);
       if (machine.contents.chain?.epoch !== index) throw (displaced(), replacedError());
       this.#expiryUpdate = null;
-      this.#current = { epoch: new Epoch(machine, clock, this.lostRuns), outbox: this.#createSender(index as number) };
+      this.#current = { epoch: new Epoch(machine, clock, this.lostRuns), sender: this.#createSender(index as number) };
       this.wake();
     } catch (error) {
       this.#rejectWaiting(error);
@@ -176,18 +176,18 @@ export class Primary {
   #createSender(epoch: number): UpdateSender {
     const { machine, propose } = this.#options;
     const { contents } = machine;
-    const outbox: UpdateSender = new UpdateSender({
+    const sender: UpdateSender = new UpdateSender({
       epoch,
       sizes: this.#limits,
       propose,
       drained: () =>
-        void (this.#current?.outbox === outbox && (this.#waiting.length > 0 || this.#round !== null) && this.wake()),
+        void (this.#current?.sender === sender && (this.#waiting.length > 0 || this.#batch !== null) && this.wake()),
       failed: (reason, sequence) => {
         if (contents.chain?.epoch === epoch) contents.speculation.drop(reason, sequence);
-        if (this.#current?.outbox === outbox) this.resign(reason);
+        if (this.#current?.sender === sender) this.resign(reason);
       },
     });
-    return outbox;
+    return sender;
   }
 
   /**
@@ -196,8 +196,8 @@ export class Primary {
    */
   #prepareUpdate(epoch: Epoch, requests: QueuedRequest[]): PreparedUpdate | null {
     const { machine, versions, kind } = this.#options;
-    const round = (this.#round ??= { time: machine.time.read(), requests: this.#waiting.length });
-    epoch.begin(round.time);
+    const batch = (this.#batch ??= { time: machine.time.read(), requests: this.#waiting.length });
+    epoch.begin(batch.time);
     const { version } = epoch;
     if (kind.shouldSwitchBack(version)) return epoch.take(true);
     const mayDeleteExpired = this.#expiryUpdate === null;
@@ -205,17 +205,17 @@ export class Primary {
     const refusal = versions.refusalOfCall(epoch);
     const mayRunFunctions = refusal === null;
     const shouldRunDueWork = mayRunFunctions && (mayDeleteExpired ? epoch.hasDueWork : epoch.hasDueCall);
-    if (shouldRunDueWork) epoch.runDue(true);
+    if (shouldRunDueWork) epoch.runDueWork(true);
     const didDueWork = hasDeletedExpired || shouldRunDueWork;
     if (mayRunFunctions && epoch.hasDueCall) return epoch.take();
-    for (let bytes = 0; round.requests > 0 && bytes < STEP_BYTES; round.requests--) {
+    for (let bytes = 0; batch.requests > 0 && bytes < STEP_BYTES; batch.requests--) {
       const request = this.#waiting.shift()!;
       bytes += request.bytes;
       this.#waitingBytes -= request.bytes;
       if (refusal !== null && request.callsFunctions) request.reject(refusal);
       else requests.push(request);
     }
-    if (round.requests === 0) this.#round = null;
+    if (batch.requests === 0) this.#batch = null;
     if (requests.length === 0 && !didDueWork && epoch.version === version) return null;
     epoch.runCommands(requests.flatMap(({ commands }) => commands));
     const prepared = epoch.take();
@@ -232,16 +232,16 @@ export class Primary {
     if (epoch.version === 0) epoch.version = versions.program;
     const to = versions.migrationTarget(id, epoch.version);
     if (to === null) return false;
-    const shouldDelete = mayDeleteExpired && epoch.hasExpired;
-    if (shouldDelete) epoch.runDue(false);
-    const failure = epoch.hasExpired ? null : epoch.migrate(to);
+    const shouldDelete = mayDeleteExpired && epoch.isExpiryNext;
+    if (shouldDelete) epoch.runDueWork(false);
+    const failure = epoch.isExpiryNext ? null : epoch.migrate(to);
     if (failure !== null) migrationFailed(failure);
     return shouldDelete;
   }
 
   #send(
     epoch: Epoch,
-    outbox: UpdateSender,
+    sender: UpdateSender,
     prepared: PreparedUpdate,
     requests: readonly QueuedRequest[],
     ms: number,
@@ -262,7 +262,7 @@ export class Primary {
       for (const { reject } of requests) reject(reason);
       if (ms >= SLOW_MS) tooSlow(ms, update.version !== epoch.contents.chain?.version, slowest);
     };
-    const sequence = outbox.add(bytes);
+    const sequence = sender.add(bytes);
     epoch.contents.speculation.add({
       epoch: epoch.index,
       sequence,
@@ -271,12 +271,12 @@ export class Primary {
       committed,
       dropped,
     });
-    outbox.send();
+    sender.send();
   }
 
   #rejectWaiting(reason: unknown): void {
     for (const { reject } of this.#waiting.splice(0)) reject(notRunError(reason));
     this.#waitingBytes = 0;
-    this.#round = null;
+    this.#batch = null;
   }
 }

@@ -86,7 +86,7 @@ export class UpdateLog {
       if (call !== null && 'name' in call && call.name === ANNOUNCEMENT) programs.announce(call);
       return results[index - first];
     };
-    this.#machine.throughSessions(
+    this.#machine.applyDeduplicated(
       commands.map((data, at) => ({ index: first + at, data })),
       resultOf,
     );

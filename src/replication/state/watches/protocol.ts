@@ -11,7 +11,7 @@ export interface WatchRequest {
   readonly $watch: Uint8Array;
   /** The digest of the last answer; `null` before the first answer. */
   readonly digest: string | null;
-  /** How many probes the client had sent before this request. Used to detect lost requests. */
+  /** The probe count: how many probes the client had sent before this request. Used to detect lost requests. */
   readonly round?: number;
 }
 
@@ -26,7 +26,7 @@ export const READ = '$read';
 
 /** The answer to {@link READ}; `null` from quorate 0.2, and when a member asks itself. */
 export type ReadAnswer = null | {
-  /** How many watch requests from this client the member holds, by round. */
+  /** How many watch requests from this client the member holds, by their probe count (`round`). */
   readonly rounds: Readonly<Record<number, number>>;
   /** The data version that the member wants: `revertTo` if set, or else its program's version. */
   readonly wanted: number;

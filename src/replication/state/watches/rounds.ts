@@ -20,19 +20,19 @@ export class RoundMissingError extends ResendError {
 
 /** The open watch requests of a client. */
 export class SentRounds {
-  readonly #open = new Map<number, { count: number; readonly lost: AbortController }>();
-  #round = 0;
+  readonly #openByRound = new Map<number, { count: number; readonly lost: AbortController }>();
+  #probeCount = 0;
 
   /** Counts a request while it is open. The signal aborts if it must be sent again. */
   async track<Answer>(ask: (round: number, lost: AbortSignal) => Promise<Answer>): Promise<Answer> {
-    const round = this.#round;
-    const open = this.#open.get(round) ?? { count: 0, lost: new AbortController() };
-    this.#open.set(round, open);
+    const round = this.#probeCount;
+    const open = this.#openByRound.get(round) ?? { count: 0, lost: new AbortController() };
+    this.#openByRound.set(round, open);
     open.count++;
     try {
       return await ask(round, open.lost.signal);
     } finally {
-      if (--open.count === 0) this.#open.delete(round);
+      if (--open.count === 0) this.#openByRound.delete(round);
     }
   }
 
@@ -42,10 +42,10 @@ export class SentRounds {
    * @param answer - the answer to the previous probe. Watch answers that were in flight then have arrived by now
    */
   next(answer: unknown): void {
-    const probedRound = this.#round++;
+    const probedRound = this.#probeCount++;
     const memberCounts = (answer as ReadAnswer | undefined)?.rounds;
     if (memberCounts === undefined) return;
-    for (const [round, { count, lost }] of this.#open) {
+    for (const [round, { count, lost }] of this.#openByRound) {
       const LostError = memberCounts[round] === undefined ? RoundMissingError : ResendError;
       if (round < probedRound && count > (memberCounts[round] ?? 0))
         lost.abort(new LostError('unavailable', 'a message of a watch was lost'));

@@ -162,7 +162,10 @@ class Replicas<State extends AnyState> {
     const open = (settings: StoreSettings): Promise<Guest['replica']> => {
       const state = { ...settings.state, part: 'app' } as const;
       const onRequest = this.#streamsHost.wrapHandler(settings.onRequest);
-      return openLogReplica({ ...options, state, onRequest }, join, { isGuest: true, closeResources: async () => {} });
+      return openLogReplica({ ...options, state, onRequest }, join, {
+        sharesNode: true,
+        closeResources: async () => {},
+      });
     };
     this.#guests.set(group, await serveStore(options, open));
     return node!;

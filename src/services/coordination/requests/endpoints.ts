@@ -31,7 +31,7 @@ export class Endpoints {
         return await attempt(this.#urls[index]!);
       } catch (error) {
         const isUnavailable = isQuorateError(error, 'unavailable');
-        // Also move past a server that kept the caller waiting until it aborted.
+        // If the caller aborted while waiting, this server may be frozen. So switch servers in that case too.
         if ((isUnavailable || signal.aborted) && index === this.#current)
           this.#current = (index + 1) % this.#urls.length;
         if (isQuorateError(signal.reason, 'timeout')) this.#markUnresponsive(this.#urls[index]!);

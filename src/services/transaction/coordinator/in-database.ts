@@ -6,7 +6,7 @@ import { isInstance } from '../../../base/core/copies.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { FinalError } from '../../../base/waiting/retry-decision.js';
-import { handlerTransaction, inHandlerShare } from '../../../io/sql/handler-share.js';
+import { handlerTransaction, withinHandlerQuota } from '../../../io/sql/handler-share.js';
 import type { Query } from '../../../io/sql/query.js';
 import {
   alwaysCancelled,
@@ -59,7 +59,7 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
     return result;
   };
   const runFenced = <Value>(context: BranchContext, name: 'run' | 'confirm', step: DatabaseWork<Value>['run']) =>
-    inHandlerShare(
+    withinHandlerQuota(
       fence.database,
       step,
       (tracked) => fence.run(operation(context, name), tracked),

@@ -1,7 +1,7 @@
 import { checkOptions } from '../../../base/core/options.js';
 import { trace } from '../../../io/requests/traced.js';
 import type { Database } from '../../../io/sql/database.js';
-import { inHandlerShare } from '../../../io/sql/handler-share.js';
+import { withinHandlerQuota } from '../../../io/sql/handler-share.js';
 import type { DriverQuery, Query } from '../../../io/sql/query.js';
 import { checkName, readTableOption } from '../../../io/sql/table.js';
 import { BranchFence, type FencedOperation } from '../fence.js';
@@ -70,7 +70,7 @@ export class Inbox {
     const operation = operationOf(message);
     const traceContext = { id: message.id, name: message.consumer, traceparent: message.traceparent };
     const { verdict, result } = await trace(traced.inbox, traceContext, () =>
-      inHandlerShare(this.#fence.database, work, (tracked) => this.#fence.run(operation, tracked)),
+      withinHandlerQuota(this.#fence.database, work, (tracked) => this.#fence.run(operation, tracked)),
     );
     return { isRepeated: verdict !== 'first', result: result as Result };
   }

@@ -168,7 +168,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
       machine,
       clock: this.#clock,
       send: (to, message) => {
-        if (message.type === 'request' || message.type === 'silence') return this.#link.sendSignal(to, message);
+        if (message.type === 'request' || message.type === 'silence') return this.#link.sendControl(to, message);
         incarnation.markUsed();
         if (!this.#link.send(to, message)) this.#dropped++;
       },

@@ -2,7 +2,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
 import { MAX_SKEW_MS, parseMessage, type HeartbeatMessage } from './messages.js';
-import type { LinkMessage, LinkStatus, Signal } from './signals.js';
+import type { LinkMessage, LinkStatus, ControlMessage } from './signals.js';
 
 /** Reading a transport's status is O(peers), so a reading is reused for this long per peer. */
 const STATUS_REUSE_MS_PER_PEER = 0.01;
@@ -12,12 +12,12 @@ const STATUS_REUSE_MS_PER_PEER = 0.01;
  *
  * On a busy connection, heartbeats are delayed behind other messages. So after a heartbeat with the flag
  * `announcesSilence`, the receiver treats any message as proof that the sender is alive. When the sender stops its
- * heartbeats, it must cancel that with a `silence` signal.
+ * heartbeats, it must cancel that with a `silence` message.
  */
 export class HeartbeatLink implements LinkStatus {
   readonly #channel: Channel;
   readonly #transport: Partial<Pick<Transport, 'status'>>;
-  /** The peers that were sent a heartbeat with `announcesSilence`, and no `silence` signal since. */
+  /** The peers that were sent a heartbeat with `announcesSilence`, and no `silence` message since. */
   readonly #expectingPeers = new Set<NodeId>();
   /** A cache of the number of messages that the transport has received from each peer. */
   #receivedCounts = new Map<NodeId, number>();
@@ -43,8 +43,8 @@ export class HeartbeatLink implements LinkStatus {
   }
 
   /** Sends a control message. `silence` is sent only once, and only to a peer that expects more heartbeats. */
-  sendSignal(to: NodeId, signal: Signal): void {
-    if (signal.type === 'request' || this.#expectingPeers.delete(to)) this.#channel.send(to, signal);
+  sendControl(to: NodeId, message: ControlMessage): void {
+    if (message.type === 'request' || this.#expectingPeers.delete(to)) this.#channel.send(to, message);
   }
 
   /** Parses an untrusted value. */
@@ -56,7 +56,7 @@ export class HeartbeatLink implements LinkStatus {
 
   /** Tells all peers that no more heartbeats will come. */
   close(): void {
-    for (const peer of this.#expectingPeers) this.sendSignal(peer, { type: 'silence' });
+    for (const peer of this.#expectingPeers) this.sendControl(peer, { type: 'silence' });
   }
 
   get isOrdered(): boolean {

@@ -6,17 +6,17 @@ import type { LinkMessage, LinkStatus, MachineLink } from './signals.js';
 import type { HeartbeatState } from './state.js';
 
 /**
- * Wraps a `HeartbeatMachine` so that it also sends and receives two control messages, called signals. `request` asks a
- * peer for a heartbeat now. `silence` tells a peer that this process has stopped sending it heartbeats.
+ * Wraps a `HeartbeatMachine` so that it also sends and receives two control messages. `request` asks a peer for a
+ * heartbeat now. `silence` tells a peer that this process has stopped sending it heartbeats.
  */
 export class LinkedMachine implements Machine<LinkMessage, HeartbeatCommand, HeartbeatOutput, never, HeartbeatState> {
   readonly inner: HeartbeatMachine;
-  readonly #signals: Outgoing<LinkMessage>[] = [];
+  readonly #controlMessages: Outgoing<LinkMessage>[] = [];
 
   constructor(options: HeartbeatOptions, state: HeartbeatState, status: LinkStatus) {
     const link: MachineLink = {
       status,
-      queueSignal: (to, message) => void this.#signals.push({ to, message, after: 0 }),
+      queueControl: (to, message) => void this.#controlMessages.push({ to, message, after: 0 }),
     };
     this.inner = new HeartbeatMachine(options, state, link);
   }
@@ -36,10 +36,10 @@ export class LinkedMachine implements Machine<LinkMessage, HeartbeatCommand, Hea
 
   take(): Effects<LinkMessage, HeartbeatOutput, never> {
     const effects = this.inner.take();
-    if (this.#signals.length === 0) return effects;
-    // Send signals first. If heartbeats stopped and resumed in the same turn, the heartbeat must arrive after the
-    // `silence` signal to override it.
-    return { ...effects, messages: [...this.#signals.splice(0), ...effects.messages] };
+    if (this.#controlMessages.length === 0) return effects;
+    // Send control messages first. If heartbeats stopped and resumed in the same turn, the heartbeat must arrive after
+    // the `silence` message to override it.
+    return { ...effects, messages: [...this.#controlMessages.splice(0), ...effects.messages] };
   }
 
   state(): HeartbeatState {

@@ -193,7 +193,7 @@ export class Monitor {
       this.#allowForShortPause(peer, now);
       this.#allowForBusyLink(peer, now);
       const { deadline } = peer;
-      if (peer.condition === 'awaited' && deadline > now) this.#link?.queueSignal(peer.id, { type: 'request' });
+      if (peer.condition === 'awaited' && deadline > now) this.#link?.queueControl(peer.id, { type: 'request' });
       if (deadline <= now) late.push({ peer, deadline });
       else this.#scheduleCheck(peer, deadline, now);
     }

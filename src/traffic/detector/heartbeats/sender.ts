@@ -86,7 +86,7 @@ export class Sender {
   stopSendingTo(peer: NodeId): void {
     this.#targets.delete(peer);
     this.#immediateRecipients.delete(peer);
-    this.#link?.queueSignal(peer, { type: 'silence' });
+    this.#link?.queueControl(peer, { type: 'silence' });
   }
 
   /** Sets the load and metadata that later heartbeats carry. @throws InvalidOptionError */
@@ -115,7 +115,7 @@ export class Sender {
       this.#pendingBeat = { sequence, sentAt: now };
     } else {
       this.#counters.withheld++;
-      for (const peer of this.#targets) this.#link?.queueSignal(peer, { type: 'silence' });
+      for (const peer of this.#targets) this.#link?.queueControl(peer, { type: 'silence' });
     }
   }
 

@@ -1,6 +1,6 @@
 /**
- * Control messages (signals) that peers exchange in addition to heartbeats, and the interface through which the
- * heartbeat state machine uses its transport (the link).
+ * Control messages that peers exchange in addition to heartbeats, and the interface through which the heartbeat state
+ * machine uses its transport (the link).
  */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { HeartbeatMessage } from './messages.js';
@@ -9,14 +9,14 @@ import type { HeartbeatMessage } from './messages.js';
  * A control message. It is not part of the public `HeartbeatMessage` type. Peers that run quorate 0.4.0 count it as
  * malformed, and ignore it.
  */
-export type Signal =
+export type ControlMessage =
   /** Asks for a heartbeat, because the next scheduled one may be hours away. */
   | { readonly type: 'request' }
   /** Announces that the sender has stopped sending heartbeats to this peer. */
   | { readonly type: 'silence' };
 
 /** Any message on the heartbeat channel. */
-export type LinkMessage = HeartbeatMessage | Signal;
+export type LinkMessage = HeartbeatMessage | ControlMessage;
 
 /** Read-only information about the transport. */
 export interface LinkStatus {
@@ -26,9 +26,9 @@ export interface LinkStatus {
   receivedFrom(peer: NodeId, now: number): number;
 }
 
-/** The state machine's access to the transport. The machine does no I/O, so it can only queue signals. */
+/** The state machine's access to the transport. The machine does no I/O, so it can only queue control messages. */
 export interface MachineLink {
   readonly status: LinkStatus;
-  /** Queues a signal, to be sent with the machine's next outgoing messages. */
-  queueSignal(to: NodeId, signal: Signal): void;
+  /** Queues a control message, to be sent with the machine's next outgoing messages. */
+  queueControl(to: NodeId, message: ControlMessage): void;
 }

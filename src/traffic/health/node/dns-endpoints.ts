@@ -116,7 +116,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
   readonly #report: Report;
   readonly #feed: Feed<readonly Endpoint[]>;
 
-  #state: 'new' | 'waiting' | 'asking' | 'over' = 'new';
+  #state: 'new' | 'waiting' | 'querying' | 'closed' = 'new';
   /** Cancels the current wait or query. */
   #cancel: Cancel = () => {};
   #wakeAt = Infinity;
@@ -146,7 +146,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     this.#feed = new Feed({
       newest: () => this.#latestEndpoints,
       stop: () => {
-        this.#state = 'over';
+        this.#state = 'closed';
         this.#cancel();
       },
       signal: isAborted ? undefined : signal,
@@ -204,7 +204,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
   }
 
   #query(): void {
-    this.#state = 'asking';
+    this.#state = 'querying';
     this.#cancel = runQueryRound(
       this.#questions,
       this.#queryOptions,

@@ -33,8 +33,7 @@ const [MAX_RESETS, RESET_MS] = [900, 35];
 
 /**
  * One HTTP/2 connection to a server. Calls queue here until the server has sent its settings and has a free stream, so
- * a queued call is known to be unsent. A "retired" connection accepts no new calls. The connection does not keep the
- * process alive.
+ * a queued call is known to be unsent. The connection does not keep the process alive.
  */
 export class Connection {
   readonly address: string;
@@ -47,7 +46,7 @@ export class Connection {
   /** The contents of the last GOAWAY frame. */
   goAway: { readonly code: number; readonly lastStreamId: number } | undefined;
   readonly #options: ConnectionOptions;
-  readonly #onRetired: (reason: QuorateError) => void;
+  readonly #onUnavailable: (reason: QuorateError) => void;
   readonly #socket: Socket;
   readonly #session: ClientHttp2Session;
   readonly #keepAliveMs: number;
@@ -55,18 +54,20 @@ export class Connection {
   readonly #waiting = new Set<ConnectionCall>();
   readonly #running = new Set<ConnectionCall>();
   #maxStreams = 0;
-  #isRetired = false;
+  #refusesCalls = false;
   #isStarting = false;
   #ping: (() => void) | undefined;
   #mayProbe = true;
   /** When the leaky bucket of resets will be empty. */
   #resetBucketEmptyAt = -Infinity;
 
-  /** @param onRetired - called once when the connection stops accepting calls, with the error that queued calls get */
-  constructor(address: string, options: ConnectionOptions, onRetired: (reason: QuorateError) => void) {
+  /**
+   * @param onUnavailable - called once when the connection stops accepting calls, with the error that queued calls get
+   */
+  constructor(address: string, options: ConnectionOptions, onUnavailable: (reason: QuorateError) => void) {
     const { settings, clock } = (this.#options = options);
     this.address = address;
-    this.#onRetired = onRetired;
+    this.#onUnavailable = onUnavailable;
     this.#keepAliveMs = settings.keepAliveMs;
     const socket = (this.#socket = dial(address, settings).setKeepAlive(true, TCP_KEEP_ALIVE_MS).unref());
     const onLost = (cause?: unknown): void => this.#onLost(cause);
@@ -94,7 +95,7 @@ export class Connection {
   }
 
   /**
-   * Retires the connection if Node.js has closed the session. The `close` event comes later, or never if the socket is
+   * Stops accepting calls if Node.js has closed the session. The `close` event comes later, or never if the socket is
    * stuck.
    */
   check(): void {
@@ -111,7 +112,7 @@ export class Connection {
   remove(call: ConnectionCall): void {
     if (!this.#running.delete(call)) return void this.#waiting.delete(call);
     this.check();
-    if (this.#isRetired) this.#closeIfIdle();
+    if (this.#refusesCalls) this.#closeIfIdle();
     else this.#startWaiting();
   }
 
@@ -145,13 +146,13 @@ export class Connection {
 
   /** Stops accepting calls, and closes once the running calls finish. Queued calls are retried elsewhere. */
   drain(reason: string): void {
-    this.#retire(new QuorateError('draining', `${this.address} ${reason}`));
+    this.#stopAccepting(new QuorateError('draining', `${this.address} ${reason}`));
   }
 
   /** Ends all calls, and closes. */
   close(): void {
     const reason = new ClosedError('the gRPC client');
-    this.#retire(reason);
+    this.#stopAccepting(reason);
     for (const call of this.#running) call.stop(reason);
   }
 
@@ -195,21 +196,25 @@ export class Connection {
   }
 
   #onLost(cause?: unknown): void {
-    if (this.#isRetired) return;
+    if (this.#refusesCalls) return;
     if (this.isReady)
-      return this.#retire(new QuorateError('unreachable', `the connection to ${this.address} was lost`, { cause }));
+      return this.#stopAccepting(
+        new QuorateError('unreachable', `the connection to ${this.address} was lost`, { cause }),
+      );
     const detail = cause === undefined ? 'it closed the connection' : reasonOf(cause).trim();
     const { code = 'ECONNRESET' } = Object(cause) as { readonly code?: unknown };
     const isOtherProtocol = /^(ERR_HTTP2_|ERR_SSL_|ECONNRESET|EPIPE)/.test(String(code));
     const remedy = isOtherProtocol ? '; check that the server speaks gRPC, and that both sides agree on tls' : '';
-    this.#retire(new QuorateError('dial-failed', `cannot connect to ${this.address}: ${detail}${remedy}`, { cause }));
+    this.#stopAccepting(
+      new QuorateError('dial-failed', `cannot connect to ${this.address}: ${detail}${remedy}`, { cause }),
+    );
   }
 
-  #retire(reason: QuorateError): void {
-    if (this.#isRetired) return;
-    this.#isRetired = true;
+  #stopAccepting(reason: QuorateError): void {
+    if (this.#refusesCalls) return;
+    this.#refusesCalls = true;
     this.#cancelConnectTimeout();
-    this.#onRetired(reason);
+    this.#onUnavailable(reason);
     for (const call of this.#waiting) call.stop(reason);
     this.#closeIfIdle();
   }

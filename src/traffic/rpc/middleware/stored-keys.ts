@@ -296,9 +296,9 @@ export class StoredKeys {
         if (entries.length === 0) return;
         const results = await Promise.all(entries.map(({ key }) => this.#deleteIfExpired(key)));
         // Servers that sweep at the same time duplicate each other's deletes. After losing a race, add a random delay.
-        const jitterMs = results.includes('lost') ? systemRandom() * SWEEP_MS : 0;
+        const jitterMs = results.includes('lost-race') ? systemRandom() * SWEEP_MS : 0;
         // The next entry to expire follows the last one that is gone.
-        const next = entries[results.map((result) => result === 'kept').lastIndexOf(false) + 1];
+        const next = entries[results.map((result) => result === 'not-due').lastIndexOf(false) + 1];
         const dueInMs = next && parseInt(next.key.slice(EXPIRY_PREFIX.length)) - this.#clock.wall();
         const pauseMs = dueInMs === undefined ? 0 : Math.min(Math.max(dueInMs, SWEEP_MS), this.#ttlMs);
         if (jitterMs > 0) offsetMs = jitterMs; // later pauses keep this delay, so that the servers stay apart
@@ -311,21 +311,23 @@ export class StoredKeys {
     }
   }
 
-  /** Deletes an index entry and its record if they are due. Returns `lost` if another server changed them first. */
-  async #deleteIfExpired(index: string): Promise<'deleted' | 'kept' | 'lost'> {
+  /**
+   * Deletes an index entry and its record if they are due. Returns `lost-race` if another server changed them first.
+   */
+  async #deleteIfExpired(index: string): Promise<'deleted' | 'not-due' | 'lost-race'> {
     const [time, hash = ''] = index.slice(EXPIRY_PREFIX.length).split('-');
-    if (Number(time) > this.#clock.wall()) return 'kept';
+    if (Number(time) > this.#clock.wall()) return 'not-due';
     const existing = await this.#read(hash);
     // Delete the record only if it belongs to this index entry. If the key was claimed again, the new record has
     // another expiry time and its own entry.
     if (existing !== null && [Number(time), TOMBSTONE.expiresAt].includes(existing.record.expiresAt)) {
-      if (this.#isRunning(existing.record)) return 'kept';
+      if (this.#isRunning(existing.record)) return 'not-due';
       if (
         (await this.#store.delete(KEY_PREFIX + hash, { ifRevision: existing.revision }).catch(ignoreConflict)) === null
       )
-        return 'lost';
+        return 'lost-race';
     }
-    return (await this.#store.delete(index)) ? 'deleted' : 'lost';
+    return (await this.#store.delete(index)) ? 'deleted' : 'lost-race';
   }
 
   async #read(hash: string): Promise<{ readonly record: KeyRecord; readonly revision: bigint } | null> {

@@ -1,6 +1,6 @@
 /** A small Protobuf encoder and decoder for the library's own protocol messages, so that these need no `protobufjs`. */
 import type { Codec } from '../../../base/core/codec.js';
-import { writeCount } from '../../../base/core/counts.js';
+import { writeVarint } from '../../../base/core/counts.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { DELIMITED, malformed, VARINT, WireReader } from './wire-reader.js';
 
@@ -89,7 +89,7 @@ class Writer {
     const end = this.#length;
     this.#varint(end - start);
     this.#bytes.copyWithin(start + this.#length - end, start, end);
-    writeCount(this.#bytes, start, end - start);
+    writeVarint(this.#bytes, start, end - start);
   }
 
   #delimited(bytes: Uint8Array | string): void {
@@ -111,7 +111,7 @@ class Writer {
   /** Writes a varint, which takes at most 10 bytes. */
   #varint(value: number, reserveBytes = 10): void {
     this.#reserve(reserveBytes);
-    this.#length = writeCount(this.#bytes, this.#length, value);
+    this.#length = writeVarint(this.#bytes, this.#length, value);
   }
 
   #reserve(count: number): void {

@@ -48,8 +48,8 @@ function createItemLimit(
 }
 
 /**
- * The RPC streams of one transport. A "link" is this side's end of a stream. A call is "taken" once the server has
- * accepted it, and can then no longer be retried.
+ * The RPC streams of one transport. Each `StreamLink` is this side's end of one stream. A call can no longer be
+ * retried once the server has accepted it.
  */
 export class Streams {
   readonly #options: LinkOptions;

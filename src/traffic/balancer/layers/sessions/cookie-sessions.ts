@@ -61,7 +61,7 @@ interface ResolvedSession extends CookieToken {
 interface RequestCookies {
   readonly field: string;
   readonly pairs: readonly CookiePair[];
-  readonly found: ResolvedSession | undefined;
+  readonly session: ResolvedSession | undefined;
 }
 
 /** The maximum number of same-named cookies to check. A browser may send one for each path. */
@@ -151,7 +151,7 @@ export class CookieSessions<Context = void> {
   pick(request: Pick<HttpRequest, 'headers'>): CookiePick;
   pick(context: Context | Pick<HttpRequest, 'headers'>, cookies?: string | null): CookiePick {
     const parsed = this.#parseRequest(context, cookies);
-    return this.#toCookiePick(parsed, this.#pickSticky(parsed.found) ?? this.#balancer.pick(context as Context));
+    return this.#toCookiePick(parsed, this.#pickSticky(parsed.session) ?? this.#balancer.pick(context as Context));
   }
 
   /** Like {@link CookieSessions.pick}, but waits while all servers are full, if the inner balancer has a queue. */
@@ -162,12 +162,12 @@ export class CookieSessions<Context = void> {
     const parsed = this.#parseRequest(context);
     const balancer = this.#balancer;
     if (queue !== undefined && this.#waitsWhenFull) {
-      const pick = (): Lease => this.#pickSticky(parsed.found) ?? balancer.pick(context as Context);
-      return this.#toCookiePick(parsed, this.#pickDraining(parsed.found) ?? (await queue.acquire(pick, options)));
+      const pick = (): Lease => this.#pickSticky(parsed.session) ?? balancer.pick(context as Context);
+      return this.#toCookiePick(parsed, this.#pickDraining(parsed.session) ?? (await queue.acquire(pick, options)));
     }
     const next = async (): Promise<Lease> =>
       (await balancer.acquire?.(context as Context, options)) ?? balancer.pick(context as Context);
-    return this.#toCookiePick(parsed, this.#pickSticky(parsed.found) ?? (await next()));
+    return this.#toCookiePick(parsed, this.#pickSticky(parsed.session) ?? (await next()));
   }
 
   #parseRequest(context: unknown, cookies: string | null = cookiesOf(context)): RequestCookies {
@@ -175,10 +175,10 @@ export class CookieSessions<Context = void> {
       throw new InvalidOptionError('cookies', cookies, 'the Cookie header as a string');
     const field = cookies ?? '';
     const pairs = cookiePairs(field);
-    return { field, pairs, found: this.#findSession(pairs) };
+    return { field, pairs, session: this.#findSession(pairs) };
   }
 
-  #toCookiePick({ field, pairs, found: session }: RequestCookies, lease: Lease): CookiePick {
+  #toCookiePick({ field, pairs, session }: RequestCookies, lease: Lease): CookiePick {
     if (session === undefined) this.#counters.started++;
     else this.#counters[session.node === lease.node ? 'kept' : 'moved']++;
     return {
