@@ -59,11 +59,11 @@ export class ReferenceResolver {
   readonly #reportProblem: ReportProblem;
   readonly #warn: ReportProblem;
   /** The expanded value of each setting, by path. An expansion in progress is marked, to detect cycles. */
-  readonly #resolved = new Map<string, Expansion | 'expanding'>();
+  readonly #settingExpansions = new Map<string, Expansion | 'expanding'>();
   /** Caches the expanded value of each variable definition. */
-  readonly #expanded = new Map<Definition, Expansion>();
+  readonly #definitionExpansions = new Map<Definition, Expansion>();
   /** Variables that were assigned by `${A:=x}`. */
-  readonly #assigned = new Map<string, Expansion>();
+  readonly #assignedVariables = new Map<string, Expansion>();
   /** The settings and variables that are being expanded, innermost last. */
   readonly #stack: Origin[] = [];
   #chainLength = 0;
@@ -92,13 +92,13 @@ export class ReferenceResolver {
 
   #resolveAt(path: Path, value: unknown): Expansion {
     const key = JSON.stringify(path);
-    const cached = this.#resolved.get(key);
+    const cached = this.#settingExpansions.get(key);
     if (cached === 'expanding') return this.#fail(path, 'refers to itself');
     if (cached !== undefined) return cached;
-    this.#resolved.set(key, 'expanding');
+    this.#settingExpansions.set(key, 'expanding');
     const found = typeof value === 'string' ? this.#resolveSetting(value, path) : this.#resolveChildren(value, path);
     const resolved = found.size > MAX_EXPANDED_SIZE ? this.#fail(path, 'is too large after expansion') : found;
-    this.#resolved.set(key, resolved);
+    this.#settingExpansions.set(key, resolved);
     return resolved;
   }
 
@@ -200,7 +200,7 @@ export class ReferenceResolver {
     // Leave the name out of the message: it may be part of a password that happens to contain `${`.
     if (operator === '') return this.#fail(from, 'refers to an unknown setting or variable; write $${ for the text ${');
     const fallback = this.#expand(operand, from);
-    if (operator.endsWith('=')) this.#assigned.set(name, fallback);
+    if (operator.endsWith('=')) this.#assignedVariables.set(name, fallback);
     return fallback;
   }
 
@@ -254,15 +254,15 @@ export class ReferenceResolver {
   }
 
   #resolveVariable(name: string, from: Path): Expansion | null {
-    if (this.#assigned.has(name)) return this.#assigned.get(name)!;
+    if (this.#assignedVariables.has(name)) return this.#assignedVariables.get(name)!;
     const { layer, definition } = this.#originOf(name) ?? {};
     if (definition === undefined) {
       const value = layer?.variables?.[name];
       return value === undefined ? null : { value, size: 1 };
     }
-    if (!this.#expanded.has(definition))
-      this.#expanded.set(definition, this.#expandFrom({ layer, definition }, definition.template, from));
-    return this.#expanded.get(definition)!;
+    if (!this.#definitionExpansions.has(definition))
+      this.#definitionExpansions.set(definition, this.#expandFrom({ layer, definition }, definition.template, from));
+    return this.#definitionExpansions.get(definition)!;
   }
 }
 

@@ -12,7 +12,7 @@ export class SchemaNames {
   /** A subtree for each property that was read, including list items and record keys. */
   readonly #children = new Map<string, SchemaNames>();
   /** The names that the schema declares, indexed by their normalized form. */
-  readonly #declared = new Map<string, Set<string>>();
+  readonly #declaredNames = new Map<string, Set<string>>();
 
   /** Records the names that a schema reads from these settings. Returns whether any were new. */
   async learn(schema: StandardSchema, settings: unknown): Promise<boolean> {
@@ -26,7 +26,7 @@ export class SchemaNames {
   }
 
   #count(): number {
-    let count = this.#declared.size;
+    let count = this.#declaredNames.size;
     for (const part of this.#children.values()) count += 1 + part.#count();
     return count;
   }
@@ -42,7 +42,10 @@ export class SchemaNames {
       if (typeof key === 'symbol' || !isSetting(value, key)) return Reflect.get(value, key);
       // A key that the schema found by enumerating the object, as for a record, is not a declared name.
       if (isGroup(value) && !(wasEnumerated && Object.hasOwn(value, key)))
-        this.#declared.set(pathKey([key]), (this.#declared.get(pathKey([key])) ?? new Set<string>()).add(key));
+        this.#declaredNames.set(
+          pathKey([key]),
+          (this.#declaredNames.get(pathKey([key])) ?? new Set<string>()).add(key),
+        );
       const part = this.#children.get(key) ?? new SchemaNames();
       this.#children.set(key, part);
       return part.#track(childOf(value, key));
@@ -59,7 +62,7 @@ export class SchemaNames {
 
   /** Returns the schema's spelling of a name, or the name itself unless exactly one declared name matches. */
   #spellingOf(name: string): string {
-    const [only = name, ...others] = this.#declared.get(pathKey([name])) ?? [];
+    const [only = name, ...others] = this.#declaredNames.get(pathKey([name])) ?? [];
     return others.length === 0 ? only : name;
   }
 
@@ -88,7 +91,7 @@ export class SchemaNames {
   /** Whether the schema declares the last name of a path. */
   declares(path: Path): boolean {
     const group = this.#subtreeAt(path.slice(0, -1));
-    return group !== undefined && group.#declared.has(pathKey(path.slice(-1)));
+    return group !== undefined && group.#declaredNames.has(pathKey(path.slice(-1)));
   }
 
   /** The paths of settings that the schema never reads. Most are typos. */
@@ -97,7 +100,7 @@ export class SchemaNames {
     return Object.entries(value).flatMap(([name, part]) => {
       const subtree = this.#children.get(name);
       if (subtree !== undefined) return subtree.findUnknown(part, [...path, name]);
-      return this.#declared.size === 0 ? [] : [[...path, name]];
+      return this.#declaredNames.size === 0 ? [] : [[...path, name]];
     });
   }
 }

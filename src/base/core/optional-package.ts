@@ -12,7 +12,7 @@ class EmptyModuleError extends Error {}
  * reason.
  *
  * Write the `import()` directly in a `try` block, and throw this from its `catch`. Only then do bundlers accept that
- * the package is not installed. Pass the module through {@link installed} or {@link exportsOf}.
+ * the package is not installed. Pass the module through {@link requireInstalled} or {@link exportsOf}.
  *
  * @param feature - the feature that needs the package, such as `a YAML file`
  */
@@ -44,7 +44,7 @@ export function outdatedVersionError(name: string, version: string): Error {
  *
  * @throws an error that {@link isNotInstalled} accepts, if the module exports nothing
  */
-export function installed<Module extends object>(module: Module): Module {
+export function requireInstalled<Module extends object>(module: Module): Module {
   if (isEmpty(module)) throw new EmptyModuleError('the package was replaced with an empty module');
   return module;
 }
@@ -57,9 +57,12 @@ function isEmpty(exported: unknown): boolean {
   return isWrapper && isEmpty(Reflect.get(exported, 'default'));
 }
 
-/** Returns an {@link installed} module's exports. Some bundlers expose a CommonJS module only as the default export. */
+/**
+ * Returns a module's exports, after {@link requireInstalled} has checked it. Some bundlers expose a CommonJS module
+ * only as the default export.
+ */
 export function exportsOf<Exports extends object>(module: Exports): Exports {
-  return Object.keys(installed(module)).join() === 'default'
+  return Object.keys(requireInstalled(module)).join() === 'default'
     ? (module as { readonly default: Exports }).default
     : module;
 }

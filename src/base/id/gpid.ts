@@ -111,11 +111,11 @@ export function parseGpidFields(text: string): Gpid {
   const pidAt = fieldBefore(text, text.length + 1);
   const startAt = fieldBefore(text, pidAt);
   const portAt = fieldBefore(text, startAt);
-  if (portAt === 0) throw malformed(text, 'it is not ip:port:start_time:pid');
+  if (portAt === 0) throw malformedError(text, 'it is not ip:port:start_time:pid');
   const ip = text.slice(0, portAt - 1);
-  if (canonicalIp(ip) !== ip) throw malformed(text, 'its address is not an IP address in canonical form');
+  if (canonicalIp(ip) !== ip) throw malformedError(text, 'its address is not an IP address in canonical form');
   const dash = text.indexOf('-', pidAt);
-  if (dash !== -1 && text.includes('-', dash + 1)) throw malformed(text, 'it has more than one nonce');
+  if (dash !== -1 && text.includes('-', dash + 1)) throw malformedError(text, 'it has more than one nonce');
   const port = checkField(text, 'port', decimalAt(text, portAt, startAt - 1), 0, 65535);
   const startTimeUs = checkField(text, 'start time', decimalAt(text, startAt, pidAt - 1), 0, Number.MAX_SAFE_INTEGER);
   const pid = checkField(text, 'pid', decimalAt(text, pidAt, dash === -1 ? text.length : dash), 1, MAX_UINT32);
@@ -192,9 +192,9 @@ function decimalAt(text: string, start: number, end: number): number {
 
 function checkField(text: string, field: string, value: number, min: number, max: number): number {
   if (value >= min && value <= max) return value;
-  throw malformed(text, `its ${field} is not a decimal number from ${min} to ${max}`);
+  throw malformedError(text, `its ${field} is not a decimal number from ${min} to ${max}`);
 }
 
-function malformed(text: string, reason: string): MalformedError {
+function malformedError(text: string, reason: string): MalformedError {
   return new MalformedError(`${JSON.stringify(text)} is not a gpid: ${reason}`);
 }

@@ -5,7 +5,7 @@
 import type { Redis } from 'ioredis';
 import type { Clock } from '../../base/core/clock.js';
 import { isQuorateError } from '../../base/core/errors.js';
-import { installed, missingPackageError } from '../../base/core/optional-package.js';
+import { requireInstalled, missingPackageError } from '../../base/core/optional-package.js';
 import type { Report } from '../../base/core/report.js';
 import { onAbort, unlessAborted } from '../../base/waiting/index.js';
 import { urlError } from '../client/url.js';
@@ -24,7 +24,7 @@ export type RedisClient = typeof Redis;
  */
 export async function loadRedis(purpose: string): Promise<RedisClient> {
   try {
-    return installed(await import('ioredis')).default.default; // early versions of ioredis 5 lack the name Redis
+    return requireInstalled(await import('ioredis')).default.default; // early versions of ioredis 5 lack the name Redis
   } catch (cause) {
     throw missingPackageError('ioredis', purpose, cause);
   }

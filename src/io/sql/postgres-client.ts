@@ -5,7 +5,7 @@
 import type postgres from 'postgres';
 import { isBytes } from '../../base/core/bytes.js';
 import { isQuorateError } from '../../base/core/errors.js';
-import { installed, missingPackageError } from '../../base/core/optional-package.js';
+import { requireInstalled, missingPackageError } from '../../base/core/optional-package.js';
 import { systemClock } from '../../base/core/system.js';
 import { backOffMs, onAbort, sleep } from '../../base/waiting/index.js';
 import type { ServerSettings } from '../client/settings.js';
@@ -52,7 +52,7 @@ export interface PostgresClientOptions extends ServerSettings {
  */
 export async function loadPostgres(call: string): Promise<Postgres> {
   try {
-    return installed(await import('postgres')).default;
+    return requireInstalled(await import('postgres')).default;
   } catch (cause) {
     throw missingPackageError('postgres', call, cause);
   }

@@ -48,7 +48,7 @@ export class WakeNotifier {
   #sending: Promise<void> | undefined;
   #lastBatch: Promise<unknown> | undefined;
   /** Aborted when the last watcher is removed. */
-  #watching = new AbortController();
+  #watchController = new AbortController();
   readonly #closed = new AbortController();
   #isChannelWorking = false;
 
@@ -88,11 +88,11 @@ export class WakeNotifier {
     this.#watchers.add(watcher);
     const { name, listen } = this.#channel ?? {};
     if (this.#watchers.size === 1 && listen !== undefined) {
-      const { signal } = (this.#watching = new AbortController());
+      const { signal } = (this.#watchController = new AbortController());
       void this.#poll(signal);
       void this.#listenForever(listen, name!, signal);
     }
-    return () => void (this.#watchers.delete(watcher) && this.#watchers.size === 0 && this.#watching.abort());
+    return () => void (this.#watchers.delete(watcher) && this.#watchers.size === 0 && this.#watchController.abort());
   }
 
   /** Wakes this process's watchers of `message`, or all of its watchers if `message` is omitted. */
@@ -120,7 +120,7 @@ export class WakeNotifier {
   /** Cancels all watches, and resolves when pending announcements have been sent. */
   async close(): Promise<void> {
     this.#watchers.clear();
-    this.#watching.abort();
+    this.#watchController.abort();
     this.#closed.abort();
     await this.#sending;
   }

@@ -19,7 +19,7 @@ const MAX_IDLE = 255;
 export class Channels<Channel extends LocalChannel> {
   readonly #create: (name: string) => Channel;
   readonly #refused: Counters;
-  readonly #listening = new Map<string, Channel>();
+  readonly #activeChannels = new Map<string, Channel>();
   readonly #idle = new LinkedMap<string, Channel>();
 
   /** @param refused - counts messages for channels without a listener */
@@ -35,7 +35,7 @@ export class Channels<Channel extends LocalChannel> {
    */
   open(name: string, options?: ChannelOptions): Channel {
     checkOptionKeys('channel', options, 'codec stream');
-    const existing = this.#listening.get(name) ?? this.#idle.get(name);
+    const existing = this.#activeChannels.get(name) ?? this.#idle.get(name);
     if (existing !== undefined) return existing;
     if (!isChannelName(name)) {
       const allowed = `1 to ${MAX_CHANNEL_NAME_LENGTH} printable ASCII characters without spaces`;
@@ -53,11 +53,11 @@ export class Channels<Channel extends LocalChannel> {
    */
   attach(channel: Channel): void {
     const { name } = channel;
-    if (this.#listening.has(name)) {
+    if (this.#activeChannels.has(name)) {
       const remedy = 'close that listener first, or give the second node a group of its own (option group)';
       throw new QuorateError('channel-in-use', `channel ${name} of this transport has a listener already; ${remedy}`);
     }
-    if (this.#listening.size >= MAX_LISTENING) {
+    if (this.#activeChannels.size >= MAX_LISTENING) {
       const remedy = 'stop listeners that are not needed';
       throw new QuorateError(
         'too-many-channels',
@@ -65,18 +65,18 @@ export class Channels<Channel extends LocalChannel> {
       );
     }
     this.#idle.delete(name);
-    this.#listening.set(name, channel);
+    this.#activeChannels.set(name, channel);
   }
 
   /** Unregisters a channel whose listener has stopped. */
   detach(channel: Channel): void {
-    this.#listening.delete(channel.name);
+    this.#activeChannels.delete(channel.name);
     this.#markIdle(channel);
   }
 
   /** Returns the channel for an incoming message. If it has no listener, counts the reason and returns `null`. */
   listening(name: string): Channel | null {
-    const channel = this.#listening.get(name);
+    const channel = this.#activeChannels.get(name);
     if (channel !== undefined) return channel;
     this.#refused.add(this.#idle.has(name) ? 'no-listener' : 'unknown-channel');
     return null;
@@ -84,7 +84,7 @@ export class Channels<Channel extends LocalChannel> {
 
   /** Notifies all listeners that a peer has connected or disconnected. */
   notify(id: NodeId, up: boolean): void {
-    for (const channel of this.#listening.values()) channel.notify(id, up);
+    for (const channel of this.#activeChannels.values()) channel.notify(id, up);
   }
 
   #markIdle(channel: Channel): void {

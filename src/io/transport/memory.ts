@@ -69,7 +69,7 @@ export interface MemoryTransportOptions {
 export class MemoryNetwork {
   readonly #nodes = new Map<NodeId, MemoryNode>();
   /** The disconnected pairs, each as two sorted ids joined by a space. Ids contain no spaces. */
-  readonly #disconnected = new Set<string>();
+  readonly #disconnectedPairs = new Set<string>();
   readonly #core: MemoryNetworkCore;
 
   /** @throws InvalidOptionError */
@@ -90,7 +90,7 @@ export class MemoryNetwork {
       codec: options.codec ?? null,
       maxQueuedMessages: checkNumber('maxQueuedMessages', options.maxQueuedMessages ?? 65_536, { min: 1 }),
       nodes: this.#nodes,
-      areConnected: (a, b) => this.#nodes.has(a) && this.#nodes.has(b) && !this.#disconnected.has(pair(a, b)),
+      areConnected: (a, b) => this.#nodes.has(a) && this.#nodes.has(b) && !this.#disconnectedPairs.has(pair(a, b)),
     };
   }
 
@@ -119,13 +119,13 @@ export class MemoryNetwork {
 
   /** Disconnects two nodes. Messages in flight between them are lost. The nodes need not be open. */
   disconnect(a: NodeId, b: NodeId): void {
-    this.#disconnected.add(pair(a, b));
+    this.#disconnectedPairs.add(pair(a, b));
     this.#notifyBoth(a, b);
   }
 
   /** Undoes {@link MemoryNetwork.disconnect}. */
   connect(a: NodeId, b: NodeId): void {
-    this.#disconnected.delete(pair(a, b));
+    this.#disconnectedPairs.delete(pair(a, b));
     this.#notifyBoth(a, b);
   }
 

@@ -67,7 +67,7 @@ export class SendWindow {
   #inflight: SentMessage[] = [];
   #bytes = 0;
   #highestSent = 0;
-  #acknowledged = 0;
+  #highestAcked = 0;
   /** When the member last made progress, or when the oldest message was sent if that is later. */
   #waitingSince = 0;
   /** When to retransmit. It is set once a loss is suspected, so that later messages cannot postpone it. */
@@ -122,7 +122,7 @@ export class SendWindow {
     if (start < (this.#inflight.at(-1)?.end ?? 0)) this.#startRecovery();
     // Reset the positions on the first message, and when the member needs data from before the acknowledged position.
     // The messages that follow then do not count as retransmissions.
-    if (this.#highestSent === 0 || start < this.#acknowledged) this.#acknowledged = this.#highestSent = start;
+    if (this.#highestSent === 0 || start < this.#highestAcked) this.#highestAcked = this.#highestSent = start;
     if (this.#inflight.length === 0) this.#waitingSince = now;
     this.#bytes += bytes;
     this.#inflight.push({
@@ -155,13 +155,13 @@ export class SendWindow {
       last = this.#inflight.shift()!;
       this.#bytes -= last.bytes;
     }
-    if (last === undefined && position <= this.#acknowledged) return;
+    if (last === undefined && position <= this.#highestAcked) return;
     if (this.#presumedLost !== null) this.#measureAfterLoss(this.#presumedLost, now);
     else if (last?.isRetransmission === false && isOverdue) this.#measureAfterLoss(last, now);
     else if (last?.isRetransmission === false) this.#measure(last, bytesBefore - this.#bytes, now);
     if (this.#deadline !== null && !this.isRecovering) this.#hasSeenDelay = true;
     if (last !== undefined) this.isRecovering = false;
-    this.#acknowledged = position;
+    this.#highestAcked = position;
     this.#waitingSince = now;
     this.#presumedLost = this.#deadline = null;
     this.#backoff = 1;
@@ -179,7 +179,7 @@ export class SendWindow {
    */
   detectDrop(): boolean {
     const oldest = this.#inflight[0];
-    if (oldest?.wasEarly !== true || oldest.start !== this.#acknowledged) return false;
+    if (oldest?.wasEarly !== true || oldest.start !== this.#highestAcked) return false;
     return (this.#hasDroppedEarly ||= !oldest.followsEmpty);
   }
 

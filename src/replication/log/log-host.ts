@@ -267,7 +267,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       case 'tooLarge':
         return this.#onTooLarge(output);
       case 'snapshotNeeded':
-        return void this.snapshots.take().catch(() => this.#snapshotNotTaken());
+        return void this.snapshots.take().catch(() => this.#onSnapshotFailed());
       case 'denied':
         return this.#onDenied(output.by);
     }
@@ -315,7 +315,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   }
 
   /** Lets the machine request another snapshot after one heartbeat interval. The failure has already been reported. */
-  async #snapshotNotTaken(): Promise<void> {
+  async #onSnapshotFailed(): Promise<void> {
     await this.heartbeat();
     this.driver.command({ type: 'snapshotNotTaken' });
   }

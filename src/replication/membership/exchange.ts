@@ -33,14 +33,14 @@ export class Exchange {
   readonly #group: Group;
   #seeds: readonly NodeId[];
   /** Whether no seed has answered yet. */
-  #joining: boolean;
+  #isJoining: boolean;
   #syncAt: number;
   #healAt: number;
 
   constructor(group: Group, state: MembershipState) {
     this.#group = group;
     this.#seeds = state.seeds;
-    this.#joining = state.joining;
+    this.#isJoining = state.joining;
     this.#syncAt = state.timers['sync']!;
     this.#healAt = state.timers['heal']!;
   }
@@ -50,12 +50,12 @@ export class Exchange {
   }
 
   state(): Pick<MembershipState, 'seeds' | 'joining'> {
-    return { seeds: this.#seeds, joining: this.#joining };
+    return { seeds: this.#seeds, joining: this.#isJoining };
   }
 
   start(now: number): void {
     this.#syncAt = this.#earlySyncTime(now); // sync soon: members that join together get incomplete lists
-    this.#healAt = this.#joining ? now : this.#nextHealTime(now);
+    this.#healAt = this.#isJoining ? now : this.#nextHealTime(now);
   }
 
   stop(): void {
@@ -73,7 +73,7 @@ export class Exchange {
 
   join(seeds: readonly NodeId[], now: number): void {
     this.#seeds = [...new Set([...this.#seeds, ...seeds])];
-    this.#joining = true;
+    this.#isJoining = true;
     this.#healAt = now;
   }
 
@@ -84,8 +84,9 @@ export class Exchange {
     }
     if (this.#healAt > now) return;
     const isDisplaced = this.#group.status === 'displaced';
-    this.#healAt = this.#joining && !isDisplaced ? now + this.#group.options.probeIntervalMs : this.#nextHealTime(now);
-    if (this.#joining) this.#trySeeds();
+    this.#healAt =
+      this.#isJoining && !isDisplaced ? now + this.#group.options.probeIntervalMs : this.#nextHealTime(now);
+    if (this.#isJoining) this.#trySeeds();
     else if (isDisplaced) this.#syncWithRandomMember();
     else this.#retryAbsentMember();
   }
@@ -119,7 +120,7 @@ export class Exchange {
    * @param queuedUpdates - how many updates this member has yet to gossip
    */
   onResponse(from: NodeId, { members, digest }: Sync, queuedUpdates: number, now: number): boolean {
-    this.#joining = false;
+    this.#isJoining = false;
     if (digest === undefined) return false;
     const differing = this.#group.members.differing(digest, this.#digestOfSameSize(digest));
     // Schedule the next sync early: a difference or a large gossip backlog suggests that the group has not converged

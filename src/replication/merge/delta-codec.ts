@@ -106,7 +106,7 @@ export function decodeDelta(bytes: Uint8Array): Delta {
   const entries: DeltaEntry[] = [];
   for (let previousActor = ''; reader.left > 0;) {
     const actor = reader.ascii();
-    if (actor <= previousActor) throw malformed();
+    if (actor <= previousActor) throw malformedError();
     previousActor = actor;
     readEntries(reader, actor, context, entries);
   }
@@ -118,10 +118,10 @@ function readEntries(reader: ByteReader, actor: NodeId, context: CausalContext, 
   for (let left = reader.count(); left > 0; left--) {
     const distance = reader.count();
     count += distance;
-    if (distance === 0 || !hasDot(context, actor, count)) throw malformed();
+    if (distance === 0 || !hasDot(context, actor, count)) throw malformedError();
     const sharedKeys = reader.count();
     const newKeys = reader.count();
-    if (sharedKeys > path.length || sharedKeys + newKeys > MAX_DEPTH) throw malformed();
+    if (sharedKeys > path.length || sharedKeys + newKeys > MAX_DEPTH) throw malformedError();
     const keys = path.slice(0, sharedKeys);
     for (let i = 0; i < newKeys; i++) keys.push(readKey(reader));
     path = keys;
@@ -135,7 +135,7 @@ function readKey(reader: ByteReader): Key {
   if (kind === KEY_TEXT) return wellFormed(reader.text());
   if (kind === KEY_UINT) return reader.count();
   const number = kind === KEY_NUMBER ? reader.number() : NaN;
-  if (!Number.isFinite(number) || Object.is(number, -0)) throw malformed();
+  if (!Number.isFinite(number) || Object.is(number, -0)) throw malformedError();
   return number;
 }
 
@@ -150,7 +150,7 @@ function readBytes(reader: ByteReader): Uint8Array {
   return bytes.length === 0 ? NO_BYTES : copyBytes(bytes);
 }
 
-function malformed(): MalformedError {
+function malformedError(): MalformedError {
   return new MalformedError(
     'these bytes are not a merged state or a delta; pass the result of encode() or takeDelta()',
   );

@@ -116,9 +116,9 @@ export function formatToken(token: SessionToken | string): string {
  */
 export function parseToken(text: string): SessionToken {
   if (text === '') return {};
-  if (typeof text !== 'string' || !text.startsWith(`${VERSION}:`)) throw malformed();
+  if (typeof text !== 'string' || !text.startsWith(`${VERSION}:`)) throw malformedError();
   const parts = partsOf(text);
-  if (parts.length > MAX_SHARDS) throw malformed();
+  if (parts.length > MAX_SHARDS) throw malformedError();
   return Object.fromEntries(parts.map(parseShard));
 }
 
@@ -163,15 +163,15 @@ const SHARD_PATTERN = /^([^=;]*)=(\d{1,16})\.(\d{1,16})$/;
 function parseShard(part: string): [string, Position] {
   const [, name, epoch, index] = SHARD_PATTERN.exec(part) ?? [];
   const position = { epoch: Number(epoch), index: Number(index) };
-  if (name === undefined || !isPosition(position)) throw malformed();
+  if (name === undefined || !isPosition(position)) throw malformedError();
   try {
     return [decodeURIComponent(name), position];
   } catch {
-    throw malformed();
+    throw malformedError();
   }
 }
 
-function malformed(): MalformedError {
+function malformedError(): MalformedError {
   return new MalformedError('the value is not a session token, such as 1:orders=2.50; send session.token unchanged');
 }
 

@@ -20,7 +20,7 @@ export class SnapshotReader {
   async count(label: string, max = Number.MAX_SAFE_INTEGER): Promise<number> {
     await this.#fill(MAX_VARINT_BYTES);
     const count = readVarint(this.#bytes, this.#cursor);
-    if (count < 0 || count > max) throw malformed(`${label} is ${count < 0 ? 'missing' : count}`);
+    if (count < 0 || count > max) throw malformedError(`${label} is ${count < 0 ? 'missing' : count}`);
     return count;
   }
 
@@ -29,7 +29,7 @@ export class SnapshotReader {
     await this.#fill(length);
     const { at } = this.#cursor;
     const bytes = this.#bytes.slice(at, at + length);
-    if (bytes.length < length) throw malformed(`${label} is cut off`);
+    if (bytes.length < length) throw malformedError(`${label} is cut off`);
     this.#cursor.at = at + length;
     return bytes;
   }
@@ -62,6 +62,6 @@ export function encodeCount(count: number): Uint8Array {
 }
 
 /** The error for an invalid snapshot. */
-export function malformed(reason: string): MalformedError {
+export function malformedError(reason: string): MalformedError {
   return new MalformedError(`the snapshot was not written by a state machine with sessions: ${reason}`);
 }

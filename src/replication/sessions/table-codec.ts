@@ -4,7 +4,7 @@ import { unknownClock, type ClientClock } from './log-time.js';
 import { NO_RESULT, CachedResult } from './cached-result.js';
 import { FIRST_RULES, NEWEST_RULES } from './rules.js';
 import { encodeSessionId, decodeSessionId, packCounts } from './session-command.js';
-import { malformed, type SnapshotReader } from './snapshot-reader.js';
+import { malformedError, type SnapshotReader } from './snapshot-reader.js';
 import { newSession, SessionTable, type SessionState } from './table.js';
 
 /*
@@ -68,11 +68,11 @@ function encodeResult(aboveLowest: number, bytes: Uint8Array | null): Uint8Array
  */
 export async function readTable(reader: SnapshotReader): Promise<SessionTable> {
   const magic = await reader.bytes('its beginning', MAGIC.length);
-  if (!MAGIC.every((byte, i) => magic[i] === byte)) throw malformed('its header is missing');
+  if (!MAGIC.every((byte, i) => magic[i] === byte)) throw malformedError('its header is missing');
   const table = new SessionTable();
   table.rules = await reader.count('its version');
   if (table.rules < FIRST_RULES || table.rules > NEWEST_RULES) {
-    throw malformed(
+    throw malformedError(
       `its version is ${table.rules}, and this server reads up to ${NEWEST_RULES}; install the version that wrote it`,
     );
   }
@@ -120,5 +120,5 @@ async function readResult(reader: SnapshotReader): Promise<Uint8Array | null> {
 }
 
 function fail(reason: string): never {
-  throw malformed(reason);
+  throw malformedError(reason);
 }

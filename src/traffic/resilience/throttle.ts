@@ -56,7 +56,7 @@ export class AdaptiveThrottle implements Policy {
   readonly #random: () => number;
   readonly #clock: Clock;
   readonly #calls: TimeWindow;
-  readonly #accepted: TimeWindow;
+  readonly #acceptedCalls: TimeWindow;
   readonly #windowMs: number;
   /** The calls that were sent and accepted in the last tenth of the window. They show a recovery early. */
   readonly #recentlySent: TimeWindow;
@@ -75,7 +75,7 @@ export class AdaptiveThrottle implements Policy {
     this.#multiplier = checkNumber('multiplier', options.multiplier ?? 2, { min: 1, integer: false });
     const windowMs = checkNumber('windowMs', options.windowMs ?? 120_000, { min: 1, integer: false });
     this.#calls = new TimeWindow(windowMs);
-    this.#accepted = new TimeWindow(windowMs);
+    this.#acceptedCalls = new TimeWindow(windowMs);
     this.#windowMs = windowMs;
     this.#recentlySent = new TimeWindow(windowMs / 10);
     this.#recentlyAccepted = new TimeWindow(windowMs / 10);
@@ -101,7 +101,7 @@ export class AdaptiveThrottle implements Policy {
 
   /** Counts a call that the server accepted. */
   accept(now = this.#clock.now()): void {
-    this.#accepted.add(false, now);
+    this.#acceptedCalls.add(false, now);
     this.#recentlyAccepted.add(false, now);
     this.#unacceptedSince = undefined;
   }
@@ -134,7 +134,7 @@ export class AdaptiveThrottle implements Policy {
   /** Returns the counters of the current window. */
   status(): AdaptiveThrottleStatus {
     const refusalRate = this.#refusalRate(this.#clock.now());
-    return { calls: this.#calls.calls, accepted: this.#accepted.calls, refusing: refusalRate };
+    return { calls: this.#calls.calls, accepted: this.#acceptedCalls.calls, refusing: refusalRate };
   }
 
   /**
@@ -150,7 +150,7 @@ export class AdaptiveThrottle implements Policy {
 
   #refusalRate(now: number): number {
     const calls = countOf(this.#calls, now);
-    const excess = calls - this.#multiplier * countOf(this.#accepted, now);
+    const excess = calls - this.#multiplier * countOf(this.#acceptedCalls, now);
     if (excess <= 0) return 0;
     const isRecovering = countOf(this.#recentlySent, now) < this.#multiplier * countOf(this.#recentlyAccepted, now);
     return isRecovering ? 0 : excess / (calls + 1);

@@ -10,7 +10,7 @@ import { isPromise } from '../../base/core/callback-results.js';
 import { after, onAbort } from '../../base/waiting/index.js';
 import { encodeMessage, type MethodCodecs } from './codecs.js';
 import type { StreamKind } from './contract.js';
-import { cancelled, isCallError } from './errors.js';
+import { cancelledError, isCallError } from './errors.js';
 import { parseMetadata, type AnswerMetadata, type Metadata } from './metadata.js';
 import type { Call, CallEndListener, ObservableCall } from './middleware.js';
 import type { OpenCalls } from './open-calls.js';
@@ -312,7 +312,7 @@ export class ServedCall implements CallContext, ObservableCall {
   /** The error that the caller saw when it stopped waiting. */
   abandonedError(): QuorateError {
     if (this.#callerRemainingMs < TIMER_SLACK_MS) return this.#timeoutError();
-    return this.#call.endedWith ?? cancelled();
+    return this.#call.endedWith ?? cancelledError();
   }
 
   observe(ended: CallEndListener, isLog: boolean): boolean {

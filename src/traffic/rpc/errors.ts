@@ -63,7 +63,7 @@ export function withUnknownOutcome(error: unknown): unknown {
 }
 
 /** The error that logs, metrics and spans record for a cancelled call. */
-export function cancelled(): RequestError {
+export function cancelledError(): RequestError {
   return new RequestError('cancelled', 'the caller cancelled the call', { outcome: 'unknown' });
 }
 

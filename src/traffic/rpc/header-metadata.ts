@@ -16,12 +16,12 @@ export function metadataOf(fields: Readonly<Record<string, unknown>>): Metadata 
   for (const name in fields) {
     if (RESERVED_HEADERS.test(name)) continue;
     const value = String(fields[name]);
-    metadata[name] = name.endsWith('-bin') ? value.split(',').map(padded).join() : value;
+    metadata[name] = name.endsWith('-bin') ? value.split(',').map(padBase64).join() : value;
   }
   return metadata;
 }
 
-function padded(base64: string): string {
+function padBase64(base64: string): string {
   const text = base64.trim();
   return text.padEnd(4 * Math.ceil(text.length / 4), '=');
 }

@@ -34,7 +34,7 @@ export class Negotiation {
   readonly #clock: Clock;
   readonly #methods = new Map<string, readonly NegotiatedCodec[]>();
   /** The expiry time of each cached rejection. */
-  readonly #refused = new Map<string, number>();
+  readonly #rejectedUntil = new Map<string, number>();
 
   constructor(codecs: readonly CallCodec[], clock: Clock) {
     this.#codecs = codecs;
@@ -44,8 +44,10 @@ export class Negotiation {
   /** Chooses the codec for a call to a server; `undefined` means the default that all servers support. */
   choose(server: string, { service, method }: Call): NegotiatedCodec | undefined {
     const all = this.#codecsOf(service, method);
-    if (this.#refused.size === 0) return all[0];
-    return all.find(({ type }) => !(this.#refused.get(keyOf(server, service, method, type))! > this.#clock.now()));
+    if (this.#rejectedUntil.size === 0) return all[0];
+    return all.find(
+      ({ type }) => !(this.#rejectedUntil.get(keyOf(server, service, method, type))! > this.#clock.now()),
+    );
   }
 
   #codecsOf(service: string, method: string): readonly NegotiatedCodec[] {
@@ -68,8 +70,8 @@ export class Negotiation {
   isRefusal(error: unknown, server: string, { service, method }: Call, { type }: NegotiatedCodec): boolean {
     if (!isQuorateError(error) || error.outcome !== 'failed' || !UNSUPPORTED_CODEC_CODES.includes(error.code))
       return false;
-    this.#refused.set(keyOf(server, service, method, type), this.#clock.now() + REFUSED_MS);
-    evictOldest(this.#refused, MAX_REFUSALS);
+    this.#rejectedUntil.set(keyOf(server, service, method, type), this.#clock.now() + REFUSED_MS);
+    evictOldest(this.#rejectedUntil, MAX_REFUSALS);
     return true;
   }
 }

@@ -52,7 +52,7 @@ export class HashPartition {
 export class RangePartition {
   readonly by = 'range';
   readonly count: number;
-  readonly #encoded: readonly Uint8Array[];
+  readonly #encodedStarts: readonly Uint8Array[];
   /**
    * Maps shard ids to indexes. Built lazily at the second lookup, since for a single lookup a linear scan is as fast as
    * building the map.
@@ -68,7 +68,7 @@ export class RangePartition {
     encoded: readonly Uint8Array[] = starts.map(encode),
   ) {
     this.count = starts.length;
-    this.#encoded = encoded;
+    this.#encodedStarts = encoded;
   }
 
   /** Splits the range at `index` in two. The second begins at the key `at`. */
@@ -77,7 +77,7 @@ export class RangePartition {
       this.starts.toSpliced(index + 1, 0, at),
       this.ids.toSpliced(index + 1, 0, this.nextId),
       this.nextId + 1,
-      this.#encoded.toSpliced(index + 1, 0, encode(at)),
+      this.#encodedStarts.toSpliced(index + 1, 0, encode(at)),
     );
   }
 
@@ -87,7 +87,7 @@ export class RangePartition {
       this.starts.toSpliced(index + 1, 1),
       this.ids.toSpliced(index + 1, 1),
       this.nextId,
-      this.#encoded.toSpliced(index + 1, 1),
+      this.#encodedStarts.toSpliced(index + 1, 1),
     );
   }
 
@@ -100,7 +100,7 @@ export class RangePartition {
         'a string or bytes in a map by range; pad numbers, since "10" sorts before "9"',
       );
     const bytes = bytesOf(key);
-    return countWhile(this.count - 1, (at) => compareBytes(this.#encoded[at + 1]!, bytes) <= 0);
+    return countWhile(this.count - 1, (at) => compareBytes(this.#encodedStarts[at + 1]!, bytes) <= 0);
   }
 
   indexOfId(id: number): number | undefined {

@@ -76,11 +76,11 @@ interface IncompleteShard {
 export class Rebalancer {
   readonly #limits: Required<RebalancerOptions>;
   readonly #running = new Map<string, PendingMove>();
-  readonly #abandoned: Move[] = [];
+  readonly #abandonedMoves: Move[] = [];
   readonly #waiting: PendingMove[] = [];
   readonly #incompleteShards = new Map<number, IncompleteShard>();
   readonly #target: ShardMap;
-  #finished: number;
+  #finishedCount: number;
   #map: ShardMap;
 
   constructor(map: ShardMap, moves: readonly Move[], options: RebalancerOptions = {}) {
@@ -94,7 +94,7 @@ export class Rebalancer {
     checkIndependent(moves);
     const reorderings = moves.filter((move) => move.nodeOrder !== undefined && firstStep(move) === null);
     this.#map = reorderings.length === 0 ? map : map.move(reorderings);
-    this.#finished = reorderings.length;
+    this.#finishedCount = reorderings.length;
     const additions = moves.filter(({ to }) => to !== null);
     for (const [id, { length: missingReplicas }] of groupBy(additions, ({ shard }) => shard)) {
       const fitsAllReplicas = map.shard(id)!.nodes.length + missingReplicas <= MAX_REPLICAS;
@@ -155,7 +155,7 @@ export class Rebalancer {
     const isComplete = target.every((node) => nodes.includes(node));
     this.#map = this.#map.assign(shard, isComplete ? reorder(nodes, target) : nodes);
     if (step.type === 'add') this.#onReplicaAdded(step, move);
-    else this.#finished++;
+    else this.#finishedCount++;
     return this.#map;
   }
 
@@ -179,8 +179,8 @@ export class Rebalancer {
     return {
       waiting: this.#waiting.length + deferredCount,
       running: Array.from(this.#running.values(), ({ step }) => step),
-      finished: this.#finished,
-      abandoned: [...this.#abandoned],
+      finished: this.#finishedCount,
+      abandoned: [...this.#abandonedMoves],
     };
   }
 
@@ -195,7 +195,7 @@ export class Rebalancer {
       this.#waiting.unshift(...shard.deferredRemovals);
     }
     if (move.from === null) {
-      this.#finished++;
+      this.#finishedCount++;
       return;
     }
     const removal: PendingMove = { move, step: { ...step, type: 'remove', node: move.from }, attempts: 0 };
@@ -209,17 +209,17 @@ export class Rebalancer {
   #deferRemoval(removal: PendingMove): boolean {
     const shard = this.#incompleteShards.get(removal.move.shard);
     if (shard === undefined || !shard.fitsAllReplicas) return false;
-    if (shard.isAbandoned) this.#abandoned.push(removal.move);
+    if (shard.isAbandoned) this.#abandonedMoves.push(removal.move);
     else shard.deferredRemovals.push(removal);
     return true;
   }
 
   #abandon({ move, step }: PendingMove): void {
-    this.#abandoned.push(move);
+    this.#abandonedMoves.push(move);
     if (step.type === 'remove') return;
     const shard = this.#incompleteShards.get(move.shard)!;
     shard.isAbandoned = true;
-    for (const removal of shard.deferredRemovals.splice(0)) this.#abandoned.push(removal.move);
+    for (const removal of shard.deferredRemovals.splice(0)) this.#abandonedMoves.push(removal.move);
   }
 
   #removeRunning(step: MoveStep): PendingMove {

@@ -30,17 +30,17 @@ const STEPS_PER_QUORUM = 20_000;
 /** Counts and limits the steps of a search, since a few large quorums can cost as much as many small ones. */
 export class StepBudget {
   readonly #limit: number;
-  #remaining: number;
+  #remainingSteps: number;
 
   constructor(limit: number) {
     this.#limit = limit;
-    this.#remaining = STEPS_PER_QUORUM * Math.max(limit, DEFAULT_LIMIT);
+    this.#remainingSteps = STEPS_PER_QUORUM * Math.max(limit, DEFAULT_LIMIT);
   }
 
   /** Deducts steps from the budget. @throws QuorateError with code `quorums-too-many` if the budget is exhausted */
   spend(steps: number): void {
-    this.#remaining -= steps;
-    if (this.#remaining >= 0) return;
+    this.#remainingSteps -= steps;
+    if (this.#remainingSteps >= 0) return;
     const remedy = 'use fewer members, nest them in groups, or raise the limit';
     const message = `listing up to ${this.#limit} quorums of this system takes too long; ${remedy}`;
     throw new QuorateError('quorums-too-many', message);

@@ -57,7 +57,7 @@ export class Keyring {
   readonly acceptPlain: boolean;
   readonly #keys: ReadonlyMap<string, Uint8Array>;
   readonly #newest: Buffer;
-  readonly #derived = new Map<string, Buffer>();
+  readonly #derivedKeys = new Map<string, Buffer>();
 
   /** @throws InvalidOptionError if `keys` is empty, or holds an invalid key */
   constructor(options: EncryptionOptions) {
@@ -93,13 +93,13 @@ export class Keyring {
    */
   find(purpose: string, head: Uint8Array): Buffer {
     const name = purpose + latin1(head);
-    const cached = this.#derived.get(name);
+    const cached = this.#derivedKeys.get(name);
     if (cached !== undefined) return cached;
     const key = this.#keys.get(name.slice(purpose.length, purpose.length + KEY_ID_BYTES));
     if (key === undefined) throw this.#missingKeyError(head);
     const derived = Buffer.from(hkdfSync('sha256', key, head.subarray(KEY_ID_BYTES), purpose, KEY_BYTES));
-    if (this.#derived.size === MAX_DERIVED) this.#derived.clear();
-    this.#derived.set(name, derived);
+    if (this.#derivedKeys.size === MAX_DERIVED) this.#derivedKeys.clear();
+    this.#derivedKeys.set(name, derived);
     return derived;
   }
 

@@ -119,12 +119,12 @@ export class CheckpointFile extends SharedFile {
 /** Writes the data of a checkpoint. */
 export class CheckpointDataWriter {
   /** CRC-32 of each block that is full. */
-  readonly #blocks: number[] = [];
+  readonly #blockChecksums: number[] = [];
   readonly #file: OpenFile;
   readonly #batch = Buffer.allocUnsafeSlow(BATCH_BYTES);
-  #filled = 0;
+  #batchBytes = 0;
   /** The bytes written to the file so far. */
-  #written = 0;
+  #writtenBytes = 0;
   /**
    * The background sync of the previous `SYNC_BYTES` of data, which runs while more data is written.
    *
@@ -140,33 +140,33 @@ export class CheckpointDataWriter {
   /** Appends a chunk of any size. Yields to the event loop after each block. */
   async write(chunk: Uint8Array): Promise<void> {
     for (let at = 0; at < chunk.length;) {
-      const part = chunk.subarray(at, at + BLOCK_BYTES - (this.#filled % BLOCK_BYTES));
-      this.#batch.set(part, this.#filled);
-      this.#filled += part.length;
+      const part = chunk.subarray(at, at + BLOCK_BYTES - (this.#batchBytes % BLOCK_BYTES));
+      this.#batch.set(part, this.#batchBytes);
+      this.#batchBytes += part.length;
       at += part.length;
-      if (this.#filled % BLOCK_BYTES > 0) continue;
-      this.#blocks.push(crc32(this.#batch.subarray(this.#filled - BLOCK_BYTES, this.#filled)));
-      await (this.#filled === BATCH_BYTES ? this.#flush() : nextTurn());
+      if (this.#batchBytes % BLOCK_BYTES > 0) continue;
+      this.#blockChecksums.push(crc32(this.#batch.subarray(this.#batchBytes - BLOCK_BYTES, this.#batchBytes)));
+      await (this.#batchBytes === BATCH_BYTES ? this.#flush() : nextTurn());
     }
   }
 
   /** Writes the remaining data and the footer. The caller must sync the file. */
   async finish(footer: Omit<CheckpointFooter, 'size' | 'blocks'>, format: number): Promise<CheckpointFooter> {
-    const rest = this.#filled % BLOCK_BYTES;
-    if (rest > 0) this.#blocks.push(crc32(this.#batch.subarray(this.#filled - rest, this.#filled)));
-    if (this.#filled > 0) await this.#flush();
+    const rest = this.#batchBytes % BLOCK_BYTES;
+    if (rest > 0) this.#blockChecksums.push(crc32(this.#batch.subarray(this.#batchBytes - rest, this.#batchBytes)));
+    if (this.#batchBytes > 0) await this.#flush();
     await this.#syncing; // a later sync would not report its error again
-    const complete = { ...footer, size: this.#written, blocks: this.#blocks };
+    const complete = { ...footer, size: this.#writtenBytes, blocks: this.#blockChecksums };
     await this.#file.write(encodeFooter(complete, format), complete.size);
     return complete;
   }
 
   async #flush(): Promise<void> {
-    const isSyncDue = (this.#written + this.#filled) % SYNC_BYTES === 0;
+    const isSyncDue = (this.#writtenBytes + this.#batchBytes) % SYNC_BYTES === 0;
     if (isSyncDue) await this.#syncing;
-    await this.#file.write(this.#batch.subarray(0, this.#filled), this.#written);
-    this.#written += this.#filled;
-    this.#filled = 0;
+    await this.#file.write(this.#batch.subarray(0, this.#batchBytes), this.#writtenBytes);
+    this.#writtenBytes += this.#batchBytes;
+    this.#batchBytes = 0;
     if (!isSyncDue) return;
     this.#syncing = this.#file.sync('checkpoint-file');
     this.#syncing.catch(() => undefined); // the error surfaces when it is awaited

@@ -56,8 +56,8 @@ async function* validFrames(segment: Segment, range: ScanRange): AsyncIterable<F
   let from = range.from;
   while (from < range.end) {
     const scanner = new RecordScanner(segment, { ...range, from });
-    for (let next = scanner.next(); next !== 'bad' && next !== 'end'; next = scanner.next()) {
-      if (next === 'more') await scanner.fill();
+    for (let next = scanner.next(); next !== 'invalid' && next !== 'end'; next = scanner.next()) {
+      if (next === 'need-more') await scanner.fill();
       else yield next;
     }
     from = await nextCandidate(segment, scanner.position + 1, range.end);

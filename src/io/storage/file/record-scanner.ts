@@ -40,21 +40,26 @@ export class RecordScanner {
     this.#salt = range.salt;
   }
 
-  /** The position of the next frame. After {@link RecordScanner.next} returns `bad`, the position of the bad frame. */
+  /**
+   * The position of the next frame. After {@link RecordScanner.next} returns `invalid`, the position of the bad frame.
+   */
   get position(): number {
     return this.#position;
   }
 
-  /** Returns the next frame, `more` (call {@link RecordScanner.fill} first), `end`, or `bad` (no valid frame here). */
-  next(): Frame | 'more' | 'end' | 'bad' {
+  /**
+   * Returns the next frame, `need-more` (call {@link RecordScanner.fill} first), `end`, or `invalid` (no valid frame
+   * here).
+   */
+  next(): Frame | 'need-more' | 'end' | 'invalid' {
     if (this.#position === this.#end) return 'end';
     const available = this.#window.length - this.#offset;
-    if (available < FRAME_HEADER_BYTES) return this.#need(FRAME_HEADER_BYTES);
+    if (available < FRAME_HEADER_BYTES) return this.#requestBytes(FRAME_HEADER_BYTES);
     const size = claimedSize(this.#window, this.#offset, this.#position);
-    if (size === 0) return 'bad';
-    if (available < size) return this.#need(size);
+    if (size === 0) return 'invalid';
+    if (available < size) return this.#requestBytes(size);
     const frame = decodeFrame(this.#window, this.#offset, size, { position: this.#position, salt: this.#salt });
-    if (frame === undefined) return 'bad';
+    if (frame === undefined) return 'invalid';
     this.#offset += size;
     this.#position += size;
     this.#lastFillBytes = 0;
@@ -77,10 +82,10 @@ export class RecordScanner {
     this.#lastFillBytes = size;
   }
 
-  #need(size: number): 'more' | 'bad' {
+  #requestBytes(size: number): 'need-more' | 'invalid' {
     // The second condition prevents an endless loop if the file has shrunk.
-    if (this.#position + size > this.#end || this.#lastFillBytes >= size) return 'bad';
+    if (this.#position + size > this.#end || this.#lastFillBytes >= size) return 'invalid';
     this.#neededBytes = size;
-    return 'more';
+    return 'need-more';
   }
 }

@@ -135,8 +135,8 @@ async function brokenChainError(
   if (previous === undefined) return missing;
   const scanner = new RecordScanner(previous, { from: previous.base, end: expected, salt: journal.salt });
   let next = previous.stub ? 'end' : scanner.next();
-  while (next !== 'end' && next !== 'bad') {
-    if (next === 'more') await scanner.fill();
+  while (next !== 'end' && next !== 'invalid') {
+    if (next === 'need-more') await scanner.fill();
     next = scanner.next();
   }
   if (next === 'end' && base > expected) return missing;
@@ -179,10 +179,10 @@ async function loadFrames(journal: JournalState, segment: Segment, isLast: boole
   const scanner = new RecordScanner(segment, { from: segment.base, end: segment.end, salt: journal.salt });
   let batchStart = segment.base;
   for (let next = scanner.next(); next !== 'end'; next = scanner.next()) {
-    if (next === 'bad') {
+    if (next === 'invalid') {
       await dropTornTail(journal, segment, scanner.position, isLast);
       break;
-    } else if (next === 'more') {
+    } else if (next === 'need-more') {
       await scanner.fill();
     } else {
       indexFrame(journal, segment, next);

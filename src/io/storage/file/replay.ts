@@ -46,10 +46,10 @@ export async function* replay(
     for (const { segment, end } of segments) {
       const scanner = new RecordScanner(segment, { from: segment.base, end, salt: journal.salt });
       for (let next = scanner.next(); next !== 'end'; next = scanner.next()) {
-        if (next === 'more') {
+        if (next === 'need-more') {
           options.signal?.throwIfAborted();
           await scanner.fill();
-        } else if (next === 'bad') {
+        } else if (next === 'invalid') {
           throw corruption(
             segment.path,
             segment.offsetOf(scanner.position),

@@ -50,9 +50,9 @@ export class GossipConnections {
   readonly #refused: Counters;
   readonly #owner: GossipConnectionsOwner;
   readonly #sockets = new Set<PacketSocket>();
-  readonly #dialed = new Map<NodeId, DialedConnection>();
+  readonly #outgoingConnections = new Map<NodeId, DialedConnection>();
   /** The newest incoming connection of each peer, by the id that it claims. */
-  readonly #accepted = new Map<NodeId, PacketSocket>();
+  readonly #incomingConnections = new Map<NodeId, PacketSocket>();
   /** Connections whose greeting has not arrived, the oldest first. */
   readonly #unidentified = new Set<PacketSocket>();
   #acceptedCount = 0;
@@ -94,32 +94,33 @@ export class GossipConnections {
 
   #socketFor(peer: UdpPeer): PacketSocket | DropReason {
     const { id, target } = peer;
-    const accepted = target === null ? this.#accepted.get(id) : undefined;
+    const accepted = target === null ? this.#incomingConnections.get(id) : undefined;
     if (accepted !== undefined) return accepted;
     const to = peer.endpoint();
     if (to === null) return 'unreachable';
-    const dialed = this.#dialed.get(id);
+    const dialed = this.#outgoingConnections.get(id);
     if (dialed?.to.address === to.address && dialed.to.port === to.port) return dialed.socket;
     dialed?.socket.end(); // the peer has moved
     return this.#dial(id, to);
   }
 
   #dial(id: NodeId, to: Endpoint): PacketSocket | DropReason {
-    if (this.#dialed.size >= this.#limits.maxConnections && !this.#closeIdleConnection()) return 'queue-full';
+    if (this.#outgoingConnections.size >= this.#limits.maxConnections && !this.#closeIdleConnection())
+      return 'queue-full';
     const { maxFrameBytes, handshakeTimeoutMs, idleTimeoutMs } = this.#limits;
     const connection = connect({ host: to.address, port: to.port, allowHalfOpen: true, noDelay: true });
     const socket = this.#add(connection, maxFrameBytes);
     socket.peer = id;
     socket.setIdleTimeout(handshakeTimeoutMs);
     connection.once('connect', () => socket.setIdleTimeout(idleTimeoutMs));
-    this.#dialed.set(id, { socket, to });
+    this.#outgoingConnections.set(id, { socket, to });
     socket.send(this.#owner.encodeGreeting(id), () => {});
     return socket;
   }
 
   /** Closes one dialed connection with an empty send queue, to free a slot. Returns whether there was one. */
   #closeIdleConnection(): boolean {
-    for (const { socket } of this.#dialed.values()) {
+    for (const { socket } of this.#outgoingConnections.values()) {
       if (socket.queuedBytes > 0) continue;
       socket.end();
       return true;
@@ -174,7 +175,7 @@ export class GossipConnections {
     socket.peer = from;
     socket.maxFrameBytes = this.#limits.maxFrameBytes;
     socket.setIdleTimeout(2 * this.#limits.idleTimeoutMs); // twice as long, so that the dialing side times out first
-    if (socket.canSend) this.#accepted.set(from, socket);
+    if (socket.canSend) this.#incomingConnections.set(from, socket);
   }
 
   #refuse(socket: PacketSocket, reason: string): void {
@@ -186,7 +187,7 @@ export class GossipConnections {
   #unregister(socket: PacketSocket): void {
     const { peer } = socket;
     if (peer === null) return;
-    if (this.#dialed.get(peer)?.socket === socket) this.#dialed.delete(peer);
-    if (this.#accepted.get(peer) === socket) this.#accepted.delete(peer);
+    if (this.#outgoingConnections.get(peer)?.socket === socket) this.#outgoingConnections.delete(peer);
+    if (this.#incomingConnections.get(peer) === socket) this.#incomingConnections.delete(peer);
   }
 }

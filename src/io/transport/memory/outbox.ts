@@ -20,8 +20,8 @@ export class DeliveryQueue {
   readonly #deliver: (packet: MemoryPacket) => void;
   #queue: QueuedPacket[] = [];
   /** How many messages at the front of the queue have been delivered. They are removed in bulk. */
-  #delivered = 0;
-  #scheduled = false;
+  #deliveredCount = 0;
+  #isScheduled = false;
   #cancelTimer: Cancel | undefined;
   /** `null` without a bandwidth limit. */
   #transmitter: Transmitter | null;
@@ -35,7 +35,7 @@ export class DeliveryQueue {
   /** Encoded bytes in flight; 0 when the network has no codec. */
   get queuedBytes(): number {
     let bytes = 0;
-    for (let i = this.#delivered; i < this.#queue.length; i++) {
+    for (let i = this.#deliveredCount; i < this.#queue.length; i++) {
       const { content } = this.#queue[i]!.packet;
       if (isBytes(content)) bytes += content.length;
     }
@@ -45,7 +45,7 @@ export class DeliveryQueue {
   /** Queues a message. Returns false if too many messages are in flight. */
   add(packet: MemoryPacket): boolean {
     const { latencyMs, bytesPerSecond, clock, maxQueuedMessages } = this.#network;
-    if (this.#queue.length - this.#delivered >= maxQueuedMessages) return false;
+    if (this.#queue.length - this.#deliveredCount >= maxQueuedMessages) return false;
     const now = this.#isInstant ? 0 : clock!.now();
     const transmitMs = this.#transmitter?.transmit(packet.content, now, bytesPerSecond) ?? 0;
     this.#queue.push({ packet, dueAt: now + transmitMs + latencyMs });
@@ -56,13 +56,13 @@ export class DeliveryQueue {
   /** Drops all messages in flight. */
   clear(): void {
     this.#queue = [];
-    this.#delivered = 0;
+    this.#deliveredCount = 0;
     if (this.#transmitter === null) return;
     // Reset the link and cancel the timer. The timer is set for a dropped message, and would delay a new message that
     // is due sooner.
     this.#transmitter = new Transmitter();
     this.#cancelTimer?.();
-    this.#scheduled = false;
+    this.#isScheduled = false;
   }
 
   get #isInstant(): boolean {
@@ -70,9 +70,9 @@ export class DeliveryQueue {
   }
 
   #schedule(): void {
-    const first = this.#queue[this.#delivered];
-    if (this.#scheduled || first === undefined) return;
-    this.#scheduled = true;
+    const first = this.#queue[this.#deliveredCount];
+    if (this.#isScheduled || first === undefined) return;
+    this.#isScheduled = true;
     const { clock } = this.#network;
     if (this.#isInstant) inMicrotask(() => this.#deliverDue(0));
     else this.#cancelTimer = clock!.after(first.dueAt - clock!.now(), () => this.#deliverDue(clock!.now()));
@@ -83,15 +83,15 @@ export class DeliveryQueue {
    * round.
    */
   #deliverDue(now: number): void {
-    this.#scheduled = false;
+    this.#isScheduled = false;
     const queue = this.#queue;
     const end = queue.length;
-    while (this.#queue === queue && this.#delivered < end && queue[this.#delivered]!.dueAt <= now) {
-      this.#deliver(queue[this.#delivered++]!.packet);
+    while (this.#queue === queue && this.#deliveredCount < end && queue[this.#deliveredCount]!.dueAt <= now) {
+      this.#deliver(queue[this.#deliveredCount++]!.packet);
     }
-    if (this.#delivered * 2 >= this.#queue.length) {
-      this.#queue.splice(0, this.#delivered);
-      this.#delivered = 0;
+    if (this.#deliveredCount * 2 >= this.#queue.length) {
+      this.#queue.splice(0, this.#deliveredCount);
+      this.#deliveredCount = 0;
     }
     this.#schedule();
   }

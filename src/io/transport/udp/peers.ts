@@ -45,9 +45,9 @@ export class UdpPeer {
 export class PeerTable {
   readonly #maxLearned: number;
   readonly #onEvicted: () => void;
-  readonly #configured = new Map<NodeId, UdpPeer>();
+  readonly #configuredPeers = new Map<NodeId, UdpPeer>();
   /** Learned peers, least recently seen first. */
-  readonly #learned = new LinkedMap<NodeId, UdpPeer>();
+  readonly #learnedPeers = new LinkedMap<NodeId, UdpPeer>();
 
   /** @param onEvicted - called for each evicted peer */
   constructor(maxLearned: number, onEvicted: () => void) {
@@ -56,12 +56,12 @@ export class PeerTable {
   }
 
   *[Symbol.iterator](): Iterator<UdpPeer> {
-    yield* this.#configured.values();
-    yield* this.#learned.values();
+    yield* this.#configuredPeers.values();
+    yield* this.#learnedPeers.values();
   }
 
   get(id: NodeId): UdpPeer | undefined {
-    return this.#configured.get(id) ?? this.#learned.get(id);
+    return this.#configuredPeers.get(id) ?? this.#learnedPeers.get(id);
   }
 
   /** Like `setTarget`, but takes a host and port. Does nothing if the address is unchanged. */
@@ -78,9 +78,9 @@ export class PeerTable {
   setTarget(id: NodeId, target: Target | null): void {
     const peer = this.get(id) ?? new UdpPeer(id);
     peer.target = target;
-    this.#configured.delete(id);
-    this.#learned.delete(id);
-    if (target !== null) this.#configured.set(id, peer);
+    this.#configuredPeers.delete(id);
+    this.#learnedPeers.delete(id);
+    if (target !== null) this.#configuredPeers.set(id, peer);
     else if (peer.source !== null) this.#learn(peer);
   }
 
@@ -90,8 +90,8 @@ export class PeerTable {
    * @param from - the datagram's source; `null` if the message came over a connection, which gives no reply address
    */
   markSeen(id: NodeId, from: Endpoint | null, now: number): UdpPeer {
-    const configured = this.#configured.get(id);
-    const peer = configured ?? this.#learned.get(id) ?? new UdpPeer(id);
+    const configured = this.#configuredPeers.get(id);
+    const peer = configured ?? this.#learnedPeers.get(id) ?? new UdpPeer(id);
     peer.lastSeenAt = now;
     const { source } = peer;
     if (from !== null && (source?.port !== from.port || source.address !== from.address)) {
@@ -102,9 +102,9 @@ export class PeerTable {
   }
 
   #learn(peer: UdpPeer): void {
-    this.#learned.set(peer.id, peer); // moves it to the end
-    if (this.#learned.size <= this.#maxLearned) return;
-    this.#learned.delete(this.#learned.first!.id);
+    this.#learnedPeers.set(peer.id, peer); // moves it to the end
+    if (this.#learnedPeers.size <= this.#maxLearned) return;
+    this.#learnedPeers.delete(this.#learnedPeers.first!.id);
     this.#onEvicted();
   }
 }

@@ -68,7 +68,7 @@ export class IncomingSnapshot {
   #nextChunk: { readonly data: Uint8Array; readonly done: boolean } | null = null;
   #onConsumed: (() => void) | null = null;
   #wakeReader: (() => void) | null = null;
-  #abandoned = false;
+  #isAbandoned = false;
 
   constructor(
     journal: Journal,
@@ -95,7 +95,7 @@ export class IncomingSnapshot {
 
   /** Abandons the snapshot, and leaves the journal unchanged. */
   abandon(): void {
-    this.#abandoned = true;
+    this.#isAbandoned = true;
     this.#wakeReader?.();
   }
 
@@ -110,12 +110,12 @@ export class IncomingSnapshot {
 
   async *#chunks(): AsyncGenerator<Uint8Array> {
     for (;;) {
-      while (this.#nextChunk === null && !this.#abandoned) {
+      while (this.#nextChunk === null && !this.#isAbandoned) {
         await new Promise<void>((resolve) => {
           this.#wakeReader = resolve;
         });
       }
-      if (this.#abandoned)
+      if (this.#isAbandoned)
         throw new QuorateError('snapshot-abandoned', 'the snapshot is no longer needed: the log has caught up');
       const { data, done } = this.#nextChunk!;
       this.#nextChunk = null;

@@ -80,17 +80,17 @@ function bodyOf(record: LeaderLogRecord): Uint8Array {
  * @throws MalformedError if the bytes are not a record that this version knows
  */
 export function decodeRecord({ index, data }: JournalRecord): LeaderLogRecord {
-  if (data.length < HEADER_BYTES) throw malformed(index, 'it is too short');
+  if (data.length < HEADER_BYTES) throw malformedError(index, 'it is too short');
   const term = new DataView(data.buffer, data.byteOffset, data.length).getFloat64(1);
-  if (!Number.isSafeInteger(term) || term < 0) throw malformed(index, `its term is ${term}`);
-  if (data[0]! >= KINDS_PER_PROTOCOL * PROTOCOLS.length) throw malformed(index, `its kind is ${data[0]}`);
+  if (!Number.isSafeInteger(term) || term < 0) throw malformedError(index, `its term is ${term}`);
+  if (data[0]! >= KINDS_PER_PROTOCOL * PROTOCOLS.length) throw malformedError(index, `its kind is ${data[0]}`);
   const kind = data[0]! % KINDS_PER_PROTOCOL;
   const body = data.subarray(HEADER_BYTES);
   if (index > 0) return entryOf(kind, index, term, body);
   if (kind === HARD_STATE) return { type: 'hardState', term, votedFor: decodeVote(body) };
   if (kind === IDENTITY) return decodeIdentity(codec.decode(body));
   if (kind === INTRODUCED) return decodeIntroduced(codec.decode(body));
-  throw malformed(index, `its kind is ${kind}`);
+  throw malformedError(index, `its kind is ${kind}`);
 }
 
 /** The protocol that wrote a record. The record must be valid. */
@@ -102,21 +102,21 @@ function entryOf(kind: number, index: number, term: number, body: Uint8Array): E
   const type = typeOfEntry(kind, 'configuration');
   const value = decodeEntryData(kind, body);
   const data = type === 'configuration' ? parseConfiguration(value) : value;
-  if (data === undefined) throw malformed(index, 'it is not a configuration');
+  if (data === undefined) throw malformedError(index, 'it is not a configuration');
   return { type, index, term, data } as Entry;
 }
 
 /** Decodes a journal record that must be a log entry. */
 export function decodeEntry(record: JournalRecord): Entry {
   const decoded = decodeRecord(record);
-  if (!isEntry(decoded)) throw malformed(record.index, 'it is not a log entry');
+  if (!isEntry(decoded)) throw malformedError(record.index, 'it is not a log entry');
   return decoded;
 }
 
 function decodeVote(body: Uint8Array): string | null {
   const votedFor = codec.decode(body);
   if (votedFor === null || isNodeId(votedFor)) return votedFor;
-  throw malformed(0, 'its vote is not a node id');
+  throw malformedError(0, 'its vote is not a node id');
 }
 
 function decodeIdentity(value: unknown): LeaderLogRecord {
@@ -124,16 +124,16 @@ function decodeIdentity(value: unknown): LeaderLogRecord {
   if (isIdentity(identity) && typeof admitted === 'boolean' && typeof introduced === 'boolean') {
     return { type: 'identity', identity, admitted, introduced, ...(restored === true && { restored }) };
   }
-  throw malformed(0, 'it is not the identity of a journal');
+  throw malformedError(0, 'it is not the identity of a journal');
 }
 
 function decodeIntroduced(value: unknown): LeaderLogRecord {
   const [member, identity] = Array.isArray(value) ? (value as unknown[]) : [];
   if (isNodeId(member) && isIdentity(identity)) return { type: 'introduced', member, identity };
-  throw malformed(0, 'it is not an introduction');
+  throw malformedError(0, 'it is not an introduction');
 }
 
-function malformed(index: number, reason: string): MalformedError {
+function malformedError(index: number, reason: string): MalformedError {
   return new MalformedError(
     `journal record with index ${index} was not written by Raft, Zab or primary-backup: ${reason}`,
   );

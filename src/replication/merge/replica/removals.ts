@@ -37,7 +37,7 @@ export class Removals {
   /** Removals made by events up to this version vector are not cached. */
   #floor: Record<NodeId, number> = {};
   /** The writes that the current change has removed so far. */
-  #removed = emptyContext();
+  #removedWrites = emptyContext();
 
   constructor(store: MergeStore) {
     this.#store = store;
@@ -46,14 +46,14 @@ export class Removals {
 
   /** Records writes that the current change removes. */
   add(actor: NodeId, first: number, last = first): void {
-    addDots(this.#removed, actor, first, last);
+    addDots(this.#removedWrites, actor, first, last);
   }
 
   /** Ends the current change, which consists of `events`. */
   end(events: CausalContext): void {
-    const removed = this.#removed;
+    const removed = this.#removedWrites;
     if (isEmpty(removed)) return;
-    this.#removed = emptyContext();
+    this.#removedWrites = emptyContext();
     const newest = newestOf(events);
     const rangeCount = Math.max(
       Array.from(eventRangesOf(removed)).length,

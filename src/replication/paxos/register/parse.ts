@@ -41,7 +41,7 @@ const cursor: Parse<string> = (raw) => (raw === '' ? raw : key(raw));
 const value: Parse<unknown> = (raw) => (sizeOf(raw) < Infinity ? raw : undefined);
 
 /** Parses the deduplication table: the number of the last change of each proposer and client. */
-function applied(raw: unknown): Accepted['applied'] | undefined {
+function parseApplied(raw: unknown): Accepted['applied'] | undefined {
   if (typeof raw !== 'object' || raw === null) return undefined;
   const entries = Object.entries(raw);
   const isName = (name: string): boolean =>
@@ -50,7 +50,7 @@ function applied(raw: unknown): Accepted['applied'] | undefined {
   return entries.length <= MAX_APPLIED && entries.every(isValidEntry) ? Object.fromEntries(entries) : undefined;
 }
 
-function reply(raw: unknown): NonNullable<Accepted['replies']>[number] | undefined {
+function parseReply(raw: unknown): NonNullable<Accepted['replies']>[number] | undefined {
   const { client, value: result } = Object(raw) as Record<string, unknown>;
   if (!isNodeId(client)) return undefined;
   if (result === undefined) return { client };
@@ -61,13 +61,13 @@ function reply(raw: unknown): NonNullable<Accepted['replies']>[number] | undefin
 function withReplies<Item extends object>(item: Item | undefined, raw: unknown): Item | undefined {
   const list = (Object(raw) as Record<string, unknown>)['replies'];
   if (item === undefined || !('applied' in item) || list === undefined) return item;
-  const replies = parseList(list, reply);
+  const replies = parseList(list, parseReply);
   return replies !== undefined && replies.length <= MAX_APPLIED ? { ...item, replies } : undefined;
 }
 
-function appliedRow(raw: unknown): { client: string; value: number } | undefined {
+function parseAppliedRow(raw: unknown): { client: string; value: number } | undefined {
   const { client, value: last } = Object(raw) as Record<string, unknown>;
-  return typeof client === 'string' && applied({ [client]: last }) ? { client, value: last as number } : undefined;
+  return typeof client === 'string' && parseApplied({ [client]: last }) ? { client, value: last as number } : undefined;
 }
 
 /** Parses a list in a patch. Each item is a new row, or a `[start, end]` slice of the base list. See `patches.ts`. */
@@ -80,15 +80,15 @@ function parseEdits<Row>(raw: unknown, row: Parse<Row>): (Row | [number, number]
   return edits !== undefined && edits.length <= MAX_APPLIED ? edits : undefined;
 }
 
-function proposal(raw: unknown): RegisterItems['accept'] | undefined {
+function parseProposal(raw: unknown): RegisterItems['accept'] | undefined {
   const fields = Object(raw) as Record<string, unknown>;
   if (fields['patch'] === undefined) return withReplies(parseFields(raw, PROPOSAL), raw);
   const item = parseFields({ ...fields, applied: {} }, PROPOSAL);
   const patch = parseFields<NonNullable<RegisterItems['accept']['patch']>>(fields['patch'], {
     base: parseBallot,
     keysChecksum: (checksum) => (isCount(checksum) ? checksum : undefined),
-    applied: (list) => parseEdits(list, appliedRow),
-    replies: (list) => parseEdits(list, reply),
+    applied: (list) => parseEdits(list, parseAppliedRow),
+    replies: (list) => parseEdits(list, parseReply),
   });
   return item && patch && { ...item, patch };
 }
@@ -110,7 +110,7 @@ const PROPOSAL: FieldParsers<RegisterItems['accept']> = {
   key,
   ballot: parseBallot,
   value,
-  applied,
+  applied: parseApplied,
   next: parseBallotOrNone,
 };
 const REPORT: FieldParsers<RegisterItems['report']> = {
@@ -118,11 +118,16 @@ const REPORT: FieldParsers<RegisterItems['report']> = {
   ballot: parseBallot,
   accepted: parseBallotOrNone,
   value,
-  applied,
+  applied: parseApplied,
 };
 const ACCEPTANCE: FieldParsers<RegisterItems['accepted']> = { key, ballot: parseBallot, undecided: bool };
 const REFUSAL: FieldParsers<RegisterItems['refused']> = { key, ballot: parseBallot, promised: parseBallot };
-const REGISTER: FieldParsers<Registers['registers'][number]> = { accepted: parseBallot, value, applied, key };
+const REGISTER: FieldParsers<Registers['registers'][number]> = {
+  accepted: parseBallot,
+  value,
+  applied: parseApplied,
+  key,
+};
 
 function listOf<Item extends object>(fields: FieldParsers<Item>): Parse<Item[]> {
   return (raw) => parseList(raw, (item) => withHints(withReplies(parseFields(item, fields), item), item));
@@ -131,7 +136,7 @@ function listOf<Item extends object>(fields: FieldParsers<Item>): Parse<Item[]> 
 const MESSAGES: ParsersByType<RegisterMessage> = {
   read: { items: /* @__PURE__ */ listOf(REQUEST) },
   prepare: { items: /* @__PURE__ */ listOf(REQUEST) },
-  accept: { items: (raw) => parseList(raw, proposal) },
+  accept: { items: (raw) => parseList(raw, parseProposal) },
   collect: { items: /* @__PURE__ */ listOf(REQUEST) },
   report: { items: /* @__PURE__ */ listOf(REPORT) },
   accepted: { items: /* @__PURE__ */ listOf(ACCEPTANCE) },
@@ -149,7 +154,7 @@ const MESSAGES: ParsersByType<RegisterMessage> = {
 
 const RECORDS: ParsersByType<RegisterRecord> = {
   promised: { key, ballot: parseBallot },
-  accepted: { key, accepted: parseBallotOrNone, value, applied, next: parseBallotOrNone },
+  accepted: { key, accepted: parseBallotOrNone, value, applied: parseApplied, next: parseBallotOrNone },
   collected: { key, accepted: parseBallotOrNone, floor: parseBallot },
   fence: { ballot: parseBallot },
   reserved: { ballot: parseBallot },

@@ -2,7 +2,12 @@
 import type * as Mysql from 'mysql2/promise';
 import type Pg from 'pg';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { exportsOf, installed, isNotInstalled, missingPackageError } from '../../../base/core/optional-package.js';
+import {
+  exportsOf,
+  requireInstalled,
+  isNotInstalled,
+  missingPackageError,
+} from '../../../base/core/optional-package.js';
 import { pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { waitAtMost } from '../../../base/waiting/index.js';
@@ -47,7 +52,7 @@ const CONNECT_TIMEOUT_MS = 10_000;
 
 export async function loadPg(): Promise<typeof Pg> {
   try {
-    return installed(await import('pg')).default;
+    return requireInstalled(await import('pg')).default;
   } catch (cause) {
     throw missingPackageError('pg', 'this database', cause);
   }

@@ -6,7 +6,7 @@ import { existsSync, statSync } from 'node:fs';
 import nodeModule from 'node:module'; // a named import could clash with a bundler's `createRequire`
 import { dirname, sep } from 'node:path';
 import { QuorateError } from '../../../base/core/errors.js';
-import { installed, missingPackageError } from '../../../base/core/optional-package.js';
+import { requireInstalled, missingPackageError } from '../../../base/core/optional-package.js';
 import { pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { sleep } from '../../../base/waiting/index.js';
@@ -35,7 +35,7 @@ const MAX_WAIT_MS = 5000;
 /** Imports a driver by a computed name, so that bundlers skip it: a native addon works only from `node_modules`. */
 async function load<Module extends object>(name: string): Promise<Module> {
   try {
-    return installed((await import(/* webpackIgnore: true */ /* @vite-ignore */ name)) as Module);
+    return requireInstalled((await import(/* webpackIgnore: true */ /* @vite-ignore */ name)) as Module);
   } catch (cause) {
     throw missingPackageError(name, 'this database', cause);
   }

@@ -1,7 +1,7 @@
 import type { Buffer } from 'node:buffer';
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
-import { installed, missingPackageError } from '../../../base/core/optional-package.js';
+import { requireInstalled, missingPackageError } from '../../../base/core/optional-package.js';
 
 /** Types for the parts of `node-zookeeper-client` that are used. The package ships none. */
 export interface ZooKeeperPackage {
@@ -107,7 +107,7 @@ export interface ConnectionManager {
 export async function loadZooKeeper(): Promise<ZooKeeperPackage> {
   try {
     // @ts-expect-error The package has no types.
-    return installed((await import('node-zookeeper-client')) as { readonly default: ZooKeeperPackage }).default;
+    return requireInstalled((await import('node-zookeeper-client')) as { readonly default: ZooKeeperPackage }).default;
   } catch (cause) {
     throw missingPackageError('node-zookeeper-client', 'coordination on ZooKeeper', cause);
   }

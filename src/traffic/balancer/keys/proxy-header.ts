@@ -52,7 +52,7 @@ export function parseProxyHeader(bytes: Uint8Array): ProxyHeader | 'incomplete' 
   if (bytes.length === 0) return 'incomplete';
   if (matchesSignature(bytes, V1_START)) return parseV1(bytes);
   if (matchesSignature(bytes, V2_START)) return parseV2(bytes);
-  throw malformed('it does not start with the signature of version 1 or 2');
+  throw malformedError('it does not start with the signature of version 1 or 2');
 }
 
 /** Whether the bytes that have arrived match the signature. */
@@ -65,10 +65,10 @@ function parseV1(bytes: Uint8Array): ProxyHeader | 'incomplete' {
   const end = text.indexOf('\r\n');
   if (end === -1) {
     if (text.length < V1_MAX_BYTES) return 'incomplete';
-    throw malformed(`its line does not end within ${V1_MAX_BYTES} bytes`);
+    throw malformedError(`its line does not end within ${V1_MAX_BYTES} bytes`);
   }
   const match = V1_LINE.exec(text.slice(0, end));
-  if (match === null) throw malformed('its line does not have the format of version 1');
+  if (match === null) throw malformedError('its line does not have the format of version 1');
   const length = end + 2;
   const [, family, source, destination, sourcePort, destinationPort] = match;
   if (family === undefined) return { source: null, destination: null, length };
@@ -80,24 +80,25 @@ function parseV1(bytes: Uint8Array): ProxyHeader | 'incomplete' {
 }
 
 function textEndpoint(family: string, text: string, port: number): ProxyEndpoint {
-  if (text.includes(':') !== (family === 'TCP6') || port > MAX_PORT) throw malformed('an address or a port is invalid');
+  if (text.includes(':') !== (family === 'TCP6') || port > MAX_PORT)
+    throw malformedError('an address or a port is invalid');
   return ipEndpoint(text, port);
 }
 
 function parseV2(bytes: Uint8Array): ProxyHeader | 'incomplete' {
   const [versionAndCommand = V2_PROXY, familyAndProtocol = 0, high = 0, low = 0] = bytes.subarray(V2_START.length);
-  if (versionAndCommand >> 4 !== 2) throw malformed('its version is not 2');
+  if (versionAndCommand >> 4 !== 2) throw malformedError('its version is not 2');
   const command = versionAndCommand & 15;
-  if (command > 1) throw malformed('its command is neither LOCAL nor PROXY');
+  if (command > 1) throw malformedError('its command is neither LOCAL nor PROXY');
   const protocol = familyAndProtocol & 15;
   if (command === 1 && (familyAndProtocol > 0x3f || protocol > 2))
-    throw malformed('its address family or protocol is unknown');
+    throw malformedError('its address family or protocol is unknown');
   if (bytes.length < V2_FIXED_BYTES) return 'incomplete';
 
   const rest = high * 256 + low;
   const family = command === 0 || protocol === 0 ? undefined : FAMILIES[familyAndProtocol >> 4];
   if (family !== undefined && rest < 2 * (family.addressBytes + family.portBytes))
-    throw malformed('it is too short for its addresses');
+    throw malformedError('it is too short for its addresses');
   const length = V2_FIXED_BYTES + rest;
   if (bytes.length < length) return 'incomplete';
   if (family === undefined) return { source: null, destination: null, length };
@@ -114,7 +115,7 @@ function parseV2(bytes: Uint8Array): ProxyHeader | 'incomplete' {
 
 function ipEndpoint(text: string, port: number): ProxyEndpoint {
   const address = canonicalIp(text);
-  if (address === null) throw malformed('an address or a port is invalid');
+  if (address === null) throw malformedError('an address or a port is invalid');
   return { address, port };
 }
 
@@ -133,7 +134,7 @@ function unixEndpoint(bytes: Uint8Array): ProxyEndpoint {
   return { path: used[0] === 0 && used.length === 1 ? '' : decoder.decode(used) };
 }
 
-function malformed(problem: string): MalformedError {
+function malformedError(problem: string): MalformedError {
   return new MalformedError(`invalid PROXY protocol header: ${problem}`);
 }
 

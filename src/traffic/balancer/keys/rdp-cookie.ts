@@ -22,23 +22,23 @@ const MAX_BYTES = 259; // TPKT_BYTES + 1 + 254, as a literal so that it can be t
  */
 export function rdpCookie(bytes: Uint8Array, name = 'mstshash'): { readonly cookie: string | null } | 'incomplete' {
   const [version = TPKT_VERSION, , high, low, indicator, type] = bytes;
-  if (version !== TPKT_VERSION) throw malformed('its first byte is not 3');
+  if (version !== TPKT_VERSION) throw malformedError('its first byte is not 3');
   if (high === undefined || low === undefined) return 'incomplete';
   const length = high * 256 + low;
-  if (length < FIXED_BYTES || length > MAX_BYTES) throw malformed(`its length of ${length} is out of range`);
+  if (length < FIXED_BYTES || length > MAX_BYTES) throw malformedError(`its length of ${length} is out of range`);
   if (indicator !== undefined && indicator !== length - TPKT_BYTES - 1)
-    throw malformed('its two length fields disagree');
-  if (type !== undefined && type >> 4 !== CONNECTION_REQUEST) throw malformed('it is a packet of another type');
+    throw malformedError('its two length fields disagree');
+  if (type !== undefined && type >> 4 !== CONNECTION_REQUEST) throw malformedError('it is a packet of another type');
   if (bytes.length < length) return 'incomplete';
 
   const text = String.fromCharCode(...bytes.subarray(FIXED_BYTES, length));
   if (!/^cookie:/i.test(text)) return { cookie: null };
   const end = text.indexOf('\r\n');
-  if (end === -1) throw malformed('its cookie does not end with CRLF');
+  if (end === -1) throw malformedError('its cookie does not end with CRLF');
   const [, key, cookie] = /^cookie:[ \t]*([^= \t]+)=([^]*)$/i.exec(text.slice(0, end)) ?? [];
   return { cookie: key?.toLowerCase() === name.toLowerCase() ? cookie! : null };
 }
 
-function malformed(problem: string): MalformedError {
+function malformedError(problem: string): MalformedError {
   return new MalformedError(`invalid RDP (X.224) connection request: ${problem}`);
 }

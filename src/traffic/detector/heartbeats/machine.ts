@@ -67,7 +67,7 @@ export class HeartbeatMachine implements Machine<
     this.#advanceTo(now);
     if (input.type === 'message') this.#monitor.receive(input.from, input.message, now);
     else if (input.type === 'command') this.#command(input.command, now);
-    else if (input.type === 'peer' && input.up) this.#connected(input.id);
+    else if (input.type === 'peer' && input.up) this.#onConnected(input.id);
     else if (input.type === 'peer') this.#monitor.disconnected(input.id, now);
     const hasPeers = this.#sender.size > 0 || this.#monitor.size > 0;
     // Start the heartbeat timer when the first peer is added, and stop it when the last peer is removed.
@@ -123,7 +123,7 @@ export class HeartbeatMachine implements Machine<
     this.#monitor.recordSilence(peer);
   }
 
-  #connected(peer: NodeId): void {
+  #onConnected(peer: NodeId): void {
     this.#monitor.connected(peer);
     this.#sender.sendAtOnce(peer);
   }

@@ -66,8 +66,8 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   /** The FIFO queue of waiting calls for each key. */
   readonly #queues = new Map<string, LinkedMap<Deferred, Deferred>>();
   #queued = 0;
-  #passed = 0;
-  #refused = 0;
+  #passedCount = 0;
+  #refusedCount = 0;
   #closed = false;
 
   /** @throws InvalidOptionError */
@@ -105,13 +105,13 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     if (this.#closed) throw new ClosedError('the leaky queue');
     if (mayLoseTimers()) this.#releaseOverdue(key);
     if (!this.#tryPassNow(key)) await this.#wait(key, signal);
-    this.#passed++;
+    this.#passedCount++;
     return await task(signal);
   }
 
   /** Returns the counters, and how many calls are waiting. */
   status(): LeakyQueueStatus {
-    return { queued: this.#queued, passed: this.#passed, refused: this.#refused };
+    return { queued: this.#queued, passed: this.#passedCount, refused: this.#refusedCount };
   }
 
   /** Rejects waiting and later calls with the code `closed`. Safe to call twice. */
@@ -142,7 +142,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     const queue = this.#queues.get(key) ?? new LinkedMap<Deferred, Deferred>();
     const waitMs = this.#msUntilNext(key) + queue.size * this.#intervalMs;
     if (waitMs > this.#maxWaitMs || this.#queued >= this.#maxQueued) {
-      this.#refused++;
+      this.#refusedCount++;
       if (waitMs <= this.#maxWaitMs) throw new OverloadedError('the leaky queue', this.#maxQueued);
       throw new RefusedError('rate-limited', 'the call would wait longer than maxWaitMs', waitMs - this.#maxWaitMs);
     }

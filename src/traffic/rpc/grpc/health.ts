@@ -41,27 +41,27 @@ const health = {
 /** Implements `grpc.health.v1` for a server's services. The empty name refers to the whole server. */
 export class Health {
   readonly implementation: Implementation;
-  readonly #serving: Map<string, boolean>;
+  readonly #isServingByName: Map<string, boolean>;
   readonly #feeds = new Set<Feed<HealthResponse>>();
   readonly #isOpen: () => boolean;
   #isClosed = false;
 
   /** @param isOpen - false once the server stops */
   constructor(services: Iterable<string>, isOpen: () => boolean) {
-    this.#serving = new Map(['', ...services].map((name) => [name, true]));
+    this.#isServingByName = new Map(['', ...services].map((name) => [name, true]));
     this.#isOpen = isOpen;
     this.implementation = implement(health, {
       Check: ({ service = '' }) => {
-        if (this.#serving.has(service)) return this.#statusOf(service);
+        if (this.#isServingByName.has(service)) return this.#statusOf(service);
         throw new RequestError('not-found', `the server has no service ${service.slice(0, 128)}`);
       },
-      List: () => ({ statuses: [...this.#serving.keys()].map((key) => ({ key, value: this.#statusOf(key) })) }),
+      List: () => ({ statuses: [...this.#isServingByName.keys()].map((key) => ({ key, value: this.#statusOf(key) })) }),
       Watch: ({ service = '' }) => this.#watch(service),
     });
   }
 
   set(service: string, isServing: boolean): void {
-    this.#serving.set(service, isServing);
+    this.#isServingByName.set(service, isServing);
     this.notify();
   }
 
@@ -77,9 +77,9 @@ export class Health {
   }
 
   #statusOf(service: string): HealthResponse {
-    const isServing = this.#serving.get(service);
+    const isServing = this.#isServingByName.get(service);
     if (isServing === undefined) return { status: SERVICE_UNKNOWN };
-    return { status: isServing && this.#serving.get('') === true && this.#isOpen() ? SERVING : NOT_SERVING };
+    return { status: isServing && this.#isServingByName.get('') === true && this.#isOpen() ? SERVING : NOT_SERVING };
   }
 
   #watch(service: string): AsyncIterable<HealthResponse> | HealthResponse[] {

@@ -3,7 +3,7 @@ import { isNativePromise } from '../../../base/core/realms.js';
 import { SMALL_BYTES } from '../budget.js';
 import { PROTOBUF_TYPE, unsupportedTypeError, type MethodCodecs } from '../codecs.js';
 import { streamsInput } from '../contract.js';
-import { cancelled, toPublicError } from '../errors.js';
+import { cancelledError, toPublicError } from '../errors.js';
 import { checkedFields, metadataOf, validOrEmpty, withMetadata } from '../header-metadata.js';
 import { CALL_ENDED_ERROR, IncomingCall, type ServerResources } from '../incoming-call.js';
 import { checkEncoding, readSingleMessage } from '../message-reader.js';
@@ -88,7 +88,7 @@ export class GrpcCall extends IncomingCall {
   onDisconnect(): void {
     if (this.isEnded && this.writing === undefined) return;
     this.#isDisconnected = true;
-    this.end(cancelled());
+    this.end(cancelledError());
   }
 
   /**

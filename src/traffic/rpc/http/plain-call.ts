@@ -5,7 +5,7 @@ import { after } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { COMMON_CODECS, JSON_TYPE, unsupportedTypeError } from '../codecs.js';
 import { streamsInput, streamsOutput } from '../contract.js';
-import { cancelled, notEncodable, toPublicError } from '../errors.js';
+import { cancelledError, notEncodable, toPublicError } from '../errors.js';
 import { CALL_ENDED_ERROR } from '../incoming-call.js';
 import { mappingOf } from '../json.js';
 import type { Metadata } from '../metadata.js';
@@ -71,8 +71,8 @@ export class PlainCall extends FetchCall {
     const bytes = streamsInput(stream) ? null : await this.#readBody(type ?? JSON_TYPE, takesInput, timeoutMs);
     // Require a content type to prevent CSRF: a cross-site page can send a body without one, with this site's cookies.
     if (bytes !== null && type === undefined) throw unsupportedTypeError('none', codecs.keys());
-    if (request.signal.aborted) this.abort(cancelled(), request.signal.reason);
-    else this.watch(timeoutMs, (reason) => this.end(cancelled(), reason));
+    if (request.signal.aborted) this.abort(cancelledError(), request.signal.reason);
+    else this.watch(timeoutMs, (reason) => this.end(cancelledError(), reason));
     return bytes;
   }
 

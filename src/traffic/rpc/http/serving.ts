@@ -11,7 +11,7 @@ import { warn, type LogOptions } from '../../../base/core/report.js';
 import { deferred, onAbort, watchTimeout } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.js';
-import { cancelled, tooManyCallsError } from '../errors.js';
+import { cancelledError, tooManyCallsError } from '../errors.js';
 import type { HeaderList } from '../header-metadata.js';
 import { IncomingCall, type ServerResources } from '../incoming-call.js';
 import type { MessageLimits } from '../message-reader.js';
@@ -142,7 +142,7 @@ export abstract class FetchCall extends IncomingCall {
   protected override refuse(error: unknown): void {
     const isDisconnected = this.request.signal.aborted;
     if (!isQuorateError(error) && !isDisconnected && meaningOf(error).kind === 'other') this.settings.report(error);
-    super.refuse(isDisconnected ? cancelled() : error);
+    super.refuse(isDisconnected ? cancelledError() : error);
   }
 
   /**
@@ -181,7 +181,7 @@ export abstract class FetchCall extends IncomingCall {
   }
 
   #open(): BodyInit {
-    this.output = new BodyWriter(this.server.clock, () => this.end(cancelled()));
+    this.output = new BodyWriter(this.server.clock, () => this.end(cancelledError()));
     return this.output.body;
   }
 
@@ -189,7 +189,7 @@ export abstract class FetchCall extends IncomingCall {
   protected finish(lastChunk?: Uint8Array): void {
     this.#unwatch?.();
     if (this.writing === undefined) return this.output?.end(lastChunk);
-    const unwatch = onAbort(this.request.signal, () => this.end(cancelled()));
+    const unwatch = onAbort(this.request.signal, () => this.end(cancelledError()));
     void this.writing.then(() => this.output!.end(lastChunk)).finally(unwatch);
   }
 

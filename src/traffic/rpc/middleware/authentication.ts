@@ -32,7 +32,7 @@ export function authentication<Identity extends NonNullable<unknown>>(
   const identities = new WeakMap<CallContext, Identity>();
   const middleware = (next: Handler<CallContext>): Handler<CallContext> => {
     const begin = (identity: unknown, input: unknown, context: CallContext): unknown => {
-      if (!isIdentity(identity, warnerOf(context))) throw unauthenticated();
+      if (!isIdentity(identity, warnerOf(context))) throw unauthenticatedError();
       callers.set(context, identity);
       identities.set(context, identity as Identity);
       return next(input, context);
@@ -53,7 +53,7 @@ export function authentication<Identity extends NonNullable<unknown>>(
   };
   const of = (context: CallContext): Identity => {
     const identity = identities.get(context);
-    if (identity === undefined) throw unauthenticated();
+    if (identity === undefined) throw unauthenticatedError();
     return identity;
   };
   return Object.assign(middleware, { of });
@@ -84,9 +84,9 @@ function isIdentity(identity: unknown, warnOnce: WarnOnce): boolean {
 function toAuthError(error: unknown, context: CallContext): unknown {
   if (isQuorateError(error)) return error;
   if (isInstance(context, ServedCall)) context.report(error);
-  return unauthenticated(error);
+  return unauthenticatedError(error);
 }
 
-function unauthenticated(cause?: unknown): RequestError {
+function unauthenticatedError(cause?: unknown): RequestError {
   return new RequestError('unauthenticated', 'the caller is not authenticated; send valid credentials', { cause });
 }

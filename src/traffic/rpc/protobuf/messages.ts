@@ -2,7 +2,7 @@
 import type { Codec } from '../../../base/core/codec.js';
 import { writeVarint } from '../../../base/core/counts.js';
 import { encoder } from '../../../base/core/utf8.js';
-import { DELIMITED, malformed, VARINT, WireReader } from './wire-reader.js';
+import { DELIMITED, malformedError, VARINT, WireReader } from './wire-reader.js';
 
 /** The types that the library's own messages need. An enum is an `int32`. */
 type Scalar = 'bool' | 'int32' | 'int64' | 'uint64' | 'string' | 'bytes';
@@ -65,43 +65,43 @@ class Writer {
       const [field, value] = [fields[name]!, (values as Values)[name]];
       if (value === undefined) continue;
       const isRepeated = field[2] !== undefined;
-      if (!isRepeated) this.#field(field, value);
-      else for (const item of value as readonly unknown[]) this.#field(field, item);
+      if (!isRepeated) this.#writeField(field, value);
+      else for (const item of value as readonly unknown[]) this.#writeField(field, item);
     }
     return this;
   }
 
-  #field([number, type]: Field, value: unknown): void {
-    this.#varint(8 * number + (isVarint(type) ? VARINT : DELIMITED));
-    if (type === 'string') this.#delimited(encoder.encode(value as string));
+  #writeField([number, type]: Field, value: unknown): void {
+    this.#writeVarint(8 * number + (isVarint(type) ? VARINT : DELIMITED));
+    if (type === 'string') this.#writeDelimited(encoder.encode(value as string));
     else if (type === 'bytes')
-      this.#delimited(typeof value === 'string' ? this.#toBytes(value) : (value as Uint8Array));
-    else if (type === 'bool') this.#varint(value === true ? 1 : 0);
+      this.#writeDelimited(typeof value === 'string' ? this.#toBytes(value) : (value as Uint8Array));
+    else if (type === 'bool') this.#writeVarint(value === true ? 1 : 0);
     else if (typeof type === 'string')
-      this.#integer(typeof value === 'string' ? BigInt(value) : (value as number | bigint));
-    else this.#nested(typeof type === 'function' ? type() : type, value as object);
+      this.#writeInteger(typeof value === 'string' ? BigInt(value) : (value as number | bigint));
+    else this.#writeNested(typeof type === 'function' ? type() : type, value as object);
   }
 
   /** Writes a nested message, then shifts it to insert its length prefix, which is only known afterwards. */
-  #nested(fields: Fields, value: object): void {
+  #writeNested(fields: Fields, value: object): void {
     const start = this.#length;
     this.message(fields, value);
     const end = this.#length;
-    this.#varint(end - start);
+    this.#writeVarint(end - start);
     this.#bytes.copyWithin(start + this.#length - end, start, end);
     writeVarint(this.#bytes, start, end - start);
   }
 
-  #delimited(bytes: Uint8Array | string): void {
-    this.#varint(bytes.length, 10 + bytes.length);
+  #writeDelimited(bytes: Uint8Array | string): void {
+    this.#writeVarint(bytes.length, 10 + bytes.length);
     const [target, start] = [this.#bytes, this.#length];
     if (typeof bytes !== 'string') target.set(bytes, start);
     else for (let index = 0; index < bytes.length; index++) target[start + index] = bytes.charCodeAt(index);
     this.#length += bytes.length;
   }
 
-  #integer(value: number | bigint): void {
-    if (value >= 0 && value <= Number.MAX_SAFE_INTEGER) return this.#varint(Number(value));
+  #writeInteger(value: number | bigint): void {
+    if (value >= 0 && value <= Number.MAX_SAFE_INTEGER) return this.#writeVarint(Number(value));
     let rest = BigInt.asUintN(64, BigInt(value));
     this.#reserve(10);
     for (; rest > 127n; rest >>= 7n) this.#bytes[this.#length++] = Number(rest & 127n) | 128;
@@ -109,7 +109,7 @@ class Writer {
   }
 
   /** Writes a varint, which takes at most 10 bytes. */
-  #varint(value: number, reserveBytes = 10): void {
+  #writeVarint(value: number, reserveBytes = 10): void {
     this.#reserve(reserveBytes);
     this.#length = writeVarint(this.#bytes, this.#length, value);
   }
@@ -145,7 +145,8 @@ function read(fields: Fields, wire: WireReader): Values {
     const list = repeated && ((values[name] ??= []) as unknown[]);
     if (list !== undefined && wireType === DELIMITED && isVarint(type))
       for (const items = wire.items(); items.hasMore;) list.push(readValue(type, items));
-    else if (wireType !== (isVarint(type) ? VARINT : DELIMITED)) throw malformed(`has the wrong wire type for ${name}`);
+    else if (wireType !== (isVarint(type) ? VARINT : DELIMITED))
+      throw malformedError(`has the wrong wire type for ${name}`);
     else if (list === undefined) values[name] = readValue(type, wire);
     else list.push(readValue(type, wire));
   }

@@ -3,7 +3,7 @@ import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { layoutOf, type Layout, type FieldInfo } from './layout.js';
 import type { MessageType } from './reflected.js';
-import { DELIMITED, GROUP, malformed, WireReader } from './wire-reader.js';
+import { DELIMITED, GROUP, malformedError, WireReader } from './wire-reader.js';
 
 /**
  * The property under which a decoded message keeps the raw bytes of fields that are not in the `.proto` file. It is a
@@ -53,7 +53,7 @@ function readFields(
   if (groupTag !== undefined) readGroup(layout, wire, groupTag, values, options);
   else while (wire.hasMore) readField(layout, wire, wire.tag(), values, options);
   for (const { name } of layout.required)
-    if (!Object.hasOwn(values, name)) throw malformed(`lacks its required field ${name}`);
+    if (!Object.hasOwn(values, name)) throw malformedError(`lacks its required field ${name}`);
   return values;
 }
 
@@ -207,5 +207,5 @@ function integerOf({ name }: FieldInfo, integer: number | bigint, { int64 }: Pro
   if (int64 === 'bigint') return BigInt(integer);
   const number = Number(integer);
   if (Number.isSafeInteger(number)) return number;
-  throw malformed(`has a 64-bit integer in ${name} that is beyond the safe range of numbers; set int64: 'bigint'`);
+  throw malformedError(`has a 64-bit integer in ${name} that is beyond the safe range of numbers; set int64: 'bigint'`);
 }

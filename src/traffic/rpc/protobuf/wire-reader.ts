@@ -36,7 +36,7 @@ export class WireReader {
   tag(): number {
     this.#lastTagAt = this.#offset;
     const tag = this.varint();
-    if (tag < 8 || tag >= 2 ** 32) throw malformed('has a field whose number is out of range');
+    if (tag < 8 || tag >= 2 ** 32) throw malformedError('has a field whose number is out of range');
     return tag;
   }
 
@@ -63,7 +63,7 @@ export class WireReader {
     else if (wireType === DELIMITED) this.#advance(this.varint());
     else if (wireType === FIXED_64 || wireType === FIXED_32) this.#advance(wireType === FIXED_64 ? 8 : 4);
     else if (wireType === GROUP) this.group(tag, (inner) => this.skip(inner));
-    else throw malformed(`has a field with the invalid wire type ${wireType}`);
+    else throw malformedError(`has a field with the invalid wire type ${wireType}`);
   }
 
   /** Returns the raw bytes of the field whose tag was just read, including the tag. */
@@ -84,7 +84,7 @@ export class WireReader {
     try {
       return ascii ?? decoder.decode(this.#sliceFrom(start));
     } catch {
-      throw malformed('has a string that is not UTF-8');
+      throw malformedError('has a string that is not UTF-8');
     }
   }
 
@@ -117,7 +117,7 @@ export class WireReader {
     if (first < 128) return first;
     for (let sum = first & 127, weight = 128; ; weight *= 128) {
       const byte = this.#bytes[this.#advance(1)]!;
-      if (weight === 2 ** 63 && byte > 1) throw malformed('has an integer of more than 64 bits');
+      if (weight === 2 ** 63 && byte > 1) throw malformedError('has an integer of more than 64 bits');
       sum += (byte & 127) * weight;
       if (byte < 128) return sum;
     }
@@ -130,17 +130,17 @@ export class WireReader {
   /** Moves past some bytes, and returns where they start. */
   #advance(count: number): number {
     const start = this.#offset;
-    if (count > this.#end - start) throw malformed('is cut short');
+    if (count > this.#end - start) throw malformedError('is cut short');
     this.#offset += count;
     return start;
   }
 }
 
 function checkDepth(depth: number): number {
-  if (depth > MAX_DEPTH) throw malformed(`is nested more than ${MAX_DEPTH} levels deep`);
+  if (depth > MAX_DEPTH) throw malformedError(`is nested more than ${MAX_DEPTH} levels deep`);
   return depth;
 }
 
-export function malformed(problem: string): MalformedError {
+export function malformedError(problem: string): MalformedError {
   return new MalformedError(`the Protobuf message ${problem}`);
 }

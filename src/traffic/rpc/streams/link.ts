@@ -54,7 +54,7 @@ export class StreamLink implements ServedStreams {
   sent = 0;
   readonly #options: LinkOptions;
   readonly #queue: { readonly item: unknown; readonly bytes: number }[] = [];
-  #received = 0;
+  #receivedCount = 0;
   /** The total number of incoming items; `Infinity` until the stream ends. */
   #total = Infinity;
   #failure: { readonly reason: unknown } | null = null;
@@ -147,13 +147,13 @@ export class StreamLink implements ServedStreams {
       this.#wakeSender();
     } else if (isCount(end)) {
       this.endAfter(end);
-    } else if (isBytes(item) && isCount(n) && n >= this.#received) {
+    } else if (isBytes(item) && isCount(n) && n >= this.#receivedCount) {
       this.#receiveItem(item, raw === true, n);
     }
   }
 
   #receiveItem(item: Uint8Array, raw: boolean, n: number): void {
-    if (n > this.#received) return this.fail(lostError(this.peer));
+    if (n > this.#receivedCount) return this.fail(lostError(this.peer));
     if (this.#peerCredit <= 0)
       return this.fail(
         new QuorateError('overloaded', `${this.peer} sent more stream data than flow control allows`, {
@@ -162,7 +162,7 @@ export class StreamLink implements ServedStreams {
       );
     const bytes = ITEM_BYTES + item.length;
     this.#peerCredit -= bytes;
-    this.#received++;
+    this.#receivedCount++;
     try {
       this.#queue.push({ item: raw ? item : this.#options.codec.decode(item), bytes });
     } catch (error) {
@@ -173,7 +173,7 @@ export class StreamLink implements ServedStreams {
 
   /** Ends the incoming stream, which had `total` items. Fails the link if a different number arrived. */
   endAfter(total: number): void {
-    if (total === this.#received) this.#total = total;
+    if (total === this.#receivedCount) this.#total = total;
     else this.fail(lostError(this.peer)); // delivery is ordered, so the missing items were lost
     this.#wakeReader();
   }

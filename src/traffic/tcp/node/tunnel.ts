@@ -39,7 +39,7 @@ export class Tunnel {
   readonly #client: Socket;
   readonly #attempts: AttemptTracker<Socket>;
   readonly #failedAttempts: FailedAttempt[] = [];
-  #state: 'connecting' | 'open' | 'over' = 'connecting';
+  #state: 'connecting' | 'open' | 'closed' = 'connecting';
   #serverLease: ServerLease | undefined;
   #upstream: Socket | undefined;
   /** Cancels the connect timeout, or later the idle timeout. */
@@ -64,7 +64,7 @@ export class Tunnel {
 
   /** Connects to the first server. */
   start(): void {
-    if (this.#state === 'over') return;
+    if (this.#state === 'closed') return;
     const { pool } = this.#host;
     const pick = (): Lease => {
       const lease = pool.balancer.pick(this.#client);
@@ -81,9 +81,9 @@ export class Tunnel {
 
   /** Resets the sockets that are still open, and releases the server. */
   destroy(): void {
-    if (this.#state === 'over') return;
+    if (this.#state === 'closed') return;
     const result = this.#state === 'open' ? this.#result : ABORTED;
-    this.#state = 'over';
+    this.#state = 'closed';
     this.#cancelTimer?.();
     this.#queueAbort?.abort();
     reset(this.#client);
@@ -93,7 +93,7 @@ export class Tunnel {
   }
 
   #fail(error: unknown): void {
-    if (this.#state === 'over') return;
+    if (this.#state === 'closed') return;
     this.#host.report(error, this.#client);
     this.destroy();
   }
@@ -105,7 +105,7 @@ export class Tunnel {
     const remainingMs = Math.max(1, Math.ceil(this.#attempts.remainingMs));
     const waiting = this.#host.pool.acquire(this.#client, remainingMs, this.#queueAbort.signal, { pick });
     const serverLease = await (this.#queueTime ??= new QueueTime(this.#host.pool.clock)).measure(waiting);
-    if (this.#state === 'over') serverLease.done(ABORTED);
+    if (this.#state === 'closed') serverLease.done(ABORTED);
     else this.#connect(serverLease);
   }
 
@@ -183,7 +183,7 @@ export class Tunnel {
    * chunk.
    */
   #limitIdleTime(limitMs: number): void {
-    if (this.#state === 'over' || limitMs >= this.#idleLimitMs) return;
+    if (this.#state === 'closed' || limitMs >= this.#idleLimitMs) return;
     const recordActivity = (): void => void (this.#lastActivityAt = this.#host.pool.clock.now());
     if (this.#idleLimitMs === Infinity) {
       this.#client.on('data', recordActivity);

@@ -48,7 +48,7 @@ export class ReorderBuffer implements LogMachine {
 
   step(input: Input<LeaderLogMessage, LeaderLogCommand>, now: number): void {
     if (input.type === 'message' && input.from === this.#state.leader && isReplication(input.message)) {
-      this.#keepIfEarly(input.message);
+      this.#bufferIfEarly(input.message);
       this.#deliver(input.message, now);
     } else {
       this.#machine.step(input, now);
@@ -75,7 +75,7 @@ export class ReorderBuffer implements LogMachine {
     return install?.from === leader ? install.busy || position > install.offset : position > log.lastIndex;
   }
 
-  #keepIfEarly(message: Replication): void {
+  #bufferIfEarly(message: Replication): void {
     const isAppend = message.type === 'appendEntries';
     const position = isAppend ? message.prevLogIndex : message.offset;
     if ((isAppend && this.#isOrdered) || !this.#isEarly(position) || !this.#isCurrent(message)) return;

@@ -7,7 +7,7 @@ import { SMALL_BYTES } from '../../budget.js';
 import { JSON_TYPE, PROTOBUF_TYPE, unsupportedTypeError } from '../../codecs.js';
 import { streamsInput } from '../../contract.js';
 import { COMPRESSED, envelope, EnvelopeReader } from '../../envelopes.js';
-import { cancelled, toPublicError } from '../../errors.js';
+import { cancelledError, toPublicError } from '../../errors.js';
 import { checkedFields, metadataOf, validOrEmpty, type HeaderList } from '../../header-metadata.js';
 import { CALL_ENDED_ERROR } from '../../incoming-call.js';
 import { json } from '../../json.js';
@@ -57,7 +57,7 @@ export class ConnectCall extends FetchCall {
     this.#chooseCodecs(route);
     this.admit();
     this.watch(parseTimeout(request.headers.get(CONNECT_TIMEOUT_HEADER), CONNECT_TIMEOUT_HEADER), () =>
-      this.end(cancelled()),
+      this.end(cancelledError()),
     );
     if (this.kind === 'none') return this.#readBody(route);
     const encoding = checkEncoding(request.headers.get('connect-content-encoding'));
