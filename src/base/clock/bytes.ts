@@ -3,7 +3,7 @@
  * variable-length integers (counts).
  */
 import { checkBytes } from '../core/bytes.js';
-import { MAX_VARINT_BYTES, readVarint, writeVarint, type Cursor } from '../core/counts.js';
+import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../core/counts.js';
 import { InvalidOptionError, MalformedError } from '../core/errors.js';
 import { checkNodeId, isNodeId, type NodeId } from '../core/node-id.js';
 import { isCount } from '../core/parsing.js';
@@ -25,8 +25,8 @@ export class CountWriter {
 
   count(value: number): void {
     if (!isCount(value)) throw new InvalidOptionError('a count of events', value, 'a whole number, 0 or more');
-    this.#reserve(MAX_VARINT_BYTES);
-    this.#used = writeVarint(this.#bytes, this.#used, value);
+    this.#reserve(MAX_COUNT_BYTES);
+    this.#used = writeCount(this.#bytes, this.#used, value);
   }
 
   /** Writes a node id with a one-byte length prefix. */
@@ -70,7 +70,7 @@ export class CountReader {
 
   /** Reads a count, which must be at least `min`. */
   count(min = 0): number {
-    const count = readVarint(this.#bytes, this.#cursor);
+    const count = readCount(this.#bytes, this.#cursor);
     return count >= min ? count : this.#fail();
   }
 

@@ -4,7 +4,7 @@
  * with a variable-length prefix.
  */
 import { checkBytes } from '../core/bytes.js';
-import { MAX_VARINT_BYTES, readVarint, writeVarint } from '../core/counts.js';
+import { MAX_COUNT_BYTES, readCount, writeCount } from '../core/counts.js';
 import { InvalidOptionError, MalformedError } from '../core/errors.js';
 import { numberView } from './number-view.js';
 import { decodeText, encodeText, equalsAscii } from './utf8.js';
@@ -90,8 +90,8 @@ export class ByteWriter {
 
   /** Writes a non-negative safe integer in as few bytes as it needs, seven bits per byte (LEB128). */
   count(value: number): void {
-    this.#reserve(MAX_VARINT_BYTES);
-    this.#used = writeVarint(this.#bytes, this.#used, value);
+    this.#reserve(MAX_COUNT_BYTES);
+    this.#used = writeCount(this.#bytes, this.#used, value);
   }
 
   /**
@@ -186,7 +186,7 @@ export class ByteReader {
   /** Reads an integer that `count` of {@link ByteWriter} wrote. */
   count(): number {
     const cursor = { at: this.#offset };
-    const count = readVarint(this.#bytes, cursor);
+    const count = readCount(this.#bytes, cursor);
     if (count < 0) throw new MalformedError('a count is cut off, or too large');
     this.#offset = cursor.at;
     return count;

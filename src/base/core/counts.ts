@@ -1,5 +1,8 @@
-/** The maximum size of a varint. A safe integer has 53 bits, and each byte holds seven. */
-export const MAX_VARINT_BYTES = 8;
+/**
+ * The maximum encoded size of a count, which is a non-negative integer in variable-length encoding. A safe integer has
+ * 53 bits, and each byte holds seven.
+ */
+export const MAX_COUNT_BYTES = 8;
 
 /** A read position in a byte array. @group Inner */
 export interface Cursor {
@@ -10,8 +13,8 @@ export interface Cursor {
  * Writes a non-negative safe integer, seven bits per byte, lowest first (LEB128). Returns the offset after the last
  * byte written.
  */
-export function writeVarint(bytes: Uint8Array, at: number, value: number): number {
-  let rest = value;
+export function writeCount(bytes: Uint8Array, at: number, count: number): number {
+  let rest = count;
   while (rest >= 0x80) {
     // Sets the continuation bit. The array keeps only the low byte, so `% 0x80` is not needed; it would be slow for
     // large values such as timestamps.
@@ -23,17 +26,17 @@ export function writeVarint(bytes: Uint8Array, at: number, value: number): numbe
 }
 
 /**
- * Reads an integer that {@link writeVarint} wrote, and moves the cursor past it. Returns -1 if the bytes are not a
- * valid varint.
+ * Reads an integer that {@link writeCount} wrote, and moves the cursor past it. Returns -1 if the bytes are not a valid
+ * count.
  */
-export function readVarint(bytes: Uint8Array, cursor: Cursor): number {
-  let value = 0;
+export function readCount(bytes: Uint8Array, cursor: Cursor): number {
+  let count = 0;
   let scale = 1;
-  for (let i = 0; i < MAX_VARINT_BYTES; i++) {
+  for (let i = 0; i < MAX_COUNT_BYTES; i++) {
     const byte = bytes[cursor.at++];
     if (byte === undefined) return -1;
-    value += (byte & 0x7f) * scale;
-    if (byte < 0x80) return Number.isSafeInteger(value) ? value : -1;
+    count += (byte & 0x7f) * scale;
+    if (byte < 0x80) return Number.isSafeInteger(count) ? count : -1;
     scale *= 0x80;
   }
   return -1;

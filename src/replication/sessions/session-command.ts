@@ -3,7 +3,7 @@
  * numbers by which retries are deduplicated.
  */
 import { allocateBytes, checkBytes, joinBytes } from '../../base/core/bytes.js';
-import { MAX_VARINT_BYTES, readVarint, writeVarint, type Cursor } from '../../base/core/counts.js';
+import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../base/core/counts.js';
 import { checkOptions } from '../../base/core/options.js';
 import { limitsToArray, limitsFromArray, resolveLimits, type SessionLimits } from './limits.js';
 import { FIRST_RULES, NEWEST_RULES } from './rules.js';
@@ -137,16 +137,16 @@ export function parseSessionCommand(bytes: Uint8Array, start = 0): SessionComman
 }
 
 function parseOpen(bytes: Uint8Array, cursor: Cursor): SessionCommand | null {
-  const stampMs = readVarint(bytes, cursor);
+  const stampMs = readCount(bytes, cursor);
   const id = stampMs < 0 ? null : decodeSessionId(bytes.subarray(cursor.at));
   return id === null ? null : { type: 'open', stampMs, id };
 }
 
 function parseOrdered(bytes: Uint8Array, cursor: Cursor): OrderedCommand | null {
-  const stampMs = readVarint(bytes, cursor);
-  const session = readVarint(bytes, cursor);
-  const sequence = readVarint(bytes, cursor);
-  const aboveLowest = readVarint(bytes, cursor);
+  const stampMs = readCount(bytes, cursor);
+  const session = readCount(bytes, cursor);
+  const sequence = readCount(bytes, cursor);
+  const aboveLowest = readCount(bytes, cursor);
   // The last test also catches an unreadable `sequence`, which is -1.
   if (stampMs < 0 || session < 0 || aboveLowest < 0 || aboveLowest >= sequence) return null;
   const payload = bytes.subarray(cursor.at);
@@ -159,9 +159,9 @@ function parseOrdered(bytes: Uint8Array, cursor: Cursor): OrderedCommand | null 
  */
 function parseRules(bytes: Uint8Array, cursor: Cursor): SessionCommand | null {
   if (!RULES_MAGIC.every((byte) => bytes[cursor.at++] === byte)) return null;
-  const rules = readVarint(bytes, cursor);
+  const rules = readCount(bytes, cursor);
   if (rules > NEWEST_RULES) return { type: 'rules', rules, payload: null };
-  const payloads = readVarint(bytes, cursor);
+  const payloads = readCount(bytes, cursor);
   if (rules < FIRST_RULES || payloads < 0 || payloads > 1) return null;
   if (payloads === 0) return cursor.at === bytes.length ? { type: 'rules', rules, payload: null } : null;
   return { type: 'rules', rules, payload: bytes.subarray(cursor.at) };
@@ -169,7 +169,7 @@ function parseRules(bytes: Uint8Array, cursor: Cursor): SessionCommand | null {
 
 /** Reads exactly this many counts (variable-length, non-negative integers), with no bytes after them. */
 function readExactCounts(bytes: Uint8Array, cursor: Cursor, howMany: number): number[] | null {
-  const counts = Array.from({ length: howMany }, () => readVarint(bytes, cursor));
+  const counts = Array.from({ length: howMany }, () => readCount(bytes, cursor));
   return counts.includes(-1) || cursor.at !== bytes.length ? null : counts;
 }
 
@@ -214,13 +214,13 @@ const NO_BYTES = new Uint8Array(0);
 const MAX_COUNTS = 16;
 
 /** A reusable buffer for encoding counts, whose total size is not known in advance. */
-const scratch = /* @__PURE__ */ new Uint8Array(1 + MAX_COUNTS * MAX_VARINT_BYTES);
+const scratch = /* @__PURE__ */ new Uint8Array(1 + MAX_COUNTS * MAX_COUNT_BYTES);
 
 /** Returns a new array with the optional `kind` byte, at most {@link MAX_COUNTS} counts, and then `tail`. */
 export function packCounts(counts: readonly number[], tail: Uint8Array = NO_BYTES, kind?: number): Uint8Array {
   let length = 0;
   if (kind !== undefined) scratch[length++] = kind;
-  for (let i = 0; i < counts.length; i++) length = writeVarint(scratch, length, counts[i]!);
+  for (let i = 0; i < counts.length; i++) length = writeCount(scratch, length, counts[i]!);
   const bytes = allocateBytes(length + tail.length);
   for (let i = 0; i < length; i++) bytes[i] = scratch[i]!;
   bytes.set(tail, length);

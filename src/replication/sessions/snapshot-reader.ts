@@ -1,5 +1,5 @@
 import { joinBytes } from '../../base/core/bytes.js';
-import { MAX_VARINT_BYTES, readVarint, writeVarint, type Cursor } from '../../base/core/counts.js';
+import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../base/core/counts.js';
 import { MalformedError } from '../../base/core/errors.js';
 import { prepend } from '../log/snapshot-header.js';
 
@@ -18,8 +18,8 @@ export class SnapshotReader {
 
   /** Reads a count. @throws MalformedError if the count is missing or above `max` */
   async count(label: string, max = Number.MAX_SAFE_INTEGER): Promise<number> {
-    await this.#fill(MAX_VARINT_BYTES);
-    const count = readVarint(this.#bytes, this.#cursor);
+    await this.#fill(MAX_COUNT_BYTES);
+    const count = readCount(this.#bytes, this.#cursor);
     if (count < 0 || count > max) throw malformedError(`${label} is ${count < 0 ? 'missing' : count}`);
     return count;
   }
@@ -57,8 +57,8 @@ export class SnapshotReader {
 
 /** Encodes a count for {@link SnapshotReader.count}. */
 export function encodeCount(count: number): Uint8Array {
-  const bytes = new Uint8Array(MAX_VARINT_BYTES);
-  return bytes.subarray(0, writeVarint(bytes, 0, count));
+  const bytes = new Uint8Array(MAX_COUNT_BYTES);
+  return bytes.subarray(0, writeCount(bytes, 0, count));
 }
 
 /** The error for an invalid snapshot. */

@@ -17,10 +17,6 @@ export interface Rename {
  * { file: 'io/sql/poller.ts', movedTo: 'io/sql/revision-poller.ts', exports: { Poller: 'RevisionPoller' } }
  */
 export const RENAMES: readonly Rename[] = [
-  {
-    file: 'base/core/counts.ts',
-    exports: { MAX_COUNT_BYTES: 'MAX_VARINT_BYTES', readCount: 'readVarint', writeCount: 'writeVarint' },
-  },
   { file: 'replication/state/updates/changeover.ts', exports: { finishChangeover: 'finishFormatSwitch' } },
   { file: 'services/app/embedded/state.ts', exports: { sharesOf: 'splitMaxBytes' } },
   { file: 'services/coordination/nats/login.ts', exports: { loginOf: 'createLogin' } },

@@ -3,7 +3,7 @@
  * where they differ. A message covers the key space with consecutive ranges.
  */
 import { checkBytes, joinBytes } from '../../../base/core/bytes.js';
-import { MAX_VARINT_BYTES, readVarint, writeVarint, type Cursor } from '../../../base/core/counts.js';
+import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../../base/core/counts.js';
 import { MalformedError } from '../../../base/core/errors.js';
 import type { RangeHash, RangeSum } from './page.js';
 import { MAX_KEY_LENGTH } from './range-set.js';
@@ -30,13 +30,13 @@ export type Range = RangeStatement & { readonly to: string | null };
 const TYPES = ['settled', 'sum', 'list', 'lacking'] as const;
 const HASH_BYTES = 8;
 /** The maximum encoded size of a range's upper bound. */
-const MAX_END_BYTES = 2 * MAX_VARINT_BYTES + 2 * MAX_KEY_LENGTH;
+const MAX_END_BYTES = 2 * MAX_COUNT_BYTES + 2 * MAX_KEY_LENGTH;
 
 /**
  * Bytes reserved for closing a full message: one range that needs no answer (`settled`), then one checksum of all
  * entries that did not fit.
  */
-const CLOSING_BYTES = 2 * (MAX_END_BYTES + 1) + MAX_VARINT_BYTES + HASH_BYTES;
+const CLOSING_BYTES = 2 * (MAX_END_BYTES + 1) + MAX_COUNT_BYTES + HASH_BYTES;
 
 /** The smallest allowed size limit. It fits one range with two long keys and a list, plus `CLOSING_BYTES`. */
 export const MIN_MESSAGE_BYTES = 8192;
@@ -51,9 +51,9 @@ export class MessageWriter {
   #end: string | null = '';
 
   constructor(round: number, maxBytes: number) {
-    const head = new Uint8Array(1 + MAX_VARINT_BYTES);
+    const head = new Uint8Array(1 + MAX_COUNT_BYTES);
     head[0] = FORMAT;
-    this.#chunks.push(head.subarray(0, writeVarint(head, 1, round)));
+    this.#chunks.push(head.subarray(0, writeCount(head, 1, round)));
     this.#length = this.#chunks[0]!.length;
     this.#maxBytes = maxBytes - CLOSING_BYTES;
   }
@@ -96,10 +96,10 @@ function encodeRange(range: Range, from: string | null): Uint8Array {
   const hashes = range.type === 'settled' ? [] : range.type === 'sum' ? [range] : range.hashes;
   let prefixLength = 0;
   while (prefixLength < to.length && to[prefixLength] === from![prefixLength]) prefixLength++;
-  const bytes = new Uint8Array(3 * MAX_VARINT_BYTES + 1 + 2 * (to.length - prefixLength) + HASH_BYTES * hashes.length);
-  let at = writeText(bytes, writeVarint(bytes, 0, prefixLength), to.slice(prefixLength));
+  const bytes = new Uint8Array(3 * MAX_COUNT_BYTES + 1 + 2 * (to.length - prefixLength) + HASH_BYTES * hashes.length);
+  let at = writeText(bytes, writeCount(bytes, 0, prefixLength), to.slice(prefixLength));
   bytes[at++] = TYPES.indexOf(range.type);
-  if (range.type !== 'settled') at = writeVarint(bytes, at, range.type === 'sum' ? range.count : hashes.length);
+  if (range.type !== 'settled') at = writeCount(bytes, at, range.type === 'sum' ? range.count : hashes.length);
   const view = new DataView(bytes.buffer);
   for (const { high, low } of hashes) {
     view.setUint32(at, high);
@@ -114,7 +114,7 @@ function writeText(bytes: Uint8Array, start: number, text: string): number {
   let isWide = false;
   for (let i = 0; i < text.length; i++) isWide ||= text.charCodeAt(i) > 0xff;
   // The lowest bit of the length prefix says whether each character takes two bytes.
-  let at = writeVarint(bytes, start, 2 * text.length + Number(isWide));
+  let at = writeCount(bytes, start, 2 * text.length + Number(isWide));
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
     if (isWide) bytes[at++] = code >> 8;
@@ -184,7 +184,7 @@ export class MessageReader {
   }
 
   #readVarint(max = Number.MAX_SAFE_INTEGER): number {
-    const count = readVarint(this.#bytes, this.#cursor);
+    const count = readCount(this.#bytes, this.#cursor);
     return count >= 0 && count <= max ? count : this.#fail();
   }
 

@@ -1,6 +1,6 @@
 /** A small Protobuf encoder and decoder for the library's own protocol messages, so that these need no `protobufjs`. */
 import type { Codec } from '../../../base/core/codec.js';
-import { writeVarint } from '../../../base/core/counts.js';
+import { writeCount } from '../../../base/core/counts.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { DELIMITED, malformedError, VARINT, WireReader } from './wire-reader.js';
 
@@ -89,7 +89,7 @@ class Writer {
     const end = this.#length;
     this.#writeVarint(end - start);
     this.#bytes.copyWithin(start + this.#length - end, start, end);
-    writeVarint(this.#bytes, start, end - start);
+    writeCount(this.#bytes, start, end - start);
   }
 
   #writeDelimited(bytes: Uint8Array | string): void {
@@ -111,7 +111,7 @@ class Writer {
   /** Writes a varint, which takes at most 10 bytes. */
   #writeVarint(value: number, reserveBytes = 10): void {
     this.#reserve(reserveBytes);
-    this.#length = writeVarint(this.#bytes, this.#length, value);
+    this.#length = writeCount(this.#bytes, this.#length, value);
   }
 
   #reserve(count: number): void {
