@@ -135,13 +135,13 @@ class EngineStore implements CoordinationStore {
     const openedAt = (wasSlowToOpen ? await renewEarly(opened, clock) : null) ?? requestedAt;
     const session = new RenewingSession({ clock, openedAt, session: opened, report, random: randomOf(this) });
     this.#sessions.add(session);
-    onAbort(session.signal, () => void this.#forget(session));
+    onAbort(session.signal, () => void this.#removeSessionWhenEnded(session));
     if (this.#shutdown.signal.aborted) await session.close();
     return session;
   }
 
   /** Keeps a closing session until the engine has ended it, since closing the engine would cancel that request. */
-  async #forget(session: RenewingSession): Promise<void> {
+  async #removeSessionWhenEnded(session: RenewingSession): Promise<void> {
     if (isQuorateError(session.signal.reason, 'closed')) {
       await Promise.resolve(); // the request is sent just after the signal aborts
       await Promise.allSettled([session.close()]);

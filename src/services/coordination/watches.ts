@@ -168,26 +168,26 @@ class ChangeBuffer {
   isDisconnected = false;
   /** The buffered changes, or `null` after a gap. */
   #buffer: StoreChange[] | null = [];
-  readonly #pause: WakeablePause;
+  readonly #wakeUp: WakeablePause;
 
   constructor(clock: Clock) {
-    this.#pause = new WakeablePause(clock);
+    this.#wakeUp = new WakeablePause(clock);
   }
 
   push(change: StoreChange): void {
     if (this.#buffer !== null && this.#buffer.push(change) > MAX_BUFFERED) this.#buffer = null;
-    this.#pause.wake();
+    this.#wakeUp.wake();
   }
 
   disconnect(): void {
     this.isDisconnected = true;
     this.#buffer = null;
-    this.#pause.wake();
+    this.#wakeUp.wake();
   }
 
   /** Waits for changes; `null` after a gap. @throws the reason of the signal */
   async next(signal: AbortSignal): Promise<readonly StoreChange[] | null> {
-    while (this.#buffer?.length === 0 && !signal.aborted) await this.#pause.wait(Infinity, signal);
+    while (this.#buffer?.length === 0 && !signal.aborted) await this.#wakeUp.wait(Infinity, signal);
     signal.throwIfAborted();
     return this.#buffer?.splice(0) ?? null;
   }

@@ -24,7 +24,7 @@ export const CANCELLED_UNSTARTED: AttemptResult = { nextState: { ...CANCELLED.ne
  * Builds the result of a successful attempt. If the return value cannot be stored, the job is still marked as done, so
  * that it does not run again.
  */
-export function succeeded(result: unknown): AttemptResult {
+export function successResult(result: unknown): AttemptResult {
   try {
     const outcome = result === undefined ? '{}' : encode('the result', { result }, MAX_TEXT_BYTES);
     return { nextState: { type: 'done', outcome } };

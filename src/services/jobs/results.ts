@@ -51,12 +51,12 @@ class ResultPoller {
   readonly #link: JobsLink;
   readonly #queue: string;
   readonly #waiters = new Map<Waiter, Deferred<StoredJob | null>>();
-  readonly #pause: WakeablePause;
+  readonly #wakeUp: WakeablePause;
 
   constructor(link: JobsLink, queue: string) {
     this.#link = link;
     this.#queue = queue;
-    this.#pause = new WakeablePause(link.clock);
+    this.#wakeUp = new WakeablePause(link.clock);
   }
 
   /**
@@ -96,7 +96,7 @@ class ResultPoller {
     const [waiter, answer] = [{ id, signal }, deferred<StoredJob | null>()];
     this.#waiters.set(waiter, answer);
     onAbort(signal, () => this.#waiters.delete(waiter));
-    if (activePollers.get(this.#link)?.get(this.#queue) === this) this.#pause.wake();
+    if (activePollers.get(this.#link)?.get(this.#queue) === this) this.#wakeUp.wake();
     else void outsideTrace(() => this.#poll());
     return answer.promise;
   }
@@ -105,7 +105,7 @@ class ResultPoller {
     const { engine, clock, random, pollMs, closed } = this.#link;
     const pollers = activePollers.get(this.#link) ?? new Map<string, ResultPoller>();
     activePollers.set(this.#link, pollers.set(this.#queue, this));
-    const unwatch = engine.watch(this.#queue, 'finished', () => this.#pause.wake());
+    const unwatch = engine.watch(this.#queue, 'finished', () => this.#wakeUp.wake());
     for (let failures = 0; this.#waiters.size > 0;) {
       const waiters = [...this.#waiters.keys()];
       try {
@@ -119,7 +119,7 @@ class ResultPoller {
       const ms = pollGapMs(this.#waiters.size);
       if (ms > 0) await sleepInBackground(clock, ms, closed);
       // Wait even if no caller remains, so that the next caller can reuse the watch.
-      await this.#pause.wait(failures === 0 ? pollMs : backOffMs(BACK_OFF, failures, random), closed);
+      await this.#wakeUp.wait(failures === 0 ? pollMs : backOffMs(BACK_OFF, failures, random), closed);
     }
     unwatch();
     pollers.delete(this.#queue);

@@ -26,7 +26,14 @@ import { ScheduleDispatcher } from './schedules/dispatcher.js';
 import { Sweeper } from './sweeper.js';
 import { traceAttempt } from './traced.js';
 import { decode, serializeFailure, outcomeOf, parseInput } from './values.js';
-import { CANCELLED, CANCELLED_UNSTARTED, REQUEUED, RETURNED, succeeded, type AttemptResult } from './attempt-result.js';
+import {
+  CANCELLED,
+  CANCELLED_UNSTARTED,
+  REQUEUED,
+  RETURNED,
+  successResult,
+  type AttemptResult,
+} from './attempt-result.js';
 import type { FailedJob, WorkerDurations, WorkerOptions, WorkerStatus } from './worker-options.js';
 
 const BUCKET_BOUNDS_SECONDS = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 60, 300, 900, 3600];
@@ -46,7 +53,7 @@ export class Worker implements AsyncDisposable {
   readonly #reportJob: Report<[FailedJob]>;
   readonly #reporting: ReportOptions;
   readonly #runner: Runner;
-  #pause: WakeablePause;
+  #wakeUp: WakeablePause;
   /** The runs whose handlers ignore an abort. They no longer count toward `concurrency`. */
   readonly #stuckRuns = new Set<JobRun>();
   /** The runs that have been stuck for a whole lease. They no longer count toward `limits.concurrency`. */
@@ -85,7 +92,7 @@ export class Worker implements AsyncDisposable {
     this.#handler = handler;
     this.#concurrency = checkNumber('concurrency', concurrency, { min: 1, max: 10_000 });
     this.#capacity = concurrency + effectivePrefetch(rules.limits, prefetch);
-    const keyOrder = (rules.limits.keyConcurrency ?? 1) > 1 ? { requestClaim: () => this.#pause.wake() } : undefined;
+    const keyOrder = (rules.limits.keyConcurrency ?? 1) > 1 ? { requestClaim: () => this.#wakeUp.wake() } : undefined;
     if (this.#capacity > concurrency) this.#prefetchBuffer = new PrefetchBuffer(clock, concurrency, keyOrder);
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 100, max: 86_400_000 });
     this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
@@ -100,7 +107,7 @@ export class Worker implements AsyncDisposable {
       createTimeoutError: (what) => timeoutError(what, timeoutMs),
       report: reporter(reporting, `a handler of the queue ${queue} is stuck`),
     });
-    this.#pause = new WakeablePause(clock);
+    this.#wakeUp = new WakeablePause(clock);
     this.#cleanups = [
       link.adopt(this),
       link.addWorker({ queue, runs: this.#runs, prefetched: this.#prefetchBuffer }),
@@ -152,7 +159,7 @@ export class Worker implements AsyncDisposable {
     this.#draining = new AbortController();
     this.#ended = new AbortController();
     const { signal } = this.#draining;
-    const releases = [holdProcess(link.clock), link.engine.watch(queue, 'ready', () => this.#pause.wake())];
+    const releases = [holdProcess(link.clock), link.engine.watch(queue, 'ready', () => this.#wakeUp.wake())];
     const report = this.#reportEngine;
     this.#leases = new Leases({ link, queue, ttlMs: this.#ttlMs, report, signal: this.#ended.signal });
     if (link.engine.watchControl !== undefined)
@@ -195,7 +202,7 @@ export class Worker implements AsyncDisposable {
       if (!this.#leases.canExchange) await new Promise<void>((resolve) => soon(clock, resolve));
       if (signal.aborted) return;
       const waitMs = this.#freeSlots() > 0 || this.#prefetchBuffer?.needsClaim ? await this.#claim() : Infinity;
-      if (waitMs > 0) await this.#pause.wait(expectWork(clock, waitMs, pollMs), signal);
+      if (waitMs > 0) await this.#wakeUp.wait(expectWork(clock, waitMs, pollMs), signal);
     }
   }
 
@@ -228,11 +235,11 @@ export class Worker implements AsyncDisposable {
   async #markStuck(run: JobRun): Promise<void> {
     this.#stuckRuns.add(run);
     this.#prefetchBuffer?.leave(run);
-    this.#pause.wake();
+    this.#wakeUp.wake();
     if (run.stored.key === null) return; // a run without a key is abandoned after one lease anyway
     await sleepInBackground(this.#link.clock, this.#ttlMs, this.#draining.signal);
     this.#exemptRuns.add(run);
-    this.#pause.wake();
+    this.#wakeUp.wake();
   }
 
   /** Claims and starts jobs, and returns how long to wait before the next claim. */
@@ -251,7 +258,7 @@ export class Worker implements AsyncDisposable {
       sentAt = clock.now();
       if (!isRepeat) {
         maxJobs = Math.max(this.#prefetchBuffer?.needsClaim ? 0 : 1, this.#freeSlots());
-        this.#pause = new WakeablePause(clock); // this claim covers all earlier wake-ups
+        this.#wakeUp = new WakeablePause(clock); // this claim covers all earlier wake-ups
       }
       return { id, isRepeat, maxJobs, ttlMs, limits: this.#limits(), ...retention };
     };
@@ -288,12 +295,12 @@ export class Worker implements AsyncDisposable {
     this.#stuckRuns.delete(run);
     this.#prefetchBuffer?.leave(run);
     if (this.#lastRunByKey.get(key) === run) this.#lastRunByKey.delete(key);
-    if (this.#hasMore || this.#link.engine.exchange !== undefined) this.#pause.wake();
+    if (this.#hasMore || this.#link.engine.exchange !== undefined) this.#wakeUp.wake();
     await this.#leases.write(run);
-    this.#record(run, result);
+    this.#recordOutcome(run, result);
     this.#runs.delete(run);
     this.#sweeper.onJobFinished();
-    if (this.#hasMore || !run.wasExchanged) this.#pause.wake();
+    if (this.#hasMore || !run.wasExchanged) this.#wakeUp.wake();
   }
 
   /**
@@ -307,7 +314,7 @@ export class Worker implements AsyncDisposable {
   }
 
   /** Counts and reports how a run has ended. */
-  #record(run: JobRun, { nextState, error }: AttemptResult): void {
+  #recordOutcome(run: JobRun, { nextState, error }: AttemptResult): void {
     const { queue, id, attempts } = run.stored;
     // A prefetched job that was removed or taken over has not failed.
     if (nextState === RETURNED.nextState && run.cancelled !== 'dead') return;
@@ -337,9 +344,9 @@ export class Worker implements AsyncDisposable {
     }
     const countsCrash = wasLost && maxCrashes < Infinity;
     if (countsCrash) run.queueOutcome({ ...previous, crashes });
-    if (crashes + 1 >= maxCrashes) return this.#tryIsolated(run, crashes);
-    if (this.#isSuspect(run, wasLost)) return this.#tryIsolated(run);
-    const start = (): AttemptResult | Promise<AttemptResult> => this.#runner.schedule(() => this.#tryInSlot(run));
+    if (crashes + 1 >= maxCrashes) return this.#runIsolated(run, crashes);
+    if (this.#mayBePoisonJob(run, wasLost)) return this.#runIsolated(run);
+    const start = (): AttemptResult | Promise<AttemptResult> => this.#runner.schedule(() => this.#runWhenSlotFree(run));
     // Store the crash count before starting the handler, which may crash the process again.
     return countsCrash ? this.#leases.write(run).then(start) : start();
   }
@@ -347,7 +354,7 @@ export class Worker implements AsyncDisposable {
   /**
    * Whether this is the last attempt of a job that may have crashed its process. A single crash is not enough evidence.
    */
-  #isSuspect({ stored: { attempts, outcome } }: JobRun, wasLost: boolean): boolean {
+  #mayBePoisonJob({ stored: { attempts, outcome } }: JobRun, wasLost: boolean): boolean {
     if (attempts < Math.max(3, this.#rules.maxAttempts)) return false;
     return wasLost || outcomeOf({ outcome }).error?.code === 'lease-lost';
   }
@@ -357,7 +364,7 @@ export class Worker implements AsyncDisposable {
    * time. All jobs of a crashed process are retried together, so one poison job would otherwise exhaust the attempts of
    * the others.
    */
-  async #tryIsolated(run: JobRun, crashes?: number): Promise<AttemptResult> {
+  async #runIsolated(run: JobRun, crashes?: number): Promise<AttemptResult> {
     const link = this.#link;
     if (link.runsSuspect) {
       const outcome = serializeFailure(
@@ -371,10 +378,10 @@ export class Worker implements AsyncDisposable {
     // Flush the pending writes before the handler can crash the process. They include the postponements of the other
     // suspect jobs.
     await this.#leases.write(run);
-    return this.#tryInSlot(run).finally(() => (link.runsSuspect = false));
+    return this.#runWhenSlotFree(run).finally(() => (link.runsSuspect = false));
   }
 
-  #tryInSlot(run: JobRun): Promise<AttemptResult> {
+  #runWhenSlotFree(run: JobRun): Promise<AttemptResult> {
     if (this.#prefetchBuffer === undefined || this.#draining.signal.aborted) return this.#runHandler(run);
     return this.#prefetchBuffer.enter(run).then((hasSlot) => {
       if (hasSlot) return this.#runner.schedule(() => this.#runHandler(run));
@@ -392,7 +399,7 @@ export class Worker implements AsyncDisposable {
     run.hasStarted = true;
     this.#waitSeconds.add(Math.max(0, clock.wall() - run.stored.runAt!) / 1000);
     try {
-      return succeeded(await traceAttempt(run, () => this.#handle(run)));
+      return successResult(await traceAttempt(run, () => this.#handle(run)));
     } catch (thrown) {
       if (run.cancelled === 'dead') return CANCELLED;
       return isQuorateError(run.reason, 'closed') ? REQUEUED : this.#resultOfFailure(run, thrown);

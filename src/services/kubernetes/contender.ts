@@ -17,14 +17,14 @@ export class Contender {
   readonly #remote: RemoteLease;
   readonly #abortsOnRelease: boolean;
   /** The delay between attempts of the first queued call. A local release cuts it short. */
-  readonly #pause: WakeablePause;
+  readonly #wakeUp: WakeablePause;
   /** A promise for each claim that has been neither granted nor released yet. */
   readonly #pendingClaims = new Set<Promise<void>>();
 
   constructor(remote: RemoteLease, { abortsOnRelease = false } = {}) {
     this.#remote = remote;
     this.#abortsOnRelease = abortsOnRelease;
-    this.#pause = new WakeablePause(remote.settings.clock);
+    this.#wakeUp = new WakeablePause(remote.settings.clock);
   }
 
   /**
@@ -94,7 +94,7 @@ export class Contender {
       }
       recordLastError(signal, failure);
       queue.recordOutcome(failure);
-      await this.#pause.wait(pollMs(this.#remote.settings, failure), signal);
+      await this.#wakeUp.wait(pollMs(this.#remote.settings, failure), signal);
       signal.throwIfAborted();
     }
   }
@@ -106,7 +106,7 @@ export class Contender {
     // Do not grant a Lease whose renew deadline has already passed: after a process pause, another candidate may have
     // taken over.
     if (acquired === null || clock.now() >= acquired.sentAt + renewDeadlineMs) return null;
-    const onReleased = (): void => this.#pause.wake();
+    const onReleased = (): void => this.#wakeUp.wake();
     return new LeaseGrant({ ...acquired, remote, claim, abortsOnRelease: this.#abortsOnRelease, onReleased });
   }
 }

@@ -117,7 +117,7 @@ export function handleRecordRead(member: PrimaryBackupServer, promotion: Promoti
   const needsManualFailover = options.failover === 'manual' && record !== null && record.primary !== options.id;
   if (cause === 'timeout' && needsManualFailover) return endPromotion(member, 'primaryAlive');
   startStep(member, promotion, 'poll');
-  countAnswers(member, promotion, false);
+  countPollReplies(member, promotion, false);
 }
 
 function startStep(member: PrimaryBackupServer, promotion: Promotion, step: 'poll' | 'fence'): void {
@@ -137,13 +137,13 @@ function sendRequests(member: PrimaryBackupServer, promotion: Promotion): void {
   const request = isPoll
     ? ({ type: 'poll', id: state.store.requests } as const)
     : ({ type: 'fence', term: state.currentTerm } as const);
-  for (const id of othersOf(member)) {
+  for (const id of otherMemberIds(member)) {
     if (!Object.hasOwn(isPoll ? promotion.answers : state.votes, id))
       send<FailoverMessage>(member, id, { ...request, ...lastEntry(state) });
   }
 }
 
-function othersOf(member: PrimaryBackupServer): NodeId[] {
+function otherMemberIds(member: PrimaryBackupServer): NodeId[] {
   const all = new Set([...voterIds(member), ...(member.state.store.record?.inSync ?? [])]);
   return [...all].filter((id) => id !== member.options.id);
 }
@@ -154,13 +154,13 @@ export function wakePromotion(member: PrimaryBackupServer, promotion: Promotion)
     promotion.isExtended = true;
     return startStep(member, promotion, 'poll');
   }
-  if (member.now >= promotion.endAt) return endPromotion(member, whyTimedOut(member, promotion));
+  if (member.now >= promotion.endAt) return endPromotion(member, timeoutObstacle(member, promotion));
   if (member.now < promotion.resendAt) return;
   sendRequests(member, promotion);
-  if (promotion.step === 'poll') countAnswers(member, promotion, true);
+  if (promotion.step === 'poll') countPollReplies(member, promotion, true);
 }
 
-function whyTimedOut({ state }: PrimaryBackupServer, { answers }: Promotion): Obstacle {
+function timeoutObstacle({ state }: PrimaryBackupServer, { answers }: Promotion): Obstacle {
   if (Object.values(answers).includes(false)) return 'behind';
   return isRecordOutdated(state) ? 'noRecord' : 'tooFew';
 }
@@ -186,17 +186,17 @@ export function handlePollReply(member: PrimaryBackupServer, from: NodeId, messa
   const { state } = member;
   const { promotion, store, reported = ZERO_POSITION } = state;
   const { committed = ZERO_POSITION } = message;
-  if (!othersOf(member).includes(from)) return;
+  if (!otherMemberIds(member).includes(from)) return;
   if (isBefore(reported, committed)) state.reported = { ...committed, by: from }; // valid even if the reply is stale
   if (promotion?.step !== 'poll' || message.id !== store.requests) return;
   if (promotion.cause === 'timeout' ? message.hearsPrimary : message.isPrimary)
     return endPromotion(member, 'primaryAlive');
   promotion.answers[from] = message.granted;
-  countAnswers(member, promotion, false);
+  countPollReplies(member, promotion, false);
 }
 
 /** Claims the epoch once enough members agree, and the others have had a heartbeat interval to object. */
-function countAnswers(member: PrimaryBackupServer, promotion: Promotion, hasWaited: boolean): void {
+function countPollReplies(member: PrimaryBackupServer, promotion: Promotion, hasWaited: boolean): void {
   const { state, options } = member;
   const { answers } = promotion;
   if (!mayVote(member)) return endPromotion(member, 'notVoter');
@@ -217,7 +217,7 @@ function countAnswers(member: PrimaryBackupServer, promotion: Promotion, hasWait
   }
   const alive = Object.keys(answers).length + 1;
   if (result !== 'won' || alive < Math.min(minCopies(options), record.copies, voterIds(member).length)) return;
-  if (hasWaited || alive > othersOf(member).length) claimEpoch(member, promotion);
+  if (hasWaited || alive > otherMemberIds(member).length) claimEpoch(member, promotion);
 }
 
 /** Tallies the answers against a quorum that intersects every commit quorum. */
@@ -281,7 +281,7 @@ export function handleRecordClaimed(
   state.votes = { [options.id]: true };
   randomizeElectionTimeout(member);
   startStep(member, promotion, 'fence');
-  countFenced(member, promotion);
+  countFenceReplies(member, promotion);
 }
 
 /** Adopts the sender's epoch, so that messages of earlier epochs are rejected. Replies once the epoch is durable. */
@@ -303,13 +303,13 @@ export function handleFenceReply(
 ): void {
   const { state } = member;
   if (term > state.currentTerm && memberIds(member).includes(from)) return becomeFollower(member, term, null);
-  if (state.role !== 'candidate' || term !== state.currentTerm || !othersOf(member).includes(from)) return;
+  if (state.role !== 'candidate' || term !== state.currentTerm || !otherMemberIds(member).includes(from)) return;
   state.votes[from] = granted;
-  countFenced(member, state.promotion!);
+  countFenceReplies(member, state.promotion!);
 }
 
 /** Becomes the primary once enough members are fenced. `state.office` holds the state that only a primary has. */
-function countFenced(member: PrimaryBackupServer, promotion: Promotion): void {
+function countFenceReplies(member: PrimaryBackupServer, promotion: Promotion): void {
   const { state } = member;
   const record = state.store.record!;
   const result = fenceResult(record, state.votes);

@@ -29,7 +29,7 @@ interface PollerOptions {
 export class Poller {
   readonly #options: PollerOptions;
   readonly #timeout: WaitLimit & { readonly what: string };
-  readonly #pause: WakeablePause;
+  readonly #wakeUp: WakeablePause;
   readonly #polls = new Batch<undefined>(Infinity, () => this.#poll());
   /**
    * Whether a poll is in flight. A poll that has timed out may still be in flight, because a pool cannot cancel a
@@ -42,7 +42,7 @@ export class Poller {
     const { name, clock, timeoutMs } = options;
     this.#options = options;
     this.#timeout = { clock, timeoutMs, what: `the poll of ${name}`, letsProcessExit: true };
-    this.#pause = new WakeablePause(clock);
+    this.#wakeUp = new WakeablePause(clock);
   }
 
   /** Polls periodically until the signal aborts. */
@@ -50,7 +50,7 @@ export class Poller {
     const { pollMs, hasWaiters } = this.#options;
     for (;;) {
       const shouldPollFast = this.#failures < MAX_FAST_POLL_FAILURES && hasWaiters();
-      await this.#pause.wait(shouldPollFast ? Math.min(FAST_POLL_MS, pollMs) : pollMs, signal);
+      await this.#wakeUp.wait(shouldPollFast ? Math.min(FAST_POLL_MS, pollMs) : pollMs, signal);
       if (signal.aborted) return;
       await this.poll();
     }
@@ -58,7 +58,7 @@ export class Poller {
 
   /** Starts the next poll immediately, unless the server keeps failing. */
   pollSoon(): void {
-    if (this.#failures < MAX_FAST_POLL_FAILURES) this.#pause.wake();
+    if (this.#failures < MAX_FAST_POLL_FAILURES) this.#wakeUp.wake();
   }
 
   /** Resolves when a poll that started after this call has succeeded or failed. Concurrent callers share a poll. */

@@ -89,7 +89,7 @@ export class Routing {
         throw this.#sessionError(request, primary);
       return undefined;
     }
-    if (request.maxAgeMs === undefined || servers.size === 1) return routeTo(primary, 'primary', () => {});
+    if (request.maxAgeMs === undefined || servers.size === 1) return createRoute(primary, 'primary', () => {});
     if (waitsForReplica && followers.some(({ lagMs }) => lagMs <= this.#options.maxAwaitedLagMs)) return undefined;
     return this.#fallBack(primary, request.outer);
   }
@@ -99,7 +99,7 @@ export class Routing {
     const { primary } = this.#topology;
     const { maxFallbacks } = this.#options;
     if (primary === undefined) return this.noPrimaryError();
-    if (request.maxAgeMs === undefined || this.#fallbacksOn(primary) < maxFallbacks)
+    if (request.maxAgeMs === undefined || this.#fallbackCountOf(primary) < maxFallbacks)
       return this.noPrimaryError(
         `the session is ahead of ${primary.name}, and not all servers answered within ${timeoutMs} ms`,
       );
@@ -120,10 +120,10 @@ export class Routing {
    */
   #fallBack(primary: KnownServer, outer: Fallback | undefined): Route | undefined {
     const mayBorrow = outer?.isRunning === true && outer.nested === 0;
-    if (!mayBorrow && this.#fallbacksOn(primary) >= this.#options.maxFallbacks) return undefined;
+    if (!mayBorrow && this.#fallbackCountOf(primary) >= this.#options.maxFallbacks) return undefined;
     const fallback = { isRunning: true, nested: 0 };
     const adjustCounts = (change: number): void => {
-      this.#fallbacks.set(primary.name, this.#fallbacksOn(primary) + change);
+      this.#fallbacks.set(primary.name, this.#fallbackCountOf(primary) + change);
       if (outer !== undefined) outer.nested += change;
     };
     const done = (): void => {
@@ -131,10 +131,10 @@ export class Routing {
       adjustCounts(-1);
     };
     adjustCounts(1);
-    return { ...routeTo(primary, 'fallback', done), fallback };
+    return { ...createRoute(primary, 'fallback', done), fallback };
   }
 
-  #fallbacksOn({ name }: KnownServer): number {
+  #fallbackCountOf({ name }: KnownServer): number {
     return this.#fallbacks.get(name) ?? 0;
   }
 
@@ -213,6 +213,6 @@ export class Routing {
   }
 }
 
-function routeTo({ name, sample }: KnownServer, kind: Route['kind'], done: Route['done']): Route {
+function createRoute({ name, sample }: KnownServer, kind: Route['kind'], done: Route['done']): Route {
   return { node: name, kind, sample, done };
 }

@@ -67,10 +67,10 @@ export class SessionEntries {
       const mark = kind === 'p.' ? MARK_PATTERN.exec(by) : null;
       if (mark !== null) marks.push({ log: mark[1]!, writer: mark[2]!, index });
       else if (kind === 'r.' || kind === 'w.') (kind === 'r.' ? reads : writes).push({ by, timeMs: index });
-      else throw malformed('has an invalid entry');
+      else throw malformedError('has an invalid entry');
     }
     if (marks.length + reads.length + writes.length > MAX_ENTRIES)
-      throw malformed(`has more than ${MAX_ENTRIES} entries for one cluster`);
+      throw malformedError(`has more than ${MAX_ENTRIES} entries for one cluster`);
     return { token, marks, reads, writes };
   }
 
@@ -138,10 +138,10 @@ function dropEntries(session: Session, isDropped: (shard: string, position: Posi
 export function sessionOf(token: unknown): Session {
   const session = new Session();
   if (token === undefined || token === null) return session;
-  if (typeof token !== 'string') throw malformed('is not a string');
-  if (token.length > MAX_TOKEN_LENGTH) throw malformed(`is longer than ${MAX_TOKEN_LENGTH} characters`);
+  if (typeof token !== 'string') throw malformedError('is not a string');
+  if (token.length > MAX_TOKEN_LENGTH) throw malformedError(`is longer than ${MAX_TOKEN_LENGTH} characters`);
   const text = /^1%3A/i.test(token) ? percentDecode(token) : token;
-  if (/[^!-~]/.test(text)) throw malformed('has invalid characters');
+  if (/[^!-~]/.test(text)) throw malformedError('has invalid characters');
   session.receive(text);
   return session;
 }
@@ -150,10 +150,10 @@ function percentDecode(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    throw malformed('has a broken percent-encoding');
+    throw malformedError('has a broken percent-encoding');
   }
 }
 
-function malformed(problem: string): MalformedError {
+function malformedError(problem: string): MalformedError {
   return new MalformedError(`the session token ${problem}; send session.token unchanged, or begin a new session`);
 }

@@ -138,7 +138,7 @@ export class ShardClient implements AsyncDisposable {
     try {
       for (let failures = 1; ; failures++) {
         this.#closing.signal.throwIfAborted();
-        const owner = await wait(() => shards.ownerNow(shard), Infinity);
+        const owner = await wait(() => shards.currentOwner(shard), Infinity);
         if (owner === undefined) throw shards.noOwnerError(shard, call.timeoutMs);
         try {
           return await this.#request(owner, input ?? null, call, remainingMs());
@@ -146,7 +146,7 @@ export class ShardClient implements AsyncDisposable {
           if (!isQuorateError(cause) || cause === call.signal?.reason) throw cause;
           if (cause.outcome === 'unknown') uncertainAttempts++;
           if (!mayRepeat(cause, call.idempotent && uncertainAttempts < MAX_ATTEMPTS)) throw cause;
-          const hasMoved = (): true | undefined => shards.ownerNow(shard)?.token !== owner.token || undefined;
+          const hasMoved = (): true | undefined => shards.currentOwner(shard)?.token !== owner.token || undefined;
           await wait(hasMoved, backOffMs(BACKOFF, failures, shards.random));
           if (remainingMs() <= 0)
             throw new TimeoutError(`the owner of shard ${shard}`, call.timeoutMs, { outcome: 'failed', cause });

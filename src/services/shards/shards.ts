@@ -24,7 +24,7 @@ import { backgroundRetryOptions, retryCall, signalOf } from '../coordination/wai
 import { checkLabel } from '../engine-client/strings.js';
 import type { ShardOwnership, OwnedShard } from './ownership.js';
 import { agreeOnLayout, shardOf, ShardView, type ShardMember } from './layout.js';
-import { followStore, MemberTerm, type TermSettings } from './term.js';
+import { followStore, SessionMembership, type MembershipSettings } from './term.js';
 import { Waiters } from './waiters.js';
 
 /** Options of {@link openShards}. */
@@ -177,28 +177,28 @@ export class Shards implements AsyncDisposable {
   readonly random: (() => number) | undefined;
   /** @internal */
   readonly waiters: Waiters;
-  readonly #settings: TermSettings;
+  readonly #settings: MembershipSettings;
   readonly #address: string | null;
   readonly #feeds = new Set<Feed<ShardsStatus>>();
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
   /** This process's membership during its current store session. */
-  #term: MemberTerm | undefined;
+  #membership: SessionMembership | undefined;
   #isDraining = false;
 
   /** @param ttlMs - `null` for a process that takes no shards @internal */
-  constructor(settings: Omit<TermSettings, 'changed'>, { id, address }: ShardMember, ttlMs: number | null) {
+  constructor(settings: Omit<MembershipSettings, 'changed'>, { id, address }: ShardMember, ttlMs: number | null) {
     this.id = id;
     this.owns = ttlMs !== null;
     this.clock = settings.clock;
     this.random = randomOf(settings.store);
     this.waiters = new Waiters(settings.clock, `the shards ${settings.name}`);
     this.#address = address;
-    this.#settings = { ...settings, changed: () => this.#changed() };
+    this.#settings = { ...settings, changed: () => this.#notifyChange() };
     const drain = async (handlersEnded?: Promise<unknown>): Promise<void> => {
       await handlersEnded;
       this.#isDraining = true;
-      await this.#term?.drain();
+      await this.#membership?.drain();
     };
     const release = addWork({ kind: 'background', owner: settings.store, drain });
     this.#running = holdProcessUntil(settings.clock, this.#run(ttlMs)).finally(release);
@@ -226,7 +226,7 @@ export class Shards implements AsyncDisposable {
     checkOptionKeys('ownerOf', checkOptions('options', options), 'signal timeoutMs', this.#settings.logging);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 30_000, { min: 0, max: Infinity, integer: false });
     const [shard, signal] = [this.shardOf(key), checkSignal(options.signal)];
-    const owner = await this.waiters.until(() => this.ownerNow(shard), { timeoutMs, signal });
+    const owner = await this.waiters.until(() => this.currentOwner(shard), { timeoutMs, signal });
     if (owner === undefined) throw this.noOwnerError(shard, timeoutMs);
     return owner;
   }
@@ -284,7 +284,7 @@ export class Shards implements AsyncDisposable {
    */
   async close(): Promise<void> {
     this.#closing.abort(new ClosedError(`the shard set ${this.#settings.name}`));
-    await this.#term?.leave();
+    await this.#membership?.leave();
     await this.#running;
   }
 
@@ -299,18 +299,18 @@ export class Shards implements AsyncDisposable {
    *
    * @internal
    */
-  ownerNow(shard: number): ShardOwner | undefined {
+  currentOwner(shard: number): ShardOwner | undefined {
     const owner = this.#settings.view.owners.get(shard);
     if (owner === undefined || owner.term === '') return undefined;
     const { id, address, token, term } = owner;
     const isLocal = this.owned(shard)?.token === token;
-    const pointsToSelf = term === this.#term?.record.term || (address !== null && address === this.#address);
+    const pointsToSelf = term === this.#membership?.record.term || (address !== null && address === this.#address);
     return pointsToSelf && !isLocal ? undefined : { id, address, shard, token, isLocal };
   }
 
   /** Counts a failure that `run` has caught, as if it had thrown. @internal */
-  failed(shard: number): void {
-    this.#term?.failed(shard);
+  recordFailure(shard: number): void {
+    this.#membership?.recordFailure(shard);
   }
 
   /** @internal */
@@ -321,11 +321,11 @@ export class Shards implements AsyncDisposable {
   }
 
   #openOwnership(shard: number): ShardOwnership | undefined {
-    const ownership = this.#term?.ownerships.get(shard);
+    const ownership = this.#membership?.ownerships.get(shard);
     return ownership?.isOpen === true ? ownership : undefined;
   }
 
-  #changed(): void {
+  #notifyChange(): void {
     this.waiters.changed();
     for (const feed of this.#feeds) feed.changed();
   }
@@ -347,7 +347,7 @@ export class Shards implements AsyncDisposable {
     for (const feed of this.#feeds) feed.end();
   }
 
-  /** Runs one term: this process's membership for the lifetime of one store session. */
+  /** Runs this process's membership for the lifetime of one store session. */
   async #serve(ttlMs: number): Promise<void> {
     const { store, report } = this.#settings;
     const { signal } = this.#closing;
@@ -356,9 +356,9 @@ export class Shards implements AsyncDisposable {
     if (signal.aborted) return session.close();
     // Including the session id keeps this unique even if processes share a random seed.
     const term = `${randomLabel(store)}.${checkName(session.id)}`;
-    const settings = { ...this.#settings, previousTerm: this.#term?.record.term };
-    this.#term = new MemberTerm(settings, session, { id: this.id, address: this.#address, term });
-    if (this.#isDraining) await this.#term.drain();
-    await this.#term.run();
+    const settings = { ...this.#settings, previousMembershipId: this.#membership?.record.term };
+    this.#membership = new SessionMembership(settings, session, { id: this.id, address: this.#address, term });
+    if (this.#isDraining) await this.#membership.drain();
+    await this.#membership.run();
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Keeps one process's shards in line with the assignment plan, by creating and deleting ownership keys in the store.
- * The keys are bound to a store session. A term is the membership of a process during one session, and `record.term` is
- * its id.
+ * The keys are bound to a store session. A process joins anew in each session, and the stored field `term` is the id of
+ * that membership.
  */
 import { isQuorateError } from '../../base/core/errors.js';
 import type { LogOptions } from '../../base/core/report.js';
@@ -16,14 +16,14 @@ import { ShardOwnership, type OwnershipOptions } from './ownership.js';
 import { prefixOf, requireLayout, type Layout, type ShardView, type ShardMemberRecord } from './layout.js';
 import { isCurrent, planPreferred, PROTOCOL_VERSION } from './plan.js';
 
-/** The settings shared by all terms of a member. */
-export interface TermSettings extends Omit<OwnershipOptions, 'failed'>, Layout {
+/** The settings shared by all memberships of a process. */
+export interface MembershipSettings extends Omit<OwnershipOptions, 'failed'>, Layout {
   readonly store: CoordinationStore;
   readonly view: ShardView;
   /** When `joinDelayMs` ends, by the clock. */
   readonly waitsUntil?: number;
-  /** This process's previous term, whose work has ended. The store may still have its keys after an outage. */
-  readonly previousTerm?: string | undefined;
+  /** The id of the previous membership, whose work has ended. The store may still have its keys after an outage. */
+  readonly previousMembershipId?: string | undefined;
   /**
    * Whether the leftover shards of an uneven division are assigned by member name, instead of staying with their
    * current owners.
@@ -39,7 +39,11 @@ export interface TermSettings extends Omit<OwnershipOptions, 'failed'>, Layout {
  *
  * @throws the reason of the signal; QuorateError with code `layout-differs`
  */
-export async function followStore(settings: TermSettings, signal: AbortSignal, changed: () => void): Promise<void> {
+export async function followStore(
+  settings: MembershipSettings,
+  signal: AbortSignal,
+  changed: () => void,
+): Promise<void> {
   const { store, name, view, report } = settings;
   for await (const event of store.watch(prefixOf(name), { signal, onError: report })) {
     view.apply(event);
@@ -61,13 +65,13 @@ const BACKOFF = { backoffMs: 50, maxBackoffMs: 2000 };
  * Membership in a shard set for the lifetime of one session. It is a reconciliation loop that acts only on the watched
  * view, so a write whose answer is lost needs no special handling.
  */
-export class MemberTerm {
+export class SessionMembership {
   readonly record: ShardMemberRecord;
   readonly ownerships = new Map<number, ShardOwnership>();
-  readonly #settings: TermSettings;
+  readonly #settings: MembershipSettings;
   readonly #session: Session;
   readonly #prefix: string;
-  readonly #pause: WakeablePause;
+  readonly #wakeUp: WakeablePause;
   /**
    * The last fencing token that this member used or gave up, by shard. The cached view may still show an ownership key
    * that is already deleted, so work is never started twice with the same token.
@@ -80,12 +84,12 @@ export class MemberTerm {
   #predecessors: { readonly term: string; readonly revision: bigint }[] | undefined;
   #isLeaving = false;
 
-  constructor(settings: TermSettings, session: Session, record: ShardMemberRecord) {
+  constructor(settings: MembershipSettings, session: Session, record: ShardMemberRecord) {
     this.#settings = settings;
     this.#session = session;
     this.record = record;
     this.#prefix = prefixOf(settings.name);
-    this.#pause = new WakeablePause(settings.clock);
+    this.#wakeUp = new WakeablePause(settings.clock);
     this.#failures = new ShardFailures(settings.clock);
   }
 
@@ -98,7 +102,7 @@ export class MemberTerm {
         this.#dropLost();
         this.#resetIfAllFail();
         if (reconciling === undefined) reconciling = this.#reconcileLoop();
-        else this.#pause.wake();
+        else this.#wakeUp.wake();
         this.#settings.changed();
       });
     } catch (error) {
@@ -119,12 +123,12 @@ export class MemberTerm {
   /** Ends the work on all shards, and takes no more. */
   async drain(): Promise<void> {
     this.#isLeaving = true;
-    this.#pause.wake();
+    this.#wakeUp.wake();
     await Promise.all(Array.from(this.ownerships.values(), (ownership) => (ownership.release(), ownership.ended)));
   }
 
   /** Counts a failure of the work on a shard. */
-  failed(shard: number): void {
+  recordFailure(shard: number): void {
     const now = this.#settings.clock.now();
     const isSlowFailureUsual = [...this.#settings.view.members.values()].every(
       ({ prefers }) => prefers?.hadSlowFailure === true,
@@ -132,7 +136,7 @@ export class MemberTerm {
     this.#failures.add(shard, now - (this.#attemptStarts.get(shard) ?? now), isSlowFailureUsual);
     this.#attemptStarts.set(shard, now);
     this.#resetIfAllFail();
-    this.#pause.wake();
+    this.#wakeUp.wake();
   }
 
   /**
@@ -171,7 +175,7 @@ export class MemberTerm {
       const writes = this.#reconcile().slice(0, MAX_WRITES);
       if (writes.length === 0) rounds = 0;
       await Promise.all(writes.map((write) => withTimeout(limit, write).catch(onWriteError)));
-      await this.#pause.wait(
+      await this.#wakeUp.wait(
         rounds === 0 ? nextPreferenceChangeMs : backOffMs(BACKOFF, rounds, randomOf(store)),
         signal,
       );
@@ -223,12 +227,12 @@ export class MemberTerm {
   }
 
   /**
-   * Returns the remaining part of `joinDelayMs`. The delay applies only to the first term. Otherwise, after a store
+   * Returns the remaining part of `joinDelayMs`. The delay applies only to the first join. Otherwise, after a store
    * outage, the first process to reconnect would keep all shards while the others wait.
    */
   #joinDelayLeftMs(): number {
-    const { clock, waitsUntil = -Infinity, previousTerm } = this.#settings;
-    return previousTerm === undefined ? Math.max(0, waitsUntil - clock.now()) : 0;
+    const { clock, waitsUntil = -Infinity, previousMembershipId } = this.#settings;
+    return previousMembershipId === undefined ? Math.max(0, waitsUntil - clock.now()) : 0;
   }
 
   /**
@@ -258,7 +262,8 @@ export class MemberTerm {
     const [owner, ownership] = [this.#settings.view.owners.get(shard), this.ownerships.get(shard)];
     if (ownership !== undefined) return void (isAssigned || ownership.release());
     if (owner === undefined) return isAssigned ? this.#put(`owners/${shard}`, this.record) : undefined;
-    if (owner.term === this.#settings.previousTerm) return this.#delete(`owners/${shard}`, { ifRevision: owner.token });
+    if (owner.term === this.#settings.previousMembershipId)
+      return this.#delete(`owners/${shard}`, { ifRevision: owner.token });
     if (owner.term !== this.record.term) return undefined;
     const isFresh = this.#spentTokens.get(shard) !== owner.token;
     this.#spentTokens.set(shard, owner.token);
@@ -276,7 +281,7 @@ export class MemberTerm {
   }
 
   #startOwnership(shard: number, token: bigint): void {
-    const settings = { ...this.#settings, failed: () => this.failed(shard) };
+    const settings = { ...this.#settings, failed: () => this.recordFailure(shard) };
     const ownership = new ShardOwnership(
       { shard, token, key: `${this.#prefix}owners/${shard}` },
       this.#session,
@@ -286,7 +291,7 @@ export class MemberTerm {
     this.#attemptStarts.set(shard, settings.clock.now());
     void ownership.ended.then(() => {
       this.ownerships.delete(shard);
-      this.#pause.wake();
+      this.#wakeUp.wake();
     });
   }
 }

@@ -136,7 +136,7 @@ export class Appender {
   }
 
   /** Appends inside the user's transaction, without queueing or retries. */
-  async appendIn(query: DriverQuery, request: AppendRequest): Promise<AppendResult<null>> {
+  async appendInTransaction(query: DriverQuery, request: AppendRequest): Promise<AppendResult<null>> {
     const { log } = this;
     const { engine, closed } = log.link;
     if (!engine.caps.transactions)
@@ -144,11 +144,11 @@ export class Appender {
     checkSize(request);
     await request.checked;
     if (closed.aborted) throw new ClosedError('Streams');
-    return log.useIn(query, async (info) => {
+    return log.useInTransaction(query, async (info) => {
       const appends = this.#split(info, request);
       if (info.versioned && !request.records.every(({ id }) => log.link.isOwnId(id))) mayReuseIds.add(log.link);
       const answers = await new IdCollisionResolver(engine, info, { query }).append(appends);
-      return { ...resultOf(info, appends, answers), position: null };
+      return { ...combineResults(info, appends, answers), position: null };
     });
   }
 
@@ -231,14 +231,14 @@ export class Appender {
     };
     if (this.#info !== info) this.#queue.requeue();
     this.#info = info;
-    const results = await Promise.allSettled((isSlow ? byPartition(splitCalls) : [splitCalls]).map(write));
+    const results = await Promise.allSettled((isSlow ? groupByPartition(splitCalls) : [splitCalls]).map(write));
     const errors = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));
     if (errors.length > 0) throw errors.find((error) => meaningOf(error).outcome === 'unknown') ?? errors[0];
   }
 
   #settle(info: StreamInfo, { call, appends, isRepeat }: SplitCall, answers: readonly Appended[]): void {
     try {
-      call.result.resolve(resultOf(info, appends, answers));
+      call.result.resolve(combineResults(info, appends, answers));
       this.#finish(call);
     } catch (error) {
       void this.#retryOrFail(call, answers[0]!, isRepeat && appends.length > 1 ? withUnknownOutcome(error) : error);
@@ -308,7 +308,7 @@ export class Appender {
  * Groups calls by partition, provided that all have `mayBePassed` and therefore a single append. Otherwise returns one
  * group.
  */
-function byPartition(all: readonly SplitCall[]): (readonly SplitCall[])[] {
+function groupByPartition(all: readonly SplitCall[]): (readonly SplitCall[])[] {
   if (all.some(({ call }) => call.mayBePassed !== true)) return [all];
   const partitions = new Set(all.map(({ appends }) => appends[0]!.partition));
   return Array.from(partitions, (partition) => all.filter(({ appends }) => appends[0]!.partition === partition));
@@ -334,7 +334,7 @@ function checkSize({ records, expected }: AppendRequest): number {
  * Combines the engine's per-partition responses into the result of one call.
  * @throws the error of the first append that the engine rejected
  */
-function resultOf(info: StreamInfo, appends: readonly Append[], answers: readonly Appended[]): AppendResult {
+function combineResults(info: StreamInfo, appends: readonly Append[], answers: readonly Appended[]): AppendResult {
   const offsets = new Map<number, number>();
   let added = 0;
   let version: number | null = null;

@@ -30,7 +30,7 @@ export class Cursor {
   readonly #opened: OpenedStream;
   readonly #report: Report;
   readonly #truncationCheck: TruncationCheck;
-  readonly #pause: WakeablePause;
+  readonly #wakeUp: WakeablePause;
   /**
    * The partitions that may have unread records, in read order. The value is the partition's end offset, if all
    * wake-ups reported the same offset.
@@ -53,7 +53,7 @@ export class Cursor {
     this.#opened = opened;
     this.#truncationCheck = truncationCheck;
     this.#report = throttleReports(log.link.clock, report);
-    this.#pause = new WakeablePause(log.link.clock);
+    this.#wakeUp = new WakeablePause(log.link.clock);
     this.offsets = new Map(offsets);
     this.#pendingPartitions = new Map(Array.from(offsets.keys(), (partition) => [partition, undefined]));
     this.#readAhead = new ReadAhead(log, opened.info);
@@ -69,7 +69,7 @@ export class Cursor {
   wake(partition: number, end?: number): void {
     const differs = this.#pendingPartitions.has(partition) && this.#pendingPartitions.get(partition) !== end;
     this.#pendingPartitions.set(partition, differs ? undefined : end);
-    this.#pause.wake();
+    this.#wakeUp.wake();
   }
 
   /**
@@ -84,7 +84,7 @@ export class Cursor {
       for (;;) {
         signal.throwIfAborted();
         const [partition] = this.#pendingPartitions.keys();
-        if (partition === undefined) await holdProcessUntil(clock, this.#pause.wait(Infinity, signal));
+        if (partition === undefined) await holdProcessUntil(clock, this.#wakeUp.wait(Infinity, signal));
         else {
           const from = this.offsets.get(partition)!;
           const page = await this.#read(partition, from, signal, gate);

@@ -1,5 +1,5 @@
 /**
- * Long-term deduplication of records with user-supplied ("given") ids. A retried job or saga step can append the same
+ * Long-term deduplication of records with custom (user-supplied) ids. A retried job or saga step can append the same
  * record again hours later, so engines remember a hash of each such record's id, key and data. The hash excludes the
  * headers, because each attempt has different tracing headers.
  */
@@ -9,13 +9,13 @@ import { DEDUPE_WINDOW_MS, type NewRecord, type StreamInfo } from './engine.js';
 import { USER_ID_MARKER } from './id-collision-resolver.js';
 
 /** How long a given id is remembered unless newer ones evict it: seven days. */
-export const GIVEN_ID_WINDOW_MS = 604_800_000;
+export const CUSTOM_ID_WINDOW_MS = 604_800_000;
 
 /**
  * Returns the hash by which engines recognize a duplicate of this record, or `undefined` if its id was generated. The
  * hash is persisted, so the computation must not change.
  */
-export function givenDigest(
+export function customIdDigest(
   stream: StreamInfo,
   record: NewRecord & { readonly [USER_ID_MARKER]?: string },
 ): Digest | undefined {
@@ -30,6 +30,6 @@ export function givenDigest(
  *
  * @param evictedAt - when the newest evicted id was appended; `null` if none was evicted
  */
-export function givenIdWindowMs(evictedAt: number | null, now: number, minMs = DEDUPE_WINDOW_MS): number {
-  return Math.min(GIVEN_ID_WINDOW_MS, Math.max(minMs, Math.floor(now - (evictedAt ?? -Infinity))));
+export function customIdWindowMs(evictedAt: number | null, now: number, minMs = DEDUPE_WINDOW_MS): number {
+  return Math.min(CUSTOM_ID_WINDOW_MS, Math.max(minMs, Math.floor(now - (evictedAt ?? -Infinity))));
 }

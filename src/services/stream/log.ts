@@ -72,7 +72,7 @@ export class Log {
   }
 
   /** Reads the stream's current settings in one attempt; `undefined` if it does not exist. Creates nothing. */
-  async stored(signal: AbortSignal): Promise<StreamInfo | undefined> {
+  async readStoredInfo(signal: AbortSignal): Promise<StreamInfo | undefined> {
     const { engine } = this.link;
     if (engine.find !== undefined) return engine.find(this.name, { signal });
     return (await engine.list({ signal })).find(({ name }) => name === this.name);
@@ -87,7 +87,8 @@ export class Log {
     const { engine } = this.link;
     // A list may be incomplete, so only `find` proves that a stream is missing.
     return (
-      engine.find !== undefined && (await this.link.call(callerSignal, (signal) => this.stored(signal))) === undefined
+      engine.find !== undefined &&
+      (await this.link.call(callerSignal, (signal) => this.readStoredInfo(signal))) === undefined
     );
   }
 
@@ -109,7 +110,7 @@ export class Log {
    * Makes one attempt at a request inside the user's transaction. It uses no other connection, since the pool may have
    * none free.
    */
-  async useIn<Result>(query: DriverQuery, request: (info: StreamInfo) => Promise<Result>): Promise<Result> {
+  async useInTransaction<Result>(query: DriverQuery, request: (info: StreamInfo) => Promise<Result>): Promise<Result> {
     if (this.#opened !== undefined) return this.evictIfDeleted(this.#opened, request(this.#opened.info));
     const result = await request(await this.#openInEngine({ query }));
     // A rollback would undo a stream that the transaction created, so its info must not be cached. Open the stream

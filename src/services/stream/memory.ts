@@ -9,7 +9,7 @@ import { LINK_KEYS } from '../engine-client/link.js';
 import { RecentRecordIds } from './embedded/tables.js';
 import * as Engine from './engine.js';
 import { keyErased, streamDeleted, streamFull, trimmed, versionConflict } from './errors.js';
-import { GIVEN_ID_WINDOW_MS, givenDigest, givenIdWindowMs } from './given-ids.js';
+import { CUSTOM_ID_WINDOW_MS, customIdDigest, customIdWindowMs } from './given-ids.js';
 import { storeGroups } from './groups/store-groups.js';
 import { canCreateStream, tooManyStreams } from './stream-count.js';
 import { Streams, type StreamsOptions } from './streams.js';
@@ -41,17 +41,17 @@ class Partition {
     info: Engine.StreamInfo,
     { records, expected }: Engine.Append,
     time: number,
-    givenIds: RecentRecordIds,
+    customIds: RecentRecordIds,
   ): Engine.Appended {
     for (const [id, recent] of this.recentIds) {
       if (time - recent.time <= Engine.DEDUPE_WINDOW_MS) break;
       this.recentIds.delete(id);
     }
     const ids = new Set<string>();
-    const digests = new Map(records.map((record) => [record, givenDigest(info, record)]));
+    const digests = new Map(records.map((record) => [record, customIdDigest(info, record)]));
     const duplicateVersions = records.map((record) => {
       const digest = this.keys.get(record.key!) === null ? undefined : digests.get(record);
-      return digest && givenIds.versionOf(digest);
+      return digest && customIds.versionOf(digest);
     });
     const newRecords = records.filter(
       ({ id }, at) => duplicateVersions[at] === undefined && !this.recentIds.has(id) && !ids.has(id) && ids.add(id),
@@ -68,7 +68,7 @@ class Partition {
       this.records.push(stored);
       this.recentIds.set(record.id, { time, version });
       const digest = digests.get(record);
-      if (digest !== undefined) givenIds.add(digest, version ?? 0, time);
+      if (digest !== undefined) customIds.add(digest, version ?? 0, time);
       this.bytes += Engine.recordBytes(record);
     }
     const version = info.versioned
@@ -139,7 +139,7 @@ export class MemoryStreamEngine implements Engine.StreamEngine {
   readonly #streams = new Map<string, { info: Engine.StreamInfo; readonly partitions: readonly Partition[] }>();
   readonly #watchers = new Set<(id: string, partition: number | null) => void>();
   /** The digests of the records with user-supplied ids, which are deduplicated over a longer window. */
-  readonly #givenIds = new RecentRecordIds([], GIVEN_ID_WINDOW_MS);
+  readonly #customIds = new RecentRecordIds([], CUSTOM_ID_WINDOW_MS);
   #isClosed = false;
 
   /** @param store - stores the consumer groups, and is closed with the engine */
@@ -172,8 +172,8 @@ export class MemoryStreamEngine implements Engine.StreamEngine {
   async append(stream: Engine.StreamInfo, appends: readonly Engine.Append[]): EngineResult<'append'> {
     const { info, partitions } = this.#find(stream);
     const time = Math.floor(this.#clock.wall());
-    this.#givenIds.expire(time);
-    const answers = appends.map((append) => partitions[append.partition]!.append(info, append, time, this.#givenIds));
+    this.#customIds.expire(time);
+    const answers = appends.map((append) => partitions[append.partition]!.append(info, append, time, this.#customIds));
     for (const { partition } of appends) for (const wake of this.#watchers) wake(info.id, partition);
     return answers;
   }
@@ -201,7 +201,7 @@ export class MemoryStreamEngine implements Engine.StreamEngine {
 
   async deduplicationWindowMs(stream: Engine.StreamInfo): Promise<number> {
     this.#find(stream);
-    return givenIdWindowMs(this.#givenIds.evictedAt, this.#clock.wall());
+    return customIdWindowMs(this.#customIds.evictedAt, this.#clock.wall());
   }
 
   async readKey(

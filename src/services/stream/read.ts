@@ -168,7 +168,7 @@ export async function* readKey(
     if (!hasMore) return undefined;
     const page = await (query === undefined
       ? log.call(callerSignal, (info, signal) => read(info, { signal }))
-      : log.useIn(query, (info) => read(info, { query, signal: callerSignal })));
+      : log.useInTransaction(query, (info) => read(info, { query, signal: callerSignal })));
     afterVersion = page.records.at(-1)?.version ?? page.version;
     hasMore = afterVersion < page.version;
     return page;

@@ -159,7 +159,7 @@ export class Stream<Input = unknown, Data = Input> {
     validation?.catch(() => null); // the append rejects with this error, unless it fails earlier
     return traceAppend<AppendResult<Position | null>>(this.name, records, (records) => {
       const request = { records, expected, mayBePassed, checked: validation, signal };
-      return query === undefined ? appender.append(request) : appender.appendIn(query, request);
+      return query === undefined ? appender.append(request) : appender.appendInTransaction(query, request);
     }).catch((error: unknown) => {
       throw isOwnTimeout(error, signal) ? withCallerStack(error) : error;
     });
@@ -256,7 +256,7 @@ export class Stream<Input = unknown, Data = Input> {
       const { engine } = this.#log.link;
       const bounds = await engine.bounds(info, { signal });
       const deduplicationWindowMs = await engine.deduplicationWindowMs?.(info, { signal });
-      const { maxBytes, maxAgeMs } = (await this.#log.stored(signal)) ?? info;
+      const { maxBytes, maxAgeMs } = (await this.#log.readStoredInfo(signal)) ?? info;
       return {
         ...info,
         maxBytes,

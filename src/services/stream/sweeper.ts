@@ -22,7 +22,7 @@ const REFRESH_BYTES = 1024 ** 2;
  */
 export class Sweeper {
   readonly #log: Log;
-  readonly #pause: WakeablePause;
+  readonly #wakeUp: WakeablePause;
   readonly #stopped = new AbortController();
   #info: StreamInfo;
   #refreshedAt: number;
@@ -33,7 +33,7 @@ export class Sweeper {
     this.#log = log;
     this.#info = info;
     this.#refreshedAt = clock.now();
-    this.#pause = new WakeablePause(clock);
+    this.#wakeUp = new WakeablePause(clock);
     if (!info.versioned && engine.caps.administers)
       void outsideTrace(() => this.#run()).finally(linkAbort(this.#stopped, [closed]));
   }
@@ -44,7 +44,7 @@ export class Sweeper {
     const isBeyondSlack = this.#appendedBytes >= (this.#info.maxBytes ?? Infinity) * SLACK;
     if (!isBeyondSlack && !(this.#appendedBytes >= REFRESH_BYTES && this.#mayRefresh)) return;
     this.#appendedBytes = 0;
-    this.#pause.wake();
+    this.#wakeUp.wake();
   }
 
   stop(): void {
@@ -71,7 +71,7 @@ export class Sweeper {
         (await retryForever({ ...BACK_OFF, clock, random, signal }, sweep, onFailure).catch(() => null));
       if (hasMore === null) return;
       const everyMs = Math.min(Math.max((maxAgeMs ?? Infinity) * SLACK, MIN_INTERVAL_MS), MAX_INTERVAL_MS);
-      await (hasMore ? sleepInBackground(clock, STEP_DELAY_MS, signal) : this.#pause.wait(everyMs, signal));
+      await (hasMore ? sleepInBackground(clock, STEP_DELAY_MS, signal) : this.#wakeUp.wait(everyMs, signal));
     }
   }
 
@@ -80,7 +80,7 @@ export class Sweeper {
     const { link } = this.#log;
     this.#refreshedAt = link.clock.now();
     const stored = await link
-      .attempt(this.#stopped.signal, (signal) => this.#log.stored(signal))
+      .attempt(this.#stopped.signal, (signal) => this.#log.readStoredInfo(signal))
       .catch(() => this.#info);
     if (stored?.id === this.#info.id) this.#info = stored;
     else if (link.engine.find !== undefined) this.stop(); // the stream was deleted

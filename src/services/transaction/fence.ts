@@ -207,13 +207,15 @@ export class BranchFence {
       undoes !== undefined && !(await this.#wasDone(query, { ...operation, operation: undoes }, rowKey[2]));
     const isNew = await this.#insertRow(query, rowKey, rowKey[2], insert, hasNothingToUndo ? null : result);
     if (isNew) return hasNothingToUndo ? 'empty' : 'first';
-    return (await this.#insertedBy(query, rowKey)) === rowKey[2] ? 'repeated' : 'late';
+    return (await this.#readInsertedBy(query, rowKey)) === rowKey[2] ? 'repeated' : 'late';
   }
 
   /** Whether an operation was done. If not, inserts its row, which blocks it permanently. */
   async #wasDone(query: DriverQuery, operation: FencedOperation, insertedBy: string): Promise<boolean> {
     const rowKey = rowKeyOf(operation);
-    return !(await this.#insertRow(query, rowKey, insertedBy)) && (await this.#insertedBy(query, rowKey)) === rowKey[2];
+    return (
+      !(await this.#insertRow(query, rowKey, insertedBy)) && (await this.#readInsertedBy(query, rowKey)) === rowKey[2]
+    );
   }
 
   /** @returns `true` if the row was inserted, `false` if it already existed */
@@ -236,7 +238,7 @@ export class BranchFence {
     }
   }
 
-  async #insertedBy(query: DriverQuery, rowKey: RowKey): Promise<unknown> {
+  async #readInsertedBy(query: DriverQuery, rowKey: RowKey): Promise<unknown> {
     const [row] = await this.#select(query, ...rowKey);
     return row?.['inserted_by'];
   }

@@ -10,7 +10,7 @@ export const MARK = '~';
 export const BEGIN = `${MARK}begin `;
 
 /** The name prefix of the record written when a coordinator releases its lease. The fencing token follows. */
-export const PAUSE = `${MARK}pause `;
+export const SUSPENSION = `${MARK}pause `;
 
 /** The name prefix of a record that holds an event's value or a timeout marker. The event's name follows. */
 export const EVENT = `${MARK}event `;

@@ -5,7 +5,7 @@ import { tryOrUndefined } from '../../base/core/callback-results.js';
 import type { Transport } from '../../base/core/transport.js';
 import type { MemberProblem } from '../../replication/log/problems.js';
 import type { ReplicatedLogStatus } from '../../replication/log/replicated-log.js';
-import { isDetached, stopsMember } from './cluster.js';
+import { isDetached, isBlockingProblem } from './cluster.js';
 import type { PartEvent } from './part.js';
 
 /**
@@ -79,7 +79,7 @@ export class AbsenceTracker {
     const others = isDetached({ id, problems }) ? [] : Object.keys(addresses).filter((member) => member !== id);
     for (const member of this.#absences.keys()) if (!others.includes(member)) this.#absences.delete(member);
     for (const member of others) {
-      const problem = problems.find((candidate) => candidate.member === member && stopsMember(candidate));
+      const problem = problems.find((candidate) => candidate.member === member && isBlockingProblem(candidate));
       const lastSeenAt = now - (status.peers?.find((peer) => peer.id === member)?.silentMs ?? 0);
       if (problem === undefined) this.#checkRecovery(member, leader, lastSeenAt);
       else if (problem.reason !== 'never-up') this.#recordAbsence(problem, lastSeenAt);

@@ -29,7 +29,7 @@ export type Inspected =
 export function expandApps(inspected: Inspected): PartsOrEngines {
   const app = partsOf(inspected);
   if (app !== undefined) return inspectablePartsOf(app);
-  if (appsIn(inspected).length === 0) return inspected as PartsOrEngines;
+  if (listApps(inspected).length === 0) return inspected as PartsOrEngines;
   const entries = Object.entries<object>(inspected).flatMap(([name, part]): [string, object][] => {
     const app = partsOf(part);
     if (app === undefined) return [[name, part]];
@@ -60,14 +60,14 @@ function storedSagas(app: AppParts, store: TransactionStore): Part & { readonly 
   };
 }
 
-function appsIn(inspected: Inspected): [name: string, app: App][] {
+function listApps(inspected: Inspected): [name: string, app: App][] {
   const named = partsOf(inspected) === undefined ? (Object(inspected) as object) : { app: inspected };
   return Object.entries(named as Record<string, App>).filter(([, part]) => partsOf(part) !== undefined);
 }
 
 /** The metrics of the given apps, which are counted until the signal aborts; `null` if there is no app. */
 export function createAppMetrics(inspected: Inspected, options: InspectOptions, signal: AbortSignal): Metrics | null {
-  const apps = appsIn(inspected);
+  const apps = listApps(inspected);
   if (apps.length === 0) return null;
   const metrics = new Metrics(pickOptions(options, 'onError log'));
   const metricsOptions = { ...pickOptions(options, 'clock onError log'), signal };

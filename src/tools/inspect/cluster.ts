@@ -226,7 +226,7 @@ const clusterWideReasons: readonly string[] = ['no-majority', 'no-leader'];
 const nonBlockingReasons: readonly string[] = ['clock-differs', 'state-differs', 'version-differs', 'journal-reverted'];
 
 /** Whether a problem keeps its member from taking part. */
-export function stopsMember({ reason, isRunning }: MemberProblem): boolean {
+export function isBlockingProblem({ reason, isRunning }: MemberProblem): boolean {
   return !isRunning && !clusterWideReasons.includes(reason) && !nonBlockingReasons.includes(reason);
 }
 
@@ -240,7 +240,7 @@ function buildMemberView(
   const peer = observer.peers.get(id);
   const problems = [...(ownStatus?.problems ?? []), ...observer.problems];
   const memberProblems = problems.filter(({ member, reason }) => member === id && !clusterWideReasons.includes(reason));
-  const blockingProblem = memberProblems.find(stopsMember);
+  const blockingProblem = memberProblems.find(isBlockingProblem);
   const isUnknown = blockingProblem === undefined && isDetached(observer);
   const since =
     blockingProblem === undefined ? Infinity : Math.min(...all.map(({ awaySince }) => awaySince.get(id) ?? Infinity));

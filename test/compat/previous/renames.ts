@@ -52,7 +52,10 @@ export const RENAMES: readonly Rename[] = [
     file: 'tools/inspect/cluster.ts',
     exports: { howManyMayFail: 'majorityFaultTolerance', clusterViewOf: 'buildClusterView' },
   },
-  { file: 'tools/supervisor/fleet/view.ts', exports: { statusOf: 'toFleetStatus' } },
+  { file: 'tools/supervisor/fleet/view.ts', exports: { statusOf: 'toFleetStatus', optionsIn: 'targetOptionsOf' } },
+  { file: 'tools/supervisor/rollout/changes.ts', exports: { firstRecord: 'initialChangeRecord' } },
+  { file: 'tools/testing/explorer/machine-symmetry.ts', exports: { renameBy: 'createRename' } },
+  { file: 'services/transaction/coordinator/errors.ts', exports: { isFinal: 'isNonRetryable' } },
   { file: 'tools/supervisor/rollout/rollout.ts', exports: { judge: 'decideFromVerdicts' } },
   {
     file: 'tools/supervisor/run/processes.ts',

@@ -2,7 +2,7 @@ import { createPool, type Pool } from 'mysql2/promise';
 import pg from 'pg';
 import { expect, it } from 'vitest';
 import { BranchFence, type Database, mysqlDatabase, postgresDatabase } from '../../../src/entries/transaction.js';
-import { isFinal } from '../../../src/services/transaction/coordinator/errors.js';
+import { isNonRetryable } from '../../../src/services/transaction/coordinator/errors.js';
 import { ALL_SERVERS, onDatabases } from '../../services/transaction/databases.js';
 
 onDatabases(ALL_SERVERS, 'permissions', (here) => {
@@ -40,7 +40,7 @@ onDatabases(ALL_SERVERS, 'permissions', (here) => {
       code: 'no-permission',
       message: expect.stringMatching(/quorate_fence.*grant/) as string,
     });
-    expect(isFinal(refused)).toBe(true);
+    expect(isNonRetryable(refused)).toBe(true);
   });
 
   it('suggests checking the connection settings when the database does not exist', async () => {
@@ -49,7 +49,7 @@ onDatabases(ALL_SERVERS, 'permissions', (here) => {
       code: 'database-unavailable',
       message: expect.stringMatching(/check host, user, password and database/) as string,
     });
-    expect(isFinal(refused)).toBe(true);
+    expect(isNonRetryable(refused)).toBe(true);
   });
 
   it('explains a rejected login, and treats it as retryable since the password may be changing', async () => {
@@ -57,6 +57,6 @@ onDatabases(ALL_SERVERS, 'permissions', (here) => {
     expect(refused).toMatchObject({
       message: expect.stringMatching(/check host, user, password and database/) as string,
     });
-    expect(isFinal(refused)).toBe(false);
+    expect(isNonRetryable(refused)).toBe(false);
   });
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import {
   confirmChange,
-  firstRecord,
+  initialChangeRecord,
   keyOf,
   toStartSpec,
   withTarget,
@@ -9,7 +9,7 @@ import {
 } from '../../../src/tools/supervisor/rollout/changes.js';
 
 const OLD = toStartSpec({ command: ['web'], env: { A: '1', B: '2' } }, '1');
-const FIRST = firstRecord({ web: OLD });
+const FIRST = initialChangeRecord({ web: OLD });
 const NEW = { starts: { web: { ...OLD, version: '2' } }, isDeployed: false };
 
 /** Builds three ready members, with `overrides` applied to b. */

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { withSource } from '../../../src/tools/supervisor/fleet/fetches.js';
 import {
   membersOf,
-  optionsIn,
+  targetOptionsOf,
   fallbackControllerOf,
   toFleetStatus,
   withPlan,
@@ -65,7 +65,7 @@ it('a fleet member gets new options only in its turn, and is unready until it re
   };
   const view = planned('/new', 2n, planned('/old', 1n, viewWith({})));
   Object.assign(view.record.change!.versions, { 'a/web': '1' });
-  expect(['a', 'b'].map((host) => optionsIn(view, host, 'web').cwd)).toEqual(['/new', '/old']);
+  expect(['a', 'b'].map((host) => targetOptionsOf(view, host, 'web').cwd)).toEqual(['/new', '/old']);
   const readiness = ['0', '1'].map((change) => {
     Object.assign(view.hosts.get('a')!.programs[0]!, { change });
     return membersOf(view)[0]!.isReady;

@@ -44,7 +44,7 @@ export function appState<State extends AnyState>(
 ): State {
   const { state } = options;
   const shares = splitMaxBytes(options);
-  const jobs = jobsState({ maxBytes: shares.jobs, ledForMs: msSinceLeaderChange });
+  const jobs = jobsState({ maxBytes: shares.jobs, msSinceElection: msSinceLeaderChange });
   const settings = checkClientSettings({ ...options, state: state ?? jobs });
   if (state !== undefined && !new Store(state, null).canRedo)
     throw new InvalidOptionError(

@@ -34,7 +34,7 @@ export class EmbeddedEngine implements StoreEngine {
   }
 
   /** Returns the store's commands and queries, bound to an abort signal. */
-  #callsFor(signal: AbortSignal | undefined): Calls<typeof storeState> {
+  #bindCalls(signal: AbortSignal | undefined): Calls<typeof storeState> {
     if (signal === undefined) return this.#calls;
     const calls = this.#callsBySignal.get(signal) ?? this.#access.with({ signal });
     this.#callsBySignal.set(signal, calls);
@@ -58,12 +58,12 @@ export class EmbeddedEngine implements StoreEngine {
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
-    const row = this.#markAnswered(await this.#callsFor(signal).get(toBinary(key)));
+    const row = this.#markAnswered(await this.#bindCalls(signal).get(toBinary(key)));
     return row === null ? null : toEntry([toBinary(key), row]);
   }
 
   put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
-    const written = this.#callsFor(signal).put(
+    const written = this.#bindCalls(signal).put(
       toBinary(key),
       toBinary(value),
       conditions.session,
@@ -85,7 +85,7 @@ export class EmbeddedEngine implements StoreEngine {
   ): Promise<Enqueued> {
     const key = prefix + name;
     try {
-      const calls = this.#callsFor(signal);
+      const calls = this.#bindCalls(signal);
       const pending = calls.enqueue(toBinary(prefix), toBinary(key), toBinary(value), session);
       const [revision, previous] = this.#markAnswered(await pending);
       return { revision: BigInt(revision), previous: previous && toEntry(previous) };
@@ -96,7 +96,7 @@ export class EmbeddedEngine implements StoreEngine {
 
   async delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {
     try {
-      return this.#markAnswered(await this.#callsFor(signal).remove(toBinary(key), encodeConditions(conditions)));
+      return this.#markAnswered(await this.#bindCalls(signal).remove(toBinary(key), encodeConditions(conditions)));
     } catch (error) {
       throw translateError('delete', error, key, conditions);
     }
@@ -106,7 +106,7 @@ export class EmbeddedEngine implements StoreEngine {
     const range = rangeOf(toBinary(prefix));
     const { roomBytes } = this.#access;
     const listing = readRowsPaged({ ...range, roomBytes, ...(limit !== undefined && { limit }) }, (page) =>
-      this.#callsFor(signal).range(page),
+      this.#bindCalls(signal).range(page),
     );
     const { rows, revision } = this.#markAnswered(await awaitCall('list', 'reads', listing));
     return { entries: rows.map(toEntry), revision: BigInt(revision) };
@@ -120,12 +120,12 @@ export class EmbeddedEngine implements StoreEngine {
   }
 
   async count(prefix: string, signal?: AbortSignal): Promise<number> {
-    const counting = this.#callsFor(signal).range({ ...rangeOf(toBinary(prefix)), limit: 0 });
+    const counting = this.#bindCalls(signal).range({ ...rangeOf(toBinary(prefix)), limit: 0 });
     return this.#markAnswered(await awaitCall('count', 'reads', counting)).count;
   }
 
   async previous(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null> {
-    const row = this.#markAnswered(await this.#callsFor(signal).previous(toBinary(prefix), Number(revision)));
+    const row = this.#markAnswered(await this.#bindCalls(signal).previous(toBinary(prefix), Number(revision)));
     return row && toEntry(row);
   }
 

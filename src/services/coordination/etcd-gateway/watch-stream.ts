@@ -29,7 +29,7 @@ interface Watch extends FeedListener {
    */
   after: number;
   /** Whether the watch has had no event in the current progress interval. */
-  isQuiet: boolean;
+  isIdle: boolean;
 }
 
 /** An item in the send queue. */
@@ -133,7 +133,7 @@ export class WatchStream implements FeedReader {
   }
 
   #create(spec: WatchSpec, revision: number): void {
-    const refusal = this.#admit(spec);
+    const refusal = this.#reserveWatch(spec);
     if (refusal !== null)
       return this.#respond(revision, { watch_id: NO_WATCH, created: true, canceled: true, cancel_reason: refusal });
     while (spec.id === 0n && this.#watches.has(this.#nextId)) this.#nextId++;
@@ -142,17 +142,17 @@ export class WatchStream implements FeedReader {
       id: spec.id === 0n ? this.#nextId++ : spec.id,
       spec,
       after: spec.start > 0 ? Math.max(spec.start - 1, FIRST_REVISION) : revision,
-      isQuiet: true,
+      isIdle: true,
       onEvents: (events, after, last) => this.#onEvents(watch, events, after, last),
     };
     this.#watches.set(watch.id, watch);
     if (spec.progressNotify) this.#progressWatches.add(watch);
     this.#respond(revision, { watch_id: watch.id, created: true });
-    this.#schedule(watch);
+    this.#listenOrCatchUp(watch);
   }
 
   /** Reserves capacity for a watch. Returns the reason if it is rejected, otherwise `null`. */
-  #admit({ id, range }: WatchSpec): string | null {
+  #reserveWatch({ id, range }: WatchSpec): string | null {
     if (this.#aborter.signal.aborted) return 'the stream has ended';
     if (range.to !== undefined && range.from >= range.to) return 'mvcc: watcher range is empty';
     if (id !== 0n && this.#watches.has(id)) return 'mvcc: duplicate watch ID provided on the WatchStream';
@@ -182,7 +182,7 @@ export class WatchStream implements FeedReader {
   /**
    * Adds a watch to the feed's listeners if it is caught up, otherwise to the lagging set. It must be in neither yet.
    */
-  #schedule(watch: Watch): void {
+  #listenOrCatchUp(watch: Watch): void {
     if (watch.after >= this.#feed.revision) this.#feed.listeners.add(watch);
     else this.#lagging.add(watch);
     this.#workAvailable.wake();
@@ -195,14 +195,14 @@ export class WatchStream implements FeedReader {
     if (events !== null && !this.#isFull) this.#queueEvents(watch, events, last);
     if (watch.after >= last) return;
     this.#feed.listeners.delete(watch);
-    this.#schedule(watch);
+    this.#listenOrCatchUp(watch);
   }
 
   #queueEvents(watch: Watch, events: readonly WatchEvent[], last: number): void {
     const page = firstPage(watch.spec, events, watch.after, last);
     watch.after = Math.max(watch.after, page.revision);
     if (page.events.length === 0) return;
-    watch.isQuiet = false;
+    watch.isIdle = false;
     this.#push({ ...page, watch });
   }
 
@@ -289,7 +289,7 @@ export class WatchStream implements FeedReader {
     for (const watch of watches) {
       if (this.#isFull || !this.#lagging.delete(watch)) continue;
       this.#queueEvents(watch, events, revision);
-      this.#schedule(watch);
+      this.#listenOrCatchUp(watch);
     }
   }
 
@@ -313,8 +313,8 @@ export class WatchStream implements FeedReader {
 
   #notifyProgress(): void {
     for (const watch of this.#progressWatches) {
-      if (watch.isQuiet && this.#isSynced(watch)) this.#respond(this.#feed.revision, { watch_id: watch.id });
-      watch.isQuiet = true;
+      if (watch.isIdle && this.#isSynced(watch)) this.#respond(this.#feed.revision, { watch_id: watch.id });
+      watch.isIdle = true;
     }
   }
 

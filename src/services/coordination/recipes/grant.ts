@@ -147,7 +147,7 @@ export class LockTicket implements Grant {
   }
 
   /** Sends the ticket's errors to the caller that receives it, which may not be the caller that created it. */
-  reportTo(report: Report): void {
+  setReporter(report: Report): void {
     this.#owner.report = report;
   }
 

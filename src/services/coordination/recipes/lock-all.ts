@@ -131,7 +131,7 @@ async function queueLocally(
   const isShared = internals.every(({ kind }) => kind.isShared === true);
   const heldLocks = await LocalLockQueue.of(locks[0]!.store, name).enter(isShared, signal, wait, name);
   for (const [index, grant] of heldLocks.grants.entries()) {
-    if (isInstance(grant, LockTicket)) grant.reportTo(internals[index]!.queue.report);
+    if (isInstance(grant, LockTicket)) grant.setReporter(internals[index]!.queue.report);
   }
   return heldLocks;
 }

@@ -81,7 +81,7 @@ export class NodeNumbers {
     const callerSignal = signalOf('take', options, this.#logging);
     const taking = retryWhenLost(this.#store, callerSignal, async () => {
       const session = await sharedSession(this.#store, this.#ttlMs, callerSignal);
-      return withAnySignal([callerSignal, session.signal], (signal) => this.#takeWith(session, signal));
+      return withAnySignal([callerSignal, session.signal], (signal) => this.#acquireNumber(session, signal));
     });
     return holdProcessUntil(this.#store.clock, taking);
   }
@@ -90,7 +90,7 @@ export class NodeNumbers {
    * Claims a free number. Under contention, each process adds a ticket (a queue entry) to the store, and the nth in the
    * queue tries the nth free number. That avoids collisions without making any process wait for another.
    */
-  async #takeWith(session: Session, signal: AbortSignal): Promise<NodeNumber> {
+  async #acquireNumber(session: Session, signal: AbortSignal): Promise<NodeNumber> {
     const [store, prefix] = [this.#store, this.#prefix];
     const owner = { store, session, report: this.#report };
     // A unique value, so that this call can recognize its own key if the response to the write is lost.

@@ -215,7 +215,7 @@ export class Queue {
     const ticket = await retryWhenLost(this.store, signal, () =>
       this.join(action, signal, { ...kind, waits: true, queuesLocally: true }),
     );
-    ticket.reportTo(this.report);
+    ticket.setReporter(this.report);
     return ticket;
   }
 

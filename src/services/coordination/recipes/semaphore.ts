@@ -80,7 +80,7 @@ export class Semaphore {
           ),
         ),
       );
-      permit.reportTo(this.#permits.report);
+      permit.setReporter(this.#permits.report);
       return unlessClosing(this.#store, permit);
     };
     const callInfo = { call: 'acquire', what, logging: this.#permits.logging };

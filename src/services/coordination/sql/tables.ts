@@ -104,11 +104,11 @@ export class StoreTables extends SqlSession<'head' | 'sessions' | 'entries'> {
     const update = sql`UPDATE ${this.table('sessions')} SET ends_at = ${this.now} + ${ttlMs} WHERE id = ${id} ${isAlive}`;
     if (this.dialect === 'postgres') return (await this.run`${update} RETURNING id`).length > 0;
     await this.run`${update}`;
-    return (await this.sessionsAmong([id], isAlive)).has(id);
+    return (await this.filterExistingSessions([id], isAlive)).has(id);
   }
 
   /** Returns the subset of `ids` whose sessions exist. */
-  async sessionsAmong(ids: readonly string[], condition = NOTHING): Promise<Set<string>> {
+  async filterExistingSessions(ids: readonly string[], condition = NOTHING): Promise<Set<string>> {
     const rows = await this.runBatched(
       ids,
       (batch) => sql`SELECT id FROM ${this.table('sessions')} WHERE id IN (${batch}) ${condition}`,

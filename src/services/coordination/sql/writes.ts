@@ -41,7 +41,7 @@ export async function applyWrites(
   const revisions = await tables.revisionsOf(
     writes.flatMap(({ key, conditions: { guard } }) => [key, guard?.key ?? key]),
   );
-  const sessions = await tables.sessionsAmong(writes.flatMap(({ conditions }) => conditions.session ?? []));
+  const sessions = await tables.filterExistingSessions(writes.flatMap(({ conditions }) => conditions.session ?? []));
   const revisionOf = (key: string): bigint => revisions.get(key) ?? 0n;
   const rows = new Map<string, Columns>();
   const deleted = new Set<string>();

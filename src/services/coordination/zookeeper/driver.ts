@@ -54,7 +54,7 @@ function openSocket(
   address: Address,
   { tls, isConnected, onRefused }: DriverOptions,
 ): void {
-  const socket = socketTo(address, tls);
+  const socket = createSocket(address, tls);
   let why = NO_SESSION_MESSAGE;
   manager.socket = socket;
   manager.pendingBuffer = null; // drop any partial response from the previous connection
@@ -76,7 +76,7 @@ function openSocket(
   });
 }
 
-function socketTo({ host, port }: Address, tls: EngineTls | null): Socket {
+function createSocket({ host, port }: Address, tls: EngineTls | null): Socket {
   const address = { host, port: Number(port) };
   if (tls === null) return connect(address);
   return connectTls({ ...address, ...(isIP(host) === 0 && { servername: host }), ...tls, rejectUnauthorized: true });

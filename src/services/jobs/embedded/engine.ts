@@ -91,7 +91,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
 
   add(jobs: readonly Engine.NewJob[], options?: CallOptions): EngineResult<'add'> {
     const add = (): EngineResult<'add'> => this.#call(options, (state) => state.add(jobs));
-    if (!this.#wakeFor(jobs)) return add();
+    if (!this.#wakeIdleWorker(jobs)) return add();
     // Delay the add until the woken worker sends its claim, so that both are replicated in one commit. Any other engine
     // call flushes the add first, to preserve call order.
     this.#flushAdd();
@@ -102,7 +102,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
   }
 
   /** Wakes an idle worker for jobs that are about to be added. Returns whether there was one. */
-  #wakeFor(jobs: readonly Engine.NewJob[]): boolean {
+  #wakeIdleWorker(jobs: readonly Engine.NewJob[]): boolean {
     for (const worker of this.#workers) {
       const { queue, isIdle } = worker;
       if (!isIdle || !jobs.some((job) => job.queue === queue && job.delayMs + job.runAt === 0)) continue;

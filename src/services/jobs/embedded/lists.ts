@@ -35,10 +35,10 @@ export function pageOf(
   maxBytes?: number,
 ): JobPage<WireJob> {
   if (statsOf(state, queue)[wanted] === 0) return { jobs: [], next: null };
-  if (wanted === 'waiting') return pageFrom(state, scanWaiting(state, queue, after), limit, maxBytes);
+  if (wanted === 'waiting') return readPage(state, scanWaiting(state, queue, after), limit, maxBytes);
   const scan =
     wanted === 'running' ? scanRunning(state, queue, after) : scanFinished(state, indexKey(queue, wanted), after);
-  return pageFrom(state, scan, limit, maxBytes);
+  return readPage(state, scan, limit, maxBytes);
 }
 
 /** A page of the jobs that are queued under one key, with the number of that key's jobs that have started. */
@@ -55,7 +55,7 @@ export function pageOfKey(
     state,
     prefixRange(queueKey, sortableInt(Number(KEY_CURSOR.exec(after ?? '')?.[1] ?? 0) + 1)),
   );
-  return { ...pageFrom(state, scan, limit, maxBytes), started: state.started.get(queueKey) ?? 0 };
+  return { ...readPage(state, scan, limit, maxBytes), started: state.started.get(queueKey) ?? 0 };
 }
 
 /** A page of the jobs that are not due yet, by priority and due time. */
@@ -66,10 +66,10 @@ export function pageOfDelayed(
   limit: number,
   maxBytes?: number,
 ): JobPage<WireJob> {
-  return pageFrom(state, scanDelayed(state, queue, after), limit, maxBytes);
+  return readPage(state, scanDelayed(state, queue, after), limit, maxBytes);
 }
 
-function pageFrom(state: ReadableState, scan: Scan, limit: number, maxBytes = Infinity): JobPage<WireJob> {
+function readPage(state: ReadableState, scan: Scan, limit: number, maxBytes = Infinity): JobPage<WireJob> {
   const jobs: WireJob[] = [];
   let next: Cursor = null;
   let bytes = 0;

@@ -73,7 +73,7 @@ export async function openMemberJobs(
 ): Promise<MemberJobs> {
   const clock = checkClock(options.clock);
   let electedAt = clock.now();
-  const state = jobsState({ ...pickOptions(options, 'maxBytes'), ledForMs: () => clock.now() - electedAt });
+  const state = jobsState({ ...pickOptions(options, 'maxBytes'), msSinceElection: () => clock.now() - electedAt });
   const replica = await open({ ...state, part: 'jobs' });
   electedAt = clock.now();
   replica.node.on('leader', () => (electedAt = clock.now()));

@@ -56,7 +56,7 @@ export interface JobsLimits {
 /** The process-local settings that a member's commands use. */
 interface Settings extends JobsLimits {
   /** The time since the current leader was elected. @defaultValue infinite */
-  readonly ledForMs?: () => number;
+  readonly msSinceElection?: () => number;
 }
 
 const MAX_BYTES = 2 * 1024 ** 3;
@@ -79,10 +79,10 @@ export type JobsState = ReturnType<typeof jobsState>;
  * @throws InvalidOptionError
  */
 // eslint-disable-next-line @typescript-eslint/explicit-module-boundary-types -- it is inferred from the functions
-export function jobsState({ maxBytes = MAX_BYTES, ledForMs = () => Infinity }: Settings = {}) {
+export function jobsState({ maxBytes = MAX_BYTES, msSinceElection = () => Infinity }: Settings = {}) {
   checkNumber('maxBytes', maxBytes, { min: 1, max: MAX_BYTES });
   const scopeOf = ({ context }: ReadableState, queue: string, limits: JobLimits): ClaimScope => {
-    return { queue, limits, leaderSince: context.time - Math.floor(ledForMs()) };
+    return { queue, limits, leaderSince: context.time - Math.floor(msSinceElection()) };
   };
   const settle = (writer: JobWriter, queue: string, settlements: readonly Settlement[]) =>
     settlements.map((settlement) => settleJob(writer, queue, settlement, maxBytes));

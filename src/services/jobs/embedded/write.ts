@@ -268,13 +268,13 @@ export class JobWriter {
     if (cancelMode === undefined || (cancelMode === 'dead' && type === 'done')) {
       if (cancelMode !== undefined) this.#deletePayload('outcome', row.number);
       if (outcome !== undefined) this.#setPayload('outcome', row.number, outcome);
-      this.#moveAsSettled(row, settlement);
-    } else if (type === 'renew') this.#moveAsSettled(row, settlement);
+      this.#applySettlement(row, settlement);
+    } else if (type === 'renew') this.#applySettlement(row, settlement);
     else this.#endCancelled(row, cancelMode);
     return cancelMode ?? true;
   }
 
-  #moveAsSettled(row: Row, settlement: Settlement): void {
+  #applySettlement(row: Row, settlement: Settlement): void {
     const { now } = this;
     if (settlement.type === 'renew') {
       if (now + settlement.ttlMs < row.at!) this.wake(row.queue, 'ready');

@@ -64,7 +64,7 @@ export const STANDBY_DELAY = { backoffMs: 250, maxBackoffMs: 250 };
 export class ScheduleLoop {
   readonly #running: Promise<void>;
   readonly #options: LoopOptions;
-  readonly #pause: WakeablePause;
+  readonly #wakeUp: WakeablePause;
   readonly #closed = new AbortController();
   #contest: DefinitionContest;
   #startedAt: number;
@@ -73,7 +73,8 @@ export class ScheduleLoop {
   #awaitedSlot: number | null = null;
   /** Whether another replica took the last slot. */
   #isStandby = false;
-  #isQueueFull = false;
+  /** Set when the queue was full, until the schedule has caught up. Each step then adds only one of the due runs. */
+  #addsOneRunAtATime = false;
   readonly #stalledClock = new StalledClockGuard();
   /** A step that was sent, but whose outcome is still unknown. */
   #unconfirmedStep: Step | undefined;
@@ -83,7 +84,7 @@ export class ScheduleLoop {
     this.#options = options;
     this.#startedAt = options.startedAt;
     this.#contest = new DefinitionContest(options.name, options.definition, options.clock);
-    this.#pause = new WakeablePause(options.clock);
+    this.#wakeUp = new WakeablePause(options.clock);
     this.#running = outsideTrace(() => this.#run()).finally(holdProcess(options.clock));
   }
 
@@ -91,7 +92,7 @@ export class ScheduleLoop {
   wake(definition: Definition): void {
     this.#contest = new DefinitionContest(this.#options.name, definition, this.#options.clock);
     this.#stalledClock.reset();
-    this.#pause.wake();
+    this.#wakeUp.wake();
   }
 
   close(): Promise<void> {
@@ -117,7 +118,7 @@ export class ScheduleLoop {
         this.#contest.reset();
         waitMs = backOffMs(BACK_OFF, ++failures, random);
       }
-      await this.#pause.wait(waitMs, signal);
+      await this.#wakeUp.wait(waitMs, signal);
     }
   }
 
@@ -191,19 +192,19 @@ export class ScheduleLoop {
   /** Stores the next step. Returns `null` if another replica won the race. */
   async #advance(snapshot: ScheduleSnapshot, record: ScheduleRecord): Promise<Step | null> {
     const startedAt = (await snapshot.shouldSkipDueRuns?.(record)) ? Infinity : this.#startedAt;
-    const context = { now: snapshot.now, startedAt, maxRuns: this.#isQueueFull ? 1 : Infinity };
+    const context = { now: snapshot.now, startedAt, maxRuns: this.#addsOneRunAtATime ? 1 : Infinity };
     const step = advance({ ...record, open: await snapshot.stillOpen(record) }, timingOf(record.definition), context);
     this.#unconfirmedStep = step;
     const isStored = await snapshot.replace(step.record, step.slots).catch((cause: unknown) => {
       if (isQuorateError(cause, 'queue-full')) {
         this.#unconfirmedStep = undefined;
-        this.#isQueueFull = true; // the queue may never have capacity for all slots at once
+        this.#addsOneRunAtATime = true; // the queue may never have capacity for all due runs at once
       }
       throw cause;
     });
     this.#unconfirmedStep = undefined;
     if (!isStored) return null;
-    this.#isQueueFull &&= (step.record.next ?? Infinity) <= snapshot.now;
+    this.#addsOneRunAtATime &&= (step.record.next ?? Infinity) <= snapshot.now;
     this.#reportLostSlots(step);
     return step;
   }

@@ -85,12 +85,12 @@ export async function readSummary(
   leasesAfter = -1,
 ): Promise<QueueSummary> {
   const { concurrency, keyConcurrency = 1 } = limits;
-  const firstIn = (stage: number, condition?: Sql): Sql => session.firstTime(queue, stage, condition);
+  const earliestTimeSql = (stage: number, condition?: Sql): Sql => session.firstTime(queue, stage, condition);
   const [row] = await session.run`SELECT ${session.now} AS now,
     (SELECT paused FROM ${session.table('queues')} WHERE queue = ${queue}) AS paused,
     ${session.count(selectWakeups(session, queue, 1))} + ${keyConcurrency > 1 ? session.count(selectHeld(session, queue, keyConcurrency, 1)) : 0} AS notes,
-    ${firstIn(DELAYED, sql`AND tier = ${THROTTLED}`)} AS throttled, ${firstIn(DELAYED, isOverThrottled(session, limits))} AS over_throttled,
-    ${firstIn(READY)} AS ready, ${firstIn(DELAYED, raw('AND tier = 0'))} AS due, ${firstIn(RUNNING, sql`AND tier = 0 AND moment > ${leasesAfter}`)} AS lease,
+    ${earliestTimeSql(DELAYED, sql`AND tier = ${THROTTLED}`)} AS throttled, ${earliestTimeSql(DELAYED, isOverThrottled(session, limits))} AS over_throttled,
+    ${earliestTimeSql(READY)} AS ready, ${earliestTimeSql(DELAYED, raw('AND tier = 0'))} AS due, ${earliestTimeSql(RUNNING, sql`AND tier = 0 AND moment > ${leasesAfter}`)} AS lease,
     ${concurrency === undefined ? 0 : session.count(session.first(concurrency, session.selectByStage(raw('seq'), queue, RUNNING)))} AS running`;
   return {
     now: Number(row!['now']),
@@ -221,7 +221,7 @@ class JobSelector {
   }
 
   /** How many more jobs this claim may take, given `maxJobs`, the response size and the queue's rate. */
-  get #remaining(): number {
+  get #remainingJobs(): number {
     return this.#bytes > MAX_RESPONSE_BYTES || this.#buckets.waitMs > 0
       ? 0
       : this.#claim.maxJobs - this.#selectedJobs.length;
@@ -249,7 +249,7 @@ class JobSelector {
     await this.#readKeyHeads(expired);
     for (const entry of expired) {
       const waitMs = this.#isKeyFull(entry) ? KEY_FULL_DELAY_MS : this.#buckets.waitMsOf(entry.line);
-      if (waitMs === 0 && this.#remaining > 0) this.#take(entry);
+      if (waitMs === 0 && this.#remainingJobs > 0) this.#selectJob(entry);
       else this.#expiredWaitMs = Math.min(this.#expiredWaitMs, waitMs);
     }
   }
@@ -257,7 +257,7 @@ class JobSelector {
   /** Takes the first ready jobs, and returns whether any had to be postponed. */
   async takeReady(): Promise<boolean> {
     const [session, { keyConcurrency = 1 }] = [this.#session, this.#claim.limits];
-    const limit = Math.min(this.#remaining, this.#freeSlots);
+    const limit = Math.min(this.#remainingJobs, this.#freeSlots);
     if (limit <= 0) return false;
     await this.#write();
     const ready = await session.entries(
@@ -269,7 +269,7 @@ class JobSelector {
     const queued = await readQueuedByKey(session, depth > 0 ? unstartedKeys : [], depth, session.entryColumns);
     await this.#buckets.read(keysOf(ready));
     let hasPostponed = false;
-    while (ready.length > 0 && Math.min(this.#remaining, this.#freeSlots) > 0) {
+    while (ready.length > 0 && Math.min(this.#remainingJobs, this.#freeSlots) > 0) {
       const entry = ready.shift()!;
       const { seq, line } = entry;
       if (this.#isKeyFull(entry)) {
@@ -296,7 +296,7 @@ class JobSelector {
         hasPostponed = true;
         continue;
       }
-      this.#take(entry);
+      this.#selectJob(entry);
       this.#freeSlots--;
       if (head === undefined) continue;
       head.started++;
@@ -314,7 +314,7 @@ class JobSelector {
     ready.splice(before === -1 ? ready.length : before, 0, entry);
   }
 
-  #take(entry: JobEntry): void {
+  #selectJob(entry: JobEntry): void {
     const slots = this.#keySlots.get(entry.line);
     if (slots !== undefined) this.#keySlots.set(entry.line, slots - 1);
     this.#unwrittenStarts.push(entry);

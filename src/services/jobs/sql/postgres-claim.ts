@@ -144,7 +144,7 @@ function readyJobs(session: JobSession, { queue, floor, claim }: ClaimRequest, c
  * decision.
  */
 function precheckCtes(session: JobSession, { queue, settlements, withKeys, floor, serverId }: ClaimRequest): Sql {
-  const firstIn = (stage: number, condition?: Sql): Sql =>
+  const earliestTimeSql = (stage: number, condition?: Sql): Sql =>
     floor === undefined ? session.firstTime(queue, stage, condition) : raw('NULL::bigint');
   const settlementCheck = sql`WHEN (SELECT count(*) FROM settled WHERE job_key IS NULL) < ${opaqueParam(settlements.length)} THEN 'settling'`;
   const hasFailedOver = serverId === undefined ? NOTHING : sql`OR ${SERVER_ID.postgres} <> ${serverId}::text`;
@@ -154,8 +154,8 @@ function precheckCtes(session: JobSession, { queue, settlements, withKeys, floor
   return sql`noted AS MATERIALIZED (${selectWakeups(session, queue, withKeys ? MAX_BATCH : 1, raw(', ctid AS address, NOT xmax = 0 AS is_locked'))}),
     seen AS MATERIALIZED (
       SELECT wait_ms, paused IS DISTINCT FROM 1 AS is_open, CASE ${settlements.length > 0 ? settlementCheck : NOTHING}
-        WHEN wait_ms <= 0 OR ${firstIn(DELAYED, sql`AND tier = ${THROTTLED}`)} IS NOT NULL THEN 'transaction' ${wakeupCheck} END AS need
-      FROM (SELECT least(${firstIn(DELAYED)}, ${firstIn(RUNNING)}) - ${session.now} AS wait_ms,
+        WHEN wait_ms <= 0 OR ${earliestTimeSql(DELAYED, sql`AND tier = ${THROTTLED}`)} IS NOT NULL THEN 'transaction' ${wakeupCheck} END AS need
+      FROM (SELECT least(${earliestTimeSql(DELAYED)}, ${earliestTimeSql(RUNNING)}) - ${session.now} AS wait_ms,
         (SELECT paused FROM ${session.table('queues')} WHERE queue = ${queue}) AS paused OFFSET 0) timed)`;
 }
 

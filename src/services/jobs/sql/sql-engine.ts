@@ -80,7 +80,7 @@ export class SqlEngine implements InternalEngine {
     this.#connections = connections;
     this.#isPostgres = dialect === 'postgres';
     this.#notifier = new WakeNotifier(connections, prefix);
-    this.#exchanger = new Exchanger(this.access, this.#change);
+    this.#exchanger = new Exchanger(this.access, this.#runChange);
   }
 
   async add(jobs: readonly Engine.NewJob[], options: Parameters<Engine.JobEngine['add']>[1] = {}): EngineResult<'add'> {
@@ -98,7 +98,7 @@ export class SqlEngine implements InternalEngine {
         const { clock } = this.access.database;
         await waitAtMost({ clock, timeoutMs: BACKGROUND_MS }, this.#compactOnce(jobs[0]!.queue));
       }
-      this.#wakeFor(jobs);
+      this.#wakeLocalWorkers(jobs);
       return added;
     }
     const added = await this.access.inUserTransaction(
@@ -106,7 +106,7 @@ export class SqlEngine implements InternalEngine {
       signal,
       this.#addOperation(jobs, { inUserTransaction: true }),
     );
-    afterCommit(query, () => this.#wakeFor(jobs));
+    afterCommit(query, () => this.#wakeLocalWorkers(jobs));
     return added;
   }
 
@@ -116,7 +116,7 @@ export class SqlEngine implements InternalEngine {
   }
 
   /** Wakes the local workers. The insert statement has already notified other processes. */
-  #wakeFor(jobs: readonly Engine.NewJob[]): void {
+  #wakeLocalWorkers(jobs: readonly Engine.NewJob[]): void {
     const queuesOf = ({ queue, children }: Engine.NewJob): string[] => [
       queue,
       ...(children?.jobs.flatMap(queuesOf) ?? []),
@@ -148,7 +148,7 @@ export class SqlEngine implements InternalEngine {
       await requestMerges(session, jobs);
       return answers;
     });
-    afterCommit(query, () => this.#wakeFor(jobs));
+    afterCommit(query, () => this.#wakeLocalWorkers(jobs));
     return added;
   }
 
@@ -182,19 +182,19 @@ export class SqlEngine implements InternalEngine {
   }
 
   async retry(queue: string, ids: readonly string[], { signal }: CallOptions = {}): EngineResult<'retry'> {
-    const answers = await this.#change(signal, (session) => retry(session, queue, ids));
+    const answers = await this.#runChange(signal, (session) => retry(session, queue, ids));
     this.#notifier.announce(`ready ${queue}`);
     return answers;
   }
 
   async runNow(queue: string, ids: readonly string[], { signal }: CallOptions = {}): EngineResult<'runNow'> {
-    const answers = await this.#change(signal, (session) => runNow(session, queue, ids));
+    const answers = await this.#runChange(signal, (session) => runNow(session, queue, ids));
     this.#notifier.announce(`ready ${queue}`);
     return answers;
   }
 
   async remove(queue: string, ids: readonly string[], { signal }: CallOptions = {}): EngineResult<'remove'> {
-    const answers = await this.#change(signal, (session) => remove(session, queue, ids));
+    const answers = await this.#runChange(signal, (session) => remove(session, queue, ids));
     this.#notifier.announce(`ready ${queue}`, `finished ${queue}`, `cancelled ${queue}`);
     return answers;
   }
@@ -205,12 +205,12 @@ export class SqlEngine implements InternalEngine {
     mode: Engine.CancelMode,
     { signal }: CallOptions = {},
   ): EngineResult<'cancel'> {
-    const answers = await this.#change(signal, (session) => cancel(session, queue, ids, mode));
+    const answers = await this.#runChange(signal, (session) => cancel(session, queue, ids, mode));
     this.#notifier.announce(`ready ${queue}`, `finished ${queue}`, `cancelled ${queue}`);
     return answers;
   }
 
-  readonly #change: RunChange = async (signal, work, outcomeIfLost) => {
+  readonly #runChange: RunChange = async (signal, work, outcomeIfLost) => {
     const { answers, parentQueues } = await this.access.transaction(signal, work, outcomeIfLost);
     for (const queue of parentQueues) {
       await this.#compact(queue, 'skip', signal).catch(ignore);
@@ -340,7 +340,7 @@ export class SqlEngine implements InternalEngine {
       return true;
     });
     if (!isChanged) return false;
-    this.#wakeFor(change.jobs);
+    this.#wakeLocalWorkers(change.jobs);
     if (change.dueAt !== undefined) this.#notifier.announce(`schedules ${queue}`);
     return true;
   }

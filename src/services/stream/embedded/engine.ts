@@ -13,7 +13,7 @@ import type { CoordinationStore } from '../../coordination/store.js';
 import { ATTEMPT_MS } from '../../engine-client/link.js';
 import * as Engine from '../engine.js';
 import { refusalOf } from '../errors.js';
-import { givenDigest } from '../given-ids.js';
+import { customIdDigest } from '../given-ids.js';
 import { storeGroups } from '../groups/store-groups.js';
 import { decodeFrames, encodeDigests, encodeRecords } from './frames.js';
 import {
@@ -108,7 +108,7 @@ export class EmbeddedEngine implements Engine.StreamEngine {
       records.push(...append.records);
     }
     // `given` carries the digests of the records with user-supplied ids, which are deduplicated over a longer window.
-    const digests = records.map((record) => givenDigest(stream, record));
+    const digests = records.map((record) => customIdDigest(stream, record));
     const given = digests.some(Boolean) && { given: encodeDigests(digests) };
     const request = { $stream: 'append', name, id, appends, records: encodeRecords(records), ...given } as const;
     return (await this.#request<AppendOutcome[]>(request, options)).map((outcome) => {

@@ -1,5 +1,5 @@
 /**
- * Removes late duplicates (repeats) from an append.
+ * Removes late duplicates from an append.
  *
  * All members deduplicate record ids for two minutes when they apply a command. User-supplied ids (`given`) are also
  * remembered for longer, in a second table. Only the leader consults that table, before it proposes the command. All
@@ -19,7 +19,7 @@ import type { Digest } from './tables.js';
  * a time of at least `state.time`. So if `time` is close to `state.time`, the two-minute deduplication still catches
  * their duplicates. Only half of that window is used, to allow for the clock skew of an earlier leader.
  */
-export function canFindRepeats(state: StreamsState, time: number): boolean {
+export function canFindDuplicates(state: StreamsState, time: number): boolean {
   return time - state.time <= DEDUPE_WINDOW_MS / 2;
 }
 
@@ -33,12 +33,12 @@ export interface FilteredAppend {
   readonly versions: readonly (number | undefined)[];
 }
 
-export function withoutRepeats(state: StreamsState, request: AppendChange): FilteredAppend {
+export function withoutDuplicates(state: StreamsState, request: AppendChange): FilteredAppend {
   const stream = state.streams.get(request.name);
   if (request.given === undefined || stream?.info.id !== request.id) return { change: request, versions: [] };
   const partitionAppends = splitAppends(stream, request);
   const duplicateVersions = partitionAppends.map((append) =>
-    append.records.map((_, at) => state.versionOfRepeat(append, at)),
+    append.records.map((_, at) => state.versionOfDuplicate(append, at)),
   );
   if (duplicateVersions.flat().every((version) => version === undefined)) return { change: request, versions: [] };
   const [appends, records, given]: [number[], Uint8Array[], (Digest | undefined)[]] = [[], [], []];
@@ -47,7 +47,7 @@ export function withoutRepeats(state: StreamsState, request: AppendChange): Filt
     appends.push(append.partitionNumber, append.expected, newRecordIndexes.length);
     for (const at of newRecordIndexes) {
       records.push(encodedRecord(append.bytes, append.records[at]!));
-      given.push(append.givenDigests[at]);
+      given.push(append.customIdDigests[at]);
     }
   }
   const change = { ...request, appends, records: joinBytes(records), given: encodeDigests(given) };

@@ -177,7 +177,9 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     this.#deletableCount = this.state.droppedFiles.length;
     this.state.needsSnapshot = false;
     this.state.droppedBytes = 0;
-    return this.#trackSize(this.#chunks(this.state.save(), this.state.segments().values(), this.#store.snapshot()));
+    return this.#trackSize(
+      this.#encodeSnapshot(this.state.save(), this.state.segments().values(), this.#store.snapshot()),
+    );
   }
 
   /** Passes a snapshot through, and updates the sizes at its end. */
@@ -198,7 +200,7 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
    * Snapshot layout: the number of blocks, the length-prefixed head and tables, and then the store's snapshot. The head
    * uses format version 2 if records are encrypted.
    */
-  async *#chunks(
+  async *#encodeSnapshot(
     { head, tables }: SavedState,
     files: Iterable<RecordFile>,
     store: ReturnType<StateMachine['snapshot']>,

@@ -1,6 +1,6 @@
 /**
  * One partition of an embedded stream on disk: a sequence of frames (stored records), split into segment files. An
- * offset counts records, and a position counts bytes across all segments. A sparse index of marks maps between the two.
+ * offset counts records, and a position counts bytes across all segments. A sparse index maps between the two.
  */
 import { countWhile } from '../../../base/collections/search.js';
 import { QuorateError } from '../../../base/core/errors.js';
@@ -14,7 +14,7 @@ import { KeyIndex, NO_POSITION } from './tables.js';
 const BLOCK_BYTES = 32 * 1024;
 
 /** An entry of the sparse index: the location of a record, or of the end of a partition. */
-export interface Mark {
+export interface RecordLocation {
   readonly offset: number;
   /** The total size of all earlier frames in bytes, including trimmed frames. */
   readonly position: number;
@@ -23,7 +23,7 @@ export interface Mark {
    * records.
    */
   readonly counted: number;
-  /** Records before the mark are no newer than this time, and the remaining records are no older. */
+  /** Records before this location are no newer than this time, and the remaining records are no older. */
   readonly time: number;
 }
 
@@ -39,8 +39,8 @@ export class DamageError extends QuorateError {
   }
 }
 
-/** A partition as stored in a snapshot, without its keys. Each mark is four numbers, and the last mark is the end. */
-export type SavedPartition = readonly [marks: number[], segments: number[], erasedBytes: number, changedAt: number];
+/** A partition as stored in a snapshot, without its keys. A location is four numbers; the last is the end. */
+export type SavedPartition = readonly [locations: number[], segments: number[], erasedBytes: number, changedAt: number];
 
 /** Distinguishes a stream's files and digests from those of all other streams. */
 export interface StreamIdentity {
@@ -59,13 +59,13 @@ const STRIDE_BYTES = 256 * 1024;
 /** Called with each frame and its position. Returns whether to continue. */
 type FrameVisitor = (frame: Frame, position: number) => boolean;
 
-type MarkPredicate = (mark: Mark, counted: number) => boolean;
+type LocationPredicate = (location: RecordLocation, counted: number) => boolean;
 
 /** Maps the records of a partition to positions in its segment files. */
 export class Partition {
   readonly seed: number;
   readonly keys: KeyIndex;
-  readonly end: { -readonly [Field in keyof Mark]: number };
+  readonly end: { -readonly [Field in keyof RecordLocation]: number };
   /** The total `recordBytes` of the erased records. */
   erasedBytes: number;
   /** The index of the last command that added a record. */
@@ -73,8 +73,8 @@ export class Partition {
   readonly #disk: Disk;
   readonly #prefix: string;
   readonly #isVersioned: boolean;
-  /** A sparse index. The first mark is the start of the partition. */
-  readonly #marks: Mark[] = [];
+  /** The first entry is the start of the partition. */
+  readonly #sparseIndex: RecordLocation[] = [];
   /** The position at which each file begins. */
   readonly #segments: number[];
   #lastSegmentName: string;
@@ -82,10 +82,15 @@ export class Partition {
   #lastSegmentStartedAt = -Infinity;
 
   constructor(disk: Disk, identity: StreamIdentity, number: number, saved?: SavedPartition, keys?: Uint32Array) {
-    const [marks, segments, erasedBytes, changedAt] = saved ?? [Array<number>(8).fill(0), [], 0, 0];
-    for (let at = 0; at < marks.length; at += 4)
-      this.#marks.push({ offset: marks[at]!, position: marks[at + 1]!, counted: marks[at + 2]!, time: marks[at + 3]! });
-    this.end = this.#marks.pop()!;
+    const [locations, segments, erasedBytes, changedAt] = saved ?? [Array<number>(8).fill(0), [], 0, 0];
+    for (let at = 0; at < locations.length; at += 4)
+      this.#sparseIndex.push({
+        offset: locations[at]!,
+        position: locations[at + 1]!,
+        counted: locations[at + 2]!,
+        time: locations[at + 3]!,
+      });
+    this.end = this.#sparseIndex.pop()!;
     this.seed = derive32(identity.seed, number);
     this.keys = new KeyIndex(keys);
     this.erasedBytes = erasedBytes;
@@ -97,8 +102,8 @@ export class Partition {
     this.#lastSegmentName = this.#segment(segments.length - 1).name;
   }
 
-  get start(): Mark {
-    return this.#marks[0]!;
+  get start(): RecordLocation {
+    return this.#sparseIndex[0]!;
   }
 
   /** The total `recordBytes` of the retained records. */
@@ -114,15 +119,15 @@ export class Partition {
    * Returns the size of the last segment file if the file may have been created before `time`; otherwise `Infinity`.
    * The leader uses this size as the segment limit, to roll over an old segment.
    */
-  lastBytesIfOlder(time: number): number {
+  lastSegmentBytesIfOlder(time: number): number {
     return this.#lastSegmentStartedAt < time ? this.end.position - (this.#segments.at(-1) ?? -Infinity) : Infinity;
   }
 
   save(): SavedPartition {
-    const marks: number[] = [];
-    for (const { offset, position, counted, time } of [...this.#marks, this.end])
-      marks.push(offset, position, counted, time);
-    return [marks, [...this.#segments], this.erasedBytes, this.changedAt];
+    const locations: number[] = [];
+    for (const { offset, position, counted, time } of [...this.#sparseIndex, this.end])
+      locations.push(offset, position, counted, time);
+    return [locations, [...this.#segments], this.erasedBytes, this.changedAt];
   }
 
   /**
@@ -136,7 +141,7 @@ export class Partition {
       this.#lastSegmentName = this.#segment(this.#segments.push(end.position) - 1).name;
       this.#lastSegmentStartedAt = time;
     }
-    if (end.position - this.#marks.at(-1)!.position >= STRIDE_BYTES) this.#marks.push({ ...end });
+    if (end.position - this.#sparseIndex.at(-1)!.position >= STRIDE_BYTES) this.#sparseIndex.push({ ...end });
     const bytes = headBytes(this.#isVersioned) + record.end - record.body;
     this.#disk
       .extend(this.#lastSegmentName, end.position - this.#segments.at(-1)!, bytes, this.#isVersioned)
@@ -147,11 +152,11 @@ export class Partition {
   }
 
   /** Moves the start of the partition to `start`, and returns the files that are no longer needed. */
-  trim(start: Mark): RecordFile[] {
+  trim(start: RecordLocation): RecordFile[] {
     if (start.offset <= this.start.offset) return [];
-    this.#marks.splice(
+    this.#sparseIndex.splice(
       0,
-      countWhile(this.#marks.length, (at) => this.#marks[at]!.offset <= start.offset),
+      countWhile(this.#sparseIndex.length, (at) => this.#sparseIndex[at]!.offset <= start.offset),
       start,
     );
     const dropped = this.segments.filter(({ to }) => to <= start.position);
@@ -160,23 +165,23 @@ export class Partition {
   }
 
   /**
-   * Returns the mark of the first matching record, or the end.
+   * Returns the location of the first matching record, or the end.
    *
-   * @param matches - receives a record's mark, and its `recordBytes` or 0. Once true, it must be true for all later
+   * @param matches - receives a record's location, and its `recordBytes` or 0. Once true, it must be true for all later
    *   records
    * @throws DamageError if the matching record may be damaged
    */
-  async find(matches: MarkPredicate): Promise<Mark> {
-    const skipped = countWhile(this.#marks.length, (at) => !matches(this.#marks[at]!, 0));
+  async find(matches: LocationPredicate): Promise<RecordLocation> {
+    const skipped = countWhile(this.#sparseIndex.length, (at) => !matches(this.#sparseIndex[at]!, 0));
     if (skipped === 0) return this.start;
     const end = { ...this.end };
-    const next = this.#marks[skipped] ?? end;
-    let { counted, position, time } = this.#marks[skipped - 1]!;
-    let found: Mark = end;
+    const next = this.#sparseIndex[skipped] ?? end;
+    let { counted, position, time } = this.#sparseIndex[skipped - 1]!;
+    let found: RecordLocation = end;
     await this.scan(position, end.position, (frame) => {
-      const mark = { offset: frame.offset, position, counted, time: frame.time };
+      const location = { offset: frame.offset, position, counted, time: frame.time };
       // Use the previous record's time, so that a trim remembers when the last removed record was written.
-      if (matches(mark, frame.countedBytes)) found = { ...mark, time };
+      if (matches(location, frame.countedBytes)) found = { ...location, time };
       time = frame.time;
       counted += frame.countedBytes;
       position += frame.end - frame.at;
@@ -192,17 +197,22 @@ export class Partition {
    * Like {@link find}, but searches backwards from `next` to the damage. Damaged records count as empty, so retention
    * never drops too much.
    */
-  async #findBackward(from: number, next: Mark, matches: MarkPredicate): Promise<Mark> {
+  async #findBackward(from: number, next: RecordLocation, matches: LocationPredicate): Promise<RecordLocation> {
     let found = next;
     let intactTo = from;
     for (const { frame, position } of (await this.#intactFrames(from, next.position)).reverse()) {
-      const mark = { offset: frame.offset, position, counted: found.counted - frame.countedBytes, time: frame.time };
-      if (!matches(mark, frame.countedBytes)) {
+      const location = {
+        offset: frame.offset,
+        position,
+        counted: found.counted - frame.countedBytes,
+        time: frame.time,
+      };
+      if (!matches(location, frame.countedBytes)) {
         intactTo = position + frame.end;
         if (intactTo === found.position) return { ...found, time: frame.time };
         break;
       }
-      found = mark;
+      found = location;
     }
     if (intactTo < found.position && matches({ ...found, offset: found.offset - 1 }, 0))
       throw this.damageError(intactTo);
@@ -210,12 +220,14 @@ export class Partition {
   }
 
   /** The offset of the first intact record from a position on, or of the end. */
-  async nextIntact(position: number): Promise<number> {
+  async nextIntactOffset(position: number): Promise<number> {
     let from = position;
-    for (const mark of [...this.#marks, { ...this.end }].filter((candidate) => candidate.position > position)) {
-      const [first] = await this.#intactFrames(from, mark.position);
+    for (const location of [...this.#sparseIndex, { ...this.end }].filter(
+      (candidate) => candidate.position > position,
+    )) {
+      const [first] = await this.#intactFrames(from, location.position);
       if (first !== undefined) return first.frame.offset;
-      from = mark.position;
+      from = location.position;
     }
     return this.end.offset;
   }
@@ -260,7 +272,7 @@ export class Partition {
    * Returns a buffered {@link frameAt} for walking backwards through a key's records. Nearby records share one disk
    * read.
    */
-  walkBack(): Partition['frameAt'] {
+  createBackwardReader(): Partition['frameAt'] {
     let block: { readonly from: number; readonly bytes: Uint8Array } | undefined;
     let lastPosition = Infinity;
     return async (position, bytes) => {

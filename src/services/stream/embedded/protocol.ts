@@ -9,7 +9,7 @@ import type { WithPayloadLimit } from '../../../replication/state/client.js';
 import { MAX_PARTITIONS, type StreamDefinition } from '../engine.js';
 import type { Nonces } from './data-keys.js';
 import { isIntact, locateRecords } from './frames.js';
-import type { Mark } from './partition.js';
+import type { RecordLocation } from './partition.js';
 
 /** Identifies a stream. */
 export interface StreamRef {
@@ -33,7 +33,7 @@ export type Change =
       readonly appends: readonly number[];
       readonly records: Uint8Array;
       /**
-       * The digests of the records with user-supplied ids, for deduplication; see `givenDigest`. Release 0.4.0
+       * The digests of the records with user-supplied ids, for deduplication; see `customIdDigest`. Release 0.4.0
        * replicates this field, but does not use it.
        */
       readonly given?: Uint8Array;
@@ -67,7 +67,10 @@ export type StreamsRequest =
  * Trims partitions. The leader looks up the new start marks in its files, so that applying the command needs no disk
  * read.
  */
-export type TrimChange = { readonly $stream: 'cut'; readonly starts: readonly (readonly [number, Mark])[] } & StreamRef;
+export type TrimChange = {
+  readonly $stream: 'cut';
+  readonly starts: readonly (readonly [number, RecordLocation])[];
+} & StreamRef;
 
 /**
  * Values that the leader adds to each command, so that all members apply it identically regardless of their clocks and

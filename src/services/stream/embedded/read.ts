@@ -8,7 +8,7 @@ import { MAX_PAGE_BYTES, MAX_RECORDS, type StreamInfo } from '../engine.js';
 import { keyErased, trimmed } from '../errors.js';
 import type { Cipher } from './data-keys.js';
 import { headBytes, SKIP_INTERVAL, type Frame } from './frames.js';
-import { DamageError, type Mark, type Partition } from './partition.js';
+import { DamageError, type RecordLocation, type Partition } from './partition.js';
 import type { KeyPage, Page } from './protocol.js';
 import { cipherGroup, digestOfKey, partitionOf, maxPartitionBytes, type StoredStream } from './state.js';
 
@@ -110,7 +110,7 @@ export async function readKey(
   const maxVersion = after + MAX_RECORDS;
   /** The frames of the key, newest first. */
   const found: { readonly position: number; readonly head: Frame }[] = [];
-  const frameAt = partition.walkBack();
+  const frameAt = partition.createBackwardReader();
   for (let [currentVersion, position] = [version, lastPosition]; currentVersion > after;) {
     const head = await frameAt(position, currentVersion > maxVersion ? headBytes(true) : TYPICAL_FRAME_BYTES);
     if (currentVersion <= maxVersion) found.push({ position, head });
@@ -134,7 +134,7 @@ export async function readKey(
 }
 
 /** Finds the oldest record within the stream's retention limits. */
-export function findFirstRetained(info: StreamInfo, partition: Partition, time: number): Promise<Mark> {
+export function findFirstRetained(info: StreamInfo, partition: Partition, time: number): Promise<RecordLocation> {
   const bytesToDrop = partition.end.counted - maxPartitionBytes(info);
   const oldest = time - (info.maxAgeMs ?? Infinity);
   return partition.find((mark, recordSize) => mark.counted + recordSize > bytesToDrop && mark.time >= oldest);

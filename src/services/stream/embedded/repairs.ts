@@ -47,7 +47,7 @@ export class Repairs {
   readonly #sources: FileSources;
   readonly #state: () => StreamsState;
   readonly #damage = new Map<string, Damage>();
-  readonly #pause: WakeablePause;
+  readonly #wakeUp: WakeablePause;
   #nextRound: Deferred<FetchRound> | undefined;
   #nextRelay = 0;
   #isRunning = false;
@@ -56,7 +56,7 @@ export class Repairs {
     this.#disk = disk;
     this.#sources = sources;
     this.#state = state;
-    this.#pause = new WakeablePause(sources.clock);
+    this.#wakeUp = new WakeablePause(sources.clock);
   }
 
   /** The files that a round has failed to repair. */
@@ -143,7 +143,7 @@ export class Repairs {
   }
 
   #wake(): void {
-    if (this.#isRunning) this.#pause.wake();
+    if (this.#isRunning) this.#wakeUp.wake();
     else void this.#run();
   }
 
@@ -162,7 +162,7 @@ export class Repairs {
       this.#nextRelay = 0;
       await this.#repairAll(round).then(() => waiting?.resolve(round), waiting?.reject ?? this.#reportUnreadable);
       if (this.#damage.size > 0)
-        await this.#pause.wait(
+        await this.#wakeUp.wait(
           backOffMs({ ...BACK_OFF, maxBackoffMs: REPAIR_INTERVAL_MS }, roundNumber, random),
           signal,
         );
@@ -176,9 +176,9 @@ export class Repairs {
     const changed = new Map<string, Damage>();
     for (const [name, damage] of [...this.#damage]) {
       const file = files.get(name);
-      const before = bytesIn(damage.ranges);
+      const before = totalBytes(damage.ranges);
       damage.ranges = file === undefined ? [] : await this.#repair(file, damage, round);
-      if (bytesIn(damage.ranges) < before) changed.set(name, damage);
+      if (totalBytes(damage.ranges) < before) changed.set(name, damage);
       if (this.#damage.get(name) !== damage) continue; // more damage was added meanwhile
       if (damage.ranges.length === 0) this.#damage.delete(name);
       else if (damage.rounds++ >= GRACE_ROUNDS) this.#reportLoss(name, damage, round);
@@ -269,10 +269,10 @@ export class Repairs {
   #describe(name: string, ranges: readonly FrameRange[]): string {
     const stream = [...this.#state().streams.values()].find(({ index }) => name.startsWith(`${index}-`));
     const owner = stream === undefined ? 'a deleted stream' : `the stream ${JSON.stringify(stream.info.name)}`;
-    return `${bytesIn(ranges)} bytes of ${owner} are damaged or missing in ${name}, and no other member has sent them`;
+    return `${totalBytes(ranges)} bytes of ${owner} are damaged or missing in ${name}, and no other member has sent them`;
   }
 }
 
-function bytesIn(ranges: readonly FrameRange[]): number {
+function totalBytes(ranges: readonly FrameRange[]): number {
   return ranges.reduce((sum, { from, to }) => sum + to - from, 0);
 }

@@ -10,9 +10,9 @@ import { streamFull } from '../errors.js';
 import { canCreateStream } from '../stream-count.js';
 import type { FetchRound } from './catch-up.js';
 import type { DiskGuard } from './disk-guard.js';
-import { canFindRepeats, withOriginalVersions, withoutRepeats } from './late-repeats.js';
+import { canFindDuplicates, withOriginalVersions, withoutDuplicates } from './late-repeats.js';
 import type { StreamsMachine } from './machine.js';
-import { DamageError, type Mark, type Partition } from './partition.js';
+import { DamageError, type RecordLocation, type Partition } from './partition.js';
 import { recordCountOf, encodeStored, WATCH_MS } from './protocol.js';
 import type {
   AppendChange,
@@ -129,9 +129,12 @@ export class StreamsService {
     if (this.#keyCreation !== undefined) await this.#keyCreation;
     const { machine, stamp } = this.#deps;
     // Duplicates of records with user-supplied ids (`given`) can be found only if the applied state is recent.
-    while (this.#barrier !== undefined || (request.given !== undefined && !canFindRepeats(machine.state, stamp().time)))
+    while (
+      this.#barrier !== undefined ||
+      (request.given !== undefined && !canFindDuplicates(machine.state, stamp().time))
+    )
       await (this.#barrier ??= this.#proposeBarrier(request).finally(() => (this.#barrier = undefined)));
-    const filtered = withoutRepeats(machine.state, request);
+    const filtered = withoutDuplicates(machine.state, request);
     return withOriginalVersions((await this.#proposeAppend(filtered.change)) as AppendOutcome[], filtered);
   }
 
@@ -164,7 +167,7 @@ export class StreamsService {
     const touched = new Set(appends.filter((_, index) => index % 3 === 0));
     const sizes = Array.from(
       touched,
-      (partitionNumber) => stream.partitions[partitionNumber]?.lastBytesIfOlder(oldest) ?? Infinity,
+      (partitionNumber) => stream.partitions[partitionNumber]?.lastSegmentBytesIfOlder(oldest) ?? Infinity,
     );
     // The lowered limit applies to every record of the batch. Keep it high enough that the batch creates about four
     // files per partition at most, instead of one file per record.
@@ -229,7 +232,7 @@ export class StreamsService {
     partition: Partition | undefined,
     round: FetchRound,
   ): Promise<QuorateError> {
-    const next = await partition?.nextIntact(damage.position);
+    const next = await partition?.nextIntactOffset(damage.position);
     const problem = `on the member ${this.#deps.node.status().id}, ${damage.message}, and no other member has sent a copy`;
     const where = next === undefined ? '' : `. The partition can be read again from offset ${next}`;
     return new QuorateError(round.allAnswered ? damage.code : 'unavailable', `${problem}; ${REMEDY}${where}`);
@@ -297,10 +300,10 @@ export class StreamsService {
   async #trim(
     { name, id }: StreamRef,
     partitionNumbers: readonly number[],
-    find: (partition: Partition) => Promise<Mark>,
+    find: (partition: Partition) => Promise<RecordLocation>,
   ): Promise<null> {
     const stream = this.#deps.machine.state.find({ name, id });
-    const starts: (readonly [number, Mark])[] = [];
+    const starts: (readonly [number, RecordLocation])[] = [];
     for (const partitionNumber of stream.info.versioned ? [] : partitionNumbers) {
       const partition = partitionOf(stream, partitionNumber);
       const start = await find(partition);

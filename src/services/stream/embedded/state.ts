@@ -2,8 +2,8 @@
  * The replicated state of embedded streams, and the code that applies commands to it.
  *
  * The command `cut` trims partitions, `addKey` stores an encryption key under the label `madeFor`, and `openMore` is an
- * `open` that counts dead-letter streams against a separate limit. A "given" id is a record id that the user supplied.
- * Such ids are deduplicated over a longer window than generated ids.
+ * `open` that counts dead-letter streams against a separate limit. Custom record ids, which the user supplies,
+ * are deduplicated over a longer window than generated ids.
  */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { decoder } from '../../../base/core/utf8.js';
@@ -11,7 +11,7 @@ import { bytesOf, hashKey32 } from '../../../base/hashing/key.js';
 import type { RecordFile } from '../../../io/driver/record-files.js';
 import * as Engine from '../engine.js';
 import { keyErased, streamDeleted, streamFull, versionConflict } from '../errors.js';
-import { GIVEN_ID_WINDOW_MS, givenIdWindowMs } from '../given-ids.js';
+import { CUSTOM_ID_WINDOW_MS, customIdWindowMs } from '../given-ids.js';
 import { canCreateStream, tooManyStreams } from '../stream-count.js';
 import { DataKeys, type Cryptography, type DataKey, type Nonces } from './data-keys.js';
 import type { Disk } from './disk.js';
@@ -32,7 +32,8 @@ export interface StoredStream {
 
 /**
  * The contents of a snapshot. `tables` holds the hash tables of recent record ids, used for deduplication, followed by
- * the key index of each versioned partition, and the hash tables of given ids. Release 0.4.0 ignores those last tables.
+ * the key index of each versioned partition, and the hash tables of custom ids. Release 0.4.0 ignores those last
+ * tables.
  */
 export interface SavedState {
   readonly head: {
@@ -68,7 +69,7 @@ export interface PartitionAppend {
   readonly bytes: Uint8Array;
   readonly records: readonly RecordOffsets[];
   /** For each record, its digest if the user gave its id. */
-  readonly givenDigests: readonly (Digest | undefined)[];
+  readonly customIdDigests: readonly (Digest | undefined)[];
   /** The nonces for the records, if they must be encrypted. */
   readonly nonces: Nonces | undefined;
 }
@@ -102,7 +103,7 @@ export class StreamsState {
    * The digests of the records with user-supplied ids. This table may differ between members, so it must not affect a
    * command's result.
    */
-  readonly #givenIds = new RecentRecordIds([], GIVEN_ID_WINDOW_MS);
+  readonly #customIds = new RecentRecordIds([], CUSTOM_ID_WINDOW_MS);
   #keyCount = 0;
 
   constructor(disk: Disk, saved?: SavedState, cryptography?: Cryptography) {
@@ -117,11 +118,11 @@ export class StreamsState {
       this.#create(info, index, partitions, nextKeys, saved.head.encrypted?.plainEnds[at]);
     }
     const { spans, evictedAt } = saved.head.given ?? { spans: [], evictedAt: this.time };
-    this.#givenIds = new RecentRecordIds(
+    this.#customIds = new RecentRecordIds(
       spans.map((span) => [span, tables.pop()!]),
-      GIVEN_ID_WINDOW_MS,
+      CUSTOM_ID_WINDOW_MS,
     );
-    this.#givenIds.evictedAt = evictedAt;
+    this.#customIds.evictedAt = evictedAt;
   }
 
   /** How many keys all versioned streams have. */
@@ -131,24 +132,24 @@ export class StreamsState {
 
   /** Returns how long user-supplied ids are currently remembered for deduplication, in milliseconds. */
   deduplicationWindowMs(now: number): number {
-    const recentMs = Math.min(Engine.DEDUPE_WINDOW_MS, givenIdWindowMs(this.#recentIds.evictedAt, now, 0));
-    return givenIdWindowMs(this.#givenIds.evictedAt, now, recentMs);
+    const recentMs = Math.min(Engine.DEDUPE_WINDOW_MS, customIdWindowMs(this.#recentIds.evictedAt, now, 0));
+    return customIdWindowMs(this.#customIds.evictedAt, now, recentMs);
   }
 
   /**
    * If the record at index `at` duplicates an earlier record (same user-supplied id, key and data), returns the earlier
    * record's version. Returns `undefined` otherwise, or if the key has been erased.
    */
-  versionOfRepeat(append: PartitionAppend, at: number): number | undefined {
-    const [record, digest] = [append.records[at]!, append.givenDigests[at]];
-    const version = digest && this.#givenIds.versionOf(digest);
+  versionOfDuplicate(append: PartitionAppend, at: number): number | undefined {
+    const [record, digest] = [append.records[at]!, append.customIdDigests[at]];
+    const version = digest && this.#customIds.versionOf(digest);
     return version === undefined || append.partition.keys.get(keyDigest(append, record)).erasedAt > 0
       ? undefined
       : version;
   }
 
   save(): SavedState {
-    const given = this.#givenIds.save();
+    const given = this.#customIds.save();
     const [generations, all] = [this.#recentIds.save(), [...this.streams.values()]];
     const streams = all.map(
       ({ info, index, partitions }) => [info, index, partitions.map((item) => item.save())] as const,
@@ -165,7 +166,7 @@ export class StreamsState {
         index: this.index,
         time: this.time,
         spans: generations.map(([span]) => span),
-        given: { spans: given.map(([span]) => span), evictedAt: this.#givenIds.evictedAt },
+        given: { spans: given.map(([span]) => span), evictedAt: this.#customIds.evictedAt },
         streams,
         ...(encrypted && { encrypted }),
       },
@@ -205,7 +206,7 @@ export class StreamsState {
     this.index = index;
     this.time = Math.max(this.time, command.time);
     this.#recentIds.expire(this.time);
-    this.#givenIds.expire(this.time);
+    this.#customIds.expire(this.time);
     if (command.$stream === 'addKey') {
       this.dataKeys.add(command.madeFor, command.key); // an error here is local, and must stop this member
       return null;
@@ -294,7 +295,8 @@ export class StreamsState {
       this.#write(stream, append, at, links, segmentBytes);
       partition.changedAt = this.index;
       this.#recentIds.add(id, (version = links?.version ?? 0), this.time);
-      if (append.givenDigests[at] !== undefined) this.#givenIds.add(append.givenDigests[at]!, version, this.time);
+      if (append.customIdDigests[at] !== undefined)
+        this.#customIds.add(append.customIdDigests[at]!, version, this.time);
     }
     this.#keyCount += keys.size - keysBefore;
     return [end.offset - before, end.offset, version!];
@@ -411,7 +413,7 @@ export function splitAppends(
     const partitionNumber = appends[at]!;
     const nonces = reserved && { head: reserved.head, first: reserved.first + first };
     const records = all.slice(first, first + appends[at + 2]!);
-    const givenDigests = records.map((_, index) => digestAt(command.given, first + index));
+    const customIdDigests = records.map((_, index) => digestAt(command.given, first + index));
     first += records.length;
     const partition = partitionOf(stream, partitionNumber);
     partitionAppends.push({
@@ -420,7 +422,7 @@ export function splitAppends(
       expected: appends[at + 1]!,
       bytes,
       records,
-      givenDigests,
+      customIdDigests,
       nonces,
     });
   }

@@ -187,7 +187,7 @@ export class Histories<State, Event> {
     const log = this.#log;
     const start = async (info: StreamInfo): Promise<Position> =>
       toPosition(info, new Map([[log.partitionOf(info, key), 0]]));
-    return query === undefined ? log.call(signal, start) : log.useIn(query, start);
+    return query === undefined ? log.call(signal, start) : log.useInTransaction(query, start);
   }
 }
 

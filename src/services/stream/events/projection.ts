@@ -24,7 +24,7 @@ import { checkPosition, type Position } from '../position.js';
 import type { StreamRecord } from '../record.js';
 import type { Stream } from '../stream.js';
 import { partsOf, warnIfTrimmed } from './checks.js';
-import { usableVersionsOf, ProjectionVersions, type MarkRecord, type VersionMarks } from './versions.js';
+import { usableVersionsOf, ProjectionVersions, type StatusChangeRecord, type VersionStatuses } from './versions.js';
 
 /**
  * How long `run` waits at startup for its check of whether the user's database was restored from a backup, in
@@ -81,7 +81,7 @@ export class Projection<Written = unknown, Event = Written> {
   readonly name: string;
   readonly #stream: Stream<Written, Event>;
   readonly #log: Log;
-  /** The stored status changes ("marks") of each version: ready, behind, started or dropped. */
+  /** The stored status of each version: ready, behind, started or dropped. */
   readonly #versions: ProjectionVersions;
   readonly #table: PositionTable | undefined;
 
@@ -132,7 +132,7 @@ export class Projection<Written = unknown, Event = Written> {
     handler: (record: StreamRecord<Event>, delivery: DeliveryIn) => unknown,
     options: Partial<ProjectInOptions> = {},
   ): Promise<Projector> {
-    const group = this.#groupOf(version);
+    const group = this.#groupNameOf(version);
     const keys =
       'concurrency backoffMs maxBackoffMs timeoutMs maxStuckMs ttlMs drainMs id database table maxLagMs signal onError log';
     const {
@@ -148,7 +148,7 @@ export class Projection<Written = unknown, Event = Written> {
     const { clock, random } = link;
     const reporting = link.reportingOf(options);
     const report = reporter(reporting, `the projection ${group} could not be marked as ready; retrying`);
-    const { ready, latest } = await this.#beforeStart(version, checkSignal(signal));
+    const { ready, latest } = await this.#markBehindIfOvertaken(version, checkSignal(signal));
     const rules = { ...rest, from: 'start', whenTrimmed: 'stop' } as const;
     const claimWakeUp = new WakeablePause(clock);
     const onClaim = async (isBehind: boolean, signal: AbortSignal): Promise<void> => {
@@ -163,7 +163,8 @@ export class Projection<Written = unknown, Event = Written> {
         const start = await this.#log.call(signal, (info, signal) => this.#log.resolveOffsets(info, 'start', signal));
         warnIfTrimmed(this.#log, start, options);
       }
-      if (ready.has(version) && latest !== version) await this.#appendMark({ mark: 'started', version }, signal);
+      if (ready.has(version) && latest !== version)
+        await this.#appendStatusChange({ mark: 'started', version }, signal);
       for (;;) {
         await this.#markWhenReady(version, maxLagMs, signal);
         await claimWakeUp.wait(Infinity, signal);
@@ -200,7 +201,7 @@ export class Projection<Written = unknown, Event = Written> {
    */
   async current(options?: CallOptions): Promise<number | null> {
     const signal = signalOf('current', options, this.#log.link.reporting);
-    return this.#findCurrentVersion(await this.#readVerifiedMarks(signal), signal);
+    return this.#findCurrentVersion(await this.#readVerifiedStatuses(signal), signal);
   }
 
   /**
@@ -210,7 +211,7 @@ export class Projection<Written = unknown, Event = Written> {
    * @throws QuorateError with code `conflict` if the version was dropped
    */
   async untilReady(version: number, options: GroupWaitOptions = {}): Promise<void> {
-    const subject = `the projection ${this.#groupOf(version)}`;
+    const subject = `the projection ${this.#groupNameOf(version)}`;
     await withWaitOptions(
       this.#log,
       { call: 'untilReady', options, defaultTimeoutMs: Infinity, subject },
@@ -219,7 +220,7 @@ export class Projection<Written = unknown, Event = Written> {
           // Check for a rollback before reading the status. A consumer marks the version as behind before it corrects the
           // offsets, so in this order at least one check sees a restore.
           if (await hasRolledBack(this.#groupRefOf(version), signal)) return undefined;
-          const { ready } = this.#requireUsable(await this.#readMarks(signal), version);
+          const { ready } = this.#requireUsable(await this.#readStatuses(signal), version);
           return ready.has(version) ? true : undefined;
         }),
     );
@@ -254,15 +255,15 @@ export class Projection<Written = unknown, Event = Written> {
   async status(options?: CallOptions): Promise<ProjectionStatus> {
     const signal = signalOf('status', options, this.#log.link.reporting);
     const groupPattern = new RegExp(`^${this.name}-v([1-9]\\d{0,5})$`);
-    const [groups, marks] = await Promise.all([this.#stream.groups({ signal }), this.#readVerifiedMarks(signal)]);
+    const [groups, statuses] = await Promise.all([this.#stream.groups({ signal }), this.#readVerifiedStatuses(signal)]);
     const numbers = groups.flatMap((group) => groupPattern.exec(group)?.[1] ?? []).map(Number);
     const statusOf = async (version: number): Promise<ProjectionStatus['versions'][number]> => ({
-      ...(await new Group(this.#stream.parts, this.#groupOf(version), this.#table).status({ signal })),
-      ...{ version, isReady: marks.ready.has(version) },
+      ...(await new Group(this.#stream.parts, this.#groupNameOf(version), this.#table).status({ signal })),
+      ...{ version, isReady: statuses.ready.has(version) },
     });
-    const versions = numbers.filter((version) => !marks.dropped.has(version)).sort((a, b) => a - b);
+    const versions = numbers.filter((version) => !statuses.dropped.has(version)).sort((a, b) => a - b);
     return {
-      current: await this.#findCurrentVersion(marks, signal),
+      current: await this.#findCurrentVersion(statuses, signal),
       versions: await Promise.all(versions.map(statusOf)),
     };
   }
@@ -275,98 +276,100 @@ export class Projection<Written = unknown, Event = Written> {
    */
   async drop(version: number, options?: CallOptions): Promise<void> {
     const signal = signalOf('drop', options, this.#log.link.reporting);
-    const group = this.#stream.group(this.#groupOf(version));
+    const group = this.#stream.group(this.#groupNameOf(version));
     await group.requireUnused(signal);
-    await this.#appendMark({ mark: 'dropped', version }, signal);
+    await this.#appendStatusChange({ mark: 'dropped', version }, signal);
     await group.delete({ signal });
   }
 
   /** Marks a version as ready once it catches up with the end of the stream within `maxLagMs`. */
   async #markWhenReady(version: number, maxLagMs: number, signal: AbortSignal): Promise<void> {
     const { clock } = this.#log.link;
-    const group = this.#stream.group(this.#groupOf(version));
-    const info = await this.#info(signal);
-    while (!(await this.#versions.readMarks(info, signal)).ready.has(version)) {
+    const group = this.#stream.group(this.#groupNameOf(version));
+    const info = await this.#readStreamInfo(signal);
+    while (!(await this.#versions.readStatuses(info, signal)).ready.has(version)) {
       const since = clock.now();
       await group.untilCaughtUp({ signal });
-      if (clock.now() - since <= maxLagMs) return this.#versions.mark(info, { mark: 'ready', version }, signal);
+      if (clock.now() - since <= maxLagMs)
+        return this.#versions.appendStatusChange(info, { mark: 'ready', version }, signal);
     }
   }
 
   async #markBehind(version: number, signal: AbortSignal): Promise<void> {
-    if ((await this.#readMarks(signal)).ready.has(version)) await this.#appendMark({ mark: 'behind', version }, signal);
+    if ((await this.#readStatuses(signal)).ready.has(version))
+      await this.#appendStatusChange({ mark: 'behind', version }, signal);
   }
 
   /**
    * Marks a stopped version as behind if another version has overtaken it. Otherwise readers would switch to older
    * data.
    */
-  async #beforeStart(version: number, signal = this.#log.link.closed): Promise<VersionMarks> {
-    const marks = this.#requireUsable(await this.#readMarks(signal), version);
-    const others = usableVersionsOf(marks).filter((other) => other !== version && marks.ready.has(other));
-    if (!marks.ready.has(version) || others.length === 0) return marks;
+  async #markBehindIfOvertaken(version: number, signal = this.#log.link.closed): Promise<VersionStatuses> {
+    const statuses = this.#requireUsable(await this.#readStatuses(signal), version);
+    const others = usableVersionsOf(statuses).filter((other) => other !== version && statuses.ready.has(other));
+    if (!statuses.ready.has(version) || others.length === 0) return statuses;
     const [progress, ...rest] = await Promise.all(
-      [version, ...others].map((candidate) => readGroupProgress(this.#log, this.#groupOf(candidate), signal)),
+      [version, ...others].map((candidate) => readGroupProgress(this.#log, this.#groupNameOf(candidate), signal)),
     );
     if (!progress!.isRunning && rest.some(({ handled }) => handled > progress!.handled))
-      await this.#appendMark({ mark: 'behind', version, wasStopped: true }, signal);
-    return marks;
+      await this.#appendStatusChange({ mark: 'behind', version, wasStopped: true }, signal);
+    return statuses;
   }
 
   /**
    * Chooses the highest ready version that is running and not behind a higher one, or else the ready version that has
    * handled the most records.
    */
-  async #findCurrentVersion(marks: VersionMarks, signal = this.#log.link.closed): Promise<number | null> {
-    const usable = usableVersionsOf(marks);
-    const ready = usable.filter((version) => marks.ready.has(version));
+  async #findCurrentVersion(statuses: VersionStatuses, signal = this.#log.link.closed): Promise<number | null> {
+    const usable = usableVersionsOf(statuses);
+    const ready = usable.filter((version) => statuses.ready.has(version));
     if (usable.length < 2) return ready[0] ?? null;
     let furthest: { readonly version: number; readonly handled: number } | undefined;
     for (const version of ready) {
-      const { isRunning, handled } = await readGroupProgress(this.#log, this.#groupOf(version), signal);
+      const { isRunning, handled } = await readGroupProgress(this.#log, this.#groupNameOf(version), signal);
       if (isRunning && handled >= (furthest?.handled ?? 0)) return version;
       if (handled > (furthest?.handled ?? -1)) furthest = { version, handled };
     }
-    const wasRestored = usable[0] !== ready[0] && !marks.wasStopped.has(usable[0]!);
+    const wasRestored = usable[0] !== ready[0] && !statuses.wasStopped.has(usable[0]!);
     return wasRestored ? null : (furthest?.version ?? null);
   }
 
-  async #appendMark(record: MarkRecord, signal: AbortSignal | undefined): Promise<void> {
-    await this.#versions.mark(await this.#info(signal), record, signal);
+  async #appendStatusChange(record: StatusChangeRecord, signal: AbortSignal | undefined): Promise<void> {
+    await this.#versions.appendStatusChange(await this.#readStreamInfo(signal), record, signal);
   }
 
-  #info(signal: AbortSignal | undefined): Promise<StreamInfo> {
+  #readStreamInfo(signal: AbortSignal | undefined): Promise<StreamInfo> {
     return this.#log.call(signal, async (info) => info);
   }
 
-  async #readMarks(signal: AbortSignal | undefined): Promise<VersionMarks> {
-    return this.#versions.readMarks(await this.#info(signal), signal);
+  async #readStatuses(signal: AbortSignal | undefined): Promise<VersionStatuses> {
+    return this.#versions.readStatuses(await this.#readStreamInfo(signal), signal);
   }
 
-  /** Returns the marks, but treats a version as not ready if the user's database has lost its records. */
-  async #readVerifiedMarks(signal = this.#log.link.closed): Promise<VersionMarks> {
-    const before = await this.#readMarks(signal);
+  /** Returns the statuses, but treats a version as not ready if the user's database has lost its records. */
+  async #readVerifiedStatuses(signal = this.#log.link.closed): Promise<VersionStatuses> {
+    const before = await this.#readStatuses(signal);
     if (this.#table === undefined) return before;
     const intact: number[] = [];
     for (const version of usableVersionsOf(before))
       if (!(await hasRolledBack(this.#groupRefOf(version), signal, this.#log.link.timeoutMs))) intact.push(version);
     // A consumer that acquired a partition may have marked a version as behind and corrected its offsets meanwhile.
-    const marks = await this.#readMarks(signal);
-    return { ...marks, ready: new Set(intact.filter((version) => marks.ready.has(version))) };
+    const statuses = await this.#readStatuses(signal);
+    return { ...statuses, ready: new Set(intact.filter((version) => statuses.ready.has(version))) };
   }
 
   #groupRefOf(version: number): GroupRef {
-    return { log: this.#log, group: this.#groupOf(version), table: this.#table };
+    return { log: this.#log, group: this.#groupNameOf(version), table: this.#table };
   }
 
-  #requireUsable(marks: VersionMarks, version: number): VersionMarks {
-    if (!marks.dropped.has(version)) return marks;
+  #requireUsable(statuses: VersionStatuses, version: number): VersionStatuses {
+    if (!statuses.dropped.has(version)) return statuses;
     const problem = `version ${version} of the projection ${this.name} was dropped`;
     throw new QuorateError('conflict', `${problem}; to build it again, give it a new version number`);
   }
 
   /** The name of the consumer group that builds a version. @throws InvalidOptionError */
-  #groupOf(version: number): string {
+  #groupNameOf(version: number): string {
     return `${this.name}-v${checkNumber('version', version, { min: 1, max: 999_999 })}`;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Tracks which versions of a projection are ready to read. Each status change, called a mark, is appended to an
+ * Tracks which versions of a projection are ready to read. Each status change is appended to an
  * internal stream, and every process replays that stream.
  */
 import { Appender } from '../appender.js';
@@ -11,17 +11,17 @@ import { toNewRecord } from '../record.js';
  * A status change of one version of a projection. `ready` means that it has caught up with the stream, and `behind`
  * revokes that. `started` informs readers on older quorate releases that a ready version is running again.
  */
-type Mark = 'ready' | 'behind' | 'started' | 'dropped';
+type StatusChange = 'ready' | 'behind' | 'started' | 'dropped';
 
-/** A record in the stream of marks. */
-export interface MarkRecord {
-  readonly mark: Mark;
+/** A record in the stream of status changes. */
+export interface StatusChangeRecord {
+  readonly mark: StatusChange;
   readonly version: number;
   readonly wasStopped?: true;
 }
 
-/** The status of a projection's versions, computed from their marks. */
-export interface VersionMarks {
+/** The status of a projection's versions, computed from their status changes. */
+export interface VersionStatuses {
   readonly ready: ReadonlySet<number>;
   /** The versions that were ever ready, including versions that are now behind. */
   readonly wasReady: ReadonlySet<number>;
@@ -32,76 +32,80 @@ export interface VersionMarks {
   readonly latest: number | undefined;
 }
 
-/** The marks that this process has read so far. */
-interface MarksCache {
-  /** The id of the stream of marks, and the key in it. */
+/** The status changes that this process has read so far. */
+interface StatusCache {
+  /** The id of the stream of status changes, and the key in it. */
   readonly cacheKey: string;
   readonly next: number;
-  readonly marks: VersionMarks;
+  readonly statuses: VersionStatuses;
 }
 
 /** The stream in which all projections on an engine record which versions are ready. */
 const STREAM = 'quorate.projections';
 
-/** The marks of one projection, which all processes see. */
+/** The version statuses of one projection, which all processes see. */
 export class ProjectionVersions {
   readonly #appender: Appender;
   readonly #name: string;
-  #cache: MarksCache | undefined;
+  #cache: StatusCache | undefined;
 
   constructor(link: StreamLink, name: string) {
     this.#appender = new Appender(new Log(link, STREAM, {}), new Set());
     this.#name = name;
   }
 
-  /** Reads all marks that were acknowledged before this call. This usually takes one request. */
-  readMarks(stream: StreamInfo, callerSignal: AbortSignal | undefined): Promise<VersionMarks> {
+  /** Reads all status changes that were acknowledged before this call. This usually takes one request. */
+  readStatuses(stream: StreamInfo, callerSignal: AbortSignal | undefined): Promise<VersionStatuses> {
     const { log } = this.#appender;
     const key = this.#keyOf(stream);
     return log.call(callerSignal, async (info, signal) => {
       const [cacheKey, partition] = [`${info.id} ${key}`, log.partitionOf(info, key)];
       const cached = this.#cache?.cacheKey === cacheKey ? this.#cache : undefined;
-      const marks = {
-        ready: new Set(cached?.marks.ready),
-        wasReady: new Set(cached?.marks.wasReady),
-        wasStopped: new Set(cached?.marks.wasStopped),
-        dropped: new Set(cached?.marks.dropped),
-        latest: cached?.marks.latest,
+      const statuses = {
+        ready: new Set(cached?.statuses.ready),
+        wasReady: new Set(cached?.statuses.wasReady),
+        wasStopped: new Set(cached?.statuses.wasStopped),
+        dropped: new Set(cached?.statuses.dropped),
+        latest: cached?.statuses.latest,
       };
       let next = cached?.next ?? (await log.resolveOffsets(info, 'start', signal, [partition])).get(partition)!;
       for (let hasMore = true; hasMore;) {
         const page = await log.read(info, partition, next, signal);
         for (const { data } of page.records.filter((record) => record.key === key)) {
-          const { mark, version, wasStopped } = JSON.parse(data) as MarkRecord;
-          if (mark === 'ready' || mark === 'dropped') marks[mark].add(version);
-          if (mark === 'ready') marks.wasReady.add(version);
-          if (mark === 'behind') marks.ready.delete(version);
-          if (mark === 'behind') marks.wasStopped[wasStopped ? 'add' : 'delete'](version);
-          if (mark === 'ready') marks.wasStopped.delete(version);
-          if (mark === 'ready' || mark === 'started') marks.latest = version;
+          const { mark, version, wasStopped } = JSON.parse(data) as StatusChangeRecord;
+          if (mark === 'ready' || mark === 'dropped') statuses[mark].add(version);
+          if (mark === 'ready') statuses.wasReady.add(version);
+          if (mark === 'behind') statuses.ready.delete(version);
+          if (mark === 'behind') statuses.wasStopped[wasStopped ? 'add' : 'delete'](version);
+          if (mark === 'ready') statuses.wasStopped.delete(version);
+          if (mark === 'ready' || mark === 'started') statuses.latest = version;
         }
         hasMore = page.next > next && page.next < page.end;
         next = page.next;
       }
-      this.#cache = { cacheKey, next, marks };
-      return marks;
+      this.#cache = { cacheKey, next, statuses };
+      return statuses;
     });
   }
 
-  /** Adds a mark. Idempotent. */
-  async mark(stream: StreamInfo, data: MarkRecord, signal: AbortSignal | undefined): Promise<void> {
+  /** Stores a status change. Idempotent. */
+  async appendStatusChange(
+    stream: StreamInfo,
+    data: StatusChangeRecord,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
     const key = this.#keyOf(stream);
     const record = toNewRecord({ key, data }, () => this.#appender.log.link.newId());
     await this.#appender.append({ records: [record], expected: null, signal });
   }
 
-  /** The key includes the stream's id, so that a recreated stream starts without marks. */
+  /** The key includes the stream's id, so that a recreated stream starts without statuses. */
   #keyOf({ id }: StreamInfo): string {
     return `${id}/${this.#name}`;
   }
 }
 
 /** The versions that were ready once and are not dropped, the highest first. */
-export function usableVersionsOf({ wasReady, dropped }: VersionMarks): readonly number[] {
+export function usableVersionsOf({ wasReady, dropped }: VersionStatuses): readonly number[] {
   return [...wasReady].filter((version) => !dropped.has(version)).sort((a, b) => b - a);
 }

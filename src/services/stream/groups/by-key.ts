@@ -46,7 +46,7 @@ export async function handleByKey(run: PartitionRun): Promise<void> {
   const { assignment, source } = run;
   const scheduler = new KeyScheduler(
     run,
-    assignment.offset ?? (await source.first(assignment.partition, run.releasing)),
+    assignment.offset ?? (await source.startOffsetOf(assignment.partition, run.releasing)),
   );
   try {
     await scheduler.work();
@@ -172,7 +172,7 @@ class KeyScheduler {
     const isCrash = crash !== undefined;
     const result = isCrash
       ? run.processor.handleFailure(run.originalOf(record), entry.attempts, crash.error, isCrash)
-      : await run.watch(record, () => this.#attempt(record, entry.attempts, releaseSlot));
+      : await run.runWithCrashDetection(record, () => this.#attempt(record, entry.attempts, releaseSlot));
     if (result === 'stopped') return;
     if (result === 'handled') return this.#finish(entry);
     if (isCrash) run.failures?.add(record, crash.error, result, crash.attempts);
@@ -204,9 +204,12 @@ class KeyScheduler {
     const run = this.#run;
     const { assignment, processor, signal } = run;
     // While the partition is being handed over, start no record beyond the highest one already started. Earlier records
-    // still run at first (`closesGaps`), so that the committed offset covers all finished work and the next owner
+    // still run at first, so that the committed offset covers all finished work and the next owner
     // repeats nothing.
-    if (signal.aborted || (run.releasing.aborted && (record.offset > this.#highestStartedOffset || !run.closesGaps)))
+    if (
+      signal.aborted ||
+      (run.releasing.aborted && (record.offset > this.#highestStartedOffset || !run.mayStartEarlierRecords))
+    )
       return 'stopped';
     assignment.requireValid();
     this.#highestStartedOffset = Math.max(this.#highestStartedOffset, record.offset);

@@ -220,14 +220,15 @@ export class Consumer implements AsyncDisposable {
     const serve = async (): Promise<void> => {
       this.#replayId = undefined;
       const opened = await link.attempt(signal, (signal) => log.open(signal));
-      const readStartOffsets = (signal: AbortSignal): Promise<Offsets> => startsAtEnd(log, opened.info, group, signal);
+      const readStartOffsets = (signal: AbortSignal): Promise<Offsets> =>
+        readEndOffsets(log, opened.info, group, signal);
       const starts =
         rules.from === 'end' ? await log.evictIfDeleted(opened, link.attempt(signal, readStartOffsets)) : undefined;
       const source = {
         ...createSource(log, opened, rules.from, starts),
         ...{ origin: opened.info, skipsTrimmed: rules.whenTrimmed === 'skip', until: Infinity },
       };
-      await this.#serve(source, signal, async (signal) => {
+      await this.#joinGroup(source, signal, async (signal) => {
         this.#problems.clear();
         await (this.#restoreWatch?.poll(opened.info, signal) ?? sleepInBackground(link.clock, Infinity, signal));
         signal.throwIfAborted();
@@ -270,7 +271,7 @@ export class Consumer implements AsyncDisposable {
     if (request !== undefined && request.deadLetterStreamId !== opened.info.id) return 0;
     await this.#restoreWatch?.beforeReplay(this.#parts.appender.log, origin.info, signal);
     const source = { ...createSource(dead.log, opened, 'start'), origin: origin.info, originalOf: decodeDeadLetter };
-    await this.#serve(
+    await this.#joinGroup(
       { ...source, ...(request && replayRulesOf(request)), skipsTrimmed: true, until },
       signal,
       (signal) => waitForOffsets({ log: dead.log, group }, new Map([[0, until]]), signal),
@@ -284,7 +285,7 @@ export class Consumer implements AsyncDisposable {
    * Joins the group on `source`, and leaves when `wait` settles. The signal passed to `wait` also aborts if the stream
    * is deleted.
    */
-  async #serve(
+  async #joinGroup(
     source: ConsumerSource,
     callerSignal: AbortSignal,
     wait: (signal: AbortSignal) => Promise<void>,
@@ -292,7 +293,7 @@ export class Consumer implements AsyncDisposable {
     const { link, group, rules } = this.#processor.parts;
     const stop = new AbortController();
     const run = (assignment: Assignment): Promise<void> =>
-      this.#work(assignment, source).catch((error: unknown) => {
+      this.#runPartition(assignment, source).catch((error: unknown) => {
         if (!isQuorateError(error, 'stream-deleted')) throw error;
         stop.abort(error);
         return sleepInBackground(link.clock, Infinity, assignment.releasing);
@@ -311,7 +312,7 @@ export class Consumer implements AsyncDisposable {
     }
   }
 
-  async #work(assignment: Assignment, source: ConsumerSource): Promise<void> {
+  async #runPartition(assignment: Assignment, source: ConsumerSource): Promise<void> {
     const { table } = this.#processor.parts.rules;
     const { partition, releasing } = assignment;
     const run = new PartitionRun(assignment, source, this.#processor, this.#report, this.#reportEngine);
@@ -334,7 +335,7 @@ export class Consumer implements AsyncDisposable {
  * without a position was added later, and is read from its start. An entry of `copies` is defined only if that
  * partition's offset came from a commit.
  */
-async function startsAtEnd(log: Log, info: StreamInfo, group: string, signal: AbortSignal): Promise<Offsets> {
+async function readEndOffsets(log: Log, info: StreamInfo, group: string, signal: AbortSignal): Promise<Offsets> {
   const bounds = await log.bounds(info, signal);
   const { partitions, copies = [] } = await log.link.engine.groups.get(info, group, { signal });
   const hasCommitted = copies.some((isCopy) => isCopy !== undefined);
@@ -364,11 +365,18 @@ function createSource(
   from: From,
   starts?: Offsets,
 ): Omit<ConsumerSource, 'origin' | 'skipsTrimmed' | 'until'> {
-  const first = async (partition: number, signal: AbortSignal): Promise<number> => {
+  const startOffsetOf = async (partition: number, signal: AbortSignal): Promise<number> => {
     if (starts !== undefined) return starts.get(partition)!;
     const offsets = log.link.call(signal, (signal) => log.resolveStartOffsets(opened.info, from, signal, [partition]));
     return (await log.evictIfDeleted(opened, offsets)).get(partition)!;
   };
   const truncationCheck = new TruncationCheck(log.link.engine, opened.info);
-  return { log, opened, truncationCheck, starts, first, originalOf: (record, partition) => ({ record, partition }) };
+  return {
+    log,
+    opened,
+    truncationCheck,
+    starts,
+    startOffsetOf,
+    originalOf: (record, partition) => ({ record, partition }),
+  };
 }

@@ -113,7 +113,7 @@ export class Group<Data = unknown> {
   /** Returns the group's members, its lag and its number of dead letters. */
   async status(options?: CallOptions): Promise<GroupStatus> {
     const callerSignal = signalOf('status', options, this.#log.link.reporting);
-    if (await this.#log.isMissing(callerSignal)) return unusedStatus(this.#log.name, this.name);
+    if (await this.#log.isMissing(callerSignal)) return statusWithoutStream(this.#log.name, this.name);
     const [info, stored, bounds] = await this.#log.call(callerSignal, async (info, signal) => [
       info,
       await this.#groups.get(info, this.name, { signal }),
@@ -259,7 +259,7 @@ export class Group<Data = unknown> {
 }
 
 /** The status of a group whose stream does not exist. */
-function unusedStatus(stream: string, group: string): GroupStatus {
+function statusWithoutStream(stream: string, group: string): GroupStatus {
   const partitions = [{ partition: 0, offset: null, end: 0, lag: 0, owner: null, isTrimmed: false }];
   return { stream, group, isPaused: false, members: [], lag: 0, dead: 0, partitions };
 }
@@ -356,7 +356,7 @@ export async function findDeadRange(
   callerSignal: AbortSignal | undefined,
 ): Promise<DeadRange | undefined> {
   const { engine } = dead.link;
-  if ((await dead.link.call(callerSignal, (signal) => dead.stored(signal))) === undefined) return undefined;
+  if ((await dead.link.call(callerSignal, (signal) => dead.readStoredInfo(signal))) === undefined) return undefined;
   return dead.call(callerSignal, (info, signal) => readDeadRange(engine, info, group, signal));
 }
 

@@ -90,7 +90,7 @@ class TransactionRunner {
         if (this.#requestedCauseOf(record) !== undefined) continue;
       }
       index += await run.processor.withSlot(() =>
-        run.watch(record, () => this.#runBatch(this.#batchOf(records, index), offsetAfter)),
+        run.runWithCrashDetection(record, () => this.#runBatch(this.#batchOf(records, index), offsetAfter)),
       );
     }
   }

@@ -27,7 +27,7 @@ export interface ConsumerSource {
   /** The start offsets for `from: 'end'`. See `GroupMember`. */
   readonly starts: GroupMember['starts'];
   /** Returns the start offset for a partition that has no position. */
-  readonly first: (partition: number, signal: AbortSignal) => Promise<number>;
+  readonly startOffsetOf: (partition: number, signal: AbortSignal) => Promise<number>;
   readonly skipsTrimmed: boolean;
   /** No record from this offset on is handled. */
   readonly until: number;
@@ -74,7 +74,7 @@ export class PartitionRun {
   readonly #pendingPages: (RecordPage & { readonly release: () => void })[] = [];
   /** The last finished record before the pending pages. */
   #lastRecord: Fingerprint | undefined;
-  #closesGaps = true;
+  #mayStartEarlierRecords = true;
   #hasNewMetadata = false;
   #cursor: Cursor | undefined;
 
@@ -116,8 +116,8 @@ export class PartitionRun {
   }
 
   /** Whether a draining run may still start records that precede an already started record. */
-  get closesGaps(): boolean {
-    return this.#closesGaps;
+  get mayStartEarlierRecords(): boolean {
+    return this.#mayStartEarlierRecords;
   }
 
   /** Runs `work`, and commits its progress. @throws the error that ended the run, unless the assignment was revoked */
@@ -296,7 +296,7 @@ export class PartitionRun {
    * Runs an attempt. If the record is a crash suspect, isolates the attempt so that a crash can be traced to the
    * record.
    */
-  watch<Result>({ offset }: StoredRecord, attempt: () => Promise<Result>): Promise<Result> {
+  runWithCrashDetection<Result>({ offset }: StoredRecord, attempt: () => Promise<Result>): Promise<Result> {
     return this.crashes.isSuspect(offset) && !this.releasing.aborted
       ? this.crashes.watch(offset, this.releasing, attempt)
       : attempt();
@@ -334,7 +334,7 @@ export class PartitionRun {
     const { link, group, rules } = this.processor.parts;
     await withAnySignal([this.releasing, finished], (either) => sleepInBackground(link.clock, Infinity, either));
     await sleepInBackground(link.clock, rules.drainMs / 2, finished);
-    this.#closesGaps = false;
+    this.#mayStartEarlierRecords = false;
     await sleepInBackground(link.clock, rules.drainMs / 2, finished);
     if (finished.aborted || this.#abandoned.signal.aborted) return;
     const timeout = new TimeoutError(`the request to stop the handler of the group ${group}`, rules.drainMs);

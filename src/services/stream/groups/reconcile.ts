@@ -40,7 +40,12 @@ export async function reconcile(table: PositionTable, run: PartitionRun): Promis
   const { partition } = assignment;
   const claim = { name: rowName(source.opened.info, parts.group, partition), owner: source.log.link.newId() };
   assignment.requireValid();
-  const position = await table.claim(claim, assignment, () => source.first(partition, releasing), committer.metadata);
+  const position = await table.claim(
+    claim,
+    assignment,
+    () => source.startOffsetOf(partition, releasing),
+    committer.metadata,
+  );
   const { offset } = position;
   if (position.death !== null) run.interruptedOffset = offset;
   const isBehind = assignment.isCopy && offset < (assignment.offset ?? 0);
@@ -153,7 +158,7 @@ export class RestoreWatch {
    */
   async #skipLostReplays(signal: AbortSignal): Promise<void> {
     const [table, { link, stream, group, dead, logging }] = [this.#table, this.#parts];
-    const info = await dead.log.stored(signal);
+    const info = await dead.log.readStoredInfo(signal);
     if (info === undefined || !(await hasRolledBack({ log: dead.log, group, table }, signal))) return;
     const problem = `the database lacks what replayDead has applied in the group ${group} of the stream ${stream}`;
     const remedy = 'if it was restored, append again the records that were dead letters at its backup, or rebuild it';

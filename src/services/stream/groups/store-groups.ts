@@ -48,7 +48,7 @@ interface GroupControl {
 type PartitionCommit = Pick<Assignment, 'offset' | 'isCopy' | 'passed' | 'note'>;
 
 /** The position record that a partition's owner writes. */
-interface Progress extends PartitionCommit {
+interface PositionRecord extends PartitionCommit {
   readonly token: string;
   /** The id of the last seek that `offset` reflects. */
   readonly seek: string | null;
@@ -94,7 +94,7 @@ async function readPositions(
  * Returns the effective offset. A seek overrides the position until an owner has seen it, so an in-flight commit cannot
  * undo the seek.
  */
-function offsetOf(progress: Progress | undefined, seek: Assignment['seek'] = null): number | null {
+function offsetOf(progress: PositionRecord | undefined, seek: Assignment['seek'] = null): number | null {
   return seek !== null && seek.id !== progress?.seek ? seek.offset : (progress?.offset ?? null);
 }
 
@@ -169,7 +169,7 @@ async function readGroup(
   ]);
   const byKey = new Map(entries.map((position) => [position.key, position]));
   const stored = Array.from({ length: stream.partitions }, (_, partitionIndex) =>
-    parse<Progress>(byKey.get(keys.positions + partitionIndex)),
+    parse<PositionRecord>(byKey.get(keys.positions + partitionIndex)),
   );
   const control = parse<GroupControl>(entry);
   // A position may reflect a seek that was made after the control record was read. If so, read the control record
@@ -245,7 +245,8 @@ class GroupMembership {
   ): Promise<{ close(): Promise<void> }> {
     const membership = new GroupMembership(store, layout, member);
     const { id, ttlMs, drainMs, report } = member;
-    const run = (shard: OwnedShard): Promise<void> => membership.#runShard(shard, () => shards.failed(shard.shard));
+    const run = (shard: OwnedShard): Promise<void> =>
+      membership.#runShard(shard, () => shards.recordFailure(shard.shard));
     // A failover may roll tokens back. That is harmless, because the positions that store them are rolled back too.
     const rules = { id, ttlMs, drainMs, run, onError: report, unsafe: true, ...options };
     const shards = await joinShards(store, { name: layout.shards, count: layout.count, ...rules }, layout.spreads);
@@ -337,7 +338,7 @@ class StoredPosition {
   readonly #store: CoordinationStore;
   readonly #key: string;
   readonly #shard: OwnedShard;
-  #cached: { readonly progress: Progress | undefined; readonly revision: bigint } | undefined;
+  #cached: { readonly progress: PositionRecord | undefined; readonly revision: bigint } | undefined;
 
   constructor(store: CoordinationStore, key: string, shard: OwnedShard, seek: Assignment['seek'] = null) {
     this.#store = store;
@@ -364,7 +365,7 @@ class StoredPosition {
    *
    * @throws QuorateError with code `not-held`
    */
-  async write(update: (progress: Progress | undefined) => PartitionCommit): Promise<PartitionCommit> {
+  async write(update: (progress: PositionRecord | undefined) => PartitionCommit): Promise<PartitionCommit> {
     const [store, shard] = [this.#store, this.#shard];
     for (;;) {
       const { progress, revision } = this.#cached ?? (await this.#read());
@@ -385,8 +386,8 @@ class StoredPosition {
     }
   }
 
-  async #read(): Promise<{ readonly progress: Progress | undefined; readonly revision: bigint }> {
+  async #read(): Promise<{ readonly progress: PositionRecord | undefined; readonly revision: bigint }> {
     const entry = await callStore(this.#store, this.#shard.signal, (signal) => this.#store.get(this.#key, { signal }));
-    return { progress: parse<Progress>(entry), revision: entry?.revision ?? 0n };
+    return { progress: parse<PositionRecord>(entry), revision: entry?.revision ?? 0n };
   }
 }

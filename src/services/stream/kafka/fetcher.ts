@@ -28,7 +28,7 @@ interface PendingRead {
 export class Fetcher {
   readonly #clock: Clock;
   readonly #send: Broker['fetch'];
-  readonly #pause: WakeablePause;
+  readonly #wakeUp: WakeablePause;
   readonly #reads = new Set<PendingRead>();
   #idleRounds = 0;
   #isRunning = false;
@@ -36,7 +36,7 @@ export class Fetcher {
   constructor(clock: Clock, send: Broker['fetch']) {
     this.#clock = clock;
     this.#send = send;
-    this.#pause = new WakeablePause(clock);
+    this.#wakeUp = new WakeablePause(clock);
   }
 
   /** Waits for an answer with at least one message. */
@@ -45,7 +45,7 @@ export class Fetcher {
     const read = { topic, partition, from, resolve, reject };
     this.#reads.add(read);
     this.#idleRounds = 0;
-    this.#pause.wake();
+    this.#wakeUp.wake();
     if (!this.#isRunning) void this.#run();
     return unlessAborted(promise, signal).finally(() => this.#reads.delete(read));
   }
@@ -58,7 +58,7 @@ export class Fetcher {
       await this.#request(this.#nextReads(), waitMs);
       // Wait out the rest of the interval to avoid a busy loop. A broker may return an empty response early, for
       // example for a batch that compaction has emptied.
-      if (this.#idleRounds > 0) await this.#pause.wait(Math.max(0, until - this.#clock.now()));
+      if (this.#idleRounds > 0) await this.#wakeUp.wait(Math.max(0, until - this.#clock.now()));
     }
     this.#isRunning = false;
   }

@@ -135,7 +135,7 @@ export class KafkaGroups implements GroupEngine {
     const move = (members: () => readonly KafkaMembership[]): Promise<void> =>
       withAnySignal([options?.signal, this.#closed.signal, failed.signal], async (signal) => {
         while (!members().every(({ isSettled }) => isSettled)) await sleep(this.#retryOptions.clock, POLL_MS, signal);
-        if (!(await seekWith(members(), offsets, options?.id))) throw seekConflictError(stream, group);
+        if (!(await seekIfAllOwned(members(), offsets, options?.id))) throw seekConflictError(stream, group);
       });
     if (this.#localMembers(stream, group).length > 0) return move(() => this.#localMembers(stream, group));
     if (others.length > 0) throw seekConflictError(stream, group);
@@ -215,7 +215,7 @@ export class KafkaGroups implements GroupEngine {
 }
 
 /** Seeks all partitions, or none if `members` do not own them all. Returns whether the seek was applied. */
-async function seekWith(
+async function seekIfAllOwned(
   members: readonly KafkaMembership[],
   offsets: ReadonlyMap<number, number>,
   id = systemRandomId(),

@@ -40,7 +40,7 @@ export class OwnedPartition {
   readonly #owner: PartitionOwner;
   readonly #partition: number;
   readonly #lossController = new AbortController();
-  readonly #pause: WakeablePause;
+  readonly #wakeUp: WakeablePause;
   readonly #writes = new KeyedMutex<null>('writes of a group');
   #releasing = new AbortController();
   #running: Promise<unknown> = Promise.resolve();
@@ -51,7 +51,7 @@ export class OwnedPartition {
   constructor(owner: PartitionOwner, partition: number) {
     this.#owner = owner;
     this.#partition = partition;
-    this.#pause = new WakeablePause(owner.retryOptions.clock);
+    this.#wakeUp = new WakeablePause(owner.retryOptions.clock);
     void this.#runLoop();
   }
 
@@ -67,7 +67,7 @@ export class OwnedPartition {
 
   /** Signals that work may resume. */
   wake(): void {
-    this.#pause.wake();
+    this.#wakeUp.wake();
   }
 
   /** Gives up ownership, because another member may now own the partition. */
@@ -86,7 +86,7 @@ export class OwnedPartition {
   async #runLoop(): Promise<void> {
     const { signal } = this.#lossController;
     const { retryOptions, member } = this.#owner;
-    const work = (): Promise<void> => (this.#owner.isWorking ? this.#run() : this.#pause.wait(Infinity, signal));
+    const work = (): Promise<void> => (this.#owner.isWorking ? this.#run() : this.#wakeUp.wait(Infinity, signal));
     const onFailure = (error: unknown): void => this.#owner.reportFailure(this.#partition, error);
     try {
       while (!signal.aborted) await retryForever({ ...retryOptions, signal }, work, onFailure);

@@ -7,10 +7,10 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import * as Engine from '../engine.js';
 import { keyErased, streamDeleted, streamFull, trimmed, versionConflict } from '../errors.js';
-import { givenIdWindowMs } from '../given-ids.js';
+import { customIdWindowMs } from '../given-ids.js';
 import { storeGroups } from '../groups/store-groups.js';
 import { MAX_LISTED, tooManyStreams } from '../stream-count.js';
-import { givenField } from './given-ids.js';
+import { customIdField } from './given-ids.js';
 import { keysOf, NAMES, partitionKey } from './layout.js';
 import { SCRIPT } from './script.js';
 
@@ -113,7 +113,7 @@ export class RedisStreamEngine implements Engine.StreamEngine {
     }));
     const args = ['append', stream.id, JSON.stringify(sent)];
     const decisions = await this.#run<Decision[]>(stream, partitions, args, options);
-    return decisions.map((decision, index) => appendedOf(stream, appends[index]!, decision));
+    return decisions.map((decision, index) => toAppendResult(stream, appends[index]!, decision));
   }
 
   async read(
@@ -131,7 +131,7 @@ export class RedisStreamEngine implements Engine.StreamEngine {
 
   async bounds(stream: Engine.StreamInfo, options?: CallOptions): EngineResult<'bounds'> {
     const rows: [number, number, number][] = [];
-    for (const partitions of slicesOf(stream, BOUNDS_BATCH))
+    for (const partitions of partitionBatchesOf(stream, BOUNDS_BATCH))
       rows.push(...(await this.#run<typeof rows>(stream, partitions, ['bounds', stream.id], options)));
     return rows.map(([start, end, bytes]) => ({ start, end, bytes }));
   }
@@ -151,7 +151,7 @@ export class RedisStreamEngine implements Engine.StreamEngine {
 
   async deduplicationWindowMs(stream: Engine.StreamInfo, options?: CallOptions): Promise<number> {
     const [evictedAt, now] = await this.#run<[number, number]>(stream, [], ['evicted_at', stream.id], options);
-    return givenIdWindowMs(evictedAt, now);
+    return customIdWindowMs(evictedAt, now);
   }
 
   async readKey(
@@ -175,7 +175,7 @@ export class RedisStreamEngine implements Engine.StreamEngine {
 
   async sweep(stream: Engine.StreamInfo, options?: CallOptions): Promise<boolean> {
     let hasMore = false;
-    for (const partitions of slicesOf(stream, SWEEP_BATCH))
+    for (const partitions of partitionBatchesOf(stream, SWEEP_BATCH))
       if ((await this.#run(stream, partitions, ['sweep', stream.id], options)) === 1) hasMore = true;
     return hasMore;
   }
@@ -228,7 +228,7 @@ function allPartitionsOf({ partitions }: Engine.StreamInfo): number[] {
   return Array.from({ length: partitions }, (_, partition) => partition);
 }
 
-function slicesOf(stream: Engine.StreamInfo, size: number): number[][] {
+function partitionBatchesOf(stream: Engine.StreamInfo, size: number): number[][] {
   const all = allPartitionsOf(stream);
   return Array.from({ length: Math.ceil(all.length / size) }, (_, index) =>
     all.slice(index * size, (index + 1) * size),
@@ -265,7 +265,7 @@ function infoOf(name: string, [id, partitions, hash, versioned, maxBytes, maxAge
   return { name, id, ...layout, maxBytes: limitOf(maxBytes), maxAgeMs: limitOf(maxAgeMs) };
 }
 
-function appendedOf(stream: Engine.StreamInfo, { expected }: Engine.Append, decision: Decision): Engine.Appended {
+function toAppendResult(stream: Engine.StreamInfo, { expected }: Engine.Append, decision: Decision): Engine.Appended {
   switch (decision[0]) {
     case 'erased':
       return { refused: keyErased(stream, decision[1]) };
@@ -284,7 +284,7 @@ function appendedOf(stream: Engine.StreamInfo, { expected }: Engine.Append, deci
 function toScriptRecord(stream: Engine.StreamInfo, record: Engine.NewRecord): Record<string, string | undefined> {
   const { id, key, data } = record;
   const headers = Object.keys(record.headers).length > 0 ? JSON.stringify(record.headers) : undefined;
-  const given = givenField(stream, record);
+  const given = customIdField(stream, record);
   return { id, key: key ?? undefined, headers, data, given, bytes: String(Engine.recordBytes(record)) };
 }
 

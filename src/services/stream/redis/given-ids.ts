@@ -1,13 +1,13 @@
 /**
- * Long-term deduplication on Redis for records with user-supplied ("given") ids. Each such record's digest is stored as
+ * Long-term deduplication on Redis for records with custom (user-supplied) ids. Each such record's digest is stored as
  * a field of the stream's metadata hash (`META`), until it expires or newer digests evict it.
  */
 import type { NewRecord, StreamInfo } from '../engine.js';
-import { GIVEN_ID_WINDOW_MS, givenDigest } from '../given-ids.js';
+import { CUSTOM_ID_WINDOW_MS, customIdDigest } from '../given-ids.js';
 
 /** Returns the name of the hash field for a record's digest, or `undefined` if the record's id was generated. */
-export function givenField(stream: StreamInfo, record: NewRecord): string | undefined {
-  return givenDigest(stream, record)?.reduce((field, word) => `${field}#${word.toString(36)}`, '');
+export function customIdField(stream: StreamInfo, record: NewRecord): string | undefined {
+  return customIdDigest(stream, record)?.reduce((field, word) => `${field}#${word.toString(36)}`, '');
 }
 
 /**
@@ -15,8 +15,8 @@ export function givenField(stream: StreamInfo, record: NewRecord): string | unde
  * oldest batch is evicted first. They are kept in the metadata hash instead of a separate key, so that older releases
  * also delete them when they delete the stream.
  */
-export const GIVEN_IDS = String.raw`
-local GIVEN_MS, MIN_GIVEN, MAX_GIVEN, BYTES_PER_GIVEN = ${GIVEN_ID_WINDOW_MS}, 2 ^ 14, 2 ^ 18, 200
+export const CUSTOM_IDS = String.raw`
+local GIVEN_MS, MIN_GIVEN, MAX_GIVEN, BYTES_PER_GIVEN = ${CUSTOM_ID_WINDOW_MS}, 2 ^ 14, 2 ^ 18, 200
 
 -- Batch numbers run from first to next - 1. evicted is the timestamp of the last evicted batch.
 local function load_given()

@@ -4,7 +4,7 @@
  */
 import { DEDUPE_WINDOW_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS } from '../engine.js';
 import { DEAD_SUFFIX, MAX_DEAD_STREAMS } from '../stream-count.js';
-import { GIVEN_IDS } from './given-ids.js';
+import { CUSTOM_IDS } from './given-ids.js';
 import { LAYOUT } from './layout.js';
 
 /** Lua: the limits of one call. `KNOWN_MS` is how long record ids are remembered for deduplication. */
@@ -354,4 +354,4 @@ end
 `;
 
 /** The complete Lua script for streams. Each call runs one operation atomically, using the server's clock. */
-export const SCRIPT = `${LIMITS}${LAYOUT}${GIVEN_IDS}${STREAMS}${APPEND}${READ}${REMOVE}return operations[text()]()`;
+export const SCRIPT = `${LIMITS}${LAYOUT}${CUSTOM_IDS}${STREAMS}${APPEND}${READ}${REMOVE}return operations[text()]()`;

@@ -13,7 +13,7 @@ import { findIds, LockedPartitions } from './partitions.js';
 import {
   toRecordRow,
   ERASED,
-  givenPathOf,
+  customIdPathOf,
   keyPathOf,
   partOf,
   idPathOf,
@@ -62,11 +62,11 @@ export class AppendPlanner {
     const { versioned } = this.#stream;
     const part = partOf(this.#stream, partition);
     const ids = new Set<string>();
-    // Drop duplicates of trimmed records. Their user-supplied ("given") ids are remembered in the `versions` table.
-    const givenPaths = new Map(
-      versioned ? [] : records.map((record) => [record, givenPathOf(this.#stream, part, record)]),
+    // Drop duplicates of trimmed records. Their custom (user-supplied) ids are remembered in the `versions` table.
+    const customIdPaths = new Map(
+      versioned ? [] : records.map((record) => [record, customIdPathOf(this.#stream, part, record)]),
     );
-    const untrimmed = records.filter((record) => !this.#versions.has(givenPaths.get(record) ?? ''));
+    const untrimmed = records.filter((record) => !this.#versions.has(customIdPaths.get(record) ?? ''));
     const newRecords = untrimmed.filter(
       ({ id }) => this.#versionOf(idPathOf(part, id)) === 0 && !ids.has(id) && ids.add(id),
     );
@@ -75,7 +75,7 @@ export class AppendPlanner {
     if (refused !== undefined) return { refused };
     for (const record of newRecords) {
       const version = versioned ? this.#versionOf(keyPathOf(part, record.key!)) + 1 : null;
-      const newRow = toRecordRow(part, record, version, givenPaths.get(record));
+      const newRow = toRecordRow(part, record, version, customIdPaths.get(record));
       this.newRows.push(newRow);
       this.#bytes.set(part, (this.#bytes.get(part) ?? 0) + newRow.bytes);
       this.#set(idPathOf(part, record.id), version ?? 1);
@@ -146,10 +146,10 @@ async function findStoredIds(
   const known = new Map<string, number>();
   for (const table of tables)
     for (const [part, id] of await findIds(session, table, ids)) known.set(idPathOf(part, id), 1);
-  const givenPaths = appends.flatMap(({ partition, records }) =>
-    records.flatMap((record) => givenPathOf(stream, partOf(stream, partition), record) ?? []),
+  const customIdPaths = appends.flatMap(({ partition, records }) =>
+    records.flatMap((record) => customIdPathOf(stream, partOf(stream, partition), record) ?? []),
   );
-  for (const path of await findTrimmedIds(session, givenPaths)) known.set(path, 1);
+  for (const path of await findTrimmedIds(session, customIdPaths)) known.set(path, 1);
   return known;
 }
 

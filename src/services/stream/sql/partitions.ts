@@ -90,14 +90,14 @@ export class LockedPartitions {
     const seen = new Set((await findIds(session, 'records', ids)).map((pair) => pair.join()));
     // Also drop duplicates of trimmed records. In an unversioned stream, the column `line` holds the key under which a
     // user-supplied id is remembered after a trim.
-    const givenPaths = rows.map((row) => (row['version'] === null ? textOrNull(row['line']) : null));
+    const customIdPaths = rows.map((row) => (row['version'] === null ? textOrNull(row['line']) : null));
     const trimmed = await findTrimmedIds(
       session,
-      givenPaths.filter((path) => path !== null),
+      customIdPaths.filter((path) => path !== null),
     );
     const moves = rows.flatMap((row, index) => {
       const part = textOf(row['part']);
-      if (trimmed.has(givenPaths[index] ?? '')) return [];
+      if (trimmed.has(customIdPaths[index] ?? '')) return [];
       if (seen.size === seen.add(`${part},${ids[index]}`).size) return [];
       const { offset, time } = this.#allocate(part, Number(row['bytes']), Number(row['appended_at']));
       return sql`SELECT ${Number(row['seq'])} AS wanted, ${offset} AS new_place, ${time} AS new_time`;

@@ -101,12 +101,12 @@ export async function read(
   const { place: start, appended_at: endAt, version: pending } = stateRow;
   if (pending !== null && !mayLag) throw new PendingRecordsError([part]);
   if (from < Number(start)) throw trimmed(stream, partition, from, Number(start));
-  const records = recordsAmong(rows).sort((a, b) => a.offset - b.offset);
+  const records = recordsFromRows(rows).sort((a, b) => a.offset - b.offset);
   const end = Number(endAt);
   return { records, next: records.length === 0 ? Math.max(from, end) : records.at(-1)!.offset + 1, end };
 }
 
-function recordsAmong(rows: readonly Row[]): Engine.StoredRecord[] {
+function recordsFromRows(rows: readonly Row[]): Engine.StoredRecord[] {
   return rows.filter((row) => row['id'] !== null).map(recordOf);
 }
 
@@ -156,7 +156,7 @@ export async function readKey(
   if (stateRow === undefined) throw streamDeleted(stream);
   const version = Number(stateRow['version'] ?? 0);
   if (version === ERASED) throw keyErased(stream, key);
-  const records = recordsAmong(rows).sort((a, b) => a.version! - b.version!);
+  const records = recordsFromRows(rows).sort((a, b) => a.version! - b.version!);
   const describeKey = (): string => `the key ${JSON.stringify(key)} of the stream ${stream.name}`;
   const damaged = (problem: string): QuorateError =>
     new QuorateError(

@@ -234,7 +234,7 @@ export class SqlStreamEngine implements Engine.StreamEngine {
     before: number,
     { signal }: CallOptions = {},
   ): Promise<void> {
-    while (await this.#drop(stream, partOf(stream, partition), signal, ({ offset }) => offset < before));
+    while (await this.#dropRecords(stream, partOf(stream, partition), signal, ({ offset }) => offset < before));
   }
 
   async sweep(info: Engine.StreamInfo, { signal }: CallOptions = {}): Promise<boolean> {
@@ -243,7 +243,7 @@ export class SqlStreamEngine implements Engine.StreamEngine {
     if (stream.versioned) return false;
     let hasMore = false;
     for (const part of await this.access.read(signal, (session) => findPartsToSweep(session, stream)))
-      hasMore = (await this.#drop(stream, part, signal, beyondRetention(stream))) || hasMore;
+      hasMore = (await this.#dropRecords(stream, part, signal, beyondRetention(stream))) || hasMore;
     return hasMore;
   }
 
@@ -269,7 +269,7 @@ export class SqlStreamEngine implements Engine.StreamEngine {
     await close?.();
   }
 
-  #drop(stream: Engine.StreamInfo, part: string, signal: Signal, rule: DropRule): Promise<boolean> {
+  #dropRecords(stream: Engine.StreamInfo, part: string, signal: Signal, rule: DropRule): Promise<boolean> {
     return this.#runWrite(stream, signal, (session) => drop(session, stream, part, rule));
   }
 

@@ -5,7 +5,7 @@ import type { Columns, SqlSession } from '../../../io/sql/session.js';
 import { columnTypes } from '../../../io/sql/table.js';
 import { numberOrNull, raw, textOf, textOrNull } from '../../../io/sql/template.js';
 import { recordBytes, type NewRecord, type StoredRecord, type StreamInfo } from '../engine.js';
-import { givenDigest } from '../given-ids.js';
+import { customIdDigest } from '../given-ids.js';
 
 type Table = 'streams' | 'partitions' | 'versions' | 'pending' | 'records';
 
@@ -73,11 +73,11 @@ export const keyPathOf = (part: string, key: string): string => `${part}/k${key}
 export const idPathOf = (part: string, id: string): string => `${part}/r${id}`;
 
 /**
- * The value of the `line` and `path` columns for a record with a user-supplied ("given") id in an unversioned stream;
+ * The value of the `line` and `path` columns for a record with a custom (user-supplied) id in an unversioned stream;
  * `null` for a generated id.
  */
-export function givenPathOf(stream: StreamInfo, part: string, record: NewRecord): string | null {
-  const words = givenDigest(stream, record)?.map((word) => word.toString(36));
+export function customIdPathOf(stream: StreamInfo, part: string, record: NewRecord): string | null {
+  const words = customIdDigest(stream, record)?.map((word) => word.toString(36));
   return words === undefined ? null : `${part}/g${words.join('.')}`;
 }
 
@@ -107,10 +107,10 @@ export function toRecordRow(
   part: string,
   record: NewRecord,
   version: number | null,
-  givenPath: string | null = null,
+  customIdPath: string | null = null,
 ): NewRecordRow {
   const { id, key, headers, data } = record;
-  const line = version === null ? givenPath : keyPathOf(part, key!);
+  const line = version === null ? customIdPath : keyPathOf(part, key!);
   return {
     version,
     bytes: recordBytes(record),

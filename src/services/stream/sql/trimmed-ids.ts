@@ -1,8 +1,8 @@
 /**
- * Remembers the user-supplied ("given") ids of trimmed records, so that their duplicates are still dropped.
+ * Remembers the custom (user-supplied) ids of trimmed records, so that their duplicates are still dropped.
  *
- * A record of an unversioned stream stores its digest (`givenPathOf`) in the column `line`. A trim copies that value to
- * the `versions` table, which serves as a key-value store here. Older releases know that table too, so they delete
+ * A record of an unversioned stream stores its digest (`customIdPathOf`) in the column `line`. A trim copies that value
+ * to the `versions` table, which serves as a key-value store here. Older releases know that table too, so they delete
  * these rows with the stream. Below, `PART` is a partition's id, and the column `place` is a record's offset.
  *
  * | `path`                | `version`                                             |
@@ -16,7 +16,7 @@
 import type { Row } from '../../../io/sql/query.js';
 import { sql, textOf, type Sql } from '../../../io/sql/template.js';
 import type { StreamInfo } from '../engine.js';
-import { GIVEN_ID_WINDOW_MS, givenIdWindowMs } from '../given-ids.js';
+import { CUSTOM_ID_WINDOW_MS, customIdWindowMs } from '../given-ids.js';
 import { partsOf, TRIM_FIELDS, trimPath, type StreamSession } from './tables.js';
 import { readVersions, saveVersions } from './versions.js';
 
@@ -29,7 +29,7 @@ const EXTRA_EVICTIONS = 100;
 const queuePath = (part: string, number: number): string => `${part}/q${String(number).padStart(NUMBER_DIGITS, '0')}`;
 
 /** The SQL condition that the row of an id in `versions` has not expired. */
-export const isRemembered = (session: StreamSession): Sql => sql`version >= ${session.now} - ${GIVEN_ID_WINDOW_MS}`;
+export const isRemembered = (session: StreamSession): Sql => sql`version >= ${session.now} - ${CUSTOM_ID_WINDOW_MS}`;
 
 /**
  * Returns the `paths` that belong to trimmed records. Callers must check the `records` table first, so that they do not
@@ -61,7 +61,7 @@ async function readQueues(
 export async function deduplicationWindowMs(session: StreamSession, stream: StreamInfo): Promise<number> {
   const newest = Math.max(...(await readQueues(session, partsOf(stream))).map(({ evictedAt }) => evictedAt));
   const [row] = await session.run`SELECT ${session.now} AS now`;
-  return givenIdWindowMs(newest < 0 ? null : newest, Number(row!['now']));
+  return customIdWindowMs(newest < 0 ? null : newest, Number(row!['now']));
 }
 
 /**
@@ -76,21 +76,21 @@ export async function recordTrim(
   now: number,
 ): Promise<void> {
   const { count, evictedAt } = (await readQueues(session, [part]))[0]!;
-  const since = now - GIVEN_ID_WINDOW_MS;
-  const givenRows = trimmed.filter((row) => row['line'] !== null && Number(row['appended_at']) >= since);
+  const since = now - CUSTOM_ID_WINDOW_MS;
+  const customIdRows = trimmed.filter((row) => row['line'] !== null && Number(row['appended_at']) >= since);
   const maxIds = Math.floor(Math.min(MAX_PER_STREAM, (maxBytes ?? Infinity) / BYTES_PER_ID) / partitions);
-  const firstKept = Math.max(0, count + givenRows.length - Math.max(MIN_PER_PARTITION, maxIds));
+  const firstKept = Math.max(0, count + customIdRows.length - Math.max(MIN_PER_PARTITION, maxIds));
   const newest =
-    count === 0 ? -1 : await evict(session, part, { firstKept, since }, givenRows.length + EXTRA_EVICTIONS);
+    count === 0 ? -1 : await evict(session, part, { firstKept, since }, customIdRows.length + EXTRA_EVICTIONS);
   const last = trimmed.at(-1)!;
   const rows = new Map([
     [trimPath(part, 'start'), Number(last['place']) + 1],
     [trimPath(part, 'remembered'), Number(last['place']) + 1],
     [trimPath(part, 'time'), Number(last['appended_at'])],
-    [trimPath(part, 'count'), count + givenRows.length],
+    [trimPath(part, 'count'), count + customIdRows.length],
     [trimPath(part, 'evicted'), Math.max(evictedAt, newest)],
   ]);
-  for (const [index, row] of givenRows.entries()) {
+  for (const [index, row] of customIdRows.entries()) {
     const [path, time] = [textOf(row['line']), Number(row['appended_at'])];
     rows.set(path, time).set(queuePath(part, count + index) + path.slice(part.length), time);
   }

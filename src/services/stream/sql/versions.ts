@@ -28,11 +28,12 @@ export function unlessRowLocked<Result>(call: Promise<Result>): Promise<Result |
   });
 }
 
-/**
- * How long to wait for a row lock. Our own transactions use `never`, and fail fast. User transactions use `as-set`,
- * which keeps their lock timeout.
- */
-type LockWait = 'never' | 'as-set';
+/** Whether to wait for a row lock. */
+type LockWait =
+  /** Fail at once (NOWAIT). For the engine's own transactions. */
+  | 'never'
+  /** Wait up to the lock timeout that is set on the connection. For the user's transactions. */
+  | 'as-set';
 
 /** The lock timeout for `never` on PostgreSQL, which has no NOWAIT for an insert. */
 export const LOCK_TIMEOUT_MS = '10';

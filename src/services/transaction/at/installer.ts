@@ -73,7 +73,7 @@ export class Installer {
       await this.update(table).catch(async (error: unknown) => {
         if (this.#options.strict || !isQuorateError(error, 'no-permission')) throw error;
         if (table !== name) this.warnInexact(name, `its changes cascade to ${table.text}, but ${error.message}`);
-        else if (lacksAlter(error.cause)) await this.#replace(name);
+        else if (lacksAlter(error.cause)) await this.#reinstall(name);
         else throw error;
       });
     }
@@ -82,7 +82,7 @@ export class Installer {
   /**
    * Installs a table from scratch, for a user of MariaDB or MySQL who may create and drop tables, but not alter them.
    */
-  async #replace(name: TableName): Promise<void> {
+  async #reinstall(name: TableName): Promise<void> {
     // These no-op statements detect missing privileges before the triggers are dropped.
     const probes = [
       `CREATE TABLE IF NOT EXISTS ${name.undo} (seq bigint PRIMARY KEY)`,

@@ -163,7 +163,7 @@ export class Undo {
       : '';
     const message =
       `${nameOf(this.#names)} is not undone: another writer has changed a row of ${table.text}${hidden}. If a later branch of this ` +
-      `transaction did, cancel that one first. Otherwise see ${rowsOf(table, seqs)}. To leave the row as it is, ${skipAdvice(table, seqs)}`;
+      `transaction did, cancel that one first. Otherwise see ${describeUndoRows(table, seqs)}. To leave the row as it is, ${skipAdvice(table, seqs)}`;
     throw new QuorateError('row-changed', message);
   }
 
@@ -208,19 +208,19 @@ export class Undo {
     for (let round = 0; ; round++) {
       const repairs = (await this.#readChanges()).flatMap((changes) => planRepairs(changes[0]!.table, changes));
       if (repairs.length === 0) return;
-      const refused = round < MAX_REPAIR_ROUNDS ? await this.#tryAll(repairs) : repairs;
-      if (refused.length === repairs.length) throw await this.#errorForRejected(refused);
+      const refused = round < MAX_REPAIR_ROUNDS ? await this.#tryRestoreAll(repairs) : repairs;
+      if (refused.length === repairs.length) throw await this.#createRefusalError(refused);
     }
   }
 
   /** Runs statements in any order that the constraints allow. @returns the statements that the database rejects */
-  async #tryAll(restores: readonly RestoreStep[]): Promise<readonly RestoreStep[]> {
+  async #tryRestoreAll(restores: readonly RestoreStep[]): Promise<readonly RestoreStep[]> {
     const refused: RestoreStep[] = [];
     for (const restore of restores) if (!(await this.#tryRestore(restore))) refused.push(restore);
     if (refused.length === 0) return refused;
     // Some statements succeeded, so retry the rest in reverse order. A sorted chain of foreign key references then
     // needs at most two passes, whichever way it points.
-    if (refused.length < restores.length) return this.#tryAll(refused.reverse());
+    if (refused.length < restores.length) return this.#tryRestoreAll(refused.reverse());
     if (!this.#dialect.checksStatements) return refused;
     // The remaining rows may reference each other in a cycle, so try to restore them in a single statement.
     for (const first of refused) {
@@ -254,7 +254,7 @@ export class Undo {
    * Builds the error for rejected statements. It lists only the branch's own changes, because the undo's changes are
    * rolled back.
    */
-  async #errorForRejected(refused: readonly RestoreStep[]): Promise<QuorateError> {
+  async #createRefusalError(refused: readonly RestoreStep[]): Promise<QuorateError> {
     const isOwn = (seq: string): boolean => Number(seq) <= this.#lastBranchSeq;
     const restore = refused.find(({ seqs }) => isOwn(seqs[0]!)) ?? refused[0]!;
     const cause = this.#errors.get(restore);
@@ -276,19 +276,19 @@ export class Undo {
 
   #restoreError(table: TableName, seqs: readonly string[], reason: string, cause?: unknown): QuorateError {
     const message =
-      `${nameOf(this.#names)} is not undone: a row of ${table.text} cannot be restored: ${reason}. See ${rowsOf(table, seqs)}, remove ` +
+      `${nameOf(this.#names)} is not undone: a row of ${table.text} cannot be restored: ${reason}. See ${describeUndoRows(table, seqs)}, remove ` +
       `the cause and try again. If a trigger is the cause, it can detect an undo with ${this.#dialect.isUndoing}. Or, to leave the row as it is, ${skipAdvice(table, seqs)}`;
     return new QuorateError('undo-refused', message, { cause });
   }
 }
 
-function rowsOf({ undo }: TableName, seqs: readonly string[]): string {
+function describeUndoRows({ undo }: TableName, seqs: readonly string[]): string {
   return `${seqs.length === 1 ? 'row' : 'rows'} ${seqs.slice(-MAX_LISTED).join(', ')} of ${undo}`;
 }
 
 /** Advice on excluding a row from the undo. The log rows must stay, because the branch finds its locks through them. */
 const skipAdvice = (table: TableName, seqs: readonly string[]): string =>
-  `delete ${rowsOf(table, seqs)} (by seq), and try again`;
+  `delete ${describeUndoRows(table, seqs)} (by seq), and try again`;
 
 /** The error for a failed undo that no single change of the branch caused. */
 export function undoRefused(names: BranchNames, reason: string, cause?: unknown): QuorateError {

@@ -59,19 +59,19 @@ export abstract class Role<State, Options, Message, Write> {
   start(): void {}
 
   /** Resends unanswered messages, and gives up on nodes that are silent for too long. */
-  abstract round(): void;
+  abstract onRetryRound(): void;
 }
 
 interface CoordinatorRole extends Role<unknown, unknown, never, never> {
   begin(command: CommitCommand & { type: 'commit' }): void;
-  recorded?(command: CommitCommand & { type: 'recorded' }): void;
+  onDecisionRecorded?(command: CommitCommand & { type: 'recorded' }): void;
 }
 
 interface ParticipantRole extends Role<unknown, unknown, never, never> {
-  voted(transaction: string, vote: Vote): void;
-  ended(transaction: string, heuristic: HeuristicOutcome | null): void;
+  onLocalVote(transaction: string, vote: Vote): void;
+  onLocalEnd(transaction: string, heuristic: HeuristicOutcome | null): void;
   /** Handles a transaction that the local resource already had prepared at startup. */
-  found(transaction: string): void;
+  onRecovered(transaction: string): void;
 }
 
 /**
@@ -106,12 +106,12 @@ export abstract class LoopingMachine<Message, Write, State extends RoundState> e
       if (to === this.state().id) this.#toSelf.push(message);
       else this.send(to, message);
     },
-    sendAtOnce: (to, message) => {
+    sendImmediately: (to, message) => {
       if (to === this.state().id) this.#toSelf.push(message);
       else this.sendAtOnce(to, message);
     },
     output: (output) => this.output(output),
-    outputAtOnce: (output) => this.outputAtOnce(output as CommitOutput),
+    outputImmediately: (output) => this.outputAtOnce(output as CommitOutput),
   };
 
   /** Processes one input, then any messages that the node sent to itself. */
@@ -126,10 +126,10 @@ export abstract class LoopingMachine<Message, Write, State extends RoundState> e
 
   protected override onCommand(command: CommitCommand): void {
     if (command.type === 'commit') this.coordination.begin(command);
-    else if (command.type === 'recorded') this.coordination.recorded?.(command);
-    else if (command.type === 'voted') this.participation.voted(command.transaction, command.vote);
-    else if (command.type === 'ended') this.participation.ended(command.transaction, command.heuristic);
-    else this.participation.found(command.transaction);
+    else if (command.type === 'recorded') this.coordination.onDecisionRecorded?.(command);
+    else if (command.type === 'voted') this.participation.onLocalVote(command.transaction, command.vote);
+    else if (command.type === 'ended') this.participation.onLocalEnd(command.transaction, command.heuristic);
+    else this.participation.onRecovered(command.transaction);
   }
 
   protected override onWake(now: number): void {
@@ -137,7 +137,7 @@ export abstract class LoopingMachine<Message, Write, State extends RoundState> e
     if (timers.round > now) return;
     const roles = [this.coordination, this.participation];
     if (timers.round === -Infinity) for (const role of roles) role.start();
-    for (const role of roles) role.round();
+    for (const role of roles) role.onRetryRound();
     timers.round = Infinity;
   }
 }
@@ -157,9 +157,9 @@ export interface RoleEffects<Message, Write> {
   /** Sends a message once all earlier writes are durable. */
   send(to: NodeId, message: Message): void;
   /** Sends a message immediately. It must stay valid if a crash loses the pending writes. */
-  sendAtOnce(to: NodeId, message: Message): void;
+  sendImmediately(to: NodeId, message: Message): void;
   /** Emits an output once all earlier writes are durable. */
   output(output: CommitOutput): void;
   /** Emits an output immediately. It must stay valid if a crash loses the pending writes. */
-  outputAtOnce(output: CommitOutput | JournalLost): void;
+  outputImmediately(output: CommitOutput | JournalLost): void;
 }

@@ -4,17 +4,14 @@
  * needs none of this, so do not extend it.
  */
 import { warn } from '../../../base/core/report.js';
-import { slotName } from './events.js';
+import { eventRecordName } from './events.js';
 import type { SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { ExecutedStep } from './step.js';
 import type { WaitCall } from './wait-call.js';
 
-/**
- * Whether a wait lost its race, so that no code will ever receive its outcome. `hasFollower` means that the outcome
- * already led the saga function to call another step.
- */
-const isAbandoned = ({ promise, step }: WaitCall): boolean => promise.hasLost && !step.hasFollower;
+/** Whether a wait lost its race, so that no code will ever receive its outcome, and has led to no further step. */
+const isAbandoned = ({ promise, step }: WaitCall): boolean => promise.hasLost && !step.wasOutcomeActedOn;
 
 /** The calls of `step.event` in one execution of a saga function. */
 export class EventCalls {
@@ -71,9 +68,10 @@ export class EventCalls {
     const read = [...this.#calls.values()]
       .flat()
       .filter(
-        ({ step, promise, delivery }) => step.effect === 'done' && delivery && (promise.isUsed || step.hasFollower),
+        ({ step, promise, delivery }) =>
+          step.effect === 'done' && delivery && (promise.isUsed || step.wasOutcomeActedOn),
       );
-    return read.map(({ name, step }) => slotName(name, step.slot ?? 1));
+    return read.map(({ name, step }) => eventRecordName(name, step.slot ?? 1));
   }
 
   /** Call before `continueAsNew`, which drops the events that count as read. */
@@ -86,7 +84,7 @@ export class EventCalls {
    * cannot detect that the wait lost a `Promise.race`, so its event counts as read.
    */
   #warnIfUnread({ name, step, promise, delivery }: WaitCall): void {
-    if (delivery === undefined || step.effect !== 'done' || step.hasFollower || !promise.isUsed) return;
+    if (delivery === undefined || step.effect !== 'done' || step.wasOutcomeActedOn || !promise.isUsed) return;
     // The event was handled if its promise was awaited after delivery, or was already awaited and the saga function had
     // not moved on to other steps.
     if (promise.readers > delivery.readers || (delivery.readers > 0 && !delivery.isOvertaken)) return;

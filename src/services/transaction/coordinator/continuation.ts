@@ -3,10 +3,10 @@
  * input and an empty history.
  */
 import { QuorateError } from '../../../base/core/errors.js';
-import { ABORT, LISTEN, PAUSE, RUN, storedName } from '../records.js';
+import { ABORT, LISTEN, SUSPENSION, RUN, storedName } from '../records.js';
 import type { StepRecord, TransactionStore } from '../store/store.js';
-import { eventsIn, inSlot, keyOf, queuesIn, slotName } from './events.js';
-import type { PauseRecord, StoredRun } from './history.js';
+import { listEvents, withSlot, deduplicationKeyOf, parseEventQueues, eventRecordName } from './events.js';
+import type { SuspensionRecord, StoredRun } from './history.js';
 import type { SagaLedger } from './ledger.js';
 import type { AnySaga } from './saga.js';
 import { traceRecords } from './traced.js';
@@ -49,7 +49,7 @@ export async function continueAsNew(
     throw new QuorateError('not-supported', 'continueAsNew needs a store with the method restart');
   const name = storedName(saga.name, saga.options.version);
   for (;;) {
-    ledger.requireState(); // ends the loop if the claim is lost, or an operator has aborted
+    ledger.forceStateWrite(); // ends the loop if the claim is lost, or an operator has aborted
     const records = await ledger.read();
     const steps = nextRunRecords(records, ledger, next);
     // The store refuses the restart if an event has arrived since the read.
@@ -69,14 +69,14 @@ function nextRunRecords(
   const receivedKeys = [...history.run.received];
   const records: [name: string, value: object][] = [];
   const lastSlots = new Map<string, number>();
-  for (const { name, slot, event } of eventsIn(queuesIn(previous))) {
-    if (consumedEvents.has(slotName(name, slot))) {
-      receivedKeys.push(keyOf(name, event));
+  for (const { name, slot, event } of listEvents(parseEventQueues(previous))) {
+    if (consumedEvents.has(eventRecordName(name, slot))) {
+      receivedKeys.push(deduplicationKeyOf(name, event));
       continue;
     }
     const nextSlot = (lastSlots.get(name) ?? 0) + 1;
     lastSlots.set(name, nextSlot);
-    records.push([slotName(name, nextSlot), inSlot(nextSlot, event)]);
+    records.push([eventRecordName(name, nextSlot), withSlot(nextSlot, event)]);
   }
   const run: StoredRun = {
     number: history.run.number + 1,
@@ -84,8 +84,8 @@ function nextRunRecords(
     input,
     received: receivedKeys.slice(-MAX_RECEIVED_KEYS),
   };
-  const pause: PauseRecord = { attempts: 0, steps: [], sagaTimeoutMs: timeoutMs };
-  records.push([RUN, run], [`${PAUSE}${run.firstToken}`, pause]);
+  const suspension: SuspensionRecord = { attempts: 0, steps: [], sagaTimeoutMs: timeoutMs };
+  records.push([RUN, run], [`${SUSPENSION}${run.firstToken}`, suspension]);
   const listened = previous.filter(({ name }) => name.startsWith(LISTEN)).slice(-MAX_LISTENED_NAMES);
   const abort = previous.filter(({ name }) => name === ABORT);
   const trace = history.run.number % RUNS_PER_TRACE === 0 ? [] : traceRecords(history.traceparent);

@@ -31,7 +31,7 @@ import { PollSchedule } from './poll-schedule.js';
 import { enqueue, unknownTransaction } from './requests.js';
 import { ResultReader } from './result-reader.js';
 import { encodeEvent, encodeResult } from './results.js';
-import { SagaRun, type RunEnd } from './run.js';
+import { SagaRun, type RunOutcome } from './run.js';
 import { type AnySaga, type Saga, type SendEventOptions } from './saga.js';
 import { initialHistory, requireSameRequest, type StartRequest } from './start-request.js';
 import { checkStepName } from './step.js';
@@ -88,7 +88,7 @@ export class Coordinator implements AsyncDisposable {
    * The transactions that changed in the store while running here. Their run may have missed the change, so the
    * coordinator polls again when the run ends.
    */
-  readonly #wokenRuns = new Set<string>();
+  readonly #changedWhileRunning = new Set<string>();
   /** Whether more transactions may be due than there were free slots. */
   #mayHaveMoreDue = false;
   #storeProblem: string | null = null;
@@ -98,7 +98,7 @@ export class Coordinator implements AsyncDisposable {
     this.#options = checkCoordinatorOptions(options);
     const { store, transactions, maxWaiting, clock, random } = this.#options;
     this.#sender = new EventSender(this.#options);
-    this.operator = new TransactionOperator(store, (id) => this.#runs.get(id)?.run.untilWritten());
+    this.operator = new TransactionOperator(store, (id) => this.#runs.get(id)?.run.flushAndStopIfAborted());
     this.#sagas.add(transactions.map((definition) => ({ definition, listedAt: clock.now() })));
     this.#housekeeping = new Housekeeping(this.#options, this.#sagas);
     this.#coordinatorId = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32).toString(36)).join('-');
@@ -395,7 +395,7 @@ export class Coordinator implements AsyncDisposable {
     } else if (wake.startsWith(CHANGED)) {
       const id = wake.slice(CHANGED.length);
       this.#runs.get(id)?.run.notify();
-      if (this.#runs.has(id)) this.#wokenRuns.add(id);
+      if (this.#runs.has(id)) this.#changedWhileRunning.add(id);
       else if (this.#sagas.byName.size > 0) this.#schedule.wake();
     }
   }
@@ -456,27 +456,27 @@ export class Coordinator implements AsyncDisposable {
     earlier?.run.stop();
     if (this.#isClosing || !this.#sagas.has(saga)) run.stop();
     const running = earlier?.ended.then(() => run.run(trace)) ?? run.run(trace);
-    const ended = running.then((end) => {
+    const ended = running.then((outcome) => {
       if (this.#runs.get(id)?.run === run) this.#runs.delete(id);
-      if (end.type === 'lost' && (creation?.isOurs ?? true)) void reportLostLease(this.#options, history);
-      this.#onRunEnded(history, end);
+      if (outcome.type === 'lost' && (creation?.isOurs ?? true)) void reportLostLease(this.#options, history);
+      this.#onRunEnded(history, outcome);
     });
     this.#runs.set(id, { run, saga, ended });
   }
 
-  #onRunEnded({ id, token }: TransactionHistory, end: RunEnd): void {
+  #onRunEnded({ id, token }: TransactionHistory, outcome: RunOutcome): void {
     const { clock, report } = this.#options;
-    if (end.type === 'ended') {
+    if (outcome.type === 'ended') {
       // Token 1 is the first claim: the transaction began here, so its caller needs no notification through the store.
       const isLocalCall = token === 1 && this.#waiters.has(id);
-      this.#waiters.settle({ id, ...end });
+      this.#waiters.settle({ id, ...outcome });
       if (!isLocalCall) this.#wakes.announce(ENDED + id);
     }
-    if (end.type === 'left') this.#wakes.announce(CHANGED + id);
-    if (this.#wokenRuns.delete(id) && end.type !== 'ended') this.#schedule.wake();
-    if (end.type === 'waits') {
-      this.#schedule.pollWhenDue(end.dueInMs);
-      const { problem } = end;
+    if (outcome.type === 'left') this.#wakes.announce(CHANGED + id);
+    if (this.#changedWhileRunning.delete(id) && outcome.type !== 'ended') this.#schedule.wake();
+    if (outcome.type === 'waits') {
+      this.#schedule.pollWhenDue(outcome.dueInMs);
+      const { problem } = outcome;
       if (problem !== null) {
         const message = `transaction ${id} needs attention: ${problem}. Retries continue`;
         const error = needsAttentionError(message);
@@ -485,8 +485,8 @@ export class Coordinator implements AsyncDisposable {
       }
     }
     // During a store outage every write fails, and the outage has already been reported.
-    if (end.type === 'failed' && this.#storeProblem === null)
-      report.write(id, `the progress of transaction ${id} was not stored: ${reasonOf(end.error)}`, end.error);
+    if (outcome.type === 'failed' && this.#storeProblem === null)
+      report.write(id, `the progress of transaction ${id} was not stored: ${reasonOf(outcome.error)}`, outcome.error);
     this.#pollIfSlotsFree();
     if (this.#isClosing && this.#runs.size === 0) this.#schedule.pollAt(clock.now());
   }

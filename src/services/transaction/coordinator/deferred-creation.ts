@@ -74,7 +74,7 @@ export class DeferredCreation {
   }
 
   /** Call after the database transaction passed to `createIn` has committed. */
-  committed(): void {
+  onCommitted(): void {
     this.#resolveOwnership(null);
   }
 

@@ -102,7 +102,7 @@ export class EarlyCompensations {
       this.#runningSince.set(step, ledger.ageMs);
       const finished = await this.#compensate(step, this.#host.signal);
       this.#runningSince.delete(step);
-      ledger.addMarks(finished.done);
+      ledger.addMarkers(finished.done);
       resolve(finished);
     };
     void this.#host.track(compensate).then(() => resolve(undefined));
@@ -129,6 +129,6 @@ export class EarlyCompensations {
 
   #compensate(step: ExecutedStep, signal: AbortSignal, { isRepeat = false } = {}): Promise<FinishResult> {
     const settings = { ...this.#settings, saga: this.#definition.name, options: this.#definition.options, signal };
-    return finishSteps({ cancel: [step], confirm: [], stranded: [], isRepeat }, this.#ledger, settings);
+    return finishSteps({ cancel: [step], confirm: [], uncompensatable: [], isRepeat }, this.#ledger, settings);
   }
 }

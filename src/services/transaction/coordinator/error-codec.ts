@@ -104,14 +104,14 @@ export class StepErrorCodec {
   }
 
   #register(prototype: object): string[] {
-    const classes = prototypesFrom(prototype).map(({ constructor }) => String(constructor.name));
+    const classes = prototypeChainOf(prototype).map(({ constructor }) => String(constructor.name));
     const key = classes.join();
     if (this.#prototypes.has(key) || this.#prototypes.size < MAX_CLASSES) this.#prototypes.set(key, prototype);
     return classes;
   }
 
   #nearestDeclared(prototype: object): ErrorClassId | null {
-    const declaredClass = prototypesFrom(prototype).flatMap((ancestor) =>
+    const declaredClass = prototypeChainOf(prototype).flatMap((ancestor) =>
       this.#declaredClasses.filter((entry) => errorClassOf(entry.prototype) === errorClassOf(ancestor)),
     );
     return declaredClass[0]?.id ?? null;
@@ -135,7 +135,7 @@ export class StepErrorCodec {
       const byName =
         this.#prototypes.get(classes.slice(index).join()) ??
         (declaredClass ? undefined : this.#findDeclared({ key: name }));
-      if (byName === undefined || (base && !prototypesFrom(byName).map(errorClassOf).includes(errorClassOf(base))))
+      if (byName === undefined || (base && !prototypeChainOf(byName).map(errorClassOf).includes(errorClassOf(base))))
         continue;
       const isTrusted = declaredClass === undefined || !isMinified(name);
       if (isTrusted || this.#nearestDeclared(byName) === this.#nearestDeclared(base ?? Error.prototype)) return byName;
@@ -218,7 +218,7 @@ export class StepErrorCodec {
 
   /** A class of the error or its causes that this process does not know. */
   #findUnknownClass({ classes, listed: declaredClass, cause }: SerializedStepError): string | undefined {
-    if (classes !== undefined && prototypesFrom(this.#prototypeOf(classes, declaredClass)).length < classes.length)
+    if (classes !== undefined && prototypeChainOf(this.#prototypeOf(classes, declaredClass)).length < classes.length)
       return classes[0];
     return cause && this.#findUnknownClass(cause);
   }
@@ -258,14 +258,14 @@ function isData(value: unknown): boolean {
 }
 
 /** The prototype chain from `prototype` up to, but excluding, `Error.prototype`. */
-function prototypesFrom(prototype: object | null): object[] {
+function prototypeChainOf(prototype: object | null): object[] {
   if (prototype === null || prototype === Error.prototype) return [];
-  return [prototype, ...prototypesFrom(Object.getPrototypeOf(prototype) as object | null)];
+  return [prototype, ...prototypeChainOf(Object.getPrototypeOf(prototype) as object | null)];
 }
 
 /** The fields of an error and the getters of its classes, without its cause and stack. */
 function errorKeysOf(error: Error): string[] {
-  const getters = prototypesFrom(Object.getPrototypeOf(error) as object).flatMap((ancestor) =>
+  const getters = prototypeChainOf(Object.getPrototypeOf(error) as object).flatMap((ancestor) =>
     Object.getOwnPropertyNames(ancestor).filter(
       (key) => Object.getOwnPropertyDescriptor(ancestor, key)!.get !== undefined,
     ),

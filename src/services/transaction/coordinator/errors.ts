@@ -65,7 +65,7 @@ const CAPACITY_CODES: readonly string[] = ['queue-full', 'stream-full', 'too-man
  * service (such as `sold-out`). The last rule applies only where the table cannot tell whether an error is temporary
  * (its `duration` is `unsure`). Also checks the error's `cause`.
  */
-export function isFinal(error: unknown): boolean {
+export function isNonRetryable(error: unknown): boolean {
   if (isPermanent(error)) return true;
   const quorateError = causesOf(error).find((cause) => isQuorateError(cause));
   if (quorateError === undefined) return false;

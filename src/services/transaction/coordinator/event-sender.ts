@@ -6,10 +6,10 @@ import { OverloadedError } from '../../../base/core/errors.js';
 import { warn } from '../../../base/core/report.js';
 import { MARK } from '../records.js';
 import type { StepRecord, TransactionChange, TransactionHistory } from '../store/store.js';
-import { eventsIn, inSlot, keyOf, queuesIn, slotName, timesOut } from './events.js';
+import { listEvents, withSlot, deduplicationKeyOf, parseEventQueues, eventRecordName, timesOut } from './events.js';
 import { History, type StoredEvent, type StoredWait } from './history.js';
 import type { CoordinatorSettings } from './options.js';
-import { changeTransaction, isPaused } from './requests.js';
+import { changeTransaction, isSuspended } from './requests.js';
 
 /** How many events of one name may be unread. */
 const MAX_UNREAD = 1000;
@@ -121,15 +121,18 @@ class AppendPlan {
     this.#settings = settings;
     this.#history = new History(transaction);
     this.#waits = this.#history.waits.filter(({ type }) => type === 'event');
-    this.#queues = queuesIn(transaction.steps);
-    const events = eventsIn(this.#queues);
-    this.#storedKeys = new Set([...this.#history.run.received, ...events.map(({ name, event }) => keyOf(name, event))]);
+    this.#queues = parseEventQueues(transaction.steps);
+    const events = listEvents(this.#queues);
+    this.#storedKeys = new Set([
+      ...this.#history.run.received,
+      ...events.map(({ name, event }) => deduplicationKeyOf(name, event)),
+    ]);
     this.#nextSequence = events.length === 0 ? 0 : (events.at(-1)!.event.sequence ?? 0) + 1;
     this.#isOpen = ['open', 'committing'].includes(transaction.state) && !this.#history.isInboxClosed;
   }
 
   get change(): TransactionChange | null {
-    const wakeUp = this.#isAwaited && isPaused(this.#transaction) ? { dueInMs: 0 } : null;
+    const wakeUp = this.#isAwaited && isSuspended(this.#transaction) ? { dueInMs: 0 } : null;
     return this.#records.length === 0 ? wakeUp : { state: this.#transaction.state, steps: this.#records, ...wakeUp };
   }
 
@@ -137,7 +140,7 @@ class AppendPlan {
   add(send: PendingSend): PendingSend['answer'] {
     const { name } = send;
     const { id, ageMs } = this.#transaction;
-    if (!this.#isOpen) return this.#storedKeys.has(keyOf(name, send.event));
+    if (!this.#isOpen) return this.#storedKeys.has(deduplicationKeyOf(name, send.event));
     const isSelected = this.#history.listenedNames.includes(name);
     // A waiting `select` is woken for every event name, because a newer release of the saga may select more names.
     this.#isAwaited ||= this.#waits.some((wait) => wait.events !== undefined || wait.name === name);
@@ -147,7 +150,7 @@ class AppendPlan {
     const dependsOnOthers = send.event.id === undefined && (!isSelected || send.event.result === NO_VALUE);
     if ((this.#isComplete ||= dependsOnOthers && this.#records.length > 0)) return undefined;
     if (isExpected && send.isWritten !== true) this.#identifyRepeat(send, queue.length + 1);
-    const key = keyOf(name, send.event);
+    const key = deduplicationKeyOf(name, send.event);
     if (this.#storedKeys.has(key)) {
       if (isExpected && send.isWritten !== true && send.event.id === undefined) this.#warnOfRedelivery(name);
       return true;
@@ -160,11 +163,11 @@ class AppendPlan {
     this.#isComplete = ageMs >= untilAgeMs;
     const sequence = this.#nextSequence++ || undefined;
     const isBatched = this.#plannedNames.has(name) || undefined;
-    const record = inSlot(
+    const record = withSlot(
       queue.length + 1,
       this.#isComplete ? { ageMs: untilAgeMs } : { ageMs, sequence, isBatched, ...send.event },
     );
-    this.#records.push({ name: slotName(name, queue.push(record)), value: JSON.stringify(record) });
+    this.#records.push({ name: eventRecordName(name, queue.push(record)), value: JSON.stringify(record) });
     this.#plannedKeys.add(key);
     this.#plannedNames.add(name);
     send.isWritten = true;
@@ -189,7 +192,8 @@ class AppendPlan {
    */
   #identifyRepeat(send: PendingSend, slot: number): void {
     const { name, event } = send;
-    if (event.id !== undefined || event.result !== NO_VALUE || !this.#storedKeys.has(keyOf(name, event))) return;
+    if (event.id !== undefined || event.result !== NO_VALUE || !this.#storedKeys.has(deduplicationKeyOf(name, event)))
+      return;
     if ([...this.#storedKeys].at(-1)!.startsWith(`${name} ${MARK}`)) return;
     send.event = { ...event, id: `${MARK}${this.#history.run.number}.${slot}` };
   }

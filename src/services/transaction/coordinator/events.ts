@@ -23,12 +23,12 @@ export interface QueuedEvent {
 }
 
 /** The name of a record in the queue. Slots count from 1. */
-export function slotName(name: string, slot: number): string {
+export function eventRecordName(name: string, slot: number): string {
   return slot === 1 ? EVENT + name : `${EVENT}${name} ${MARK}${slot}`;
 }
 
 /** The queue of each event name. */
-export function queuesIn(records: readonly StepRecord[]): Map<string, StoredEvent[]> {
+export function parseEventQueues(records: readonly StepRecord[]): Map<string, StoredEvent[]> {
   const queues = new Map<string, StoredEvent[]>();
   for (const record of records.filter(({ name }) => name.startsWith(EVENT))) {
     const event = JSON.parse(record.value) as StoredEvent;
@@ -49,7 +49,7 @@ export function queuesIn(records: readonly StepRecord[]): Map<string, StoredEven
 }
 
 /** The events of all queues without their markers, oldest first. */
-export function eventsIn(queues: ReadonlyMap<string, readonly StoredEvent[]>): QueuedEvent[] {
+export function listEvents(queues: ReadonlyMap<string, readonly StoredEvent[]>): QueuedEvent[] {
   const events = [...queues].flatMap(([name, queue]) =>
     queue.flatMap((event, index) => (event.result === undefined ? [] : { name, slot: index + 1, event })),
   );
@@ -61,18 +61,18 @@ export function bySendOrder({ event: left }: QueuedEvent, { event: right }: Queu
 }
 
 /** Returns a copy of the event with its `slot` field set for storage. Slot 1 is the default, so it is omitted. */
-export function inSlot(slot: number, event: StoredEvent): StoredEvent {
+export function withSlot(slot: number, event: StoredEvent): StoredEvent {
   return { ...event, slot: slot === 1 ? undefined : slot };
 }
 
 /** The deduplication key of an event: its id, or else its value. */
-export function keyOf(name: string, { id, result = '', resultChecksum }: Partial<StoredEvent>): string {
+export function deduplicationKeyOf(name: string, { id, result = '', resultChecksum }: Partial<StoredEvent>): string {
   if (id !== undefined) return `${name} ${MARK}id ${id}`;
   const value = result.length <= MAX_KEY_LENGTH ? result : checksumOf(result);
   return `${name} ${MARK}value ${resultChecksum ?? value}`;
 }
 
-/** An event of a finished saga, with only as much of its value as {@link keyOf} needs. */
+/** An event of a finished saga, with only as much of its value as {@link deduplicationKeyOf} needs. */
 export function compactEvent(event: StoredEvent): StoredEvent {
   const { ageMs, slot, id, result = '' } = event;
   if (id !== undefined) return { ageMs, slot, id, result: '' };

@@ -5,7 +5,7 @@
 export type Interruption =
   /** A step must be retried, and either its backoff is too long to wait in memory or it needs attention. */
   | {
-      readonly type: 'pause';
+      readonly type: 'retry-later';
       readonly attempts: number;
       readonly problem: string;
       /** Whether a retry would fail again, so that operators must be alerted at once. */

@@ -32,8 +32,8 @@ const ignore = (): void => {};
 
 /**
  * Runs a saga function once. Stored outcomes are replayed in their original order, then new steps run. After an
- * interruption, pending steps never settle, as if the process had exited. A wait is a sleep or an event. A step's
- * `duties` say whether it has a confirmation or a compensation, or is a pivot, which cannot be undone.
+ * interruption, pending steps never settle, as if the process had exited. A wait is a sleep or an event. A pivot is a
+ * step that cannot be undone.
  */
 export class Execution {
   /** The steps in call order. Excludes waits, which have no side effects. */
@@ -73,12 +73,12 @@ export class Execution {
   /** Why a replayed error may have sent the saga function down a different path. */
   #replayProblem: string | undefined;
   #isParallel = false;
-  #isRewinding = false;
-  #isOverdue = false;
+  #isReplayOnly = false;
+  #hasTimedOut = false;
   #output: string | null = null;
   #interruption: Interruption | null = null;
   /** A failing step's request to suspend the saga until its retry. Takes effect once no other step is running. */
-  #requestedPause: Interruption | null = null;
+  #requestedRetry: Interruption | null = null;
   #hasEnded = false;
 
   constructor(definition: AnySaga, ledger: SagaLedger, settings: CoordinatorSettings) {
@@ -90,7 +90,7 @@ export class Execution {
     this.#stepFactory = new StepFactory(definition, ledger);
     this.#codeChanges = new CodeChangeDetector(ledger);
     this.#outcomeQueue = new OutcomeQueue(settings.nextTurn, () => this.#isParallel, this.#checkEnded);
-    const outcomes = { done: this.#onStepDone.bind(this), failed: this.#onStepFailed.bind(this) };
+    const outcomes = { onStepDone: this.#onStepDone.bind(this), onStepFailed: this.#onStepFailed.bind(this) };
     this.waits = new Waits(ledger, settings, { wake: this.#checkEnded, ...outcomes });
     this.#runner = new StepRunner(definition, ledger, settings, {
       signal: this.#controller.signal,
@@ -100,8 +100,9 @@ export class Execution {
       track: (work) => this.#track(work),
       holdMs: () => this.#holdMs,
       steps: this.steps,
-      hasOneStep: () => this.#awaitedSteps.size === 1,
-      pause: (attempts, problem, isFinal = false) => this.#pauseStep({ type: 'pause', attempts, problem, isFinal }),
+      awaitsSingleStep: () => this.#awaitedSteps.size === 1,
+      retryLater: (attempts, problem, isFinal = false) =>
+        this.#requestRetry({ type: 'retry-later', attempts, problem, isFinal }),
       ...outcomes,
     });
   }
@@ -121,8 +122,8 @@ export class Execution {
    *
    * @returns `null` if the function threw, or is waiting for such a step
    */
-  async rewind(input: unknown): Promise<ExecutionEnd | null> {
-    this.#isRewinding = true;
+  async replayOnly(input: unknown): Promise<ExecutionEnd | null> {
+    this.#isReplayOnly = true;
     const { clock } = this.#settings;
     const deadline = clock.now() + REPLAY_MS;
     void this.run(input);
@@ -137,15 +138,12 @@ export class Execution {
     return this.#interruption ?? (hasReturned ? { type: 'returned', output: this.#output! } : null);
   }
 
-  /**
-   * Stops new steps from starting. A `pause` waits for the steps in flight, and any other interruption overrides it
-   * meanwhile.
-   */
+  /** Stops new steps from starting. `retry-later` waits for running steps, and other interruptions override it. */
   interrupt(interruption: Interruption): void {
     // A function that has returned in time commits, however long a compensation takes.
     if (interruption.type === 'overdue' && this.#output !== null && !this.#awaitsStep) return;
-    const previous = this.#interruption;
-    if (this.#hasEnded || (previous !== null && (previous.type !== 'pause' || interruption.type === 'pause'))) return;
+    const overridesRetry = this.#interruption?.type === 'retry-later' && interruption.type !== 'retry-later';
+    if (this.#hasEnded || (this.#interruption !== null && !overridesRetry)) return;
     this.#interruption = interruption;
     this.#checkEnded();
   }
@@ -155,7 +153,7 @@ export class Execution {
    * return.
    */
   expire(): void {
-    this.#isOverdue = true;
+    this.#hasTimedOut = true;
     const mayBeLast = ({ branch, effect }: ExecutedStep): boolean =>
       branch.cancel === undefined && (effect === 'unanswered' || effect === 'done');
     const hasJustDelivered = !this.#awaitsStep && !this.#outcomeQueue.isIdle;
@@ -186,13 +184,13 @@ export class Execution {
   }
 
   /** Suspends the saga for a step's retry, once the parallel steps have got as far as they can. */
-  #pauseStep(pause: Interruption): void {
-    if (this.#isRewinding) this.interrupt(pause);
-    else this.#requestedPause ??= pause;
+  #requestRetry(retry: Interruption): void {
+    if (this.#isReplayOnly) this.interrupt(retry);
+    else this.#requestedRetry ??= retry;
   }
 
-  get #pendingPause(): Interruption | null {
-    return this.#requestedPause ?? this.#runner.backoffPause;
+  get #pendingRetry(): Interruption | null {
+    return this.#requestedRetry ?? this.#runner.backoffInterruption;
   }
 
   /** Whether a step is pending. Waits do not count, because the loser of a race may never end. */
@@ -208,13 +206,14 @@ export class Execution {
   readonly #checkEnded = (): void => {
     if (this.#isIdle) for (const resolve of this.#idleWaiters.splice(0)) resolve();
     this.#cancelReleaseTimer();
-    if (this.#hasEnded || this.#isRewinding) return;
+    if (this.#hasEnded || this.#isReplayOnly) return;
     if (!this.waits.isEmpty && this.#output === null) this.#checkWaits();
-    if (this.#isIdle && (this.#output ?? this.waits.eventCalls.problem) !== undefined) this.#checkSamePath();
-    if (this.#isIdle) this.#interruption ??= this.#pendingPause;
+    if (this.#isIdle && (this.#output ?? this.waits.eventCalls.problem) !== undefined) this.#checkDeterminism();
+    if (this.#isIdle) this.#interruption ??= this.#pendingRetry;
     const end =
       this.#interruption ?? (this.#output === null ? null : ({ type: 'returned', output: this.#output } as const));
-    if (end === null || this.#hasEnded || (!this.#isIdle && (end.type === 'pause' || end.type === 'returned'))) return;
+    if (end === null || this.#hasEnded || (!this.#isIdle && (end.type === 'retry-later' || end.type === 'returned')))
+      return;
     this.#hasEnded = true;
     this.#cancelFlushTimer();
     this.waits.close();
@@ -229,7 +228,7 @@ export class Execution {
     const { waits } = this;
     if (!this.#outcomeQueue.isIdle || this.#interruption !== null) return;
     if (waits.mayHaveEnded) return void this.#track(() => waits.endFirst());
-    if (!this.#isIdle || waits.dueInMs <= MAX_IN_MEMORY_WAIT_MS || this.#pendingPause !== null) return;
+    if (!this.#isIdle || waits.dueInMs <= MAX_IN_MEMORY_WAIT_MS || this.#pendingRetry !== null) return;
     // The function may be awaiting async work outside a step, so allow time for that before the release.
     const computingMs = waits.areAwaited ? Number(this.#mayBeComputing) * MAX_IN_MEMORY_WAIT_MS : REPLAY_MS;
     const holdMs = Math.max(computingMs, this.#holdMs);
@@ -244,7 +243,7 @@ export class Execution {
   }
 
   #onReturn(value: unknown): void {
-    this.#markFollower();
+    this.#markOutcomeActedOn();
     this.#output = encodeResult('the transaction', value, this.#settings);
     if (!this.#awaitsStep) this.#cancelFlushTimer();
     this.#checkEnded();
@@ -252,29 +251,29 @@ export class Execution {
 
   readonly #continueAsNew = (input: string): void => {
     this.waits.eventCalls.warnOfUnread();
-    this.#markFollower();
+    this.#markOutcomeActedOn();
     this.continuation ??= { input, consumedEvents: this.waits.readRecords() };
     for (const step of this.#waitSteps.keys()) this.#awaitedSteps.delete(step); // their events are for the next run
     this.#onReturn(undefined);
   };
 
   #onThrow(error: unknown): void {
-    this.#markFollower();
-    if (this.#isRewinding) return;
-    const mayBeEarly = this.#settings.startupEndsAt !== undefined && storedError(error).step === undefined;
+    this.#markOutcomeActedOn();
+    if (this.#isReplayOnly) return;
+    const mayBeStartupError = this.#settings.startupEndsAt !== undefined && storedError(error).step === undefined;
     // Retry later if the program may still be initializing. If the history has steps that this run has not reached, an
     // earlier run got further, so any error is attributed to incomplete startup.
     if (
-      mayBeEarly &&
+      mayBeStartupError &&
       (isUninitialized(error) || (this.#uncalledLabels.size > 0 && this.#replayProblem === undefined))
     ) {
       this.#runner.postpone(error);
       this.#checkEnded();
     } else if (this.#isCausedByCodeChange(error))
-      this.#needsAttention(
+      this.#suspendForOperator(
         `its function has changed, and now throws: ${fullReasonOf(error)}; fix or roll back the release, or abort it`,
       );
-    else if (this.#checkSamePath()) this.interrupt({ type: 'threw', error });
+    else if (this.#checkDeterminism()) this.interrupt({ type: 'threw', error });
   }
 
   /**
@@ -284,7 +283,7 @@ export class Execution {
   #isCausedByCodeChange(error: unknown): boolean {
     const { history } = this.#ledger;
     if (storedError(error).step !== undefined || this.#replayProblem !== undefined) return false;
-    const earlierRunGotFurther = this.uncalledLabels.some((label) => history.dutiesOf(label) !== undefined);
+    const earlierRunGotFurther = this.uncalledLabels.some((label) => history.traitsOf(label) !== undefined);
     if (error instanceof TypeError || error instanceof ReferenceError)
       return earlierRunGotFurther || history.version < (this.#definition.options.version ?? 1);
     // Other errors count only during pure replay, because a new step outcome could legitimately cause them.
@@ -299,7 +298,7 @@ export class Execution {
   }
 
   #mayAttempt(): boolean {
-    if (this.#isOverdue && !this.isAtPivot) this.interrupt({ type: 'overdue' });
+    if (this.#hasTimedOut && !this.isAtPivot) this.interrupt({ type: 'overdue' });
     return this.#interruption === null && !this.#hasEnded;
   }
 
@@ -314,7 +313,7 @@ export class Execution {
     const wait = { ...request, step, promise: call.promise };
     if (wait.type === 'select' && this.#ledger.history.hasOtherEvents(step.label, wait.events!)) {
       const problem = `its function has changed, and ${step.label} began with other events; run it with the earlier function`;
-      return this.#isRewinding ? undefined : this.#needsAttention(problem);
+      return this.#isReplayOnly ? undefined : this.#suspendForOperator(problem);
     }
     this.#waitSteps.set(step, wait);
     const { previous, isReplaced } = wait.type === 'event' ? this.waits.eventCalls.add(wait) : {};
@@ -322,7 +321,7 @@ export class Execution {
       this.#awaitedSteps.delete(previous);
       this.waits.remove(previous);
     } else if (previous && this.#awaitedSteps.has(previous) && previous.cause !== step.cause)
-      this.#needsAttention(
+      this.#suspendForOperator(
         `it waits for ${wait.name} while an earlier wait for that event is open; await the earlier promise again, or use another name`,
       );
     this.#call(step, call, isReplaced ? previous?.label : undefined);
@@ -335,20 +334,20 @@ export class Execution {
     this.#mayBeComputing = false;
     this.#isParallel ||= this.#awaitedSteps.size > 1 || this.#waitSteps.has(step);
     const problem = this.#codeChanges.movedStep(step);
-    if (problem !== undefined) this.#needsAttention(problem);
+    if (problem !== undefined) this.#suspendForOperator(problem);
     const outcome = this.#ledger.history.outcomeOf(step.label);
     if (outcome === undefined) void this.#begin(step, replaces);
     else this.#replay(step, outcome);
   }
 
   #createStep(name: string, action: unknown, options: FunctionStepOptions<unknown>): ExecutedStep {
-    this.#markFollower();
+    this.#markOutcomeActedOn();
     return this.#stepFactory.create(name, action, options, this.#lastDelivered);
   }
 
   /** Records that the saga function is acting on the outcome that it has just received. */
-  #markFollower(): void {
-    if (this.#lastDelivered && !this.#outcomeQueue.isIdle) this.#lastDelivered.hasFollower = true;
+  #markOutcomeActedOn(): void {
+    if (this.#lastDelivered && !this.#outcomeQueue.isIdle) this.#lastDelivered.wasOutcomeActedOn = true;
   }
 
   /**
@@ -356,7 +355,7 @@ export class Execution {
    *
    * @returns whether the function may continue
    */
-  #checkSamePath(next?: ExecutedStep): boolean {
+  #checkDeterminism(next?: ExecutedStep): boolean {
     const isDeciding = next === undefined || isPivot(next);
     const isReversible = !isDeciding && next.branch.cancel !== undefined;
     const skipped = isReversible ? undefined : this.#codeChanges.skippedWait(this.uncalledLabels, isDeciding);
@@ -364,12 +363,12 @@ export class Execution {
       this.#replayProblem !== undefined && this.#uncalledLabels.size > 0
         ? this.#replayProblem
         : (skipped ?? this.waits.eventCalls.problem);
-    if (problem !== undefined) this.#needsAttention(problem);
+    if (problem !== undefined) this.#suspendForOperator(problem);
     return problem === undefined;
   }
 
-  #needsAttention(problem: string): void {
-    this.interrupt({ type: 'pause', attempts: this.#ledger.attempts + 1, problem, isFinal: true });
+  #suspendForOperator(problem: string): void {
+    this.interrupt({ type: 'retry-later', attempts: this.#ledger.attempts + 1, problem, isFinal: true });
   }
 
   async #begin(step: ExecutedStep, replaces?: string): Promise<void> {
@@ -389,10 +388,10 @@ export class Execution {
       // The extra 0.5 queues this step after all stored outcomes, and before any new outcome.
       if (this.#ledger.isResumed || wait !== undefined)
         await new Promise<void>((resolve) => this.#outcomeQueue.add(lastOrder + 0.5, resolve));
-      if (this.#isRewinding) await this.#runner.recall(step);
+      if (this.#isReplayOnly) await this.#runner.recall(step);
       else if (step.hasOtherKind)
-        this.#needsAttention(`${label} began as another kind of step; run it with the earlier function`);
-      else if (this.#checkSamePath(step)) {
+        this.#suspendForOperator(`${label} began as another kind of step; run it with the earlier function`);
+      else if (this.#checkDeterminism(step)) {
         const isDeciding = isPivot(step) && this.#ledger.state === 'open' && !this.isAtPivot;
         if (isDeciding && this.steps.some(isHeld)) await collectVotes(this.#ledger.id, this.steps);
         if (wait !== undefined && this.#interruption === null) this.#runner.startCompensations();
@@ -420,7 +419,7 @@ export class Execution {
     if (!(error instanceof NotCommittedError)) return this.interrupt({ type: 'threw', error });
     // The function may have received a result that was rolled back, so restart it from the stored history.
     const problem = `a step did not commit: ${fullReasonOf(error)}`;
-    this.interrupt({ type: 'pause', attempts: this.#ledger.attempts + 1, problem });
+    this.interrupt({ type: 'retry-later', attempts: this.#ledger.attempts + 1, problem });
   }
 
   #replay(step: ExecutedStep, outcome: StoredStepOutcome): void {
@@ -441,7 +440,7 @@ export class Execution {
     const result = JSON.parse(value) as StoredResult; // the same value as on replay
     const order = ++this.#lastOrder;
     Object.assign(step, { effect: 'done', hasOutcome: true, result: valueOf(result) });
-    if (!this.#isRewinding) {
+    if (!this.#isReplayOnly) {
       ledger.attempts = 0;
       ledger.add(step.label, Object.assign({}, result, { order, slot: step.slot }, this.#stepFactory.metadataOf(step)));
       if (isPivot(step)) ledger.passPivot();

@@ -8,7 +8,7 @@ import { fullReasonOf } from '../../../io/sql/errors.js';
 import { callsAfterRun, jointWorks, preparedBranches, type BranchContext } from '../branch.js';
 import { finishedMark } from '../records.js';
 import type { StepRecord } from '../store/store.js';
-import { checkResponse, isFinal } from './errors.js';
+import { checkResponse, isNonRetryable } from './errors.js';
 import type { SagaLedger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { SagaOptions } from './saga.js';
@@ -39,7 +39,7 @@ interface FinishPlan {
   readonly cancel: readonly ExecutedStep[];
   readonly confirm: readonly ExecutedStep[];
   /** Steps that may have taken effect and should be undone, but have no compensation. */
-  readonly stranded: readonly ExecutedStep[];
+  readonly uncompensatable: readonly ExecutedStep[];
   /** Whether to run the operations even if they have completion markers. */
   readonly isRepeat?: boolean;
 }
@@ -84,19 +84,22 @@ export async function finishSteps(
         break;
       } catch (error) {
         const isLast =
-          isFinal(error) || requestedDelayMs(error) > 0 || ledger.attempts > 0 || attempt === MAX_IMMEDIATE_ATTEMPTS;
+          isNonRetryable(error) ||
+          requestedDelayMs(error) > 0 ||
+          ledger.attempts > 0 ||
+          attempt === MAX_IMMEDIATE_ATTEMPTS;
         if (!isLast) {
           await sleepInBackground(clock, stepBackoffMs(attempt, options, random), signal);
           continue;
         }
         retryAfterMs = Math.max(retryAfterMs, requestedDelayMs(error));
-        hasPermanentFailure ||= isFinal(error);
+        hasPermanentFailure ||= isNonRetryable(error);
         problems.push(`${operation === 'cancel' ? 'undoing' : 'confirming'} ${label} fails: ${fullReasonOf(error)}`);
         break;
       }
     }
   };
-  for (const step of [...plan.cancel, ...plan.stranded]) await finish('cancel', step);
+  for (const step of [...plan.cancel, ...plan.uncompensatable]) await finish('cancel', step);
   for (const batch of confirmBatches(plan.confirm)) await Promise.all(batch.map((step) => finish('confirm', step)));
   return { done, problems, isFinal: hasPermanentFailure, retryAfterMs };
 }

@@ -3,7 +3,7 @@
  * before it runs, and an outcome when it ends.
  *
  * A coordinator works on a transaction under a claim (a lease), whose token increases each time the transaction is
- * claimed. A coordinator that releases its claim stores a pause record; one that crashes does not.
+ * claimed. A coordinator that releases its claim stores a suspension record; one that crashes does not.
  */
 import type { BranchKind } from '../branch.js';
 import {
@@ -14,18 +14,18 @@ import {
   LISTEN,
   MARK,
   parseStoredName,
-  PAUSE,
+  SUSPENSION,
   RETRY,
   RUN,
   TRACE,
 } from '../records.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { StoredResult } from './results.js';
-import type { StepDuty, Effect, StepProgress } from './step.js';
+import type { StepTrait, Effect, StepProgress } from './step.js';
 
 /**
- * The saga's timeout is stored in the first begin record, outcome or pause record of each run, and again whenever it
- * changes.
+ * The saga's timeout is stored in the first begin record, outcome or suspension record of each run, and again whenever
+ * it changes.
  */
 export interface StoredTimeout {
   /** The transaction's timeout, or `null` for none. Older coordinators do not store it. */
@@ -36,8 +36,8 @@ export interface StoredTimeout {
 export interface StepMetadata extends StoredTimeout {
   /** The token of the claim under which the record was written. */
   readonly claim?: number;
-  /** Whether the step has a confirmation (`confirm`) or a compensation (`cancel`), or cannot be undone (`pivot`). */
-  readonly duties?: readonly StepDuty[];
+  /** The step's traits: a confirmation (`confirm`), a compensation (`cancel`), or irreversibility (`pivot`). */
+  readonly duties?: readonly StepTrait[];
   /** The kind of built-in branch that ran the step. Absent for a custom step. */
   readonly kind?: BranchKind | undefined;
 }
@@ -112,17 +112,17 @@ export interface StoredStepOutcome extends StoredResult, StepMetadata {
 }
 
 /** The record stored when a coordinator releases a transaction. */
-export interface PauseRecord extends StoredTimeout {
+export interface SuspensionRecord extends StoredTimeout {
   readonly attempts: number;
   /** The progress of each step that has no outcome yet. */
   readonly steps: readonly (readonly [label: string, progress: StepProgress])[];
 }
 
 /**
- * After this many consecutive retries without progress, no more {@link PauseRecord}s are stored, which bounds the size
- * of the history.
+ * After this many consecutive retries without progress, no more {@link SuspensionRecord}s are stored, which bounds the
+ * size of the history.
  */
-const MAX_PAUSES = 100;
+const MAX_STALLED_SUSPENSIONS = 100;
 
 /** A saga's stored records, parsed and indexed for replay. */
 export class History {
@@ -136,15 +136,15 @@ export class History {
    * Whether steps may have begun without a record: true if an earlier claim stored nothing, as happens with older
    * coordinators.
    */
-  readonly hasGaps: boolean;
+  readonly mayHaveUnrecordedSteps: boolean;
   /**
    * How many consecutive owners of the transaction neither made progress nor released it, for example because they
    * crashed.
    */
   readonly lostClaims: number;
   /**
-   * Whether so many consecutive claims made no progress that later claims no longer store a {@link PauseRecord}. Each
-   * such claim counts as one unanswered attempt.
+   * Whether so many consecutive claims made no progress that later claims no longer store a {@link SuspensionRecord}.
+   * Each such claim counts as one unanswered attempt.
    */
   readonly isStalled: boolean;
   /** The transaction's timeout, if it was stored. */
@@ -155,8 +155,8 @@ export class History {
   readonly #attempts: number;
   readonly #outcomes = new Map<string, StoredStepOutcome>();
   readonly #beginRecords = new Map<string, StepBeginRecord>();
-  readonly #pauses = new Map<number, PauseRecord>();
-  readonly #marks = new Map<string, string>();
+  readonly #suspensions = new Map<number, SuspensionRecord>();
+  readonly #markers = new Map<string, string>();
 
   constructor({ name: storedName, token, attempts, steps }: TransactionHistory) {
     this.version = parseStoredName(storedName).version;
@@ -167,28 +167,28 @@ export class History {
       if (name.startsWith(LISTEN)) this.listenedNames.push(name.slice(LISTEN.length));
       else if (name.startsWith(BEGIN))
         this.#beginRecords.set(name.slice(BEGIN.length), JSON.parse(value) as StepBeginRecord);
-      else if (name.startsWith(PAUSE))
-        this.#pauses.set(Number(name.slice(PAUSE.length)), JSON.parse(value) as PauseRecord);
+      else if (name.startsWith(SUSPENSION))
+        this.#suspensions.set(Number(name.slice(SUSPENSION.length)), JSON.parse(value) as SuspensionRecord);
       else if (name === RUN) this.run = JSON.parse(value) as StoredRun;
-      else if (name.startsWith(MARK)) this.#marks.set(name, value);
+      else if (name.startsWith(MARK)) this.#markers.set(name, value);
       else this.#outcomes.set(name, JSON.parse(value) as StoredStepOutcome);
     }
     for (const { order = 0 } of this.#outcomes.values()) this.lastOrder = Math.max(this.lastOrder, order);
     const stepRecords = [...this.#beginRecords.values(), ...this.#outcomes.values()];
-    const pauses = Array.from(this.#pauses, ([claim, { sagaTimeoutMs }]) => ({ claim, sagaTimeoutMs }));
-    const [latest] = [...stepRecords, ...pauses]
+    const suspensions = Array.from(this.#suspensions, ([claim, { sagaTimeoutMs }]) => ({ claim, sagaTimeoutMs }));
+    const [latest] = [...stepRecords, ...suspensions]
       .filter(({ sagaTimeoutMs }) => sagaTimeoutMs !== undefined)
       .sort((left, right) => right.claim! - left.claim!);
     this.timeoutMs = latest && (latest.sagaTimeoutMs ?? Infinity);
     const claims = new Set(stepRecords.flatMap(({ claim }) => claim ?? []));
-    this.hasGaps = new Set([...claims, ...this.#pauses.keys()]).size < token - this.run.firstToken;
-    const lastPause = Math.max(0, ...this.#pauses.keys());
-    // Older coordinators release a claim without a pause record, and only increment `attempts`. Those claims were not
-    // lost.
-    const olderPauses = Math.max(attempts - (this.#pauses.get(lastPause)?.attempts ?? 0), 0);
-    const lostClaimCount = token - Math.max(lastPause + 1, ...claims) - olderPauses;
-    this.isStalled = token - Math.max(this.run.firstToken, ...claims) >= MAX_PAUSES;
-    this.lostClaims = this.isStalled || claims.size + lastPause === 0 ? 0 : Math.max(lostClaimCount, 0);
+    this.mayHaveUnrecordedSteps = new Set([...claims, ...this.#suspensions.keys()]).size < token - this.run.firstToken;
+    const lastSuspendedClaim = Math.max(0, ...this.#suspensions.keys());
+    // Older coordinators release a claim without a suspension record, and only increment `attempts`. Those claims were
+    // not lost.
+    const unrecordedSuspensions = Math.max(attempts - (this.#suspensions.get(lastSuspendedClaim)?.attempts ?? 0), 0);
+    const lostClaimCount = token - Math.max(lastSuspendedClaim + 1, ...claims) - unrecordedSuspensions;
+    this.isStalled = token - Math.max(this.run.firstToken, ...claims) >= MAX_STALLED_SUSPENSIONS;
+    this.lostClaims = this.isStalled || claims.size + lastSuspendedClaim === 0 ? 0 : Math.max(lostClaimCount, 0);
   }
 
   /** The label of the `count`th step with this name. Labels form idempotency keys, so they must differ between runs. */
@@ -206,12 +206,12 @@ export class History {
   }
 
   /** Records the completion markers that this claim has written. */
-  addMarks(marks: readonly StepRecord[]): void {
-    for (const { name, value } of marks) this.#marks.set(name, value);
+  addMarkers(marks: readonly StepRecord[]): void {
+    for (const { name, value } of marks) this.#markers.set(name, value);
   }
 
   isFinished(operation: 'confirm' | 'cancel', label: string): boolean {
-    return this.#marks.has(finishedMark(operation, label));
+    return this.#markers.has(finishedMark(operation, label));
   }
 
   /** The steps that have a record. */
@@ -229,12 +229,12 @@ export class History {
 
   /** The reason that an operator gave for an abort, if one was requested while the saga was running or committing. */
   get abortReason(): string | undefined {
-    const reason = this.#marks.get(ABORT);
+    const reason = this.#markers.get(ABORT);
     return reason && (JSON.parse(reason) as string);
   }
 
   get traceparent(): string | undefined {
-    return this.#marks.get(TRACE);
+    return this.#markers.get(TRACE);
   }
 
   get isInboxClosed(): boolean {
@@ -278,21 +278,21 @@ export class History {
     const wait = this.#beginRecords.get(label)?.wait;
     if (wait === undefined || this.progressOf(label)!.effect === 'done') return false;
     if (wait.type === 'sleep') return ageMs < wait.untilAgeMs!;
-    const event = this.#marks.get(EVENT + wait.name);
+    const event = this.#markers.get(EVENT + wait.name);
     return isDeciding || event === undefined || (JSON.parse(event) as StoredEvent).result === undefined;
   }
 
   /**
-   * Returns a step's duties (`confirm`, `cancel`, `pivot`), as stored when the step began and when it ended. Different
+   * Returns a step's traits (`confirm`, `cancel`, `pivot`), as stored when the step began and when it ended. Different
    * releases of the program may have written these two records. `undefined` if an older coordinator ran the step, or
    * the step never ran.
    */
-  dutiesOf(label: string): readonly StepDuty[] | undefined {
+  traitsOf(label: string): readonly StepTrait[] | undefined {
     const [first, last] = [this.#beginRecords.get(label)?.duties, this.#outcomes.get(label)?.duties];
     return first && last ? [...first, ...last] : (first ?? last);
   }
 
-  /** Whether a step was stored as another kind of branch. Older coordinators store neither kind nor duties. */
+  /** Whether a step was stored as another kind of branch. Older coordinators store neither kind nor traits. */
   hasOtherKind(label: string, kind: BranchKind | undefined): boolean {
     const metadata = [this.#outcomes.get(label), this.#beginRecords.get(label)].find(
       (record) => record?.duties !== undefined,
@@ -304,11 +304,11 @@ export class History {
   progressOf(label: string): StepProgress | undefined {
     const outcome = this.#outcomes.get(label);
     if (outcome !== undefined) return { attempts: 0, effect: effectOf(outcome) };
-    // Find the latest progress that a pause record has for the step. Each claim from `sinceClaim` on that stored no
-    // pause record was lost, and counts as one more attempt.
+    // Find the latest progress that a suspension record has for the step. Each claim from `sinceClaim` on that stored
+    // no suspension record was lost, and counts as one more attempt.
     let sinceClaim = this.#beginRecords.get(label)?.claim;
     let progress: StepProgress = { attempts: 0, effect: 'none' };
-    for (const [claim, { steps }] of this.#pauses) {
+    for (const [claim, { steps }] of this.#suspensions) {
       const found = steps.find(([name]) => name === label);
       const hadBegun =
         found !== undefined && (sinceClaim !== undefined || found[1].attempts > 0 || found[1].effect !== 'none');
@@ -316,10 +316,10 @@ export class History {
     }
     if (sinceClaim === undefined) return undefined;
     const lostClaimCount =
-      this.#token - sinceClaim - [...this.#pauses.keys()].filter((claim) => claim >= sinceClaim).length;
+      this.#token - sinceClaim - [...this.#suspensions.keys()].filter((claim) => claim >= sinceClaim).length;
     // An operator's retry resets the transaction's attempt count, which therefore caps the step's count.
     const attempts = Math.min(progress.attempts, this.#attempts) + lostClaimCount;
-    const isRetried = this.#attempts === 0 || this.#marks.has(`${RETRY}${this.#token - 1}`);
+    const isRetried = this.#attempts === 0 || this.#markers.has(`${RETRY}${this.#token - 1}`);
     const { untilAgeMs } = progress;
     return {
       ...(!isRetried && progress),

@@ -4,7 +4,15 @@
  * `events.ts`.
  */
 import { LISTEN } from '../records.js';
-import { bySendOrder, CLOSING_MARKER, eventsIn, inSlot, queuesIn, slotName, type QueuedEvent } from './events.js';
+import {
+  bySendOrder,
+  CLOSING_MARKER,
+  listEvents,
+  withSlot,
+  parseEventQueues,
+  eventRecordName,
+  type QueuedEvent,
+} from './events.js';
 import type { EventRef, StoredEvent } from './history.js';
 import type { SagaLedger } from './ledger.js';
 import { valueOf, type StoredResult } from './results.js';
@@ -25,7 +33,7 @@ export class SagaInbox {
   constructor(ledger: SagaLedger, takenByEventCalls: (name: string) => ReadonlySet<number>) {
     this.#ledger = ledger;
     this.#takenByEventCalls = takenByEventCalls;
-    this.#queues = queuesIn(ledger.history.records);
+    this.#queues = parseEventQueues(ledger.history.records);
     this.#listenedNames = new Set(ledger.history.listenedNames);
     this.take(ledger.history.selectedEvents);
   }
@@ -41,7 +49,7 @@ export class SagaInbox {
 
   /** @throws ClaimLostError; NotCommittedError */
   async refresh(): Promise<void> {
-    this.#queues = queuesIn(await this.#ledger.read());
+    this.#queues = parseEventQueues(await this.#ledger.read());
   }
 
   /** Tells senders that the saga selects these names. */
@@ -96,7 +104,7 @@ export class SagaInbox {
   deliver(events: readonly EventRef[]): SagaEvent[] {
     return events.map(([name, slot]) => {
       const { result, ageMs } = this.recordAt(name, slot)!;
-      this.deliveredEvents.add(slotName(name, slot));
+      this.deliveredEvents.add(eventRecordName(name, slot));
       return { name, value: valueOf(JSON.parse(result!) as StoredResult), ageMs };
     });
   }
@@ -117,10 +125,10 @@ export class SagaInbox {
       if (openNames.length === 0) break;
       for (const name of openNames) {
         const slot = (this.#queues.get(name)?.length ?? 0) + 1;
-        this.#ledger.add(slotName(name, slot), inSlot(slot, CLOSING_MARKER));
+        this.#ledger.add(eventRecordName(name, slot), withSlot(slot, CLOSING_MARKER));
       }
     }
-    const unread = eventsIn(this.#queues).filter(({ name, slot }) => this.#isUnconsumedIn(name)(slot));
+    const unread = listEvents(this.#queues).filter(({ name, slot }) => this.#isUnconsumedIn(name)(slot));
     return unread.map(({ name, slot }) => [name, slot]);
   }
 }

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { waitAtMost } from '../../../base/waiting/index.js';
-import { wokenIn } from '../store/fallbacks.js';
+import { readWokenIds } from '../store/fallbacks.js';
 import type { TransactionHistory } from '../store/store.js';
 import type { CoordinatorSettings } from './options.js';
 import type { SagaRun } from './run.js';
@@ -65,7 +65,7 @@ export class SagaLeaseRenewer {
       ]) => (wakeOn.length > 0 ? { id, wakeOn } : []),
     );
     while (waits.length > 0)
-      for (const id of await wokenIn(store, waits.splice(0, CHECK_BATCH_SIZE))) this.#runs.get(id)?.run.notify();
+      for (const id of await readWokenIds(store, waits.splice(0, CHECK_BATCH_SIZE))) this.#runs.get(id)?.run.notify();
   }
 }
 

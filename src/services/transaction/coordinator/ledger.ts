@@ -7,7 +7,7 @@ import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { jointWorks, type JointWork } from '../branch.js';
 import { ABORT, BEGIN, RETRY } from '../records.js';
-import { suspendByUpdates, wokenIn } from '../store/fallbacks.js';
+import { suspendByUpdates, readWokenIds } from '../store/fallbacks.js';
 import {
   hasEnded,
   isLocal,
@@ -17,7 +17,7 @@ import {
   type TransactionState,
 } from '../store/store.js';
 import type { DeferredCreation } from './deferred-creation.js';
-import { isFinal } from './errors.js';
+import { isNonRetryable } from './errors.js';
 import { History, type StepBeginRecord, type StoredStepOutcome, type StoredEvent } from './history.js';
 import type { CoordinatorSettings } from './options.js';
 import type { AnySaga } from './saga.js';
@@ -82,7 +82,7 @@ export class SagaLedger {
    */
   #mustWriteState = false;
   #lastWrite: Promise<unknown> = Promise.resolve();
-  #writes = 0;
+  #pendingWriteCount = 0;
   #isTimeoutStored: boolean;
   #failure: ClaimLostError | NotCommittedError | null = null;
   #openStep: OpenStep | null = null;
@@ -127,11 +127,11 @@ export class SagaLedger {
   }
 
   get isWriting(): boolean {
-    return this.#writes > 0;
+    return this.#pendingWriteCount > 0;
   }
 
   /** Resolves when the writes in flight have ended. Never rejects. */
-  get written(): Promise<unknown> {
+  get writesSettled(): Promise<unknown> {
     return this.#lastWrite;
   }
 
@@ -147,21 +147,21 @@ export class SagaLedger {
   }
 
   /** Buffers markers, such as those of completed compensations, for the next write. */
-  addMarks(marks: readonly StepRecord[]): void {
-    this.history.addMarks(marks);
+  addMarkers(marks: readonly StepRecord[]): void {
+    this.history.addMarkers(marks);
     this.#records.push(...marks);
   }
 
   /** Asks the store whether an operator has aborted the open transaction. */
   async checkAborted(): Promise<boolean> {
-    const woken = await wokenIn(this.#settings.store, [{ id: this.id, wakeOn: [ABORT] }]);
+    const woken = await readWokenIds(this.#settings.store, [{ id: this.id, wakeOn: [ABORT] }]);
     if (woken.length === 0 || this.#state !== 'open') return false;
     this.#refusedRecords ??= [];
     return true;
   }
 
   /** Makes the next write fail if the transaction has been decided differently meanwhile. */
-  requireState(): void {
+  forceStateWrite(): void {
     this.#mustWriteState = true;
   }
 
@@ -171,7 +171,7 @@ export class SagaLedger {
   passPivot(): void {
     if (this.#state !== 'open') return;
     this.#state = 'committing';
-    this.requireState();
+    this.forceStateWrite();
   }
 
   /** Resolves when all records are stored. @throws ClaimLostError; NotCommittedError */
@@ -217,7 +217,7 @@ export class SagaLedger {
     // Use two plain updates, because members running version 0.2.0 cannot apply `suspend`. A crash between the updates
     // only delays an operator's retry.
     await this.#enqueue({ ...change, dueInMs });
-    if ((await this.#callStore(() => wokenIn(store, [{ id, wakeOn }]))).length === 0) return dueInMs;
+    if ((await this.#callStore(() => readWokenIds(store, [{ id, wakeOn }]))).length === 0) return dueInMs;
     await this.#callStore(() => store.update(id, token, { dueInMs: 0 }));
     return 0;
   }
@@ -238,10 +238,11 @@ export class SagaLedger {
    *
    * @returns `false` if the transaction has been claimed again instead
    */
-  async handOver(pause: readonly StepRecord[]): Promise<boolean> {
+  async handOver(suspensionRecords: readonly StepRecord[]): Promise<boolean> {
     await this.#lastWrite;
     if (this.storeFailure !== null || this.#creation?.isOurs === false) return false;
-    const records = this.#refusedRecords === null ? [] : [...this.#refusedRecords, ...this.#records, ...pause];
+    const records =
+      this.#refusedRecords === null ? [] : [...this.#refusedRecords, ...this.#records, ...suspensionRecords];
     const results = records.filter(({ name }) => !name.startsWith(BEGIN));
     const steps = [...new Map(results.map((record) => [record.name, record])).values()];
     // On failure, compensation proceeds as after a crash.
@@ -259,8 +260,8 @@ export class SagaLedger {
   }
 
   #serialize(work: () => Promise<void>): Promise<void> {
-    this.#writes++;
-    const write = this.#lastWrite.then(work).finally(() => this.#writes--);
+    this.#pendingWriteCount++;
+    const write = this.#lastWrite.then(work).finally(() => this.#pendingWriteCount--);
     this.#lastWrite = write.catch(() => {});
     return write;
   }
@@ -294,7 +295,7 @@ export class SagaLedger {
   #callStore<Result>(call: () => Promise<Result>): Promise<Result> {
     const { clock, random, leaseMs } = this.#settings;
     const deadline = clock.now() + leaseMs;
-    const mayRetry = (error: unknown): boolean => !isFinal(error) && clock.now() < deadline;
+    const mayRetry = (error: unknown): boolean => !isNonRetryable(error) && clock.now() < deadline;
     return retryTemporary({ clock, random, ...BACK_OFF }, call, mayRetry).catch((error: unknown) => {
       this.storeFailure = { error };
       throw new ClaimLostError('a call to the store failed', { cause: error });
@@ -334,8 +335,8 @@ export class SagaLedger {
   }
 
   /** Call after a step's database transaction has committed. */
-  committed(): void {
-    this.#creation?.committed();
+  onStepCommitted(): void {
+    this.#creation?.onCommitted();
   }
 
   /**

@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { ABORT, BEGIN, CONTINUES, finishedMark, parseStoredName, PAUSE, RETRY, RUN } from '../records.js';
+import { ABORT, BEGIN, CONTINUES, finishedMark, parseStoredName, SUSPENSION, RETRY, RUN } from '../records.js';
 import {
   checkStore,
   type ListOptions,
@@ -11,7 +11,7 @@ import {
 } from '../store/store.js';
 import { storedError } from './errors.js';
 import { History } from './history.js';
-import { changeTransaction, isPaused, requestRetry } from './requests.js';
+import { changeTransaction, isSuspended, requestRetry } from './requests.js';
 import type { StoredResult } from './results.js';
 
 /** Whether the records belong to a saga. Other features share the store, and `History` cannot parse their records. */
@@ -42,7 +42,7 @@ function waitsOf(history: TransactionHistory): Pick<TransactionRecord, 'waits'> 
 
 /** Prepares a transaction for display: adds its pending sleeps and event waits, and removes internal records. */
 export function toOperatorView(found: TransactionHistory): TransactionHistory {
-  const hidden = [ABORT, BEGIN, CONTINUES, PAUSE, RETRY, RUN];
+  const hidden = [ABORT, BEGIN, CONTINUES, SUSPENSION, RETRY, RUN];
   const steps = found.steps.filter(({ name }) => !hidden.some((mark) => name.startsWith(mark)));
   const { input = found.input } = found.steps.some(({ name }) => name === RUN) ? new History(found).run : {};
   return { ...found, ...waitsOf(found), input, steps };
@@ -153,8 +153,8 @@ export class TransactionOperator {
     if (before.state === 'open' && before.owner !== null)
       await changeTransaction(this.#store, id, (current) => {
         const hasOwnerLeft =
-          current.token === before.token && current.steps.some(({ name }) => name === PAUSE + before.token);
-        return hasOwnerLeft && isPaused(current) ? { dueInMs: 0 } : null;
+          current.token === before.token && current.steps.some(({ name }) => name === SUSPENSION + before.token);
+        return hasOwnerLeft && isSuspended(current) ? { dueInMs: 0 } : null;
       });
     await this.#afterAbort?.(id);
   }

@@ -10,7 +10,7 @@ const [WAKE_INTERVAL_MS, WAKE_BURST] = [10, 5];
 /** Decides when a coordinator polls its store: every `pollMs`, or earlier on request. */
 export class PollSchedule {
   readonly #settings: CoordinatorSettings;
-  readonly #pause: WakeablePause;
+  readonly #wakeUp: WakeablePause;
   #nextPollAt = 0;
   /** The earliest due time of a transaction that this coordinator released. Regular polls find the later ones. */
   #firstDueAt = Infinity;
@@ -19,7 +19,7 @@ export class PollSchedule {
 
   constructor(settings: CoordinatorSettings) {
     this.#settings = settings;
-    this.#pause = new WakeablePause(settings.clock);
+    this.#wakeUp = new WakeablePause(settings.clock);
   }
 
   /** Schedules the next regular poll. Call it when a poll begins. */
@@ -40,7 +40,7 @@ export class PollSchedule {
   pollAt(at: number): void {
     if (at >= this.#nextPollAt) return;
     this.#nextPollAt = at;
-    this.#pause.wake();
+    this.#wakeUp.wake();
   }
 
   /** Polls when a released transaction is due, even if other polls come first. */
@@ -64,10 +64,10 @@ export class PollSchedule {
 
   /** Resolves when the next poll is due or is rescheduled, or on {@link interrupt}. */
   wait(): Promise<void> {
-    return this.#pause.wait(Math.max(this.#nextPollAt - this.#settings.clock.now(), 0));
+    return this.#wakeUp.wait(Math.max(this.#nextPollAt - this.#settings.clock.now(), 0));
   }
 
   interrupt(): void {
-    this.#pause.wake();
+    this.#wakeUp.wake();
   }
 }

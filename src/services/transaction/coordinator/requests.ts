@@ -5,7 +5,7 @@
  * does the same in the opposite order (`SagaLedger.releaseClaim`), so at least one of the two sees the other.
  */
 import { QuorateError } from '../../../base/core/errors.js';
-import { PAUSE, RETRY } from '../records.js';
+import { SUSPENSION, RETRY } from '../records.js';
 import {
   hasEnded,
   type NewTransaction,
@@ -15,13 +15,13 @@ import {
   type TransactionStore,
 } from '../store/store.js';
 import { updateAndWake } from '../store/wakes.js';
-import type { PauseRecord } from './history.js';
+import type { SuspensionRecord } from './history.js';
 import type { CoordinatorSettings } from './options.js';
 import { traceRecords } from './traced.js';
 
 /**
- * Stores a transaction for another process to run, with a pause record showing that no step has begun. Without that
- * record, a worker must assume that an earlier owner crashed after running steps. It could then not abort when a
+ * Stores a transaction for another process to run, with a suspension record showing that no step has begun. Without
+ * that record, a worker must assume that an earlier owner crashed after running steps. It could then not abort when a
  * service refuses the pivot (the step that cannot be undone), since the pivot might have succeeded earlier.
  *
  * @returns the transaction that already has this id, if there is one
@@ -35,7 +35,10 @@ export async function enqueue(
   const existing = await store.create({ ...transaction, dueInMs: leaseMs });
   if (existing !== null) return existing;
   const steps = [
-    { name: `${PAUSE}1`, value: JSON.stringify({ attempts: 0, steps: [], sagaTimeoutMs } satisfies PauseRecord) },
+    {
+      name: `${SUSPENSION}1`,
+      value: JSON.stringify({ attempts: 0, steps: [], sagaTimeoutMs } satisfies SuspensionRecord),
+    },
     ...traceRecords(traceparent),
   ];
   // On failure, the transaction starts when the lease expires.
@@ -69,10 +72,10 @@ export async function requestRetry(store: TransactionStore, id: string): Promise
     if (hasEnded(state)) return null;
     return owner === null ? dueNow : { steps: [{ name: `${RETRY}${token}`, value: '' }] };
   });
-  if (before.owner !== null) await changeTransaction(store, id, (current) => (isPaused(current) ? dueNow : null));
+  if (before.owner !== null) await changeTransaction(store, id, (current) => (isSuspended(current) ? dueNow : null));
 }
 
-export function isPaused({ owner, dueInMs }: TransactionHistory): boolean {
+export function isSuspended({ owner, dueInMs }: TransactionHistory): boolean {
   return owner === null && dueInMs !== null && dueInMs > 0;
 }
 

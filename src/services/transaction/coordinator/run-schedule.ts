@@ -1,9 +1,9 @@
 import { storableReason } from '../../../io/sql/table.js';
-import { PAUSE } from '../records.js';
+import { SUSPENSION } from '../records.js';
 import type { StepRecord } from '../store/store.js';
 import type { Execution } from './execution.js';
 import type { FinishResult } from './finish.js';
-import type { PauseRecord } from './history.js';
+import type { SuspensionRecord } from './history.js';
 import type { ClaimRelease, SagaLedger } from './ledger.js';
 import type { SagaOptions } from './saga.js';
 import { hasTimeout, stepBackoffMs, type ExecutedStep, type StepProgress } from './step.js';
@@ -59,18 +59,18 @@ export class RunSchedule {
     return this.retry(attempts, needsAttention ? finished.problems.join('. ') : null, finished.retryAfterMs);
   }
 
-  /** The pause record, which passes the progress of unfinished steps to the next claim. */
-  pauseRecords(attempts: number): StepRecord[] {
+  /** The suspension record, which passes the progress of unfinished steps to the next claim. */
+  createSuspensionRecords(attempts: number): StepRecord[] {
     const { token, history, hasProgress, ageMs, timeoutMs } = this.#ledger;
     if (history.isStalled && !hasProgress) return [];
     const open = this.#execution().steps.filter(({ hasOutcome }) => !hasOutcome);
     const sagaTimeoutMs = (history.timeoutMs ?? timeoutMs) === timeoutMs ? undefined : timeoutMs;
-    const pause: PauseRecord = {
+    const suspension: SuspensionRecord = {
       attempts,
       sagaTimeoutMs,
       steps: open.map((step) => [step.label, storedProgress(step, ageMs)]),
     };
-    return [{ name: `${PAUSE}${token}`, value: JSON.stringify(pause) }];
+    return [{ name: `${SUSPENSION}${token}`, value: JSON.stringify(suspension) }];
   }
 
   /** The time until an unfinished step times out, or is due for a retry while a parallel step or wait is open. */
@@ -92,8 +92,8 @@ export class RunSchedule {
 }
 
 /**
- * A step's progress for the pause record. Includes the backoff, because a parallel wait may wake the transaction before
- * it ends.
+ * A step's progress for the suspension record. Includes the backoff, because a parallel wait may wake the transaction
+ * before it ends.
  */
 function storedProgress(
   { attempts, effect, problem, untilAgeMs, retryAtAgeMs = 0 }: StepProgress,

@@ -7,7 +7,7 @@ import { ABORT, CONTINUES } from '../records.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { DeferredCreation } from './deferred-creation.js';
 import { continueAsNew, type Continuation } from './continuation.js';
-import { isFinal, storedError } from './errors.js';
+import { isNonRetryable, storedError } from './errors.js';
 import { Execution } from './execution.js';
 import type { ExecutionEnd } from './execution-end.js';
 import { finishSteps, type FinishResult } from './finish.js';
@@ -18,10 +18,10 @@ import {
   needsCancel,
   needsConfirm,
   needsEarlyCancel,
-  orphanedSteps,
+  removedStepsWithEffect,
   missingHandlerProblems,
   missingHandlerMessage,
-  strandedSteps,
+  uncompensatableSteps,
   type StepsToFinish,
 } from './unfinished-steps.js';
 import type { CoordinatorSettings } from './options.js';
@@ -34,20 +34,22 @@ import { unrecordedSteps } from './unrecorded.js';
 import { collectVotes, isHeld, withdrawVotes } from './votes.js';
 import { traceRun } from './traced.js';
 
-/**
- * How a run ended: the transaction finished (`ended`), awaits its next attempt (`waits`) or was released on shutdown
- * (`left`); or the claim was `lost`; or the run `failed` with an error.
- */
-export type RunEnd =
+/** Why a run stopped working on its transaction. */
+export type RunOutcome =
+  /** The transaction has finished. */
   | { readonly type: 'ended'; readonly state: 'committed' | 'aborted'; readonly output: string }
+  /** The transaction is suspended until its next attempt, or until a sleep or an event wakes it. */
   | { readonly type: 'waits'; readonly dueInMs: number; readonly problem: string | null }
-  | { readonly type: 'left' | 'lost' }
+  /** The claim was released on shutdown. */
+  | { readonly type: 'left' }
+  /** The claim was lost to another process. */
+  | { readonly type: 'lost' }
   | { readonly type: 'failed'; readonly error: unknown };
 
 /**
  * Advances a claimed transaction as far as possible: runs its function, records the decision, and then confirms or
  * undoes its steps. A pivot is a step that cannot be undone. A held step keeps its database transaction open until the
- * decision. A step's `duties` say whether it has a confirmation or a compensation, or is a pivot.
+ * decision.
  */
 export class SagaRun {
   readonly #definition: AnySaga;
@@ -118,15 +120,18 @@ export class SagaRun {
   async #stopIfAborted(): Promise<void> {
     if (!this.#mayBeAborted) return;
     this.#isCheckingAbort = true;
-    await this.#ledger.written;
+    await this.#ledger.writesSettled;
     const isAborted = await this.#ledger.checkAborted().catch(() => false); // the next poll notifies again
     this.#isCheckingAbort = false;
     if (isAborted) this.#execution.interrupt({ type: 'lost' });
   }
 
-  /** Call after an abort. Resolves when the steps that wait for a write have started or been refused. */
-  async untilWritten(): Promise<void> {
-    await this.#ledger.written;
+  /**
+   * Waits for the store writes in flight, and then stops the run if an operator has aborted the transaction. A step
+   * starts only after its begin record is written, so no new step starts once this resolves after an abort.
+   */
+  async flushAndStopIfAborted(): Promise<void> {
+    await this.#ledger.writesSettled;
     await this.#stopIfAborted();
   }
 
@@ -135,11 +140,11 @@ export class SagaRun {
    *
    * @param traceparent - the trace context of a transaction that this process has just started
    */
-  run(traceparent?: string): Promise<RunEnd> {
+  run(traceparent?: string): Promise<RunOutcome> {
     return traceRun(this.#definition.name, this.#ledger, traceparent, () => this.#runOrHandOver());
   }
 
-  async #runOrHandOver(): Promise<RunEnd> {
+  async #runOrHandOver(): Promise<RunOutcome> {
     const ledger = this.#ledger;
     try {
       return await this.#run().catch((error: unknown) => this.#rerunIfNotCommitted(error));
@@ -148,32 +153,32 @@ export class SagaRun {
       if (!(error instanceof ClaimLostError)) return { type: 'failed', error };
     }
     await this.#execution.endSteps(GRACE_MS);
-    const isAborted = await ledger.handOver(this.#schedule.pauseRecords(0));
+    const isAborted = await ledger.handOver(this.#schedule.createSuspensionRecords(0));
     this.#execution.isAbandoned = isAborted;
     if (isAborted) return { type: 'waits', dueInMs: 0, problem: null };
     return ledger.storeFailure === null ? { type: 'lost' } : this.#onStoreFailure(ledger.storeFailure.error);
   }
 
   /** Handles a write that failed after all retries. If the error is permanent, the transaction needs attention. */
-  async #onStoreFailure(error: unknown): Promise<RunEnd> {
+  async #onStoreFailure(error: unknown): Promise<RunOutcome> {
     const failed = { type: 'failed', error } as const;
-    if (!isFinal(error)) return failed;
+    if (!isNonRetryable(error)) return failed;
     const problem = `the store refuses to save the transaction: ${fullReasonOf(error)}`;
     const change = this.#schedule.retry(this.#ledger.attempts + 1, storableReason(problem));
-    const waits = { type: 'waits', dueInMs: change.dueInMs, problem } as const;
+    const suspended = { type: 'waits', dueInMs: change.dueInMs, problem } as const;
     return this.#ledger.writeWithoutResults(change).then(
-      () => waits,
+      () => suspended,
       () => failed,
     );
   }
 
   /** Schedules a rerun from the stored history if the last step's result was delivered but did not commit. */
-  #rerunIfNotCommitted(error: unknown): Promise<RunEnd> {
+  #rerunIfNotCommitted(error: unknown): Promise<RunOutcome> {
     if (!(error instanceof NotCommittedError)) throw error;
     return this.#retryLater(this.#ledger.attempts + 1, null);
   }
 
-  async #run(): Promise<RunEnd> {
+  async #run(): Promise<RunOutcome> {
     const ledger = this.#ledger;
     const { lostClaims, abortReason, labels } = ledger.history;
     if (abortReason !== undefined && ledger.state === 'open' && labels.length === 0)
@@ -185,14 +190,14 @@ export class SagaRun {
     }
     const isOutOfTime = ledger.state === 'open' && this.#schedule.remainingMs <= 0;
     if (ledger.state !== 'aborting' && (!isOutOfTime || this.#hasOpenPivot)) return this.#execute();
-    // The transaction is aborting or has timed out. Replay its function without running steps (a rewind), to find out
-    // which steps have begun.
-    const end = await this.#execution.rewind(this.#inputValue);
+    // The transaction is aborting or has timed out. Replay its function without running steps, to find out which
+    // steps have begun.
+    const end = await this.#execution.replayOnly(this.#inputValue);
     if (end !== null && end.type !== 'returned') return this.#handleEnd(end);
     if (ledger.state === 'aborting')
       return this.#finish('aborted', this.#output ?? '{}', { hasReturned: end !== null });
     if (end !== null) return this.#commit(end.output);
-    if (!this.#execution.isAtPivot) return this.#abort(this.#timeoutError(), { isRewound: true });
+    if (!this.#execution.isAtPivot) return this.#abort(this.#timeoutError(), { wasReplayed: true });
     // A pivot may have happened and cannot be undone, so finish it despite the timeout.
     this.#execution = new Execution(this.#definition, ledger, this.#settings);
     if (this.#stopped.signal.aborted) this.stop();
@@ -208,10 +213,10 @@ export class SagaRun {
     const { history } = this.#ledger;
     const isOpen = (label: string): boolean =>
       history.outcomeOf(label) === undefined && mayHaveHappened(history.progressOf(label)!.effect);
-    return history.labels.some((label) => history.dutiesOf(label)?.includes('pivot') === true && isOpen(label));
+    return history.labels.some((label) => history.traitsOf(label)?.includes('pivot') === true && isOpen(label));
   }
 
-  async #execute(): Promise<RunEnd> {
+  async #execute(): Promise<RunOutcome> {
     const [execution, { clock }] = [this.#execution, this.#settings];
     let cancel = onDeadline(clock, this.#schedule.canTimeOut ? this.#schedule.remainingMs : Infinity, () => {
       cancel = onDeadline(clock, GRACE_MS, () => execution.isAtPivot || execution.interrupt({ type: 'overdue' }));
@@ -223,7 +228,7 @@ export class SagaRun {
   }
 
   /** Commits, aborts or releases the transaction, depending on how the execution ended. */
-  async #handleEnd(end: ExecutionEnd): Promise<RunEnd> {
+  async #handleEnd(end: ExecutionEnd): Promise<RunOutcome> {
     const [execution, ledger] = [this.#execution, this.#ledger];
     switch (end.type) {
       case 'returned':
@@ -239,7 +244,7 @@ export class SagaRun {
         const { done } = await this.#finishEarly();
         return this.#release({ ...this.#schedule.retry(ledger.attempts + 1, problem), steps: done });
       }
-      case 'pause': {
+      case 'retry-later': {
         await execution.untilIdle();
         const attempts = Math.max(end.attempts, this.#schedule.maxOfPendingSteps('attempts'));
         const needsAttention = end.isFinal === true || attempts >= this.#definition.options.attentionAfter;
@@ -262,13 +267,13 @@ export class SagaRun {
     }
   }
 
-  async #commit(output: string): Promise<RunEnd> {
+  async #commit(output: string): Promise<RunOutcome> {
     const ledger = this.#ledger;
     const { steps } = this.#execution;
     const due = steps.filter((step) => needsConfirm(step) || needsCancel(step, { isCommit: true }));
     const hasNothingToFinish =
       due.length +
-        strandedSteps(steps, null, { hasReturned: true }).length +
+        uncompensatableSteps(steps, null, { hasReturned: true }).length +
         missingHandlerProblems(this.#stepsToFinish, { isCommit: true }).length ===
       0;
     if (hasNothingToFinish) return this.#finish('committed', this.#output ?? output, { hasReturned: true });
@@ -288,14 +293,14 @@ export class SagaRun {
     return this.#finish('committed', output, { hasReturned: true, isDurable: !isTwoPhase });
   }
 
-  async #abort(error: unknown, { isRewound = false } = {}): Promise<RunEnd> {
+  async #abort(error: unknown, { wasReplayed = false } = {}): Promise<RunOutcome> {
     const [execution, ledger] = [this.#execution, this.#ledger];
     const thrown = StepErrorCodec.of(this.#definition).storeIfListed(error);
     const output = JSON.stringify({
       error: { ...storedError(error), ...(thrown && { thrown }) },
     } satisfies StoredResult);
     execution.storeLastFailure();
-    const mayNeedWork = ({ duties, effect }: ExecutedStep): boolean => duties.length > 0 && effect !== 'none';
+    const mayNeedWork = ({ traits, effect }: ExecutedStep): boolean => traits.length > 0 && effect !== 'none';
     if (ledger.isResumed || execution.steps.some(mayNeedWork) || ledger.isWriting)
       await ledger.write({ state: 'aborting', output, attempts: 0 });
     await execution.endSteps(GRACE_MS);
@@ -303,7 +308,8 @@ export class SagaRun {
     // If an earlier owner stored no records, it may have run further steps after a step whose result only its branch
     // stores. Retry, so that the next replay recalls that result and finds the steps to compensate.
     const needsRecall = ({ branch, hasOutcome }: ExecutedStep): boolean => branch.recall !== undefined && !hasOutcome;
-    if (!isRewound && ledger.history.hasGaps && execution.steps.some(needsRecall)) return this.#retryLater(0, null);
+    if (!wasReplayed && ledger.history.mayHaveUnrecordedSteps && execution.steps.some(needsRecall))
+      return this.#retryLater(0, null);
     return this.#finish('aborted', output, { hasReturned: false });
   }
 
@@ -320,7 +326,7 @@ export class SagaRun {
     state: 'committed' | 'aborted',
     output: string,
     { hasReturned, isDurable = true }: { readonly hasReturned: boolean; readonly isDurable?: boolean },
-  ): Promise<RunEnd> {
+  ): Promise<RunOutcome> {
     const { options } = this.#definition;
     const [ledger, stepsToFinish, isCommit] = [this.#ledger, this.#stepsToFinish, state === 'committed'];
     const { steps } = stepsToFinish;
@@ -328,13 +334,13 @@ export class SagaRun {
     const plan = {
       cancel: steps.filter((step) => needsCancel(step, { isCommit })).reverse(),
       confirm: isCommit ? steps.filter(needsConfirm) : [],
-      stranded: strandedSteps(steps, reason, { hasReturned }),
+      uncompensatable: uncompensatableSteps(steps, reason, { hasReturned }),
     };
     const settings = { saga: this.#definition.name, options, signal: this.#stopped.signal, ...this.#settings };
     const finished = await finishSteps(plan, ledger, settings);
     if (this.#stopped.signal.aborted) return this.#releaseOnShutdown(ledger.attempts, finished.done);
     const unrecorded =
-      ledger.history.hasGaps && ledger.history.run.number === 1
+      ledger.history.mayHaveUnrecordedSteps && ledger.history.run.number === 1
         ? await this.#findUnrecorded(isCommit, finished.problems)
         : [];
     const missingHandlers = missingHandlerProblems(stepsToFinish, { isCommit });
@@ -344,10 +350,10 @@ export class SagaRun {
     const { continuation } = this.#execution;
     if (problems.length === 0 && isCommit && continuation !== undefined) return this.#continue(continuation, finished);
     if (problems.length === 0) {
-      const isUnknown = !isCommit && steps.some((step) => isInDoubt(step) && !plan.stranded.includes(step));
+      const isUnknown = !isCommit && steps.some((step) => isInDoubt(step) && !plan.uncompensatable.includes(step));
       const stored = isUnknown ? JSON.stringify({ ...(JSON.parse(output) as StoredResult), isUnknown }) : output;
       await ledger.write({ state, output: stored, problem: null }, isDurable);
-      if (isCommit) this.#reportOrphaned([...orphanedSteps(stepsToFinish), ...unrecorded]);
+      if (isCommit) this.#reportRemovedSteps([...removedStepsWithEffect(stepsToFinish), ...unrecorded]);
       if (!isCommit || this.#mayHaveEvents) await reportUnreadEvents(ledger.id, this.#execution.waits, this.#settings);
       return { type: 'ended', state, output: stored };
     }
@@ -368,7 +374,7 @@ export class SagaRun {
     return this.#isLongRunning || this.#wasNotified || this.#execution.waits.involvesEvents;
   }
 
-  async #continue(continuation: Continuation, finished: FinishResult): Promise<RunEnd> {
+  async #continue(continuation: Continuation, finished: FinishResult): Promise<RunOutcome> {
     try {
       await continueAsNew(this.#settings.store, this.#ledger, this.#definition, continuation);
       return { type: 'waits', dueInMs: 0, problem: null };
@@ -376,7 +382,7 @@ export class SagaRun {
       if (error instanceof ClaimLostError || error instanceof NotCommittedError) throw error;
       const problems = [`its history cannot be replaced: ${fullReasonOf(error)}`];
       return this.#release({
-        ...this.#schedule.finishRetry({ ...finished, problems, isFinal: isFinal(error) }),
+        ...this.#schedule.finishRetry({ ...finished, problems, isFinal: isNonRetryable(error) }),
         steps: finished.done,
       });
     }
@@ -401,7 +407,7 @@ export class SagaRun {
       options: this.#definition.options,
       signal: this.#stopped.signal,
     };
-    return finishSteps({ cancel, confirm, stranded: [] }, ledger, settings);
+    return finishSteps({ cancel, confirm, uncompensatable: [] }, ledger, settings);
   }
 
   /**
@@ -417,7 +423,7 @@ export class SagaRun {
     });
   }
 
-  #reportOrphaned(labels: readonly string[]): void {
+  #reportRemovedSteps(labels: readonly string[]): void {
     if (labels.length === 0) return;
     const { id } = this.#ledger;
     const message = `transaction ${id} committed with ${labels.join(', ')}, which its function no longer has. If a step was renamed, its work was done twice. If the old step is still reserved or prepared, end it yourself`;
@@ -425,12 +431,12 @@ export class SagaRun {
   }
 
   /** Releases the claim until the next attempt. */
-  #retryLater(attempts: number, problem: string | null): Promise<RunEnd> {
+  #retryLater(attempts: number, problem: string | null): Promise<RunOutcome> {
     return this.#release(this.#schedule.retry(attempts, problem));
   }
 
   /** Releases the claim. The transaction is due again no later than the end of a wait or the next retry. */
-  async #suspend(change: RetrySchedule): Promise<RunEnd> {
+  async #suspend(change: RetrySchedule): Promise<RunOutcome> {
     const finished = await this.#finishEarly();
     if (
       this.#stopped.signal.aborted &&
@@ -444,18 +450,22 @@ export class SagaRun {
     return this.#release({ attempts, problem, dueInMs, steps: finished.done }, waits.wakeOn);
   }
 
-  async #release(change: RetrySchedule, events: readonly string[] = []): Promise<RunEnd> {
+  async #release(change: RetrySchedule, events: readonly string[] = []): Promise<RunOutcome> {
     const { attempts, problem, steps = [] } = change;
     const stored = {
       ...change,
       problem: problem && storableReason(problem),
-      steps: [...this.#schedule.pauseRecords(attempts), ...steps],
+      steps: [...this.#schedule.createSuspensionRecords(attempts), ...steps],
     };
     return { type: 'waits', dueInMs: await this.#ledger.releaseClaim(stored, events), problem };
   }
 
-  async #releaseOnShutdown(attempts: number, done: readonly StepRecord[] = []): Promise<RunEnd> {
-    await this.#ledger.write({ dueInMs: 0, attempts, steps: [...this.#schedule.pauseRecords(attempts), ...done] });
+  async #releaseOnShutdown(attempts: number, done: readonly StepRecord[] = []): Promise<RunOutcome> {
+    await this.#ledger.write({
+      dueInMs: 0,
+      attempts,
+      steps: [...this.#schedule.createSuspensionRecords(attempts), ...done],
+    });
     return { type: 'left' };
   }
 

@@ -4,7 +4,7 @@ import { storedError } from './errors.js';
 import type { StepMetadata, StoredStepOutcome } from './history.js';
 import type { SagaLedger } from './ledger.js';
 import type { AnySaga, FunctionStepOptions } from './saga.js';
-import { branchOf, causesOf, dutiesOf, type ExecutedStep, type StepProgress } from './step.js';
+import { branchOf, causesOf, traitsOf, type ExecutedStep, type StepProgress } from './step.js';
 
 /** Creates the steps of one execution from the saga function's calls and the stored history, and builds their records. */
 export class StepFactory {
@@ -32,28 +32,28 @@ export class StepFactory {
     const hasOtherKind = history.hasOtherKind(label, kindOf(declaredBranch));
     const branch: ExecutedStep['branch'] = hasOtherKind ? { run: () => {} } : declaredBranch;
     const progress = history.progressOf(label) ?? this.#progressWithoutRecord(branch.cancel !== undefined, cause);
-    const duties = dutiesOf(branch, options);
-    const flags = { hasOtherKind, hasOutcome: false, hasFollower: false };
-    const step: ExecutedStep = { name, label, branch, options, duties, cause, ...flags, ...progress };
+    const traits = traitsOf(branch, options);
+    const flags = { hasOtherKind, hasOutcome: false, wasOutcomeActedOn: false };
+    const step: ExecutedStep = { name, label, branch, options, traits, cause, ...flags, ...progress };
     return step;
   }
 
   /**
    * Estimates the progress of a step that has no record. If an earlier owner of the transaction stored nothing
-   * (`hasGaps`), that owner may have run the step. The exception is a step without a compensation that follows an
-   * outcome first produced in this execution, which counts as not run.
+   * (`mayHaveUnrecordedSteps`), that owner may have run the step. The exception is a step without a compensation that
+   * follows an outcome first produced in this execution, which counts as not run.
    */
   #progressWithoutRecord(hasCompensation: boolean, cause: ExecutedStep | undefined): StepProgress {
     const { history, attempts } = this.#ledger;
-    if (!history.hasGaps) return { attempts: 0, effect: 'none' };
+    if (!history.mayHaveUnrecordedSteps) return { attempts: 0, effect: 'none' };
     const isNew = ({ label, branch, hasOutcome }: ExecutedStep): boolean =>
       hasOutcome && branch.recall === undefined && history.outcomeOf(label) === undefined;
     const isAfterNew = !hasCompensation && causesOf(cause).some(isNew);
     return { attempts, effect: isAfterNew ? 'none' : 'possible' };
   }
 
-  metadataOf({ branch, duties }: ExecutedStep): StepMetadata {
-    return { claim: this.#ledger.token, duties, kind: kindOf(branch) };
+  metadataOf({ branch, traits }: ExecutedStep): StepMetadata {
+    return { claim: this.#ledger.token, duties: traits, kind: kindOf(branch) };
   }
 
   /** The outcome of a failed step. It is a copy, because the function may change the error before it is stored. */

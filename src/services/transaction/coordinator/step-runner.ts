@@ -10,7 +10,7 @@ import type { Query } from '../../../io/sql/query.js';
 import { alwaysCancelled, firstCalls, type JointWork } from '../branch.js';
 import { BEGIN } from '../records.js';
 import { isUninitialized } from './compat.js';
-import { checkResponse, effectOfError, isFinal } from './errors.js';
+import { checkResponse, effectOfError, isNonRetryable } from './errors.js';
 import { EarlyCompensations, type CompensationHost } from './early-compensations.js';
 import type { Interruption } from './execution-end.js';
 import type { StepBeginRecord } from './history.js';
@@ -43,12 +43,12 @@ export interface StepRunnerHost extends CompensationHost {
    */
   holdMs(): number;
   /** Whether the saga function is waiting for exactly one step. */
-  hasOneStep(): boolean;
+  awaitsSingleStep(): boolean;
   /** Releases the claim on the transaction until its next attempt, once no other step is running. */
-  pause(attempts: number, problem: string, isFinal?: boolean): void;
+  retryLater(attempts: number, problem: string, isFinal?: boolean): void;
   /** Reports that a step succeeded. `value` is its encoded result. */
-  done(step: ExecutedStep, value: string): void;
-  failed(step: ExecutedStep, error: unknown): void;
+  onStepDone(step: ExecutedStep, value: string): void;
+  onStepFailed(step: ExecutedStep, error: unknown): void;
 }
 
 /** Runs the steps of a saga, with retries and timeouts. */
@@ -70,9 +70,9 @@ export class StepRunner {
   }
 
   /** A request to suspend the saga if any step is in a long backoff, otherwise `null`. */
-  get backoffPause(): Interruption | null {
+  get backoffInterruption(): Interruption | null {
     const [step] = this.#stepsInBackoff.keys();
-    return step === undefined ? null : { type: 'pause', attempts: step.attempts, problem: step.problem! };
+    return step === undefined ? null : { type: 'retry-later', attempts: step.attempts, problem: step.problem! };
   }
 
   startCompensations(): void {
@@ -100,7 +100,7 @@ export class StepRunner {
     // An attempt interrupted by a crash may have succeeded, so one extra attempt is allowed to find out.
     if (step.attempts > maxAttempts && step.effect === 'unanswered' && ledger.state === 'open') {
       const message = `${step.attempts} attempts have failed or were interrupted, for example by a crash`;
-      return host.failed(step, new QuorateError('failed', message, { outcome: 'unknown' }));
+      return host.onStepFailed(step, new QuorateError('failed', message, { outcome: 'unknown' }));
     }
     if (!host.mayAttempt()) return;
     const failed = this.#compensations.dueBefore(step);
@@ -114,13 +114,13 @@ export class StepRunner {
     const jointWork = isPivot(step) || hasTimeout(step) ? null : ledger.jointWorkOf(step.branch);
     if (jointWork === null || ledger.isResumed)
       this.#begin(step, { ...beginRecord, untilAgeMs: step.untilAgeMs ?? undefined });
-    else if (step.cause !== undefined) ledger.requireState();
+    else if (step.cause !== undefined) ledger.forceStateWrite();
     await ledger.flush();
     while (host.mayAttempt()) {
       if (this.#remainingMs(step) <= 0) return this.#timeOut(step);
       const previousEffect = step.effect;
       const context = this.#createContext(step);
-      if (previousEffect === 'none' && !ledger.history.hasGaps) firstCalls.add(context);
+      if (previousEffect === 'none' && !ledger.history.mayHaveUnrecordedSteps) firstCalls.add(context);
       step.effect = 'unanswered';
       try {
         const traced = { saga: this.#definition.name, step: step.name, operation: 'run' } as const;
@@ -128,7 +128,7 @@ export class StepRunner {
       } catch (error) {
         if (error instanceof ClaimLostError || error instanceof NotCommittedError) throw error;
         if (host.signal.aborted) return; // the abort may be the only cause of the error
-        const isRefusal = isFinal(error) || step.options.isFinal?.(error) === true;
+        const isRefusal = isNonRetryable(error) || step.options.isFinal?.(error) === true;
         const effect = greaterEffect(effectOfError(error, isRefusal), leastEffectOf(step));
         // If the service rejected this attempt, it probably also rejected an earlier attempt whose response was lost.
         // That is not certain enough for a step that cannot be undone, so the effect is only lowered to `possible`.
@@ -136,7 +136,7 @@ export class StepRunner {
         if (!isRefusal && this.#remainingMs(step) <= 0) return this.#timeOut(step);
         step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
         if (this.#postponeIfStarting(step, error, isRefusal)) return;
-        if (++step.attempts >= maxAttempts || isRefusal) return host.failed(step, error);
+        if (++step.attempts >= maxAttempts || isRefusal) return host.onStepFailed(step, error);
         await ledger.ensureCreated(); // store the transaction, so that retries resume after a crash
         const retryAfterMs = requestedDelayMs(error);
         const delayMs = Math.min(Math.max(this.#backoffMs(step.attempts), retryAfterMs), this.#remainingMs(step));
@@ -155,14 +155,14 @@ export class StepRunner {
    * to end, which could use up this step's timeout. It also waits for compensations, which may hang.
    */
   #mustWaitInMemory(step: ExecutedStep): boolean {
-    return (hasTimeout(step) && !this.#host.hasOneStep()) || this.#compensations.isSlow;
+    return (hasTimeout(step) && !this.#host.awaitsSingleStep()) || this.#compensations.isSlow;
   }
 
   /** @returns whether `step` may run */
   async #compensateBefore(step: ExecutedStep, failed: readonly ExecutedStep[]): Promise<boolean> {
     const failure = await this.#compensations.runBefore(step, failed);
     if (failure !== undefined)
-      this.#host.pause(this.#ledger.attempts + 1, failure.problems.join('. '), failure.isFinal);
+      this.#host.retryLater(this.#ledger.attempts + 1, failure.problems.join('. '), failure.isFinal);
     return failure === undefined && this.#host.mayAttempt();
   }
 
@@ -181,7 +181,7 @@ export class StepRunner {
     const outcome = mayHaveHappened(effect) ? 'unknown' : 'failed';
     const cause = problem === undefined ? {} : { cause: new Error(problem) };
     step.untilAgeMs = null;
-    this.#host.failed(step, new TimeoutError(`the step ${label}`, options.timeoutMs!, { outcome, ...cause }));
+    this.#host.onStepFailed(step, new TimeoutError(`the step ${label}`, options.timeoutMs!, { outcome, ...cause }));
   }
 
   /** Calls a step, and stops waiting for it at its deadline. */
@@ -229,18 +229,18 @@ export class StepRunner {
     const { id, attempts } = this.#ledger;
     const message = `transaction ${id} resumed during startup, failed, and will be retried: ${fullReasonOf(cause)}; pass its saga to work() once the program is ready, instead of listing it in an option`;
     this.#settings.report.early(id, message, new QuorateError('not-ready', message, { cause }));
-    this.#host.pause(Math.min(attempts + 1, this.#definition.options.attentionAfter - 1), message);
+    this.#host.retryLater(Math.min(attempts + 1, this.#definition.options.attentionAfter - 1), message);
   }
 
   #begin(step: ExecutedStep, beginRecord: StepBeginRecord): void {
     if (this.#ledger.history.beginRecordOf(step.label) === undefined) this.#ledger.add(BEGIN + step.label, beginRecord);
-    this.#ledger.requireState();
+    this.#ledger.forceStateWrite();
   }
 
   async #backOff(delayMs: number): Promise<void> {
     await sleepInBackground(this.#settings.clock, delayMs, this.#host.signal);
     if (!this.#host.mayAttempt()) return;
-    this.#ledger.requireState(); // the transaction may have been aborted during the backoff
+    this.#ledger.forceStateWrite(); // the transaction may have been aborted during the backoff
     await this.#ledger.flush();
   }
 
@@ -269,10 +269,10 @@ export class StepRunner {
       this.#encode(step, await runObserved(this.#settings.clock, activity, () => this.#runWithDeadline(step, context)));
     const value = await run().catch((error: unknown) => {
       // The attempt in the shared transaction above may have committed, even though this retry failed.
-      if (jointWork === null || isFinal(error)) throw error;
+      if (jointWork === null || isNonRetryable(error)) throw error;
       throw new QuorateError('commit-unknown', fullReasonOf(error), { cause: error, outcome: 'unknown' });
     });
-    this.#host.done(step, value);
+    this.#host.onStepDone(step, value);
     if (this.#host.isAbandoned()) await this.#compensations.onLateSuccess(step, 'abort');
   }
 
@@ -293,18 +293,18 @@ export class StepRunner {
       const beforeCommit = async (query: Query, result: unknown): Promise<void> => {
         if (isDelivered) throw new NotCommittedError('the database rolled the transaction back because of a conflict');
         value = this.#encode(step, result);
-        // Commit before delivering the result if other work may need this step's locks, or after a crash or a failed
-        // COMMIT.
-        if (!host.hasOneStep() || !host.mayAttempt() || ledger.isResumed || ledger.isWriting)
+        // Normally the result is delivered before COMMIT, so that the next record can share this database transaction.
+        // Commit first instead if other work may need this step's locks, or after a crash or a failed COMMIT.
+        if (!host.awaitsSingleStep() || !host.mayAttempt() || ledger.isResumed || ledger.isWriting)
           return ledger.writeIn(query, { steps: [{ name: BEGIN + step.label, value: JSON.stringify(beginRecord) }] });
         isDelivered = true;
         const written = ledger.keepOpen(query, committed);
-        resolve(host.done(step, value));
+        resolve(host.onStepDone(step, value));
         return written;
       };
       const committed = jointWork.run(context, beforeCommit).then(() => {
-        ledger.committed();
-        if (!isDelivered) resolve(host.done(step, value!));
+        ledger.onStepCommitted();
+        if (!isDelivered) resolve(host.onStepDone(step, value!));
       });
       committed.catch(reject);
     });
@@ -316,18 +316,18 @@ export class StepRunner {
       try {
         const recalled = await step.branch.recall(this.#createContext(step));
         // An earlier release may have run a different kind of step under this name, which this branch cannot recall. So
-        // trust an answer of "no effect" only if this step has all the stored `duties` (confirm, cancel, pivot).
+        // trust an answer of "no effect" only if this step has all the stored traits (confirm, cancel, pivot).
         const isSameKind =
-          this.#ledger.history.dutiesOf(step.label)?.every((duty) => step.duties.includes(duty)) ?? true;
-        if (recalled !== null) this.#host.done(step, this.#encode(step, recalled[0]));
+          this.#ledger.history.traitsOf(step.label)?.every((trait) => step.traits.includes(trait)) ?? true;
+        if (recalled !== null) this.#host.onStepDone(step, this.#encode(step, recalled[0]));
         else if (isSameKind) step.effect = 'none';
         return;
       } catch (error) {
         const problem = `could not find out whether ${step.label} was done: ${fullReasonOf(error)}`;
         const retryAfterMs = requestedDelayMs(error);
         step.retryAtAgeMs = this.#ledger.ageMs + retryAfterMs;
-        if (attempt === 3 || retryAfterMs > 0 || isFinal(error))
-          return this.#host.pause(this.#ledger.attempts + 1, problem, isFinal(error));
+        if (attempt === 3 || retryAfterMs > 0 || isNonRetryable(error))
+          return this.#host.retryLater(this.#ledger.attempts + 1, problem, isNonRetryable(error));
         await sleepInBackground(this.#settings.clock, this.#backoffMs(attempt));
       }
     }

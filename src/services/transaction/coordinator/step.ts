@@ -26,7 +26,7 @@ export function mayHaveHappened(effect: Effect): boolean {
  * What a step requires when its transaction ends: a confirmation, a compensation (`cancel`), or no abort at all
  * (`pivot`). It is stored, because a later version of the saga may no longer contain the step.
  */
-export type StepDuty = 'confirm' | 'cancel' | 'pivot';
+export type StepTrait = 'confirm' | 'cancel' | 'pivot';
 
 /** The retry state of a step. */
 export interface StepProgress {
@@ -51,7 +51,7 @@ export interface ExecutedStep extends StepProgress {
   readonly label: string;
   readonly branch: Branch<unknown> & Partial<RecallingBranch<unknown>>;
   readonly options: FunctionStepOptions<unknown>;
-  readonly duties: readonly StepDuty[];
+  readonly traits: readonly StepTrait[];
   /**
    * Whether the step was recorded with a different `BranchKind`. If so, `branch` is a stub without `confirm` or
    * `cancel`, and must not run.
@@ -62,7 +62,7 @@ export interface ExecutedStep extends StepProgress {
   hasOutcome: boolean;
   result?: unknown;
   /** Whether the saga function called another step in response to this step's outcome. */
-  hasFollower: boolean;
+  wasOutcomeActedOn: boolean;
   /** For a `step.event` call: the position, in that event's queue, of the event that it consumed. */
   slot?: number | undefined;
 }
@@ -78,13 +78,13 @@ export function hasTimeout({ options: { timeoutMs = Infinity } }: ExecutedStep):
   return timeoutMs < Infinity;
 }
 
-export function isPivot({ duties }: ExecutedStep): boolean {
-  return duties.includes('pivot');
+export function isPivot({ traits }: ExecutedStep): boolean {
+  return traits.includes('pivot');
 }
 
-export function dutiesOf(branch: Branch<unknown>, { pivot }: FunctionStepOptions<unknown>): StepDuty[] {
-  const duties = (['confirm', 'cancel'] as const).filter((operation) => branch[operation] !== undefined);
-  return pivot === true ? [...duties, 'pivot'] : duties;
+export function traitsOf(branch: Branch<unknown>, { pivot }: FunctionStepOptions<unknown>): StepTrait[] {
+  const traits = (['confirm', 'cancel'] as const).filter((operation) => branch[operation] !== undefined);
+  return pivot === true ? [...traits, 'pivot'] : traits;
 }
 
 /** @throws InvalidOptionError */

@@ -3,7 +3,7 @@
  * for events and deadlines.
  */
 import { hasEnded, type TransactionHistory } from '../store/store.js';
-import { eventsIn, queuesIn, type QueuedEvent } from './events.js';
+import { listEvents, parseEventQueues, type QueuedEvent } from './events.js';
 import { History, type EventRef } from './history.js';
 import type { StoredResult } from './results.js';
 
@@ -35,7 +35,9 @@ export function timelineOf(transaction: TransactionHistory): TimelineEntry[] {
   const history = new History({ ...transaction, token: transaction.token + Number(transaction.owner === null) });
   const orderOf = (label: string): number => history.outcomeOf(label)?.order ?? history.lastOrder + 1;
   const labels = [...history.labels].sort((left, right) => orderOf(left) - orderOf(right));
-  const unread = new Map(eventsIn(queuesIn(transaction.steps)).map((event) => [`${event.slot} ${event.name}`, event]));
+  const unread = new Map(
+    listEvents(parseEventQueues(transaction.steps)).map((event) => [`${event.slot} ${event.name}`, event]),
+  );
   const take = ([name, slot]: EventRef): TimelineEntry[] => {
     const event = unread.get(`${slot} ${name}`);
     unread.delete(`${slot} ${name}`);
@@ -96,7 +98,7 @@ function finalEntries(transaction: TransactionHistory, history: History, labels:
   const entriesOf = (operation: 'confirm' | 'cancel', type: TimelineEntry['type']): TimelineEntry[] =>
     labels.flatMap((name) => {
       if (history.isFinished(operation, name)) return { type, name, status: 'done' };
-      return history.dutiesOf(name)?.includes(operation) && isDue(operation, name)
+      return history.traitsOf(name)?.includes(operation) && isDue(operation, name)
         ? { type, name, status: statusWithoutMarker }
         : [];
     });

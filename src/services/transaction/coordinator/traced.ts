@@ -67,7 +67,7 @@ export function traceRun<Result>(
   const context: TracedSaga = { saga, id: ledger.id, traceparent: stored ?? startedIn };
   return trace(runChannel, context, () => {
     ledger.traceparent = context.traceparent;
-    if (stored === undefined) ledger.addMarks(traceRecords(startedIn ?? context.traceparent));
+    if (stored === undefined) ledger.addMarkers(traceRecords(startedIn ?? context.traceparent));
     return run();
   });
 }

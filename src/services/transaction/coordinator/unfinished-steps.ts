@@ -47,7 +47,7 @@ export function isInDoubt({ effect, branch }: ExecutedStep): boolean {
  * @param reason - why the transaction aborts; `null` if it commits
  * @param hasReturned - whether the saga function had completed all its steps
  */
-export function strandedSteps(
+export function uncompensatableSteps(
   steps: readonly ExecutedStep[],
   reason: Partial<StoredError> | null,
   { hasReturned }: { readonly hasReturned: boolean },
@@ -68,7 +68,7 @@ export function strandedSteps(
 
 /**
  * Describes the confirmations and compensations that steps of an earlier release still need, but that the current
- * function cannot perform. A step's stored duties say whether it had a confirmation or a compensation, or was a pivot,
+ * function cannot perform. A step's stored traits say whether it had a confirmation or a compensation, or was a pivot,
  * which cannot be undone.
  */
 export function missingHandlerProblems(
@@ -78,9 +78,9 @@ export function missingHandlerProblems(
   const problemsOf = (label: string, step?: ExecutedStep): string[] => {
     const effect = step?.effect ?? history.progressOf(label)!.effect;
     const operation = isCommit && effect === 'done' ? 'confirm' : 'cancel';
-    const duties = history.dutiesOf(label) ?? (step === undefined && !isCommit ? ['cancel'] : []);
-    const wasPivot = operation === 'cancel' && duties.includes('pivot') && mayHaveHappened(effect);
-    const isDue = effect !== 'none' && (duties.includes(operation) || (wasPivot && !(step && isPivot(step))));
+    const traits = history.traitsOf(label) ?? (step === undefined && !isCommit ? ['cancel'] : []);
+    const wasPivot = operation === 'cancel' && traits.includes('pivot') && mayHaveHappened(effect);
+    const isDue = effect !== 'none' && (traits.includes(operation) || (wasPivot && !(step && isPivot(step))));
     if (!isDue || step?.branch[operation] !== undefined || history.isFinished(operation, label)) return [];
     return [missingHandlerMessage(label, operation, { isDone: effect === 'done' })];
   };
@@ -102,11 +102,11 @@ export function missingHandlerMessage(
 
 /**
  * Steps that the function no longer calls, but whose effect remains. Includes only steps with a compensation or with
- * unknown duties.
+ * unknown traits.
  */
-export function orphanedSteps({ uncalledLabels, history }: StepsToFinish): string[] {
+export function removedStepsWithEffect({ uncalledLabels, history }: StepsToFinish): string[] {
   return uncalledLabels.filter((label) => {
-    const [{ effect }, duties] = [history.progressOf(label)!, history.dutiesOf(label)];
-    return duties === undefined ? mayHaveHappened(effect) : effect === 'done' && duties.includes('cancel');
+    const [{ effect }, traits] = [history.progressOf(label)!, history.traitsOf(label)];
+    return traits === undefined ? mayHaveHappened(effect) : effect === 'done' && traits.includes('cancel');
   });
 }

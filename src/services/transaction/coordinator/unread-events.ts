@@ -1,7 +1,7 @@
 import { warn } from '../../../base/core/report.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import { needsAttentionError } from './errors.js';
-import { eventsIn, queuesIn, slotName } from './events.js';
+import { listEvents, parseEventQueues, eventRecordName } from './events.js';
 import type { CoordinatorSettings } from './options.js';
 import type { Waits } from './waits.js';
 
@@ -17,7 +17,9 @@ export async function reportUnreadEvents(id: string, waits: Waits, settings: Coo
     settings.report.store(id, `transaction ${id} was not checked for unread events: ${fullReasonOf(error)}`, error);
   });
   const read = waits.readRecords();
-  const unread = eventsIn(queuesIn(record?.steps ?? [])).filter(({ name, slot }) => !read.has(slotName(name, slot)));
+  const unread = listEvents(parseEventQueues(record?.steps ?? [])).filter(
+    ({ name, slot }) => !read.has(eventRecordName(name, slot)),
+  );
   if (unread.length === 0) return;
   const listed = unread.slice(0, MAX_LISTED).map(({ name, event }) => (event.id ? `${name} (${event.id})` : name));
   if (unread.length > MAX_LISTED) listed.push(`and ${unread.length - MAX_LISTED} more`);

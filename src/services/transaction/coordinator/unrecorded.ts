@@ -1,7 +1,7 @@
 import { jointWorks } from '../branch.js';
 import { BranchFence } from '../fence.js';
 import { isLocal, type TransactionStore } from '../store/store.js';
-import { isFinal } from './errors.js';
+import { isNonRetryable } from './errors.js';
 import type { StepsToFinish } from './unfinished-steps.js';
 
 /**
@@ -19,15 +19,15 @@ export async function unrecordedSteps(
 ): Promise<string[]> {
   const found: string[] = [];
   for (const fence of new Set(steps.flatMap(({ branch }) => jointWorks.get(branch)?.fence ?? [])))
-    found.push(...(await unfinishedIn(fence, id)));
-  if (store !== null && isLocal(store)) found.push(...(await unfinishedIn(new BranchFence(store.database), id)));
+    found.push(...(await readUnfinishedSteps(fence, id)));
+  if (store !== null && isLocal(store)) found.push(...(await readUnfinishedSteps(new BranchFence(store.database), id)));
   const known = new Set([...uncalledLabels, ...steps.map(({ label }) => label)]);
   return [...new Set(found)].filter((label) => !known.has(label));
 }
 
-async function unfinishedIn(fence: BranchFence, id: string): Promise<string[]> {
+async function readUnfinishedSteps(fence: BranchFence, id: string): Promise<string[]> {
   const done = await fence.doneIn(id).catch((error: unknown) => {
-    if (isFinal(error)) return []; // no such table, or no permission to use it
+    if (isNonRetryable(error)) return []; // no such table, or no permission to use it
     throw error;
   });
   const finished = new Set(done.filter(({ operation }) => operation !== 'run').map(({ branch }) => branch));

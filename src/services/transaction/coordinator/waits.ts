@@ -4,7 +4,7 @@ import { TimeoutError } from '../../../base/core/errors.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import { BEGIN } from '../records.js';
 import { EventCalls } from './compat-event-calls.js';
-import { inSlot, slotName, timesOut, type QueuedEvent } from './events.js';
+import { withSlot, eventRecordName, timesOut, type QueuedEvent } from './events.js';
 import type { EventRef, StepBeginRecord, StoredEvent } from './history.js';
 import { SagaInbox } from './inbox.js';
 import type { SagaLedger } from './ledger.js';
@@ -17,8 +17,8 @@ interface WaitsHost {
   /** Called when {@link Waits.mayHaveEnded} becomes true. */
   wake(): void;
   /** @param value - the encoded result */
-  done(step: ExecutedStep, value: string): void;
-  failed(step: ExecutedStep, error: unknown): void;
+  onStepDone(step: ExecutedStep, value: string): void;
+  onStepFailed(step: ExecutedStep, error: unknown): void;
 }
 
 interface OpenWait extends WaitCall {
@@ -68,7 +68,9 @@ export class Waits {
     const { inbox } = this;
     return this.#openWaits.flatMap((wait) => {
       const names = (wait.type === 'event' ? [wait.name] : (wait.events ?? [])).filter((name) => !inbox.isClosed(name));
-      return names.map((name) => slotName(name, wait.type === 'event' ? this.#slotFor(wait) : inbox.nextSlot(name)));
+      return names.map((name) =>
+        eventRecordName(name, wait.type === 'event' ? this.#slotFor(wait) : inbox.nextSlot(name)),
+      );
     });
   }
 
@@ -183,19 +185,19 @@ export class Waits {
     // The timeout marker races with `send` for the same slot. The next check reads which record the store kept.
     if (event === undefined) {
       const slot = this.#slotFor(wait);
-      return this.#ledger.add(slotName(name, slot), inSlot(slot, { ageMs: untilAgeMs }));
+      return this.#ledger.add(eventRecordName(name, slot), withSlot(slot, { ageMs: untilAgeMs }));
     }
     step.slot = event.slot;
     this.remove(step);
-    if (event.result !== undefined) this.#host.done(step, event.result);
-    else this.#host.failed(step, new TimeoutError(`the wait for ${name}`, ms, { outcome: 'failed' }));
+    if (event.result !== undefined) this.#host.onStepDone(step, event.result);
+    else this.#host.onStepFailed(step, new TimeoutError(`the wait for ${name}`, ms, { outcome: 'failed' }));
   }
 
   #take(step: ExecutedStep, events: readonly EventRef[]): void {
     this.remove(step);
     this.inbox.take(events);
     this.#needsCheck = true;
-    this.#host.done(step, JSON.stringify({ value: events }));
+    this.#host.onStepDone(step, JSON.stringify({ value: events }));
   }
 
   /** Drops the waits that have lost a race, so that they do not wake the transaction. */

@@ -44,7 +44,7 @@ export function createFailureHandler(
   options: FailureOptions & ReportOptions,
 ): (message: StoredMessage, error: unknown) => Promise<void> {
   const { pausesMs, alarmAfter = 10, onAlarm } = options;
-  if (pausesMs !== undefined) checkPauses('pausesMs', pausesMs);
+  if (pausesMs !== undefined) checkRetryDelays('pausesMs', pausesMs);
   checkNumber('alarmAfter', alarmAfter, { min: 1 });
   if (onAlarm !== undefined) checkFunction('onAlarm', onAlarm);
   const report = failureReporter(table, options, 'is sent again later');
@@ -88,7 +88,7 @@ export const publishedPauses = {
 } as const satisfies Readonly<Record<string, Pauses>>;
 
 /** Validates a retry schedule. @throws InvalidOptionError */
-export function checkPauses(option: string, pauses: Pauses): Pauses {
+export function checkRetryDelays(option: string, pauses: Pauses): Pauses {
   const isPause = (ms: unknown): boolean => typeof ms === 'number' && ms >= 0 && ms <= 1e10;
   const list = checkList(option, pauses, 'pauses');
   if (list.length > 0 && list.every(isPause)) return list;

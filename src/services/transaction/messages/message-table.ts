@@ -189,7 +189,7 @@ export class MessageTable {
   };
 
   /** The stored text of a message, if the transaction of `query` can see it. */
-  async textOf(query: DriverQuery, id: string): Promise<string | undefined> {
+  async readText(query: DriverQuery, id: string): Promise<string | undefined> {
     try {
       const [row] = await this.run(query, `SELECT body FROM ${this.name} WHERE message_id = $1`, id);
       return row && String(row['body']);
@@ -221,7 +221,7 @@ export class MessageTable {
     const conditions = {
       fresh:
         this.order === 'keys'
-          ? `${this.#isNotHeldBack(inRanges)} ORDER BY id`
+          ? `${this.#keyNotBlockedSql(inRanges)} ORDER BY id`
           : `${isDue} AND attempts = 0 ORDER BY due`,
       retries: `${isDue}${this.order === 'keys' ? '' : ' AND attempts > 0'} ORDER BY attempts, due`,
     };
@@ -241,7 +241,7 @@ export class MessageTable {
    * object. With NOT IN or NOT EXISTS, the planner may rescan the table for each row, when there are more blocked keys
    * than fit in `work_mem` or than its statistics predict.
    */
-  #isNotHeldBack(inRanges: string): string {
+  #keyNotBlockedSql(inRanges: string): string {
     const blockedRows = `FROM ${this.name} WHERE due > 0 AND ${inRanges}`;
     if (this.database.dialect !== 'postgres') return `message_key NOT IN (SELECT message_key ${blockedRows})`;
     return `jsonb_exists((SELECT jsonb_object_agg(message_key, true) ${blockedRows}), message_key) IS NOT TRUE`;
@@ -279,14 +279,16 @@ export class MessageTable {
   }
 
   /** The messages of a key whose row id is above `after`, in insertion order. */
-  ofKey(key: string, limit: number, after = 0): Promise<readonly StoredMessage[]> {
+  listByKey(key: string, limit: number, after = 0): Promise<readonly StoredMessage[]> {
     const text = `SELECT ${COLUMNS} FROM ${this.name} WHERE message_key = $1 AND id > ${after} ORDER BY id LIMIT ${limit}`;
     return this.#select(text, checkName('key', key));
   }
 
   /** Marks messages as sent, and keeps their rows. */
-  async keep(messages: readonly StoredMessage[]): Promise<void> {
-    await this.#write(`UPDATE ${this.#byRowId} SET due = 0, reason = NULL WHERE id IN (${rowIdsOf(messages)})`);
+  async markSent(messages: readonly StoredMessage[]): Promise<void> {
+    await this.#write(
+      `UPDATE ${this.#tableWithIndexHint} SET due = 0, reason = NULL WHERE id IN (${rowIdsOf(messages)})`,
+    );
   }
 
   /**
@@ -303,11 +305,13 @@ export class MessageTable {
       return this.#write(`DELETE FROM ${this.name} WHERE id IN (${rowIdsOf(messages)})`);
     // Delete through a join, because MySQL might otherwise scan, and so lock, the whole table.
     const rowIds = messages.map(({ place: rowId }) => `SELECT ${rowId} AS place`).join(' UNION ALL ');
-    await this.#write(`DELETE ${this.name} FROM (${rowIds}) AS places STRAIGHT_JOIN ${this.#byRowId} ON id = place`);
+    await this.#write(
+      `DELETE ${this.name} FROM (${rowIds}) AS places STRAIGHT_JOIN ${this.#tableWithIndexHint} ON id = place`,
+    );
   }
 
   /** Delays a message without counting an attempt. */
-  async setAside({ place: rowId }: StoredMessage, delayMs: number): Promise<void> {
+  async delayWithoutAttempt({ place: rowId }: StoredMessage, delayMs: number): Promise<void> {
     await this.#write(`UPDATE ${this.name} SET due = $2 WHERE id = $1`, rowId, Math.ceil(this.now() + delayMs));
   }
 
@@ -327,21 +331,23 @@ export class MessageTable {
 
   /** Makes a failed message due now, and resets its attempts. @returns whether it exists */
   retry(id: string): Promise<boolean> {
-    return this.#change(id, (found) =>
-      this.#write(`UPDATE ${this.#byRowId} SET due = 1, attempts = 0 WHERE due > 0 AND id IN (${rowIdsOf(found)})`),
+    return this.#changeFailed(id, (found) =>
+      this.#write(
+        `UPDATE ${this.#tableWithIndexHint} SET due = 1, attempts = 0 WHERE due > 0 AND id IN (${rowIdsOf(found)})`,
+      ),
     );
   }
 
   /** Deletes a failed message. @returns whether it existed */
   drop(id: string): Promise<boolean> {
-    return this.#change(id, (found) => this.remove(found));
+    return this.#changeFailed(id, (found) => this.remove(found));
   }
 
   /**
    * Applies `change` to the failed message with this id. Finds it with a non-locking read first, because MySQL would
    * lock every row that a write scans.
    */
-  async #change(id: string, change: (found: readonly StoredMessage[]) => Promise<void>): Promise<boolean> {
+  async #changeFailed(id: string, change: (found: readonly StoredMessage[]) => Promise<void>): Promise<boolean> {
     const condition = 'WHERE due > 0 AND attempts > 0 AND message_id = $1';
     const found = await this.#select(`SELECT ${COLUMNS} FROM ${this.name} ${condition}`, checkName('id', id));
     if (found.length > 0) await change(found);
@@ -353,7 +359,7 @@ export class MessageTable {
    * The table reference for writes by row id. Without the hint, MySQL might scan a small table and block on concurrent
    * inserts.
    */
-  get #byRowId(): string {
+  get #tableWithIndexHint(): string {
     return this.database.dialect === 'mysql' ? `${this.name} FORCE INDEX (PRIMARY)` : this.name;
   }
 

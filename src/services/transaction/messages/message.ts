@@ -54,7 +54,12 @@ export function randomId(): string {
  *
  * @throws QuorateError with code `not-received`
  */
-export function checkAnswer(answer: unknown, clock: Clock, warnOnce?: WarnOnce, name = 'a send function'): void {
+export function throwIfErrorResponse(
+  answer: unknown,
+  clock: Clock,
+  warnOnce?: WarnOnce,
+  name = 'a send function',
+): void {
   warnIfRedirected(name, answer, warnOnce);
   // Compatibility: any object with `ok: false` counts as a failure, because some SDKs report errors that way.
   const { ok, status } = Object(answer) as Partial<Response>;

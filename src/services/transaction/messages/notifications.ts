@@ -7,9 +7,9 @@ import { decideRetry } from '../../../base/waiting/retry-decision.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
 import { readTableOption } from '../../../io/sql/table.js';
-import { BACK_OFF, checkPauses, failureReporter, HOUR, MINUTE, SECOND, type Pauses } from './failures.js';
+import { BACK_OFF, checkRetryDelays, failureReporter, HOUR, MINUTE, SECOND, type Pauses } from './failures.js';
 import { MessageTable, NEVER, encodeMessageBody, type MessageCount, type StoredMessage } from './message-table.js';
-import { checkAnswer, originOf, randomId, type FailingMessage } from './message.js';
+import { throwIfErrorResponse, originOf, randomId, type FailingMessage } from './message.js';
 import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
 
 /** Options of {@link Notifications}. */
@@ -101,7 +101,7 @@ export type SendNotice<Body = unknown> = (notice: Notice<Body>, options: { reado
 
 /**
  * Matches the prefix of a notification's stored JSON that identifies its host, such as `{"to":"https://example.com/`.
- * If `to` is not a URL, the prefix includes all of it. The relay uses the prefix to share its slots fairly among hosts.
+ * If `to` is not a URL, the prefix includes all of it. The relay uses the prefix to share its concurrency among hosts.
  */
 const HOST_PREFIX = /^\{"to":"(?:\w+:\/\/(?:[^"\\/?#]|\\.)+|(?:[^"\\]|\\.)+)./;
 
@@ -118,8 +118,9 @@ const DEFAULT_RETRY_DELAYS: Pauses = [
  *
  * Hosts take turns, so the backlog of one does not delay the others.
  *
- * A host whose last call took over a second gets an equal share of a relay's slots, and at most half. Hosts that time
- * out share the half that retries use. Waiting for a slot costs no attempt.
+ * A relay sends up to `concurrency` notifications at once. A slow host, whose last call took over a second, gets an
+ * equal share of that concurrency, and at most half. Hosts that time out share the half that retries use. Waiting for
+ * a turn does not count as an attempt.
  */
 export class Notifications {
   readonly #table: MessageTable;
@@ -153,7 +154,7 @@ export class Notifications {
     encodeMessageBody(body);
     const due = this.#table.now();
     if (await this.#table.insert(query, { id, key: about, text: encodeMessageBody({ to, body }), due })) return id;
-    const stored = await this.#table.textOf(query, id);
+    const stored = await this.#table.readText(query, id);
     if (stored !== undefined && (JSON.parse(stored) as NewNotice).to !== to) {
       const problem = `${this.#table.name} has a notification with the same id for another receiver`;
       const describe = (): string => `notification ${id} is not added: ${problem}; give each receiver its own id`;
@@ -171,7 +172,7 @@ export class Notifications {
     checkHandler('send', send, 'a function that sends a notice');
     const { pausesMs = DEFAULT_RETRY_DELAYS, onAlarm, sign } = checkOptions('options', options);
     checkOptionKeys('relay', options, `${RELAY_KEYS} pausesMs sign onAlarm`);
-    checkPauses('pausesMs', pausesMs);
+    checkRetryDelays('pausesMs', pausesMs);
     if (onAlarm !== undefined) checkFunction('onAlarm', onAlarm);
     if (sign !== undefined) checkFunction('sign', sign);
     const { clock } = this.#table.database;
@@ -186,11 +187,11 @@ export class Notifications {
         const notice = { id, about, to, body: body as Body, sequence, attempt, text: JSON.stringify(body) };
         const headers = await headersOf(notice, Math.floor(clock.wall() / 1000), sign);
         const answer = await send({ ...notice, headers }, { signal });
-        checkAnswer(answer, clock, warnOnce, `the send function of ${this.#table.name}`);
+        throwIfErrorResponse(answer, clock, warnOnce, `the send function of ${this.#table.name}`);
       },
       receiverOf: (message) => originOf(toStatus(message).to),
-      laneOf: ({ text }) => HOST_PREFIX.exec(text)?.[0] ?? text.slice(0, 100),
-      finish: (messages) => this.#table.keep(messages),
+      fairnessKeyOf: ({ text }) => HOST_PREFIX.exec(text)?.[0] ?? text.slice(0, 100),
+      finish: (messages) => this.#table.markSent(messages),
       fail: async (message, error) => {
         const { isDead, backoffMs } = decideRetry(error, message.attempts + 1, retries);
         const failed = await this.#table.postpone(message, isDead ? null : backoffMs, error);
@@ -213,7 +214,7 @@ export class Notifications {
     const { limit = 100, after = 0 } = checkOptionKeys('about', options, 'limit after');
     checkNumber('limit', limit, { min: 1 });
     checkNumber('after', after, { min: 0 });
-    return (await this.#table.ofKey(about, limit, after)).map(toStatus);
+    return (await this.#table.listByKey(about, limit, after)).map(toStatus);
   }
 
   /** Counts the notifications that are still to be sent. Those with no attempts left are only listed by `failing`. */

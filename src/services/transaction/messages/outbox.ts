@@ -13,7 +13,14 @@ import type { Database } from '../../../io/sql/database.js';
 import type { DriverQuery } from '../../../io/sql/query.js';
 import { FAILURE_KEYS, createFailureHandler, type FailureOptions } from './failures.js';
 import { MessageTable, encodeMessageBody, type MessageCount } from './message-table.js';
-import { checkAnswer, randomId, traced, type FailingMessage, type Message, type TracedMessage } from './message.js';
+import {
+  throwIfErrorResponse,
+  randomId,
+  traced,
+  type FailingMessage,
+  type Message,
+  type TracedMessage,
+} from './message.js';
 import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
 import { checkLocalRelays, TargetGuard, resolveTarget } from './target.js';
 
@@ -169,7 +176,7 @@ export class Outbox {
           const message = { id, key, body: JSON.parse(text) as Body, attempt: attempts + 1 };
           const { traceparent } = traceContext;
           const answer = await send(traceparent === undefined ? message : { ...message, traceparent }, { signal });
-          checkAnswer(answer, this.database.clock, warnOnce, `the send function of ${this.#table.name}`);
+          throwIfErrorResponse(answer, this.database.clock, warnOnce, `the send function of ${this.#table.name}`);
         });
       },
       keepsOrder: true,

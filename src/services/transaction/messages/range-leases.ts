@@ -113,7 +113,7 @@ export class RangeLeases {
     await this.#compareAndSet(query, `DELETE FROM ${this.#table}`, lost);
     for (const { name } of lost) this.#peers.onLost?.(name);
     const isAssigned = (range: number): boolean => liveRelays[range % liveRelays.length]?.name === this.#owner;
-    const ranges = rangesIn(leases);
+    const ranges = rangeLeasesOf(leases);
     const toRelease = ranges.filter(
       (lease, range) => lease.owner === this.#owner && !isAssigned(range) && !isBusy(range),
     );
@@ -122,7 +122,7 @@ export class RangeLeases {
     this.#heldRanges = this.#heldRanges.filter(({ range }) => !toRelease.includes(ranges[range]!));
     await this.#transfer(query, toRelease, '');
     await this.#transfer(query, toAcquire, this.#owner);
-    const after = toRelease.length + toAcquire.length === 0 ? ranges : rangesIn(await this.#read(query));
+    const after = toRelease.length + toAcquire.length === 0 ? ranges : rangeLeasesOf(await this.#read(query));
     return after.flatMap(({ owner }, range) =>
       owner === this.#owner ? [{ range, isLeaving: !isAssigned(range) }] : [],
     );
@@ -218,7 +218,7 @@ export function leaseTable(database: Database, name: string): SqlTable {
 }
 
 /** The leases of the ranges, in their order. */
-function rangesIn(leases: readonly Lease[]): readonly Lease[] {
+function rangeLeasesOf(leases: readonly Lease[]): readonly Lease[] {
   return RANGE_NAMES.map((name) => leases.find((lease) => lease.name === name)!);
 }
 

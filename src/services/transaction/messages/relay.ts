@@ -58,7 +58,7 @@ export interface RelayWork {
    * Returns a message's lane for fair queuing, such as its destination host. The lane must be a prefix of the stored
    * text, so that an SQL query can skip the lane. Only for tables whose messages are unordered.
    */
-  readonly laneOf?: (message: StoredMessage) => string;
+  readonly fairnessKeyOf?: (message: StoredMessage) => string;
   /** Records that messages were sent. */
   finish(messages: readonly StoredMessage[]): Promise<void>;
   /** Records a failure, and schedules the retry. */
@@ -120,7 +120,7 @@ export class Relay implements AsyncDisposable {
   #readCount = 0;
   /** Whether there may be more messages than were read. */
   #hasMore = true;
-  readonly #pause: WakeablePause;
+  readonly #wakeUp: WakeablePause;
   readonly #closing = new AbortController();
   #idleWaiters: (() => void)[] = [];
   readonly #end: Promise<void>;
@@ -138,7 +138,7 @@ export class Relay implements AsyncDisposable {
     this.#maxStuckMs = work.keepsOrder === true ? checkMaxStuck(options.maxStuckMs, timeoutMs) : 0;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 10, max: 1e9 });
     this.#pollMs = Math.min(checkNumber('pollMs', pollMs, { min: 1, max: 1e9 }), ttlMs / 3);
-    this.#pause = new WakeablePause(clock);
+    this.#wakeUp = new WakeablePause(clock);
     this.#report = reporter({ ...options, clock }, `the relay of ${table.name} cannot go on`);
     const createTimeoutError = (_: string, cause: unknown): Error => new TimeoutError('the call', timeoutMs, { cause });
     const name = `the relay of ${table.name}`;
@@ -168,7 +168,7 @@ export class Relay implements AsyncDisposable {
   }
 
   /** Checks for messages now. Call it when you learn of new messages another way, such as PostgreSQL's LISTEN. */
-  readonly wake = (): void => this.#pause.wake();
+  readonly wake = (): void => this.#wakeUp.wake();
 
   /**
    * Resolves when no message is left that this relay could send now. Those that failed, and wait to be sent again, do
@@ -214,11 +214,11 @@ export class Relay implements AsyncDisposable {
       });
       if (isIdle) for (const resolve of idleWaiters) resolve();
       else this.#idleWaiters.push(...idleWaiters);
-      await this.#pause.wait(delayMs, this.#closing.signal);
+      await this.#wakeUp.wait(delayMs, this.#closing.signal);
     }
     this.#table.listeners.delete(this.wake);
     while (this.#groups.size > 0) {
-      await this.#pause.wait(this.#pollMs);
+      await this.#wakeUp.wait(this.#pollMs);
       // Keep renewing the leases while closing, or another relay could overtake the sends in progress.
       if (this.#groups.size > 0) await this.#awaitDatabase(this.#renew()).catch(this.#report);
     }
@@ -251,8 +251,8 @@ export class Relay implements AsyncDisposable {
   /** Reads more messages if the queues have capacity. @returns whether the relay is idle */
   async #poll(): Promise<boolean> {
     await this.#renew();
-    const mayHideLanes = this.#work.laneOf !== undefined && !this.#scheduler.capacity.fresh;
-    if (mayHideLanes && this.#clock.now() >= this.#nextSearchAt) await this.#readAhead();
+    const backlogMayHideLanes = this.#work.fairnessKeyOf !== undefined && !this.#scheduler.capacity.fresh;
+    if (backlogMayHideLanes && this.#clock.now() >= this.#nextSearchAt) await this.#readAhead();
     // Reload retries that have been queued for long: other messages may have fewer failures, or an operator may have
     // dropped them.
     if (this.#clock.now() >= this.#retriesReadAt + this.#pollMs)
@@ -275,7 +275,7 @@ export class Relay implements AsyncDisposable {
     for (const message of fresh) this.#enqueue(message, readNumber, { isSuspect: false });
     for (const message of retries) this.#enqueue(message, readNumber, { isSuspect: true });
     this.#startQueuedGroups();
-    if (this.#work.laneOf !== undefined && retries.length === BATCH_SIZE) {
+    if (this.#work.fairnessKeyOf !== undefined && retries.length === BATCH_SIZE) {
       const suspects = [...this.#groups.values()].filter(({ isSuspect }) => isSuspect);
       await this.#readOtherLanes(new Set(suspects.map(({ lane }) => lane!)), { retries: true });
     }
@@ -295,8 +295,8 @@ export class Relay implements AsyncDisposable {
     const count = lanes.length < MAX_READ_AHEAD ? await this.#readOtherLanes(new Set(lanes), { retries: false }) : 0;
     if (count === BATCH_SIZE) return this.wake();
     const now = this.#clock.now();
-    const pauseMs = Math.max(LANE_SEARCH_DELAY.factor * (now - startedAt), LANE_SEARCH_DELAY.minMs);
-    this.#nextSearchAt = now + Math.min(pauseMs, this.#ttlMs);
+    const searchDelayMs = Math.max(LANE_SEARCH_DELAY.factor * (now - startedAt), LANE_SEARCH_DELAY.minMs);
+    this.#nextSearchAt = now + Math.min(searchDelayMs, this.#ttlMs);
   }
 
   /** Queues a batch of first attempts or of retries from outside `lanes`. @returns the number of messages */
@@ -308,7 +308,9 @@ export class Relay implements AsyncDisposable {
     ]);
     // Filter again, because the SQL prefix match may fail in a database with a different character set. That would
     // queue messages twice.
-    const messages = [...batch.fresh, ...batch.retries].filter((message) => !lanes.has(this.#work.laneOf!(message)));
+    const messages = [...batch.fresh, ...batch.retries].filter(
+      (message) => !lanes.has(this.#work.fairnessKeyOf!(message)),
+    );
     for (const message of messages) this.#enqueue(message, this.#readCount, { isSuspect: retries });
     this.#startQueuedGroups();
     return messages.length;
@@ -316,7 +318,7 @@ export class Relay implements AsyncDisposable {
 
   #enqueue(message: StoredMessage, readNumber: number, { isSuspect }: { readonly isSuspect: boolean }): void {
     const key = this.#table.groupOf(message);
-    const lane = this.#work.laneOf?.(message);
+    const lane = this.#work.fairnessKeyOf?.(message);
     const group = this.#groups.get(key) ?? { key, lane, messages: [], read: readNumber, isSuspect };
     if (group.messages.push(message) > 1) return;
     this.#groups.set(key, group);
@@ -356,7 +358,7 @@ export class Relay implements AsyncDisposable {
       const receiver = this.#work.receiverOf?.(message);
       const delayMs =
         receiver === undefined ? 0 : this.#receivers.delayMs(receiver, () => this.#scheduler.markSuspect(group));
-      if (delayMs > 0) await this.#write(() => this.#table.setAside(message, delayMs));
+      if (delayMs > 0) await this.#write(() => this.#table.delayWithoutAttempt(message, delayMs));
       else await this.#call(message, group.key, receiver);
       // Wake up when the delayed message is due. The receiver's slots would otherwise stay idle until the next poll.
       if (delayMs > 0 && delayMs < this.#pollMs)

@@ -39,7 +39,7 @@ export function sendDurably(pc: PaxosCommit, to: NodeId, baseMessage: PaxosCommi
 }
 
 /** Sends a message immediately. It must stay valid if this node crashes. */
-export function sendAtOnce(pc: PaxosCommit, to: NodeId, message: PaxosCommitMessage): void {
+export function sendImmediately(pc: PaxosCommit, to: NodeId, message: PaxosCommitMessage): void {
   if (to === pc.id) pc.inbox.push(message);
   else pc.messages = addEffect(pc.messages, { to, message, after: 0 });
 }
@@ -64,7 +64,7 @@ export function openTransaction(pc: PaxosCommit, name: string, roles: Roles): Tr
 export function openUnlessFinished(pc: PaxosCommit, from: NodeId, name: string, roles: Roles): Transaction | undefined {
   const decision = outcomeOf(pc.state, name);
   if (decision === undefined) return openTransaction(pc, name, roles);
-  sendAtOnce(pc, from, { type: 'end', transaction: name, roles, decision });
+  sendImmediately(pc, from, { type: 'end', transaction: name, roles, decision });
   return undefined;
 }
 
@@ -99,7 +99,7 @@ export function forget(pc: PaxosCommit, { name, recorded, roles, decision, promi
  */
 export function setRetryTimer(pc: PaxosCommit, { name, attempt, attempts }: Transaction): void {
   const doublings = attempt?.ballot === null ? 0 : Math.min(attempts, MAX_DOUBLINGS);
-  wakeIn(pc, name, exponentialMs(pc.options.retryMs, doublings));
+  scheduleWake(pc, name, exponentialMs(pc.options.retryMs, doublings));
 }
 
 /**
@@ -108,10 +108,10 @@ export function setRetryTimer(pc: PaxosCommit, { name, attempt, attempts }: Tran
  */
 export function resetTakeoverTimer(pc: PaxosCommit, { name, attempt, owing: unacknowledged }: Transaction): void {
   if (attempt !== null || unacknowledged !== null) return; // this node is the leader
-  wakeIn(pc, name, pc.options.leaderTimeoutMs * (1 + nextRandom(pc.state.random)));
+  scheduleWake(pc, name, pc.options.leaderTimeoutMs * (1 + nextRandom(pc.state.random)));
 }
 
-function wakeIn(pc: PaxosCommit, name: string, ms: number): void {
+function scheduleWake(pc: PaxosCommit, name: string, ms: number): void {
   const at = pc.now + ms;
   pc.state.timers[name] = at;
   pc.state.wakeAt = Math.min(pc.state.wakeAt, at);

@@ -14,7 +14,7 @@ import {
   forget,
   openTransaction,
   output,
-  sendAtOnce,
+  sendImmediately,
   sendDurably,
   write,
   type PaxosCommit,
@@ -86,7 +86,7 @@ export function resendDecision(pc: PaxosCommit, tx: Transaction): void {
 
 /** Sends the decision, which is the reply to every request once it is known. */
 export function sendDecision(pc: PaxosCommit, { name: transaction, roles, decision }: Transaction, to: NodeId): void {
-  sendAtOnce(pc, to, { type: 'end', transaction, roles, decision: decision! });
+  sendImmediately(pc, to, { type: 'end', transaction, roles, decision: decision! });
 }
 
 /** Handles a decision received from another node. */

@@ -13,7 +13,7 @@ import {
   resetTakeoverTimer,
   openTransaction,
   output,
-  sendAtOnce,
+  sendImmediately,
   sendDurably,
   type PaxosCommit,
 } from './context.js';
@@ -68,11 +68,12 @@ function sendRequests(pc: PaxosCommit, tx: Transaction): void {
   setRetryTimer(pc, tx);
   if (ballot === null) {
     const voteTo = attempts === 0 ? nearestMajority(pc, tx) : acceptors;
-    for (const to of roles.participants) sendAtOnce(pc, to, { type: 'prepare', transaction, roles, acceptors: voteTo });
+    for (const to of roles.participants)
+      sendImmediately(pc, to, { type: 'prepare', transaction, roles, acceptors: voteTo });
   } else if (votes === null) {
     for (const to of acceptors) sendDurably(pc, to, { type: 'begin', transaction, roles, ballot });
   } else {
-    for (const to of acceptors) sendAtOnce(pc, to, { type: 'propose', transaction, roles, ballot, votes });
+    for (const to of acceptors) sendImmediately(pc, to, { type: 'propose', transaction, roles, ballot, votes });
   }
 }
 

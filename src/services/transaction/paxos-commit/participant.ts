@@ -6,7 +6,7 @@ import {
   resetTakeoverTimer,
   openUnlessFinished,
   output,
-  sendAtOnce,
+  sendImmediately,
   sendDurably,
   write,
   type PaxosCommit,
@@ -38,7 +38,7 @@ export function onLocalVote(pc: PaxosCommit, transaction: string, localVote: Vot
   if (tx?.work !== 'preparing') return; // it was aborted meanwhile
   if (localVote === 'no') {
     learnDecision(pc, tx, 'aborted');
-    return sendAtOnce(pc, tx.roles.leader, { type: 'vote', transaction, roles: tx.roles, vote: 'no' });
+    return sendImmediately(pc, tx.roles.leader, { type: 'vote', transaction, roles: tx.roles, vote: 'no' });
   }
   tx.vote = localVote;
   tx.work = localVote === 'yes' ? 'prepared' : 'ended';

@@ -210,9 +210,9 @@ class Subscription {
   /** Aborts when no more attempts may begin. */
   readonly #stopping = new AbortController();
   /** Aborts when running attempts must no longer commit. */
-  readonly #abandoning = new AbortController();
+  readonly #commitsForbidden = new AbortController();
   /** Aborts when `drainMs` has elapsed during a shutdown. */
-  readonly #drained = new AbortController();
+  readonly #drainTimedOut = new AbortController();
   readonly #runner: Runner;
   readonly #unlink: readonly (() => void)[];
   /** Serializes the messages of each key; a message without a key waits for no other. `prefetch` bounds the queues. */
@@ -225,7 +225,7 @@ class Subscription {
     this.#runner = new Runner({ ...settings, name: `the handler of the queue ${settings.queue}`, timeoutMs: Infinity });
     this.#unlink = [
       linkAbort(this.#stopping, [closing, session.lost]),
-      linkAbort(this.#abandoning, [session.lost, this.#drained.signal]),
+      linkAbort(this.#commitsForbidden, [session.lost, this.#drainTimedOut.signal]),
     ];
   }
 
@@ -256,7 +256,7 @@ class Subscription {
   async end(): Promise<void> {
     const { clock, drainMs } = this.#settings;
     this.#stopping.abort();
-    const stop = (): void => this.#drained.abort(new ClosedError('the RabbitMQ subscription'));
+    const stop = (): void => this.#drainTimedOut.abort(new ClosedError('the RabbitMQ subscription'));
     await drain(clock, drainMs, Promise.all(this.#unfinished), stop);
     await this.#session.close();
     for (const unlink of this.#unlink) unlink();
@@ -286,12 +286,12 @@ class Subscription {
    */
   async #handle(delivery: AmqpMessage, { traceparent, ...message }: ParsedMessage): Promise<void> {
     const { inbox, consumer, handler, clock, maxAttempts } = this.#settings;
-    const { signal } = this.#abandoning;
+    const { signal } = this.#commitsForbidden;
     const runOptions = {
       what: `the handler of the message ${message.id}`,
       stuckWaitMs: Infinity, // only the end of the subscription aborts a handler, and `drainMs` limits that wait
       signal,
-      holdUntil: this.#drained.signal,
+      holdUntil: this.#drainTimedOut.signal,
     };
     for (let attempt = 1, failures = 1; !this.#stopping.signal.aborted; failures++) {
       // Count only attempts that reach the handler, or a database outage would dead-letter every message.

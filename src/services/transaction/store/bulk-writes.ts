@@ -139,7 +139,7 @@ export class BulkWrites {
       return true;
     });
     if (results.length > 0) await this.#addResults(query, results);
-    for (const group of this.#groupsOf(changes)) await this.#updateRows(query, group);
+    for (const group of this.#groupByColumns(changes)) await this.#updateRows(query, group);
     await this.wake(
       query,
       updates.filter((_, index) => allowed[index]),
@@ -187,7 +187,7 @@ export class BulkWrites {
   }
 
   /** Groups the changes that set the same columns. */
-  #groupsOf(changes: ReadonlyMap<string, RowChange>): Iterable<Map<string, RowChange>> {
+  #groupByColumns(changes: ReadonlyMap<string, RowChange>): Iterable<Map<string, RowChange>> {
     const groups = new Map<string, Map<string, RowChange>>();
     for (const [id, change] of changes) {
       const setClause = assignments(this.#dialect, change, () => '?').join();

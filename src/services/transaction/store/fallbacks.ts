@@ -19,7 +19,7 @@ export async function suspendByUpdates(
   wakeOn: readonly string[],
 ): Promise<boolean> {
   if (!(await store.update(id, token, { ...change, dueInMs: Math.min(change.dueInMs ?? 0, RECHECK_MS) }))) return false;
-  if ((await wokenIn(store, [{ id, wakeOn }])).length > 0) await store.update(id, token, { dueInMs: 0 });
+  if ((await readWokenIds(store, [{ id, wakeOn }])).length > 0) await store.update(id, token, { dueInMs: 0 });
   return true;
 }
 
@@ -27,7 +27,7 @@ export async function suspendByUpdates(
  * Returns the ids of the transactions for which an awaited record exists. Uses the store's `woken` method if it has
  * one.
  */
-export function wokenIn(store: TransactionStore, waits: AwaitedRecords): Promise<readonly string[]> {
+export function readWokenIds(store: TransactionStore, waits: AwaitedRecords): Promise<readonly string[]> {
   return store.woken?.(waits) ?? wokenByReads(store, waits);
 }
 

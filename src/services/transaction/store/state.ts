@@ -40,7 +40,7 @@ const collections = {
 };
 
 /** The state as commands see it. The byte counters exist only when the state is part of an app. */
-type Writable = CommandState<typeof collections> & {
+type WritableState = CommandState<typeof collections> & {
   readonly sagaBytes?: { add(bytes: number): unknown };
   readonly bytesByName?: {
     get(name: string): number | undefined;
@@ -48,7 +48,7 @@ type Writable = CommandState<typeof collections> & {
     delete(name: string): unknown;
   };
 };
-type Readable = QueryState<typeof collections>;
+type ReadableState = QueryState<typeof collections>;
 
 /**
  * The maximum number of transactions in one `claim`. The replicated state retains a command's result for retries only
@@ -68,7 +68,7 @@ export const ROW_BYTES = 500;
 // Commands that are left out of the state's public type, so that programs which implement all its calls still compile.
 const untypedCommands = {
   /** Gives a transaction a fresh history. Returns `false` if it has changed since the caller read it. */
-  restart(state: Writable, id: string, token: number, { name, steps, stepCount }: FreshHistory): boolean {
+  restart(state: WritableState, id: string, token: number, { name, steps, stepCount }: FreshHistory): boolean {
     const row = state.rows.get(id);
     if (row?.token !== token || !statesBefore.committing.includes(row.state)) return false;
     if ([...state.steps.keys(stepKeyRange(id))].length !== stepCount) return false;
@@ -79,12 +79,12 @@ const untypedCommands = {
 };
 const untypedQueries = {
   /** Returns the positions of a page of transactions. */
-  browse: (state: Readable, query: BrowseQuery): BrowsePosition[] => takePage(positionsOf(state, query), query),
+  browse: (state: ReadableState, query: BrowseQuery): BrowsePosition[] => takePage(positionsOf(state, query), query),
   /** Returns the ids of the given transactions that have ended. */
-  endedAmong: ({ rows }: Readable, ids: readonly string[]): string[] =>
+  endedAmong: ({ rows }: ReadableState, ids: readonly string[]): string[] =>
     ids.filter((id) => hasEnded(rows.get(id)?.state ?? 'open')),
   /** Returns the ids of the transactions that have a step record with a name in their `wakeOn`. */
-  woken: ({ steps }: Readable, waits: AwaitedRecords): string[] =>
+  woken: ({ steps }: ReadableState, waits: AwaitedRecords): string[] =>
     waits.filter(({ id, wakeOn }) => wakeOn.some((name) => steps.has(`${id}\0${name}`))).map(({ id }) => id),
 };
 
@@ -134,7 +134,7 @@ export const transactionState = /* @__PURE__ */ defineBuiltInState(
     /** Returns how many transactions were deleted. */
     clean(state, olderThanMs: number, limit: number): number {
       let count = 0;
-      for (const [key, id] of state.ended.entries(upTo(state.context.time - olderThanMs))) {
+      for (const [key, id] of state.ended.entries(keyRangeUpTo(state.context.time - olderThanMs))) {
         if (count++ === limit) return limit;
         state.ended.delete(key);
         remove(state, id);
@@ -176,7 +176,7 @@ export const transactionState = /* @__PURE__ */ defineBuiltInState(
     },
     /** Returns whether `clean` would delete anything. */
     cleanable(state, olderThanMs: number): boolean {
-      const [oldest] = state.ended.keys(upTo(state.context.time - olderThanMs));
+      const [oldest] = state.ended.keys(keyRangeUpTo(state.context.time - olderThanMs));
       return oldest !== undefined;
     },
     ...(untypedQueries as object),
@@ -202,7 +202,7 @@ export const transactionState = /* @__PURE__ */ defineBuiltInState(
   },
 );
 
-function update(state: Writable, id: string, token: number, change: TransactionChange): boolean {
+function update(state: WritableState, id: string, token: number, change: TransactionChange): boolean {
   const { steps = [], dueInMs, ...changes } = change;
   const row = state.rows.get(id);
   if (row?.token !== token) return false;
@@ -223,7 +223,7 @@ function update(state: Writable, id: string, token: number, change: TransactionC
   return true;
 }
 
-function listIds({ rows }: Readable, stuck: boolean, limit: number): string[] {
+function listIds({ rows }: ReadableState, stuck: boolean, limit: number): string[] {
   const found: string[] = [];
   for (const [id, row] of rows) {
     if (hasEnded(row.state) || (stuck && row.problem === null)) continue;
@@ -232,19 +232,19 @@ function listIds({ rows }: Readable, stuck: boolean, limit: number): string[] {
   return found;
 }
 
-function* positionsOf({ rows, ended }: Readable, { filter }: BrowseQuery): Iterable<BrowsePosition> {
+function* positionsOf({ rows, ended }: ReadableState, { filter }: BrowseQuery): Iterable<BrowsePosition> {
   for (const id of selectsEnded(filter) ? ended.values({ reverse: true }) : rows.keys()) {
     const row = rows.get(id)!;
     if (matchesFilter(row, filter)) yield [hasEnded(row.state) ? -Math.ceil(row.at) : Math.ceil(row.began), id];
   }
 }
 
-function* dueIds({ rows, due, context }: Readable, names: readonly string[]): Iterable<string> {
-  for (const id of due.values(upTo(context.time))) if (names.includes(rows.get(id)!.name)) yield id;
+function* dueIds({ rows, due, context }: ReadableState, names: readonly string[]): Iterable<string> {
+  for (const id of due.values(keyRangeUpTo(context.time))) if (names.includes(rows.get(id)!.name)) yield id;
 }
 
 /** The range of index keys up to and including a time. */
-function upTo(at: number): { readonly to: string } {
+function keyRangeUpTo(at: number): { readonly to: string } {
   return { to: timeKey(at + 1, '') };
 }
 
@@ -258,7 +258,7 @@ export function stepKeyRange(id: string, fromStep = ''): { readonly from: string
 }
 
 /** Stores a row, and updates its entry in the time index. */
-function put(state: Writable, id: string, row: StoredTransaction): void {
+function put(state: WritableState, id: string, row: StoredTransaction): void {
   const { rows, due, ended } = state;
   const before = rows.get(id);
   const needsReindex = before?.at !== row.at || hasEnded(before.state) !== hasEnded(row.state);
@@ -268,14 +268,14 @@ function put(state: Writable, id: string, row: StoredTransaction): void {
   if (needsReindex) (hasEnded(row.state) ? ended : due).set(timeKey(row.at, id), id);
 }
 
-function remove(state: Writable, id: string): void {
+function remove(state: WritableState, id: string): void {
   const row = state.rows.get(id)!;
   countBytes(state, row.name, -rowBytes(id, row));
   removeSteps(state, id);
   state.rows.delete(id);
 }
 
-function removeSteps(state: Writable, id: string): void {
+function removeSteps(state: WritableState, id: string): void {
   let freed = 0;
   for (const [key, value] of state.steps.entries(stepKeyRange(id))) {
     freed += stepBytes(key, value);
@@ -285,7 +285,7 @@ function removeSteps(state: Writable, id: string): void {
 }
 
 /** Adds to the total byte count and to the saga's own count, which all its versions share. */
-export function countBytes({ sagaBytes, bytesByName }: Writable, storedName: string, bytes: number): void {
+export function countBytes({ sagaBytes, bytesByName }: WritableState, storedName: string, bytes: number): void {
   if (bytes === 0 || sagaBytes === undefined) return;
   sagaBytes.add(bytes);
   const { name } = parseStoredName(storedName);
@@ -302,21 +302,21 @@ export function stepBytes(key: string, value: string): number {
   return OVERHEAD + key.length + value.length;
 }
 
-function recordOf({ rows, context }: Readable, id: string): TransactionRecord {
+function recordOf({ rows, context }: ReadableState, id: string): TransactionRecord {
   const { began, at, ...row } = rows.get(id)!;
   return { id, ...row, ageMs: context.time - began, dueInMs: hasEnded(row.state) ? null : at - context.time };
 }
 
-function historyOf(state: Readable, id: string): TransactionHistory {
+function historyOf(state: ReadableState, id: string): TransactionHistory {
   return { ...recordOf(state, id), steps: [...stepRecordsOf(state, id, '')] };
 }
 
-function* stepRecordsOf({ steps }: Readable, id: string, fromStep: string): Iterable<StepRecord> {
+function* stepRecordsOf({ steps }: ReadableState, id: string, fromStep: string): Iterable<StepRecord> {
   for (const [key, value] of steps.entries(stepKeyRange(id, fromStep))) yield { name: key.slice(id.length + 1), value };
 }
 
 function* itemsOf(
-  state: Readable,
+  state: ReadableState,
   id: string,
   withSteps: boolean,
   fromStep: string | null,

@@ -55,7 +55,7 @@ export interface TransactionTableOptions {
 }
 
 /** The databases that an app's table uses for ordinary calls and for lease renewals. */
-interface Routes {
+interface TableConnections {
   readonly calls: Database;
   readonly renewals: Database;
   readonly listen?: Listen | undefined;
@@ -89,12 +89,12 @@ export class TransactionTable implements TransactionStore {
   /** @throws InvalidOptionError */
   constructor(database: Database, options?: TransactionTableOptions);
   /** @internal */
-  constructor(database: Database, options: TransactionTableOptions, routes: Routes);
-  constructor(database: Database, options: TransactionTableOptions = {}, routes?: Routes) {
+  constructor(database: Database, options: TransactionTableOptions, connections: TableConnections);
+  constructor(database: Database, options: TransactionTableOptions = {}, connections?: TableConnections) {
     const table = inAppSchema(database, readTableOption('TransactionTable', options, 'quorate_transactions'));
     this.database = database;
     this.#table = new SqlTable(
-      routes?.calls ?? database,
+      connections?.calls ?? database,
       table,
       ({ name, text }) => [
         `id ${name} NOT NULL PRIMARY KEY`,
@@ -114,7 +114,7 @@ export class TransactionTable implements TransactionStore {
       'due',
     );
     this.#steps = new SqlTable(
-      routes?.calls ?? database,
+      connections?.calls ?? database,
       `${table}_steps`,
       ({ name, text }) => [
         `transaction_id ${name} NOT NULL`,
@@ -124,13 +124,13 @@ export class TransactionTable implements TransactionStore {
       ],
       null,
     );
-    this.#calls = routes?.calls ?? scopeToCall(database);
-    this.#renewals = routes?.renewals ?? database;
+    this.#calls = connections?.calls ?? scopeToCall(database);
+    this.#renewals = connections?.renewals ?? database;
     this.#writes = new SharedWrites(this.#calls);
     this.#unforcedWrites = new SharedWrites(this.#calls);
     this.#bulk = new BulkWrites(database.dialect, this.#table.name, this.#steps.name);
     this.#columns = `id, name, state, token, owner, input, output, attempts, problem, began, due, ${NOW[database.dialect]} AS now_ms`;
-    wakeByNotify(this, this.#renewals, table, routes?.listen);
+    wakeByNotify(this, this.#renewals, table, connections?.listen);
   }
 
   /** The statements that create the tables, for your own migrations. */
@@ -278,7 +278,7 @@ export class TransactionTable implements TransactionStore {
   }
 
   readonly #unforcedUpdates: WriteKind<Update, boolean> = {
-    one: (query, update) => this.#change(query, update, ASYNC_COMMIT),
+    one: (query, update) => this.#updateIfAllowed(query, update, ASYNC_COMMIT),
     many: async (query, updates) => {
       if (this.database.dialect === 'postgres') await query(`SELECT ${ASYNC_COMMIT}`);
       return this.#bulk.update(query, updates);
@@ -288,7 +288,7 @@ export class TransactionTable implements TransactionStore {
   /** Like {@link update}, but within an open database transaction. @internal */
   updateIn(query: Query, id: string, token: number, change: TransactionChange): Promise<boolean> {
     if (hasOnlySteps(change)) return this.#addSteps(query, id, token, change);
-    return this.#change(query, { id, token, change });
+    return this.#updateIfAllowed(query, { id, token, change });
   }
 
   /** Adds records in one statement. */
@@ -303,7 +303,7 @@ export class TransactionTable implements TransactionStore {
     const lock = { postgres: 'FOR SHARE OF claimed', mysql: 'LOCK IN SHARE MODE', sqlite: '' }[dialect];
     const source = `SELECT id, new_step, new_value FROM ${from} WHERE id = ${add(id)} AND token = ${add(token)} AND ${transitionCondition(state)} ${lock}`;
     const insert = `${this.#intoSteps} ${source}${dialect === 'mysql' ? ' ON DUPLICATE KEY UPDATE step = step' : ''}`;
-    return (await this.#insert(query, insert, values)) || this.#allows(query, id, token, state);
+    return (await this.#insert(query, insert, values)) || this.#allowsChange(query, id, token, state);
   }
 
   get #intoSteps(): string {
@@ -311,7 +311,7 @@ export class TransactionTable implements TransactionStore {
   }
 
   /** Updates a transaction if its token and state allow that. PostgreSQL then also evaluates `returning`. */
-  async #change(query: Query, { id, token, change }: Update, returning = '1'): Promise<boolean> {
+  async #updateIfAllowed(query: Query, { id, token, change }: Update, returning = '1'): Promise<boolean> {
     const { dialect } = this.database;
     const { state, steps = [] } = change;
     const { add, values } = new Parameters();
@@ -329,7 +329,7 @@ export class TransactionTable implements TransactionStore {
     const isChanged =
       dialect === 'postgres'
         ? rows.length > 0
-        : (await changedRows(dialect, query, rows)) > 0 || (await this.#allows(query, id, token, state)); // a row that already had these values does not count as changed
+        : (await changedRows(dialect, query, rows)) > 0 || (await this.#allowsChange(query, id, token, state)); // a row that already had these values does not count as changed
     if (!isChanged) return false;
     for (const { name, value } of steps)
       await this.#insert(query, `${this.#intoSteps} VALUES ($1, $2, $3)`, [id, checkName('step', name), value]);
@@ -337,7 +337,7 @@ export class TransactionTable implements TransactionStore {
   }
 
   /** Whether the token and state allow a change, which may already have been applied. */
-  async #allows(query: Query, id: string, token: number, state: TransactionState | undefined): Promise<boolean> {
+  async #allowsChange(query: Query, id: string, token: number, state: TransactionState | undefined): Promise<boolean> {
     const select = `SELECT 1 AS found FROM ${this.#table.name} WHERE id = $1 AND token = $2 AND ${transitionCondition(state)} ${READ_LATEST[this.database.dialect]}`;
     return (await this.#run(query, select, [id, token])).length > 0;
   }

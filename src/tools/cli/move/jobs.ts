@@ -168,7 +168,7 @@ class QueueMove {
     }
   }
 
-  async *#pages(): AsyncGenerator<readonly StoredJob[], void> {
+  async *#readPages(): AsyncGenerator<readonly StoredJob[], void> {
     for (const state of STATES) {
       let after: string | null = null;
       do {
@@ -189,7 +189,7 @@ class QueueMove {
    */
   async #findMovable(expired: ReadonlySet<string> | null): Promise<ReadonlySet<string>> {
     const movable = new Set<string>();
-    for await (const jobs of this.#pages()) {
+    for await (const jobs of this.#readPages()) {
       const ids = jobs.map(({ id }) => id);
       const targetStates = await this.#target((engine, options) => engine.states(this.#queue, ids, options));
       for (const [index, job] of jobs.entries()) {
@@ -245,7 +245,7 @@ class QueueMove {
 
   async #moveAll(movable: ReadonlySet<string>): Promise<number> {
     let moved = 0;
-    for await (const page of this.#pages()) {
+    for await (const page of this.#readPages()) {
       const jobs = page.filter(({ id, key }) => movable.has(id) && !this.#skippedKeys.has(key));
       if (jobs.length === 0) continue;
       await this.#transfer(jobs);
@@ -295,7 +295,7 @@ class QueueMove {
   }
 
   async #recordLeftovers(): Promise<void> {
-    for await (const jobs of this.#pages())
+    for await (const jobs of this.#readPages())
       for (const { id, key } of jobs)
         if (!this.#skippedIds.has(id))
           this.#leftBehind.add(this.#skippedKeys.has(key) ? KEY_LEFT_BEHIND : CHANGED_DURING_MOVE, id);

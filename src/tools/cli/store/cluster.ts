@@ -45,7 +45,7 @@ export async function operate(command: OperateCommand, streams: Streams): Promis
   const { group, part } = await findGroup(connection, null, command.store);
   const isStore = part === 'store' && command.store.group === undefined;
   try {
-    return await operateOn({ ...connection, group }, isStore, command, streams);
+    return await runOnCluster({ ...connection, group }, isStore, command, streams);
   } catch (error) {
     if (!isStore || !isQuorateError(error, 'timeout')) throw error;
     const message = `${error.message}. Members of version 0.2 that keep no store need --group jobs, --group streams or --group raft`;
@@ -54,7 +54,7 @@ export async function operate(command: OperateCommand, streams: Streams): Promis
 }
 
 /** Connects to the chosen replication group, and runs the operation. `isStore` says whether the group hosts a store. */
-async function operateOn(
+async function runOnCluster(
   connection: ConnectStoreOptions & { readonly group: string },
   isStore: boolean,
   { operation, json }: OperateCommand,

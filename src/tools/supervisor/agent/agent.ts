@@ -119,8 +119,8 @@ export class Agent implements AsyncDisposable {
 
   /** @internal Takes over the programs that are already running, and stops any that are no longer listed. */
   async adopt(): Promise<void> {
-    const { wanted } = this.#assignments;
-    const listed = new Set(wanted.map(({ name }) => name));
+    const { desiredPrograms } = this.#assignments;
+    const listed = new Set(desiredPrograms.map(({ name }) => name));
     // A program that has a folder but is no longer listed gets a placeholder command, so that it can be adopted and
     // then stopped.
     const unlistedNames = readdirSync(join(this.#directory, 'programs')).filter((name) => !listed.has(name));
@@ -129,31 +129,31 @@ export class Agent implements AsyncDisposable {
         ? []
         : checkPrograms(Object.fromEntries(unlistedNames.map((name) => [name, { command: ['gone'] }])));
     const now = this.#clock.now();
-    const all = [...wanted, ...removed];
+    const all = [...desiredPrograms, ...removed];
     this.#supervision.set(all, now);
     const outdated: string[] = [];
     for (const program of all) {
       const { name } = program;
-      const assigned = this.#assignments.of(program);
+      const assigned = this.#assignments.assignmentOf(program);
       const supervised = this.#add(assigned.program);
       const found = await supervised.adopt(assigned.version);
       const { lastEnd } = supervised;
       if (found === 'running' || found === 'outdated') this.#supervision.adopted(name, now);
       if (found === 'outdated' && listed.has(name) && this.#assignments.recordOutdated(program, supervised.version))
         outdated.push(name);
-      supervised.assign(this.#assignments.of(program));
+      supervised.assign(this.#assignments.assignmentOf(program));
       const hasEnded = found === 'ended' && this.#continuesPreviousAgent && supervised.version === assigned.version;
       if (hasEnded && lastEnd?.stopped === false) this.#supervision.endedBefore(name, lastEnd);
     }
     for (const name of outdated) this.#supervision.restart(name, now); // last, so that all dependents are known
     writeJson(join(this.#directory, SESSION_FILE), this.#id.boot);
-    this.#setWanted(wanted);
+    this.#setDesiredPrograms(desiredPrograms);
     for (const [name, { run }] of this.#programs) if (run !== null) void this.#watchExit(name);
     // Deferred, so that the caller can subscribe to the first events.
     this.#cancelTick = this.#clock.after(0, () => this.#tick());
   }
 
-  #setWanted(programs: readonly Program[]): void {
+  #setDesiredPrograms(programs: readonly Program[]): void {
     this.#supervision.set(programs, this.#clock.now());
     const remaining = new Set(this.#supervision.names);
     for (const name of this.#programs.keys()) if (!remaining.has(name)) this.#programs.delete(name);
@@ -211,16 +211,16 @@ export class Agent implements AsyncDisposable {
 
   /** Applies each program's current assignment, and restarts the program if necessary. */
   #assign(): void {
-    for (const program of this.#assignments.wanted) {
-      const assignment = this.#assignments.of(program);
+    for (const program of this.#assignments.desiredPrograms) {
+      const assignment = this.#assignments.assignmentOf(program);
       const supervised = this.#programs.get(program.name) ?? this.#add(program);
       if (supervised.assign(assignment)) this.#supervision.restart(program.name, this.#clock.now());
     }
   }
 
-  /** Describes the programs for a rollout. `ends` counts consecutive exits; `isAway` marks an offline host. */
+  /** Describes the programs for a rollout. */
   #rolloutMembers(): readonly ChangeMember[] {
-    return this.#assignments.wanted.map(({ name, stateless }) => {
+    return this.#assignments.desiredPrograms.map(({ name, stateless }) => {
       const program = this.#programs.get(name);
       const state = this.#supervision.stateOf(name);
       const isFinished = hasFinished(state, program?.lastEnd ?? null);
@@ -374,7 +374,8 @@ export class Agent implements AsyncDisposable {
    */
   #isFinished({ name, state }: ProgramStatus): boolean {
     if (state !== 'stopped') return state === 'exited';
-    return this.#assignments.wanted.some((program) => program.name === name && program.restart === 'temporary');
+    const { desiredPrograms } = this.#assignments;
+    return desiredPrograms.some((program) => program.name === name && program.restart === 'temporary');
   }
 
   /**
@@ -411,7 +412,7 @@ export class Agent implements AsyncDisposable {
 
   /** Restarts a program now. @throws InvalidOptionError if no program has this name */
   restart(program: string): void {
-    const names = this.#assignments.wanted.map(({ name }) => name);
+    const names = this.#assignments.desiredPrograms.map(({ name }) => name);
     if (!names.includes(program)) throw new InvalidOptionError('program', program, `one of ${names.join(', ')}`);
     this.#supervision.restart(program, this.#clock.now());
     this.#tick();
@@ -430,14 +431,14 @@ export class Agent implements AsyncDisposable {
   /** @param deployed - the version of the fleet's last completed deploy @internal */
   setPrograms(programs: Record<string, ProgramOptions>, versions: Record<string, string>, deployed?: string): void;
   setPrograms(programs: Record<string, ProgramOptions>, versions?: Record<string, string>, deployed?: string): void {
-    const wanted = checkPrograms(programs);
+    const desiredPrograms = checkPrograms(programs);
     if (this.#isClosing || this.#isDetaching) return;
-    if (versions === undefined) this.#assignments.set(wanted);
+    if (versions === undefined) this.#assignments.set(desiredPrograms);
     else {
       writeJson(join(this.#directory, ASSIGNED_FILE), programs, PRIVATE_MODE);
-      this.#assignments.setExternal(wanted, versions, deployed);
+      this.#assignments.setExternal(desiredPrograms, versions, deployed);
     }
-    this.#setWanted(wanted);
+    this.#setDesiredPrograms(desiredPrograms);
     this.#assign();
     this.#tick();
   }
@@ -450,7 +451,7 @@ export class Agent implements AsyncDisposable {
   async #close(): Promise<void> {
     if (this.#isDetaching) return;
     this.#isClosing = true;
-    this.#setWanted([]);
+    this.#setDesiredPrograms([]);
     this.#tick();
     while (this.#supervision.names.length > 0) {
       await sleep(this.#clock, TICK_MS / 4);
@@ -467,13 +468,13 @@ export class Agent implements AsyncDisposable {
     this.#isDetaching = true;
     this.#cancelTick();
     this.#assignments.close();
-    catchErrors(() => this.#publishEnd()); // a full disk must not keep the folder locked
+    catchErrors(() => this.#publishShutdown()); // a full disk must not keep the folder locked
     await this.downloads.close();
     await this.#unlock();
     this.#releaseProcessHold();
   }
 
-  #publishEnd(): void {
+  #publishShutdown(): void {
     if (this.#lastPublishedJson === '') return;
     const published: PublishedStatus = { agent: this.#id, status: this.status(), hasLeft: true };
     writeJson(join(this.#directory, STATUS_FILE), published);

@@ -5,7 +5,7 @@ import type { Report } from '../../../base/core/report.js';
 import {
   Changes,
   confirmChange,
-  firstRecord,
+  initialChangeRecord,
   isChanging,
   keyOf,
   memberStartSpec,
@@ -65,11 +65,11 @@ export class Assignments {
     this.#versions = new Versions(directory, settings, clock, report);
     this.#changes = new Changes(settings, clock, report);
     this.#record =
-      (isResumed ? (readJson(this.#path) as ChangeRecord | null) : null) ?? firstRecord(this.#targetSpecs());
+      (isResumed ? (readJson(this.#path) as ChangeRecord | null) : null) ?? initialChangeRecord(this.#targetSpecs());
   }
 
   /** The programs that should run, with their target options. */
-  get wanted(): readonly Program[] {
+  get desiredPrograms(): readonly Program[] {
     return this.#wantedPrograms;
   }
 
@@ -84,10 +84,12 @@ export class Assignments {
   }
 
   /** Returns a program's current assignment. */
-  of(program: Program): Assignment {
+  assignmentOf(program: Program): Assignment {
     const start = this.#currentSpecOf(program);
     const { command, cwd, env, ready } = start;
-    const version = this.#hasVersions ? (this.#versions.of(program.name) ?? start.version ?? this.#firstVersion) : null;
+    const version = this.#hasVersions
+      ? (this.#versions.versionOf(program.name) ?? start.version ?? this.#firstVersion)
+      : null;
     return { program: { ...program, command, cwd, env, ready }, version, key: keyOf({ ...start, version }) };
   }
 
@@ -98,7 +100,7 @@ export class Assignments {
    */
   recordOutdated(program: Program, version: string | null): boolean {
     const { name } = program;
-    if (isChanging(this.#record, name) || (this.#versions.of(name) ?? version) !== version) return true;
+    if (isChanging(this.#record, name) || (this.#versions.versionOf(name) ?? version) !== version) return true;
     const unknownSpec: StartSpec = { ...toStartSpec(program, version ?? this.#firstVersion), isLost: true };
     const { starts, deployed } = this.#record;
     this.#record = { ...this.#record, starts: { ...starts, [deployed]: { ...starts[deployed], [name]: unknownSpec } } };
@@ -118,7 +120,7 @@ export class Assignments {
       const [before, start] = [this.#currentSpecOf(program), toStartSpec(program, this.#firstVersion)];
       return [program.name, keyOf(before) === keyOf(start) ? { ...before, ready: start.ready } : start];
     });
-    this.#save(firstRecord(Object.fromEntries(starts)));
+    this.#save(initialChangeRecord(Object.fromEntries(starts)));
     this.#wantedPrograms = programs;
     this.#isDirty = false;
   }

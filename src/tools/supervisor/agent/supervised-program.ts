@@ -139,7 +139,7 @@ export class SupervisedProgram {
     writeFileSync(join(directory, FILES.spec), `${this.#fingerprintOf(version)}\n${version ?? ''}`);
     const baseFolder = version === null || versions === null ? process.cwd() : join(versions, version);
     this.#missingFolder = existsSync(baseFolder) ? null : baseFolder;
-    const cwd = this.#cwdIn(baseFolder);
+    const cwd = this.#resolveCwd(baseFolder);
     const agentEnv = {
       QUORATE_PROGRAM: name,
       [NOTIFY_VARIABLE]: join(directory, FILES.notice),
@@ -168,7 +168,7 @@ export class SupervisedProgram {
     return this.#lastExit?.code !== 0;
   }
 
-  #cwdIn(baseFolder: string): string {
+  #resolveCwd(baseFolder: string): string {
     const { cwd } = this.#program;
     // Compatibility: a relative `cwd` is resolved against the agent's working directory if it exists there, and
     // otherwise against the version's folder.
@@ -182,7 +182,10 @@ export class SupervisedProgram {
   stalePath(version: string | null, versions: string | null): QuorateError | null {
     if (versions === null || version === null || this.#version === null || version === this.#version) return null;
     const { cwd } = this.#program;
-    const [used, versioned] = [resolve(this.#cwdIn(join(versions, version))), resolve(versions, version, cwd ?? '')];
+    const [used, versioned] = [
+      resolve(this.#resolveCwd(join(versions, version))),
+      resolve(versions, version, cwd ?? ''),
+    ];
     if (used !== versioned && existsSync(versioned)) {
       const problem = `${this.name} should run version ${version}, but its cwd is ${used}, not ${versioned}`;
       return new QuorateError(

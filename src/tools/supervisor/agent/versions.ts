@@ -45,7 +45,7 @@ export class Versions {
    * Returns the version that a deploy or a fleet assigned to a program, or `null` if it runs the initial version or has
    * none.
    */
-  of(program: string): string | null {
+  versionOf(program: string): string | null {
     if (this.#settings.versions === null) return null;
     const { versions, deployed = null } = this.#record;
     return Object.hasOwn(versions, program) ? versions[program]! : deployed;

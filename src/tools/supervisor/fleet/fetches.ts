@@ -5,7 +5,7 @@
 import { QuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { Agent } from '../agent/agent.js';
-import { versionIn, type Download, type FleetRecord, type FleetView } from './view.js';
+import { targetVersionOf, type Download, type FleetRecord, type FleetView } from './view.js';
 
 /** How many earlier versions' sources are kept, so that a new host can download one if an operator redeploys it. */
 const MAX_OLD_SOURCES = 10;
@@ -83,7 +83,7 @@ export class HostFetches {
   /** A version that this host should run, does not have, and can download. */
   missing(view: FleetView): Download | undefined {
     const isNeeded = (version: string): boolean =>
-      programsOnHost(view, this.#host).some((name) => versionIn(view, this.#host, name) === version);
+      programsOnHost(view, this.#host).some((name) => targetVersionOf(view, this.#host, name) === version);
     return view.record.sources?.find(({ version }) => isNeeded(version) && this.#agent.downloads.lacks(version));
   }
 

@@ -20,10 +20,10 @@ import { HostFetches } from './fetches.js';
 import type { Fleet } from './fleet.js';
 import {
   memberName,
-  optionsIn,
+  targetOptionsOf,
   fallbackControllerOf,
   toFleetStatus,
-  versionIn,
+  targetVersionOf,
   buildView,
   type Download,
   type FleetStatus,
@@ -166,10 +166,10 @@ export class FleetMember implements AsyncDisposable {
     if (this.#missingDownload !== undefined) return;
     const hostPrograms = Object.entries(view.plan.programs).filter(([, { hosts }]) => hosts.includes(host));
     const versions = hostPrograms.flatMap(([name]): [string, string][] => {
-      const version = versionIn(view, host, name);
+      const version = targetVersionOf(view, host, name);
       return version === null ? [] : [[name, version]];
     });
-    const programs = Object.fromEntries(hostPrograms.map(([name]) => [name, optionsIn(view, host, name)]));
+    const programs = Object.fromEntries(hostPrograms.map(([name]) => [name, targetOptionsOf(view, host, name)]));
     const { deployed } = view.record;
     const text = JSON.stringify([programs, versions, deployed]);
     // Skip the call if this host's programs are unchanged, as when the event was only a host's status report.

@@ -11,7 +11,7 @@ import type { VersionSource } from '../agent/source.js';
 import type { ProgramState } from '../restarts/supervision.js';
 import {
   changeNumberOf,
-  firstRecord,
+  initialChangeRecord,
   isChanging,
   memberStartSpec,
   toStartSpec,
@@ -139,7 +139,7 @@ function startSpecOf(view: FleetView, host: string, program: string): StartSpec 
 }
 
 /** The version that a member should run, or `null` if its agent decides. */
-export function versionIn(view: FleetView, host: string, program: string): string | null {
+export function targetVersionOf(view: FleetView, host: string, program: string): string | null {
   const { plan, record } = view;
   const initialVersion = (startSpecOf(view, host, program) ?? plan).version;
   return record.versions[memberName(host, program)] ?? record.deployed ?? initialVersion ?? null;
@@ -149,7 +149,7 @@ export function versionIn(view: FleetView, host: string, program: string): strin
  * Returns the options that a program on a host should run with now. During a rolling restart, it keeps its old start
  * options until the rollout reaches it.
  */
-export function optionsIn(view: FleetView, host: string, program: string): ProgramOptions {
+export function targetOptionsOf(view: FleetView, host: string, program: string): ProgramOptions {
   const { hosts: _, ...planned } = view.plan.programs[program]!;
   const start = startSpecOf(view, host, program);
   if (start === undefined || JSON.stringify(start) === JSON.stringify(toStartSpec(planned, start.version)))
@@ -159,38 +159,37 @@ export function optionsIn(view: FleetView, host: string, program: string): Progr
   return { ...others, command, env, ready, ...(cwd !== null && { cwd }) };
 }
 
-/**
- * Describes each planned program on each host for the rollout logic. `isAway` marks a host that is offline, and
- * `cannotWait` a host whose older agent applies new options immediately.
- */
+/** Describes each planned program on each host for the rollout logic. */
 export function membersOf(view: FleetView): readonly ChangeMember[] {
   const { change } = view.record;
-  return Object.entries(view.plan.programs).flatMap(([group, { hosts, stateless }]) =>
+  return Object.entries(view.plan.programs).flatMap(([programName, { hosts, stateless }]) =>
     hosts.map((host) => {
-      const name = memberName(host, group);
-      const reported = view.hosts.get(host)?.programs.find((program) => program.name === group);
-      const version = versionIn(view, host, group) ?? reported?.version ?? '';
-      const cannotWait = hasLegacyAgent(view, host);
+      const name = memberName(host, programName);
+      const reported = view.hosts.get(host)?.programs.find((program) => program.name === programName);
+      const version = targetVersionOf(view, host, programName) ?? reported?.version ?? '';
+      const isLegacyAgent = hasLegacyAgent(view, host);
       const isBehind =
         change !== undefined &&
-        !cannotWait &&
+        !isLegacyAgent &&
         isChanging(change, name) &&
         reported?.change !== changeNumberOf(change, name);
       const isCurrent = (reported?.version ?? '') === version && !isBehind;
+      const isOffline = !view.hosts.has(host) || isCatchingUp(view, host);
+      const consecutiveExits = isCurrent ? (reported?.ends ?? 0) : 0;
       const isFinished = reported?.finished === true && isCurrent;
       return {
         name,
-        program: group,
+        program: programName,
         version,
         isReady: (reported?.state === 'ready' && isCurrent) || isFinished,
         isFinished,
         hasEnded: reported?.state === 'exited',
         isLeader: reported?.leader === true,
-        ends: isCurrent ? (reported?.ends ?? 0) : 0,
-        group,
-        isAway: !view.hosts.has(host) || isCatchingUp(view, host),
+        ends: consecutiveExits,
+        group: programName,
+        isAway: isOffline,
         stateless,
-        cannotWait,
+        cannotWait: isLegacyAgent,
       };
     }),
   );
@@ -201,11 +200,11 @@ export function withPlan(view: FleetView): FleetRecord {
   const { plan, planRevision, record } = view;
   if (planRevision === undefined || record.change?.plan === String(planRevision)) return record;
   const programs = Object.entries(plan.programs);
-  const starts = Object.fromEntries(
+  const startSpecs = Object.fromEntries(
     programs.map(([name, program]) => [name, toStartSpec(program, plan.version ?? null)]),
   );
-  const wanted = { starts, isDeployed: record.deployed !== undefined };
-  const change = withTarget(record.change ?? firstRecord(starts), wanted, membersOf(view));
+  const target = { starts: startSpecs, isDeployed: record.deployed !== undefined };
+  const change = withTarget(record.change ?? initialChangeRecord(startSpecs), target, membersOf(view));
   return { ...record, change: { ...change, plan: String(planRevision) } };
 }
 

@@ -1,7 +1,7 @@
 /**
  * Rolls out changed program options, such as a new command or environment, as a rolling restart. Each change gets a
  * number that is treated as a version, so the upgrade logic (`Upgrades`) can drive it and roll it back. A member is one
- * program on one host, and `isAway` means that its host is offline.
+ * program on one host.
  */
 import type { Clock } from '../../../base/core/clock.js';
 import type { Report } from '../../../base/core/report.js';
@@ -80,7 +80,7 @@ export function keyOf({ command, cwd, env, version, isLost }: StartSpec): string
 }
 
 /** The record of programs that have never been changed. */
-export function firstRecord(starts: StartSpecs): ChangeRecord {
+export function initialChangeRecord(starts: StartSpecs): ChangeRecord {
   return { versions: {}, rollout: null, deployed: '0', starts: { 0: starts } };
 }
 
@@ -99,6 +99,11 @@ function startSpecAtChange({ starts }: ChangeRecord, change: string, program: st
   return Object.hasOwn(found, program) ? found[program] : undefined;
 }
 
+/** Whether the rollout decides when a member restarts: its host is online, and its agent supports rolling restarts. */
+function followsRollout({ isAway, cannotWait }: ChangeMember): boolean {
+  return !isAway && cannotWait !== true;
+}
+
 /** Whether a member is part of the change in progress. */
 export function isChanging({ rollout }: ChangeRecord, member: string): boolean {
   return isInProgress(rollout) && Object.hasOwn(rollout!.from, member);
@@ -109,7 +114,7 @@ export function isChanging({ rollout }: ChangeRecord, member: string): boolean {
  * start a new change, which replaces any change in progress. A rolled-back change is retried.
  */
 export function withTarget(before: ChangeRecord, target: TargetSpecs, members: readonly ChangeMember[]): ChangeRecord {
-  const record = withoutRestart(before, target);
+  const record = applyRestartFreeChanges(before, target);
   const { rollout, deployed } = record;
   const matchesTarget = (change: string, program: string): boolean =>
     keyOf(startSpecAtChange(record, change, program)!) === keyOf(target.starts[program]!);
@@ -123,9 +128,10 @@ export function withTarget(before: ChangeRecord, target: TargetSpecs, members: r
   );
   // Give unready members the new options immediately. Restarting them costs no availability, and they may be unable to
   // become ready one at a time.
-  const versions = changed.map(({ name, program, isReady, isAway, cannotWait }): [string, string] => {
+  const versions = changed.map((member): [string, string] => {
+    const { name, program, isReady } = member;
     const current = changeNumberOf(record, name);
-    return [name, matchesTarget(current, program) || (!isReady && !isAway && cannotWait !== true) ? to : current];
+    return [name, matchesTarget(current, program) || (!isReady && followsRollout(member)) ? to : current];
   });
   const from = Object.fromEntries(changed.map(({ name }) => [name, base]));
   return prune({
@@ -138,7 +144,7 @@ export function withTarget(before: ChangeRecord, target: TargetSpecs, members: r
 }
 
 /** Returns the record with the differences applied that need no restart, such as added and removed programs. */
-function withoutRestart(record: ChangeRecord, { starts, isDeployed }: TargetSpecs): ChangeRecord {
+function applyRestartFreeChanges(record: ChangeRecord, { starts, isDeployed }: TargetSpecs): ChangeRecord {
   const update = (change: string): StartSpecs =>
     Object.fromEntries(
       Object.entries(starts).map(([program, target]) => {
@@ -160,9 +166,7 @@ function withoutRestart(record: ChangeRecord, { starts, isDeployed }: TargetSpec
 export function confirmChange(record: ChangeRecord, members: readonly ChangeMember[]): ChangeRecord {
   const { rollout } = record;
   if (rollout?.phase !== 'forward') return record;
-  const affected = members.filter(
-    ({ name, isAway, cannotWait }) => isChanging(record, name) && !isAway && cannotWait !== true,
-  );
+  const affected = members.filter((member) => isChanging(record, member.name) && followsRollout(member));
   if (
     affected.length === 0 ||
     !affected.every(({ name, isReady }) => isReady && changeNumberOf(record, name) === rollout.to)
@@ -212,10 +216,10 @@ export class Changes {
     const { to } = rollout!;
     this.#version = members.find(({ name }) => changeNumberOf(record, name) === to)?.version ?? '';
     const participants = members.flatMap((member): RolloutMember[] => {
-      const { name, program, isAway, hasEnded } = member;
+      const { name, program, hasEnded } = member;
       const [before, after] = [startSpecAtChange(record, deployed, program), startSpecAtChange(record, to, program)];
       const isSame = !isChanging(record, name) && (!before || !after || keyOf(before) === keyOf(after));
-      const isSkipped = isSame || isAway || member.cannotWait === true;
+      const isSkipped = isSame || !followsRollout(member);
       return isSame && hasEnded ? [] : [{ ...member, version: changeNumberOf(record, name), isSkipped }];
     });
     const before = this.#upgrades.record;

@@ -192,7 +192,7 @@ export class Rollout {
         ? this.#stepBack(members, now)
         : this.#stepForward(members, upgraded, now);
     if (this.isFinished) this.#waitsFor = null;
-    this.#isBlocked = this.#record.phase === 'back' && actions.length === 0 && this.#isLate(now);
+    this.#isBlocked = this.#record.phase === 'back' && actions.length === 0 && this.#isReadyTimeoutOver(now);
     if (actions.length === 0) return actions;
     this.#progressAt = now;
     this.#observeMs = 0;
@@ -202,13 +202,13 @@ export class Rollout {
   }
 
   /** Whether the most recently changed members have had `readyMs` to become ready. */
-  #isLate(now: number): boolean {
+  #isReadyTimeoutOver(now: number): boolean {
     return now - this.#progressAt >= this.#rules.readyMs;
   }
 
   #rollbackReason(upgraded: readonly RolloutMember[], now: number): string | null {
-    const ended = upgraded.find(({ ends }) => ends > MAX_EXITS);
-    if (ended !== undefined) return `${ended.name} ended ${ended.ends} times in a row`;
+    const crashing = upgraded.find(({ ends }) => ends > MAX_EXITS);
+    if (crashing !== undefined) return `${crashing.name} ended ${crashing.ends} times in a row`;
     const unready = upgraded.find(({ isReady }) => !isReady);
     this.#unreadySince = unready === undefined ? null : (this.#unreadySince ?? now);
     if (unready !== undefined && now - this.#unreadySince! >= this.#rules.readyMs)
@@ -232,7 +232,7 @@ export class Rollout {
       this.#record = { ...this.#record, phase: 'done' };
       return [];
     }
-    const chosen = this.#choose(members, remaining, now).slice(0, running.length === 0 ? 1 : undefined);
+    const chosen = this.#chooseBatch(members, remaining, now).slice(0, running.length === 0 ? 1 : undefined);
     // Members that joined after the start also need a version to roll back to.
     for (const { name, version } of chosen.filter(({ name }) => !Object.hasOwn(from, name)))
       this.#record = { ...this.#record, from: { ...this.#record.from, [name]: version } };
@@ -245,34 +245,36 @@ export class Rollout {
     const unready = upgraded.find(({ isReady }) => !isReady);
     if (unready !== undefined) {
       this.#healthySince = null;
-      return this.#waitFor(`${unready.name} to be ready`);
+      return this.#recordWaitReason(`${unready.name} to be ready`);
     }
     if (this.#hasGate && decideFromVerdicts(this.#verdicts) !== 'on') {
       const failure = this.#verdicts.at(-1) === 'error' ? this.#gateFailure : undefined;
-      return this.#waitFor(
+      return this.#recordWaitReason(
         `${GATE_WAIT_PREFIX} ${failure === undefined ? 'cannot say yet whether it is good' : `failed: ${failure}`}`,
       );
     }
     this.#healthySince ??= now;
     this.#observeMs = isLast ? watchMs : upgraded.length === 1 ? canaryMs : settleMs;
     if (now - this.#healthySince >= this.#observeMs) return true;
-    return this.#waitFor(`${upgraded.map(({ name }) => name).join(', ')} to run well for ${this.#observeMs} ms`);
+    return this.#recordWaitReason(
+      `${upgraded.map(({ name }) => name).join(', ')} to run well for ${this.#observeMs} ms`,
+    );
   }
 
   #stepBack(members: readonly RolloutMember[], now: number): readonly RolloutAction[] {
     const { from } = this.#record;
     const remaining = members.filter(({ name, version }) => Object.hasOwn(from, name) && version !== from[name]);
     if (remaining.length > 0)
-      return this.#choose(members, remaining, now).map(({ name }) => ({ name, version: from[name]! }));
+      return this.#chooseBatch(members, remaining, now).map(({ name }) => ({ name, version: from[name]! }));
     const unready = members.find(({ isReady, isAway }) => !isReady && !isAway);
     // Do not wait forever: the old version may be broken too, and the next upgrade must be able to start.
-    if (unready !== undefined && !this.#isLate(now)) this.#waitFor(`${unready.name} to be ready`);
+    if (unready !== undefined && !this.#isReadyTimeoutOver(now)) this.#recordWaitReason(`${unready.name} to be ready`);
     else this.#record = { ...this.#record, phase: 'reverted' };
     return [];
   }
 
   /** Chooses the members for the next step. Unready members go first, and leaders go last, in a separate step. */
-  #choose(
+  #chooseBatch(
     members: readonly RolloutMember[],
     remaining: readonly RolloutMember[],
     now: number,
@@ -288,7 +290,7 @@ export class Rollout {
       const blocker = this.#blockerOf(next, members, chosen, now);
       if (blocker === undefined) chosen.push(next);
       else if (first === undefined) {
-        this.#waitFor(`${blocker.name} to be ready, before ${next.name} can be stopped`);
+        this.#recordWaitReason(`${blocker.name} to be ready, before ${next.name} can be stopped`);
         break;
       }
     }
@@ -314,10 +316,10 @@ export class Rollout {
       .map((member) => (chosen.includes(member) ? { ...member, isReady: false } : member));
     if (next.stateless !== true && failureTolerance(group) === 0)
       return unready ?? group.find(({ isReady }) => !isReady);
-    return this.#isLate(now) ? undefined : unready;
+    return this.#isReadyTimeoutOver(now) ? undefined : unready;
   }
 
-  #waitFor(what: string): false {
+  #recordWaitReason(what: string): false {
     this.#waitsFor = what;
     return false;
   }

@@ -1,6 +1,6 @@
 /**
  * Starts, aborts and drives rolling upgrades, and polls the gate: the user's check that returns a verdict (`Measure`)
- * on the new version. A member is one instance of a program, and `isAway` means that its host is offline.
+ * on the new version. A member is one instance of a program.
  */
 import type { Clock } from '../../../base/core/clock.js';
 import { describeValue, QuorateError } from '../../../base/core/errors.js';

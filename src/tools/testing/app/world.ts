@@ -167,8 +167,9 @@ export class AppWorld extends World {
 
   /**
    * Keeps the virtual clock running for `DIRECT_CALL_MS` after the test calls a member's app directly. Normally a
-   * pending call keeps it running by calling `hold()`. But a member calls `hold()` only once for all its pending calls,
-   * so without this the test's call could hang.
+   * pending call keeps it running by calling `hold()`. But a member takes one hold for all its pending calls. If its
+   * own code took that hold, the hold is ignored and the test's call takes none, so the clock would stop and the call
+   * hang.
    */
   #onDirectCall(): void {
     inMicrotask(() => this.#holdCount === 0 && this.timeline.clock.after(DIRECT_CALL_MS, this.hold()));

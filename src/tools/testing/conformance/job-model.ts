@@ -79,7 +79,7 @@ class Model {
     return items[Math.floor(this.#random() * items.length)];
   }
 
-  #jobsIn(state: JobState): ModelJob[] {
+  #jobsWithState(state: JobState): ModelJob[] {
     return this.#jobs.filter((job) => job.state === state);
   }
 
@@ -120,7 +120,7 @@ class Model {
     const { engine, queue } = this.#fixture;
     const job = this.#createModelJob();
     if (engine.upsert === undefined || job.key === null) return;
-    const last = this.#jobsIn('waiting')
+    const last = this.#jobsWithState('waiting')
       .filter(({ key, claim: lastClaim }) => key === job.key && lastClaim === undefined)
       .at(-1);
     // An engine with the capability `roundTrips` never replaces a job that has run before.
@@ -140,7 +140,7 @@ class Model {
       return false;
     if (job.state !== 'waiting') return job.state === 'running' && job.isLeaseExpired === true;
     if (job.isDelayed || job.children.some(({ childOutcome }) => childOutcome === undefined)) return false;
-    if (this.#jobsIn('running').length >= concurrency) return false;
+    if (this.#jobsWithState('running').length >= concurrency) return false;
     if (job.key === null || job.claim !== undefined) return true;
     const unfinished = this.#jobs.filter(isUnfinished).filter(sharesKey);
     const unstarted = unfinished.filter(({ claim: lastClaim }) => lastClaim === undefined);
@@ -179,7 +179,7 @@ class Model {
 
   /** Settles a random running job. A renewal of 1 ms simulates a handler that blocks past its lease. */
   async #settle(): Promise<void> {
-    const job = this.#pick(this.#jobsIn('running'));
+    const job = this.#pick(this.#jobsWithState('running'));
     if (job === undefined) return;
     const type = this.#pick(['done', 'done', 'dead', 'retry', 'renew'] as const)!;
     const settlement = { type, ttlMs: 1, delayMs: this.#pick([0, 0, HOUR])! };
@@ -200,7 +200,7 @@ class Model {
 
   async #cancel(): Promise<void> {
     const { engine, queue } = this.#fixture;
-    const job = this.#pick(this.#pick([this.#jobs, this.#jobsIn('running')])!);
+    const job = this.#pick(this.#pick([this.#jobs, this.#jobsWithState('running')])!);
     const mode = this.#pick(['dead', 'removed'] as const)!;
     if (engine.cancel === undefined || job === undefined) return;
     const isMarked = job.state === 'running' && (mode === 'dead' || job.key !== null);
@@ -222,7 +222,7 @@ class Model {
    * and makes its parent wait for it again.
    */
   async #retry(): Promise<void> {
-    const job = this.#pick(this.#jobsIn('dead'));
+    const job = this.#pick(this.#jobsWithState('dead'));
     if (job === undefined) return;
     assertEqual(`retrying ${job.id}`, await this.#fixture.engine.retry(this.#fixture.queue, [job.id]), [true]);
     const { roundTrips = false } = this.#fixture.engine.caps;
@@ -248,7 +248,7 @@ class Model {
 
   async #runNow(): Promise<void> {
     const { engine, queue } = this.#fixture;
-    const job = this.#pick(this.#jobsIn('waiting').filter(({ isDelayed }) => isDelayed));
+    const job = this.#pick(this.#jobsWithState('waiting').filter(({ isDelayed }) => isDelayed));
     if (engine.runNow === undefined || job === undefined) return;
     assertEqual(`running ${job.id} now`, await engine.runNow(queue, [job.id]), [true]);
     job.isDelayed = false;
@@ -257,7 +257,7 @@ class Model {
   async #assertMatchesEngine(): Promise<void> {
     const counts = await this.#fixture.other.counts(this.#fixture.queue);
     for (const state of ['waiting', 'running', 'done', 'dead'] as const) {
-      const ids = idsOf(this.#jobsIn(state)).sort();
+      const ids = idsOf(this.#jobsWithState(state)).sort();
       assertEqual(`the ${state} jobs`, idsOf((await this.#fixture.pages(state, 7)).flat()).sort(), ids);
       assertEqual(`the count of ${state} jobs`, counts[state], ids.length);
     }

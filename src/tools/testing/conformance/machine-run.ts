@@ -55,7 +55,7 @@ export interface RecordedRun<Message, Command, Output, Write, State> {
 }
 
 /** Limits calls of `take()`, because a machine that never stops producing effects would hang its host. */
-const MAX_TAKES = 1000;
+const MAX_EFFECT_ROUNDS = 1000;
 
 /** Calls `take()` until it returns `NOTHING`. */
 export function takeAll<Message, Output, Write>(
@@ -67,7 +67,7 @@ export function takeAll<Message, Output, Write>(
     const empty = writes.length + messages.length + outputs.length === 0;
     if (empty) throw new ConformanceError('expected take() to return NOTHING itself when there is nothing to do');
     all.push(effects);
-    assert(all.length <= MAX_TAKES, `take() to return NOTHING within ${MAX_TAKES} takes`);
+    assert(all.length <= MAX_EFFECT_ROUNDS, `take() to return NOTHING within ${MAX_EFFECT_ROUNDS} takes`);
   }
   return all;
 }

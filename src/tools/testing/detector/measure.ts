@@ -124,7 +124,7 @@ class Measurement {
       if (sequence > this.#nextCrash) this.#evaluateCrashes(sequence, index);
       const at = this.#arrivedAt[sequence]!;
       const before = this.#suspectedFrom;
-      this.#suspectedFrom = suspectedFrom(this.#detector, before, at, sequence);
+      this.#suspectedFrom = findSuspicionStart(this.#detector, before, at, sequence);
       if (before < at && this.#suspectedFrom > at) this.#recordMistake(before, at);
     }
     this.#evaluateCrashes(this.#sentAt.length, order.length);
@@ -167,7 +167,7 @@ class Measurement {
     let from = this.#suspectedFrom;
     const state = this.#detector.state();
     for (const sequence of late) {
-      if (sequence <= crash) from = suspectedFrom(this.#detector, from, this.#arrivedAt[sequence]!, sequence);
+      if (sequence <= crash) from = findSuspicionStart(this.#detector, from, this.#arrivedAt[sequence]!, sequence);
     }
     this.#detector.restore(state);
     return from;
@@ -220,7 +220,7 @@ class Measurement {
  * Feeds a heartbeat to the detector, and returns the new start of suspicion, given the previous start `before`. A
  * suspected process stays suspected unless the deadline moves past `at`.
  */
-function suspectedFrom(detector: FailureDetector, before: number, at: number, sequence: number): number {
+function findSuspicionStart(detector: FailureDetector, before: number, at: number, sequence: number): number {
   detector.heartbeat(at, sequence);
   const deadline = detector.deadline();
   if (Number.isNaN(deadline))

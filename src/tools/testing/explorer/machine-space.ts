@@ -9,7 +9,7 @@ import type { Envelope, ExploredNode, MachineModel, MachinesState } from './mach
 import { Networks } from './network.js';
 import { NodeTable, type NodeInput, type StepOutcome } from './node-table.js';
 import { describePlain } from './plain.js';
-import { Renamings } from './renamings.js';
+import { NodePermutations } from './renamings.js';
 import type { StateSpace, Step } from './space.js';
 import { SymmetryCheck } from './symmetry-check.js';
 import { TupleTable } from './tuple-table.js';
@@ -47,8 +47,8 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
   readonly #historyIndex: number;
   readonly #countersIndex: number;
   /** The permutations of node ids for symmetry reduction; `null` if the model declares no symmetry. */
-  readonly #renamings: Renamings<Message, Command, Output, Write, State, History> | null;
-  readonly #check: SymmetryCheck | null;
+  readonly #permutations: NodePermutations<Message, Command, Output, Write, State, History> | null;
+  readonly #symmetryCheck: SymmetryCheck | null;
   /** A copy of `successor` from before symmetry reduction replaced it with its canonical form. */
   readonly #unreducedSuccessor: Uint32Array<ArrayBuffer>;
   /** Describes the step that led to `successor`. */
@@ -68,15 +68,15 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     this.width = model.nodes.length + 3;
     this.successor = new Uint32Array(this.width);
     this.#unreducedSuccessor = new Uint32Array(this.width);
-    const renamings = model.symmetry && new Renamings(model, this.#nodes, this.#networks, this.width);
-    this.#renamings = renamings ?? null;
-    this.#check = renamings === undefined ? null : new SymmetryCheck(this, renamings);
+    const permutations = model.symmetry && new NodePermutations(model, this.#nodes, this.#networks, this.width);
+    this.#permutations = permutations ?? null;
+    this.#symmetryCheck = permutations === undefined ? null : new SymmetryCheck(this, permutations);
   }
 
   initial(emit: () => void): void {
-    const renamings = this.#renamings;
-    if (renamings === null) return this.#initialStates(emit);
-    this.#check?.checkInitial((visit) => this.#initialStates(visit));
+    const permutations = this.#permutations;
+    if (permutations === null) return this.#initialStates(emit);
+    this.#symmetryCheck?.checkInitial((visit) => this.#initialStates(visit));
     this.#initialStates(() => this.#canonicalize(emit));
   }
 
@@ -105,20 +105,20 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
   }
 
   expand(words: Uint32Array, emit: () => void): void {
-    if (this.#renamings === null) return this.#expand(words, emit);
-    this.#check?.checkSteps(words, (from, visit) => this.#expand(from, visit));
+    if (this.#permutations === null) return this.#expand(words, emit);
+    this.#symmetryCheck?.checkSteps(words, (from, visit) => this.#expand(from, visit));
     this.#expand(words, () => this.#canonicalize(emit));
   }
 
   /** Replaces `successor` with the representative of its symmetry class. */
   #canonicalize(emit: () => void): void {
     this.#unreducedSuccessor.set(this.successor);
-    this.#renamings?.canonicalize(this.successor);
+    this.#permutations?.canonicalize(this.successor);
     emit();
   }
 
   isStutter(words: Uint32Array): boolean {
-    const actual = this.#renamings === null ? this.successor : this.#unreducedSuccessor;
+    const actual = this.#permutations === null ? this.successor : this.#unreducedSuccessor;
     return actual.every((word, i) => word === words[i]);
   }
 
@@ -128,7 +128,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
       this.#fireTimers(words, nodeIndex, emit);
       this.#notifyOfPeers(words, nodeIndex, emit);
       this.#completeWrite(words, nodeIndex, emit);
-      this.#command(words, nodeIndex, emit);
+      this.#submitCommands(words, nodeIndex, emit);
       this.#crash(words, nodeIndex, emit);
     }
   }
@@ -139,22 +139,22 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     for (const envelope of this.#networks.deliverable(network)) {
       const nodeIndex = this.#nodes.destination(envelope);
       for (const outcome of this.#nodes.step(nodeIndex, words[nodeIndex]!, { type: 'message', envelope })) {
-        if (!this.#networks.ordered && unchanged(words[nodeIndex]!, outcome)) continue;
+        if (!this.#networks.ordered && isNoOp(words[nodeIndex]!, outcome)) continue;
         let withoutCopy = NO_NETWORK;
         this.#label = () => this.#describe(envelope);
         for (const next of this.#networks.afterDelivery(network, envelope)) {
-          if (next === network && unchanged(words[nodeIndex]!, outcome)) continue;
+          if (next === network && isNoOp(words[nodeIndex]!, outcome)) continue;
           this.#apply(words, nodeIndex, outcome, next, envelope);
           withoutCopy = this.successor[this.#networkIndex]!;
           emit();
         }
-        if (!mayDuplicate || unchanged(words[nodeIndex]!, outcome)) continue;
+        if (!mayDuplicate || isNoOp(words[nodeIndex]!, outcome)) continue;
         this.#label = () => `${this.#describe(envelope)}, which also stays in flight`;
         this.#apply(words, nodeIndex, outcome, network, envelope);
         if (this.successor[this.#networkIndex] === withoutCopy) continue; // the duplicate would have no effect
         this.#withCounter('duplications', emit)();
       }
-      this.#lose(words, envelope, emit);
+      this.#dropMessage(words, envelope, emit);
     }
   }
 
@@ -162,7 +162,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
    * Drops a message. In an ordered network only the head of a queue can be lost; later messages can be lost once they
    * reach the head.
    */
-  #lose(words: Uint32Array, envelope: number, emit: () => void): void {
+  #dropMessage(words: Uint32Array, envelope: number, emit: () => void): void {
     if (countOf(words[this.#countersIndex]!, 'losses') >= this.#maxLosses) return;
     this.successor.set(words);
     this.successor[this.#networkIndex] = this.#networks.without(words[this.#networkIndex]!, envelope);
@@ -204,7 +204,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     this.#step(words, nodeIndex, { type: 'store' }, label, emit);
   }
 
-  #command(words: Uint32Array, nodeIndex: number, emit: () => void): void {
+  #submitCommands(words: Uint32Array, nodeIndex: number, emit: () => void): void {
     const commandCount = countOf(words[this.#countersIndex]!, 'commands');
     if (this.#model.commands === undefined || commandCount >= (this.#model.maxCommands ?? 1)) return;
     for (const command of this.#nodes.commands(nodeIndex, words[nodeIndex]!, commandCount)) {
@@ -243,7 +243,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
     always = input.type === 'command',
   ): void {
     for (const outcome of this.#nodes.step(nodeIndex, words[nodeIndex]!, input)) {
-      if (!always && unchanged(words[nodeIndex]!, outcome)) continue;
+      if (!always && isNoOp(words[nodeIndex]!, outcome)) continue;
       this.#label = label;
       this.#apply(words, nodeIndex, outcome, words[this.#networkIndex]!, NO_ENVELOPE);
       emit();
@@ -349,7 +349,7 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
       const compare = (): void => {
         if (action !== undefined || !this.successor.every((word, i) => word === words[i])) return;
         action = this.#label();
-        actual = this.#renamings === null ? words : this.#unreducedSuccessor.slice();
+        actual = this.#permutations === null ? words : this.#unreducedSuccessor.slice();
       };
       const visit = (): void => this.#canonicalize(compare);
       if (from === undefined) this.#initialStates(visit);
@@ -369,6 +369,6 @@ export class MachineSpace<Message, Command, Output, Write, State, History> imple
   }
 }
 
-function unchanged<Message, Output>(node: number, outcome: StepOutcome<Message, Output>): boolean {
+function isNoOp<Message, Output>(node: number, outcome: StepOutcome<Message, Output>): boolean {
   return outcome.node === node && outcome.events.length === 0;
 }

@@ -43,7 +43,7 @@ export interface MachineSymmetry<Message, Output, Write, State, History> {
 }
 
 /** Creates a {@link Rename} from a map of old ids to new ids. */
-export function renameBy(names: ReadonlyMap<NodeId, NodeId>): Rename {
+export function createRename(names: ReadonlyMap<NodeId, NodeId>): Rename {
   const name = (text: string): string => names.get(text) ?? text;
   const rename = (value: unknown): unknown => {
     if (typeof value === 'string') return name(value);

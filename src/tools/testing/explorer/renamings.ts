@@ -1,11 +1,11 @@
 /**
  * Symmetry reduction for the model checker. A state is encoded as words: an interned id for each node, then the
- * network, the history and the counters. A "renaming" is one permutation of the interchangeable node ids.
+ * network, the history and the counters.
  */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Envelope, MachineModel } from './machine-model.js';
-import { renameBy, type Rename } from './machine-symmetry.js';
+import { createRename, type Rename } from './machine-symmetry.js';
 import type { Networks } from './network.js';
 import { normalizeEffects, type DeferredEffect } from './node-run.js';
 import type { NodeTable } from './node-table.js';
@@ -13,10 +13,10 @@ import type { NodeTable } from './node-table.js';
 /**
  * The maximum number of node id permutations (7!). With more, symmetry reduction would cost more time than it saves.
  */
-const MAX_RENAMINGS = 5040;
+const MAX_PERMUTATIONS = 5040;
 
 /** One permutation of node ids, with its cached results by interned id. */
-interface Renaming {
+interface Permutation {
   readonly rename: Rename;
   /** For each node index, the index of the node that moves there. */
   readonly sources: readonly number[];
@@ -30,12 +30,12 @@ interface Renaming {
  * that differ only in those ids can be merged. The renamed form of each node, network and history is cached per
  * permutation.
  */
-export class Renamings<Message, Command, Output, Write, State, History> {
+export class NodePermutations<Message, Command, Output, Write, State, History> {
   readonly #model: MachineModel<Message, Command, Output, Write, State, History>;
   readonly #nodes: NodeTable<Message, Command, Output, Write, State, History>;
   readonly #networks: Networks;
   /** All permutations except the identity. */
-  readonly #all: readonly Renaming[];
+  readonly #all: readonly Permutation[];
   readonly #nodeCount: number;
   #best: Uint32Array<ArrayBuffer>;
   #candidate: Uint32Array<ArrayBuffer>;
@@ -55,7 +55,9 @@ export class Renamings<Message, Command, Output, Write, State, History> {
     const groups = model.symmetry!.groups.map((group) => group.map((id) => model.nodes.indexOf(id)));
     const orders = arrangements(groups, [model.nodes.map((_, nodeIndex) => nodeIndex)]);
     this.#all = orders.slice(1).map((sources) => ({
-      rename: renameBy(new Map(sources.map((source, nodeIndex) => [model.nodes[source]!, model.nodes[nodeIndex]!]))),
+      rename: createRename(
+        new Map(sources.map((source, nodeIndex) => [model.nodes[source]!, model.nodes[nodeIndex]!])),
+      ),
       sources,
       nodes: [],
       networks: [],
@@ -69,8 +71,8 @@ export class Renamings<Message, Command, Output, Write, State, History> {
   }
 
   /**
-   * Replaces a state with the representative of its symmetry class: its lexicographically smallest renaming. Interned
-   * ids never change, so the result does not depend on the order of discovery.
+   * Replaces a state with the representative of its symmetry class: its lexicographically smallest permutation.
+   * Interned ids never change, so the result does not depend on the order of discovery.
    */
   canonicalize(words: Uint32Array): void {
     this.#best.set(words);
@@ -81,17 +83,17 @@ export class Renamings<Message, Command, Output, Write, State, History> {
   }
 
   /** Returns a copy of a state with one permutation applied. */
-  renamed(permutation: number, words: Uint32Array): Uint32Array<ArrayBuffer> {
-    this.#rename(permutation, words, null);
+  permute(index: number, words: Uint32Array): Uint32Array<ArrayBuffer> {
+    this.#rename(index, words, null);
     return this.#candidate.slice();
   }
 
   /** Writes the renamed state into `#candidate`. Returns false as soon as the result cannot be smaller than `bound`. */
-  #rename(permutation: number, words: Uint32Array, bound: Uint32Array | null): boolean {
-    const renaming = this.#all[permutation]!;
+  #rename(index: number, words: Uint32Array, bound: Uint32Array | null): boolean {
+    const permutation = this.#all[index]!;
     let isLess = bound === null;
     for (let i = 0; i < words.length; i++) {
-      const word = this.#word(renaming, words, i);
+      const word = this.#permuteWord(permutation, words, i);
       if (!isLess && word > bound![i]!) return false;
       isLess ||= word < bound![i]!;
       this.#candidate[i] = word;
@@ -99,21 +101,21 @@ export class Renamings<Message, Command, Output, Write, State, History> {
     return isLess;
   }
 
-  #word(renaming: Renaming, words: Uint32Array, i: number): number {
+  #permuteWord(permutation: Permutation, words: Uint32Array, i: number): number {
     const pastNodes = i - this.#nodeCount;
-    if (pastNodes < 0) return this.#node(renaming, words[renaming.sources[i]!]!, renaming.sources[i]!);
-    if (pastNodes === 0) return (renaming.networks[words[i]!] ??= this.#renameNetwork(renaming, words[i]!));
-    if (pastNodes === 1) return (renaming.histories[words[i]!] ??= this.#renameHistory(renaming, words[i]!));
+    if (pastNodes < 0) return this.#permuteNode(permutation, words[permutation.sources[i]!]!, permutation.sources[i]!);
+    if (pastNodes === 0) return (permutation.networks[words[i]!] ??= this.#renameNetwork(permutation, words[i]!));
+    if (pastNodes === 1) return (permutation.histories[words[i]!] ??= this.#renameHistory(permutation, words[i]!));
     return words[i]!;
   }
 
-  #node(renaming: Renaming, node: number, nodeIndex: number): number {
+  #permuteNode(permutation: Permutation, node: number, nodeIndex: number): number {
     const key = node * this.#nodeCount + nodeIndex;
-    return (renaming.nodes[key] ??= this.#renameNode(renaming, node, this.#model.nodes[nodeIndex]!));
+    return (permutation.nodes[key] ??= this.#renameNode(permutation, node, this.#model.nodes[nodeIndex]!));
   }
 
   /** Renames the ids in a node's state, its pending writes, and the effects that wait for those writes (`held`). */
-  #renameNode({ rename }: Renaming, internedId: number, id: NodeId): number {
+  #renameNode({ rename }: Permutation, internedId: number, id: NodeId): number {
     const symmetry = this.#model.symmetry!;
     const rewrite = (state: State): State => symmetry.state?.(state, rename, id) ?? rename(state);
     const { state, durable, pending, held, ...counts } = this.#nodes.node(internedId);
@@ -144,20 +146,20 @@ export class Renamings<Message, Command, Output, Write, State, History> {
 
   #renameEnvelope(envelope: Envelope<Message>, rename: Rename): Envelope<Message> {
     const { from, to, message } = envelope;
-    const renamed = this.#model.symmetry!.message?.(message, rename, envelope) ?? rename(message);
-    return { from: rename(from), to: rename(to), message: renamed };
+    const permuted = this.#model.symmetry!.message?.(message, rename, envelope) ?? rename(message);
+    return { from: rename(from), to: rename(to), message: permuted };
   }
 
-  #renameNetwork({ rename }: Renaming, network: number): number {
-    let renamed = this.#networks.empty();
+  #renameNetwork({ rename }: Permutation, network: number): number {
+    let permuted = this.#networks.empty();
     for (const envelope of this.#networks.envelopes(network)) {
       const other = this.#renameEnvelope(this.#nodes.envelope(envelope), rename);
-      renamed = this.#networks.with(renamed, this.#nodes.envelopeId(other));
+      permuted = this.#networks.with(permuted, this.#nodes.envelopeId(other));
     }
-    return renamed;
+    return permuted;
   }
 
-  #renameHistory({ rename }: Renaming, internedId: number): number {
+  #renameHistory({ rename }: Permutation, internedId: number): number {
     const { interner } = this.#nodes;
     const history = interner.value(internedId) as History;
     return interner.id(this.#model.symmetry!.history?.(history, rename) ?? rename(history));
@@ -172,8 +174,8 @@ function arrangements(
   const [group, ...others] = groups;
   if (group === undefined) return orders;
   const all = permutations(group);
-  if (all.length * orders.length > MAX_RENAMINGS) {
-    throw new InvalidOptionError('symmetry.groups', groups, `groups with at most ${MAX_RENAMINGS} permutations`);
+  if (all.length * orders.length > MAX_PERMUTATIONS) {
+    throw new InvalidOptionError('symmetry.groups', groups, `groups with at most ${MAX_PERMUTATIONS} permutations`);
   }
   const arranged = orders.flatMap((order) => {
     return all.map((permuted) => order.map((source, nodeIndex) => permuted[group.indexOf(nodeIndex)] ?? source));

@@ -1,6 +1,6 @@
 /**
  * Detects a wrong symmetry declaration, which would make the model checker merge states that behave differently. States
- * are encoded as arrays of words, and "renaming" a state means permuting its node ids.
+ * are encoded as arrays of words.
  */
 import { QuorateError } from '../../../base/core/errors.js';
 import { formatPath } from './format-path.js';
@@ -11,11 +11,11 @@ const ALWAYS_CHECKED = 1000;
 /** After the first `ALWAYS_CHECKED` states, only one state in this many is checked. */
 const SAMPLE_INTERVAL = 64;
 
-/** The part of {@link Renamings} that the check uses. */
-interface Renamer {
+/** The part of {@link NodePermutations} that the check uses. */
+interface Permuter {
   readonly count: number;
   canonicalize(words: Uint32Array): void;
-  renamed(permutation: number, words: Uint32Array): Uint32Array;
+  permute(permutation: number, words: Uint32Array): Uint32Array;
 }
 
 /**
@@ -24,12 +24,12 @@ interface Renamer {
  */
 export class SymmetryCheck {
   readonly #space: Pick<StateSpace<unknown>, 'successor' | 'within' | 'state'>;
-  readonly #renamings: Renamer;
+  readonly #permutations: Permuter;
   #count = 0;
 
-  constructor(space: Pick<StateSpace<unknown>, 'successor' | 'within' | 'state'>, renamings: Renamer) {
+  constructor(space: Pick<StateSpace<unknown>, 'successor' | 'within' | 'state'>, permutations: Permuter) {
     this.#space = space;
-    this.#renamings = renamings;
+    this.#permutations = permutations;
   }
 
   /**
@@ -42,9 +42,9 @@ export class SymmetryCheck {
     visitStarts(() => starts.push(this.#space.successor.slice()));
     const keys = new Set(starts.map((words) => words.join()));
     for (const words of starts) {
-      for (let permutation = 0; permutation < this.#renamings.count; permutation++) {
-        const renamed = this.#renamings.renamed(permutation, words);
-        if (!keys.has(renamed.join())) this.#fail('an initial state', words, renamed, 'is not an initial state');
+      for (let permutation = 0; permutation < this.#permutations.count; permutation++) {
+        const permuted = this.#permutations.permute(permutation, words);
+        if (!keys.has(permuted.join())) this.#fail('an initial state', words, permuted, 'is not an initial state');
       }
     }
   }
@@ -56,28 +56,28 @@ export class SymmetryCheck {
    */
   checkSteps(words: Uint32Array, expand: (words: Uint32Array, emit: () => void) => void): void {
     const count = this.#count++;
-    if (this.#renamings.count === 0 || (count >= ALWAYS_CHECKED && count % SAMPLE_INTERVAL !== 0)) return;
-    const renamed = this.#renamings.renamed(count % this.#renamings.count, words);
-    const [one, other] = [words, renamed].map((from) => this.#successors(from, expand));
-    if (one !== other) this.#fail('a state', words, renamed, 'leads to different states');
+    if (this.#permutations.count === 0 || (count >= ALWAYS_CHECKED && count % SAMPLE_INTERVAL !== 0)) return;
+    const permuted = this.#permutations.permute(count % this.#permutations.count, words);
+    const [one, other] = [words, permuted].map((from) => this.#successors(from, expand));
+    if (one !== other) this.#fail('a state', words, permuted, 'leads to different states');
   }
 
-  /** Returns a string that describes a state's successors, up to renaming. */
+  /** Returns a string that describes a state's successors, up to a permutation of node ids. */
   #successors(words: Uint32Array, expand: (words: Uint32Array, successor: () => void) => void): string {
     const keys: string[] = [];
     const { successor } = this.#space;
     expand(words, () => {
       const isWithin = this.#space.within(); // evaluate the actual state, before canonicalization
-      this.#renamings.canonicalize(successor);
+      this.#permutations.canonicalize(successor);
       keys.push(`${successor.join()} ${isWithin}`);
     });
     return keys.sort().join('\n');
   }
 
-  #fail(subject: string, words: Uint32Array, renamed: Uint32Array, problem: string): never {
+  #fail(subject: string, words: Uint32Array, permuted: Uint32Array, problem: string): never {
     const path = [
       { action: subject, state: this.#space.state(words) },
-      { action: `the same state with renamed nodes, which ${problem}`, state: this.#space.state(renamed) },
+      { action: `the same state with renamed nodes, which ${problem}`, state: this.#space.state(permuted) },
     ];
     throw new QuorateError('not-symmetric', `symmetry does not hold:\n${formatPath(path)}`);
   }

@@ -66,7 +66,7 @@ export class Candidates {
   }
 
   /** The candidate to try after `operation`. */
-  after(operation: number, firstReturn: number): number {
+  nextAfter(operation: number, firstReturn: number): number {
     const entry = this.#next[2 * operation]!;
     return this.#isOpen[operation] === 1 ? this.#fromOpen(entry, firstReturn) : this.#from(entry, firstReturn);
   }
@@ -94,7 +94,7 @@ export class Candidates {
     words[0] = state;
     words[1] = firstReturn;
     let length = 2;
-    for (let at = this.first(firstReturn); at !== NONE; at = this.after(at, firstReturn)) words[length++] = at;
+    for (let at = this.first(firstReturn); at !== NONE; at = this.nextAfter(at, firstReturn)) words[length++] = at;
     return { words, length };
   }
 

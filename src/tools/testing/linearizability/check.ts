@@ -1,7 +1,7 @@
 /**
  * The linearizability checker. It splits a history into independent partitions, such as one per key, and searches each
  * for a valid sequential order. The searches share a step and memory budget, and take turns in slices; a search returns
- * `going on` if its slice ended without a result.
+ * `undecided` if its slice ended without a result.
  */
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
@@ -136,7 +136,7 @@ class Check<State, Input, Output> {
 
   run(partitions: ReadonlyMap<string, readonly number[]>): LinearizabilityResult {
     for (const [name, operations] of partitions) {
-      const violation = this.#begin(name, operations);
+      const violation = this.#startSearch(name, operations);
       if (violation !== null) return violation;
     }
     for (let slice = 2 * FIRST_SLICE; this.#undecidedSearches.length > 0 && this.#steps < this.#maxSteps; slice *= 2) {
@@ -152,7 +152,7 @@ class Check<State, Input, Output> {
    * Starts the search of a partition, with the model's pruning hints (`hindsight`) if any, and runs it for
    * `FIRST_SLICE` steps. That decides most partitions, so their searches can be freed before the next one starts.
    */
-  #begin(name: string, operations: readonly number[]): LinearizabilityResult | null {
+  #startSearch(name: string, operations: readonly number[]): LinearizabilityResult | null {
     if (this.#steps >= this.#maxSteps) {
       this.#abandonedPartitions.push(name);
       return null;
@@ -164,7 +164,7 @@ class Check<State, Input, Output> {
     }
     const searchOperations = operations.map((index) => toSearchOperation(this.#history, index));
     const hindsight = this.#model.hindsight?.(searchOperations);
-    if (hindsight === null) return this.#violation(name, this.#explain(searchOperations));
+    if (hindsight === null) return this.#toViolation(name, this.#explain(searchOperations));
     const search = new Search(this.#model, searchOperations, hindsight);
     return this.#runSlice({ name, operations: searchOperations, search }, FIRST_SLICE);
   }
@@ -187,10 +187,10 @@ class Check<State, Input, Output> {
     const state = search.run(Math.min(slice, this.#maxSteps - this.#steps), this.#maxBytes - this.#bytes);
     this.#steps += search.steps - before;
     if (state === 'found') this.#orders.set(name, search.order());
-    if (state === 'going on') this.#requeue(entry);
+    if (state === 'undecided') this.#requeue(entry);
     if (state !== 'impossible') return null;
     const isExact = this.#model.hindsight === undefined;
-    return this.#violation(name, isExact ? search.furthest() : this.#explain(operations));
+    return this.#toViolation(name, isExact ? search.furthest() : this.#explain(operations));
   }
 
   #requeue(entry: PartitionSearch<State, Input, Output>): void {
@@ -206,7 +206,7 @@ class Check<State, Input, Output> {
     return explain(this.#model, operations, { steps: EXPLANATION_STEPS, bytes: this.#maxBytes });
   }
 
-  #violation(partition: string, { order, stuckAt, state }: LongestPrefix): LinearizabilityResult {
+  #toViolation(partition: string, { order, stuckAt, state }: LongestPrefix): LinearizabilityResult {
     const found = { partition, operations: [], prefix: order, culprit: stuckAt, state };
     return { verdict: 'violation', steps: this.#steps, ...found };
   }

@@ -15,11 +15,8 @@ export interface SearchOperation<Input, Output> extends Interval, Step<Input, Ou
   readonly index: number;
 }
 
-/**
- * The status of a search: still undecided (`going on`), a valid order was `found`, or no valid order exists
- * (`impossible`).
- */
-export type SearchState = 'going on' | 'found' | 'impossible';
+/** Whether a search has found a valid order, has proved that none exists, or must continue. */
+export type SearchState = 'undecided' | 'found' | 'impossible';
 
 /** The furthest point that a failed search reached. Operations are identified by their index in the history. */
 export interface LongestPrefix {
@@ -132,13 +129,13 @@ export class Search<State, Input, Output> {
       else return this.#giveUp();
       if (this.bytes > maxBytes) break;
     }
-    return this.#firstReturn === NONE ? 'found' : 'going on';
+    return this.#firstReturn === NONE ? 'found' : 'undecided';
   }
 
   #try(operation: number): void {
     this.#steps++;
     const state = this.#mustWait(operation) ? IMPOSSIBLE : this.#states.next(this.#state, operation);
-    this.#next = this.#candidates.after(operation, this.#firstReturn);
+    this.#next = this.#candidates.nextAfter(operation, this.#firstReturn);
     if (state === IMPOSSIBLE || this.#isRedundant(operation, state)) return;
     if (this.#isEager[operation] === 1) this.#next = NONE;
     this.#candidates.take(operation);
@@ -154,7 +151,7 @@ export class Search<State, Input, Output> {
   #firstToTry(): number {
     if (this.#firstReturn === NONE) return NONE;
     const first = this.#candidates.first(this.#firstReturn);
-    for (let at = first; at !== NONE; at = this.#candidates.after(at, this.#firstReturn)) {
+    for (let at = first; at !== NONE; at = this.#candidates.nextAfter(at, this.#firstReturn)) {
       const isEligible = this.#isEager[at] === 1 && !this.#mustWait(at);
       if (isEligible && this.#states.next(this.#state, at) !== IMPOSSIBLE) return at;
     }
@@ -214,7 +211,7 @@ export class Search<State, Input, Output> {
     this.#candidates.putBack(operation);
     this.#state = this.#statesBefore.pop()!;
     this.#firstReturn = this.#returnsBefore.pop()!;
-    this.#next = this.#isEager[operation] === 1 ? NONE : this.#candidates.after(operation, this.#firstReturn);
+    this.#next = this.#isEager[operation] === 1 ? NONE : this.#candidates.nextAfter(operation, this.#firstReturn);
   }
 
   #giveUp(): SearchState {

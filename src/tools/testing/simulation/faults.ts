@@ -154,39 +154,47 @@ class Nemesis {
 
   draw(): readonly TimedFault[] {
     const weights = this.#weights;
-    this.#every(weights.cutEveryMs, () => ({ type: 'cut', links: this.#partition(), ms: this.#drawIn(weights.cutMs) }));
+    this.#every(weights.cutEveryMs, () => ({
+      type: 'cut',
+      links: this.#partition(),
+      ms: this.#randomInRange(weights.cutMs),
+    }));
     this.#every(weights.clogEveryMs, () => ({
       type: 'clog',
       links: this.#partition(),
-      ms: this.#drawIn(weights.clogMs),
+      ms: this.#randomInRange(weights.clogMs),
     }));
     this.#every(weights.crashEveryMs, () => ({
       type: 'crash',
       node: this.#randomNode(),
-      downMs: this.#drawIn(weights.downMs),
+      downMs: this.#randomInRange(weights.downMs),
     }));
     this.#every(weights.pauseEveryMs, () => ({
       type: 'pause',
       node: this.#randomNode(),
-      ms: this.#drawIn(weights.pauseMs),
+      ms: this.#randomInRange(weights.pauseMs),
     }));
     this.#every(weights.stallEveryMs, () => ({
       type: 'stall',
       node: this.#randomNode(),
-      ms: this.#drawIn(weights.stallMs),
+      ms: this.#randomInRange(weights.stallMs),
     }));
     this.#every(weights.diskFailureEveryMs, () => {
-      return { type: 'diskFailure', node: this.#randomNode(), downMs: this.#drawIn(weights.downMs) };
+      return { type: 'diskFailure', node: this.#randomNode(), downMs: this.#randomInRange(weights.downMs) };
     });
     this.#every(weights.clockJumpEveryMs, () => {
-      return { type: 'clockJump', node: this.#randomNode(), ms: this.#drawIn(weights.clockJumpMs) };
+      return { type: 'clockJump', node: this.#randomNode(), ms: this.#randomInRange(weights.clockJumpMs) };
     });
     this.#loseDisks(weights.lostDiskEveryMs, (node) => {
       const fails = nextRandom(this.#random) < 0.5;
       const where = nextRandom(this.#random);
       return fails ? { type: 'diskFailure', node, downMs: Infinity } : { type: 'bitFlip', node, where };
     });
-    this.#loseDisks(weights.wipeEveryMs, (node) => ({ type: 'wipe', node, downMs: this.#drawIn(weights.downMs) }));
+    this.#loseDisks(weights.wipeEveryMs, (node) => ({
+      type: 'wipe',
+      node,
+      downMs: this.#randomInRange(weights.downMs),
+    }));
     this.#crashAfterSteps();
     return this.#faults;
   }
@@ -220,7 +228,7 @@ class Nemesis {
     let afterStep = 0;
     for (let crash = 0; crash < MAX_STEP_CRASHES; crash++) {
       afterStep += 1 + Math.floor(this.#gap(crashEverySteps));
-      this.#faults.push({ afterStep, fault: { type: 'crash', node: null, downMs: this.#drawIn(downMs) } });
+      this.#faults.push({ afterStep, fault: { type: 'crash', node: null, downMs: this.#randomInRange(downMs) } });
     }
   }
 
@@ -253,7 +261,7 @@ class Nemesis {
     return 2 * mean * nextRandom(this.#random);
   }
 
-  #drawIn([min, max]: Range): number {
+  #randomInRange([min, max]: Range): number {
     return min + nextRandom(this.#random) * (max - min);
   }
 

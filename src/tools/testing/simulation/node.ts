@@ -49,7 +49,7 @@ interface PostponedAction {
 }
 
 /** The maximum rounds of effects after one step. Beyond this, the machine is considered to loop forever. */
-const MAX_TAKES = 1000;
+const MAX_EFFECT_ROUNDS = 1000;
 const START = { type: 'start' };
 const REFUSES_TO_START = { type: 'refusesToStart' };
 const WAKE = { type: 'wake' } as const;
@@ -88,7 +88,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   /** If not `null`, the next write fails, and the node is down for this many milliseconds. */
   #failureDownMs: number | null = null;
   /** Incremented when a pause starts or ends, so it is odd during a pause. */
-  #pauses = 0;
+  #pauseGeneration = 0;
   #postponedActions: PostponedAction[] = [];
   /**
    * Whether the inputs that were queued during a pause are being processed as a batch. The machine's effects are then
@@ -139,7 +139,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   receive(from: NodeId, message: Message): void {
     if (!this.up) return;
     const input = { type: 'message', from, message } as const;
-    if (this.#pauses % 2 === 0) this.#step(input);
+    if (this.#pauseGeneration % 2 === 0) this.#step(input);
     else this.#postponedActions.push({ incarnation: this.#incarnation, action: () => this.#step(input) });
   }
 
@@ -188,7 +188,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     this.#incarnation++;
     this.#deferred = [];
     this.#postponedActions = [];
-    this.#pauses += this.#pauses % 2;
+    this.#pauseGeneration += this.#pauseGeneration % 2;
     this.#diskWorking = false;
     this.#failureDownMs = null;
     const survivedWrites = { type: 'reachedTheDisk', ...this.disk.crash(() => this.#environment.random()) };
@@ -203,17 +203,17 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   }
 
   #pause(ms: number): void {
-    if (this.#pauses % 2 === 1) return;
-    const pause = ++this.#pauses;
+    if (this.#pauseGeneration % 2 === 1) return;
+    const pause = ++this.#pauseGeneration;
     this.#environment.after(ms, () => {
-      if (this.#pauses === pause) this.#resume();
+      if (this.#pauseGeneration === pause) this.#resume();
     });
   }
 
   /** Ends a pause, and processes all queued inputs as one batch, as the real driver would. */
   #resume(): void {
-    if (this.#pauses % 2 === 0) return;
-    this.#pauses++;
+    if (this.#pauseGeneration % 2 === 0) return;
+    this.#pauseGeneration++;
     const postponed = this.#postponedActions;
     this.#postponedActions = [];
     this.#isBatching = true;
@@ -231,7 +231,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
   /** Runs an action now, defers it during a pause, or drops it if its incarnation has ended. */
   #perform(incarnation: number, action: () => void): void {
     if (!this.up || this.#incarnation !== incarnation) return;
-    if (this.#pauses % 2 === 1) this.#postponedActions.push({ incarnation, action });
+    if (this.#pauseGeneration % 2 === 1) this.#postponedActions.push({ incarnation, action });
     else action();
   }
 
@@ -250,9 +250,9 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
 
   #processEffects(): void {
     const machine = this.#machine;
-    let takes = 0;
+    let rounds = 0;
     for (let effects = machine.take(); effects !== NOTHING; effects = machine.take()) {
-      if (++takes > MAX_TAKES)
+      if (++rounds > MAX_EFFECT_ROUNDS)
         throw new InvariantViolation(`${this.id} keeps producing effects; take() must return NOTHING in the end`);
       if (effects.writes.length > 0) this.#store(effects.writes);
       for (let i = 0; i < effects.messages.length; i++) {

@@ -101,7 +101,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
   readonly #timedFaults: readonly { readonly at: number; readonly fault: Fault }[];
   readonly #stepFaults: readonly { readonly afterStep: number; readonly fault: Fault }[];
   #conditions: Conditions;
-  #nextAfterStep = 0;
+  #nextStepFaultIndex = 0;
   #healed = false;
   #now = 0;
   #steps = 0;
@@ -128,7 +128,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     for (const node of this.#nodes.values()) node.start();
     this.#stepFaults = faults.filter((timed) => 'afterStep' in timed).sort((a, b) => a.afterStep - b.afterStep);
     this.#timedFaults = faults.filter((timed) => 'at' in timed).sort((a, b) => a.at - b.at);
-    this.#nextFault(0);
+    this.#scheduleTimedFault(0);
   }
 
   /** The virtual time in milliseconds. */
@@ -230,7 +230,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
         this.#steps++;
         this.#record(node, input);
       },
-      afterStep: (node) => this.#faultAfterStep(node),
+      afterStep: (node) => this.#injectStepFaults(node),
       statusChanged: (id, up) => this.#notifyPeers(id, up),
     };
   }
@@ -242,19 +242,19 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
   }
 
   /** Schedules one fault at a time, so that the event queue stays short. */
-  #nextFault(index: number): void {
+  #scheduleTimedFault(index: number): void {
     const timed = this.#timedFaults[index];
     if (timed === undefined) return;
     const happen = (): void => {
       this.fault(timed.fault);
-      this.#nextFault(index + 1);
+      this.#scheduleTimedFault(index + 1);
     };
     this.#events.add(Math.max(checkDelay('faults', timed.at), this.#now), { fire: happen });
   }
 
-  #faultAfterStep(node: NodeId): void {
-    while ((this.#stepFaults[this.#nextAfterStep]?.afterStep ?? Infinity) <= this.#steps) {
-      this.fault(this.#stepFaults[this.#nextAfterStep++]!.fault, node);
+  #injectStepFaults(node: NodeId): void {
+    while ((this.#stepFaults[this.#nextStepFaultIndex]?.afterStep ?? Infinity) <= this.#steps) {
+      this.fault(this.#stepFaults[this.#nextStepFaultIndex++]!.fault, node);
     }
   }
 

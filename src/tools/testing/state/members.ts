@@ -60,7 +60,9 @@ export class Members<Process extends Member = Member> {
   /** The current leader: the member that a majority can reach and recognizes as leader. */
   get leader(): Process | undefined {
     return this.running.find((member) => {
-      const followers = this.#reachedBy(member).filter(({ replica }) => replica.node?.status().leader === member.id);
+      const followers = this.#reachableFrom(member).filter(
+        ({ replica }) => replica.node?.status().leader === member.id,
+      );
       return followers.includes(member) && this.#isMajority(followers);
     });
   }
@@ -149,10 +151,10 @@ export class Members<Process extends Member = Member> {
   #reachesMajority(member: Process): boolean {
     if (member.isRunning && member.replica.node === undefined)
       return member.isFrozen !== true && !this.#world.network.isIsolated(member.id);
-    return member.isRunning && this.#isMajority(this.#reachedBy(member));
+    return member.isRunning && this.#isMajority(this.#reachableFrom(member));
   }
 
-  #reachedBy(member: Process): Process[] {
+  #reachableFrom(member: Process): Process[] {
     if (member.isFrozen === true) return [];
     return this.running.filter(({ id, isFrozen }) => isFrozen !== true && this.#world.network.canReach(member.id, id));
   }

@@ -1,6 +1,6 @@
 /**
- * The virtual clocks and timer queues of a test cluster. While the cluster is idle, time jumps ahead in large steps,
- * called leaps, so that a test can cover weeks quickly.
+ * The virtual clocks and timer queues of a test cluster. Idle time is skipped in large steps, so that a test can cover
+ * weeks quickly.
  */
 import { EventQueue } from '../../../base/collections/event-queue.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
@@ -21,27 +21,26 @@ const MAINTENANCE_MS = 60_000;
 const IDLE_AFTER_TIMEOUTS = 5;
 
 /**
- * Limits a leap (a jump of the clock over idle time) to this fraction of the time that the cluster has been idle,
- * though `MAINTENANCE_MS` is always allowed. Maintenance timers that come due during a leap fire at its end, so this
- * bounds their delay.
+ * Limits one skip of idle time to this fraction of the time that the cluster has been idle, though `MAINTENANCE_MS` is
+ * always allowed. Maintenance timers that come due during a skip fire at its end, so this bounds their delay.
  */
-const LEAP_SHARE = 1 / 16;
+const MAX_SKIP_FRACTION = 1 / 16;
 
 /**
- * The value of `LEAP_SHARE` for test apps. An app's maintenance timers are paused during a leap instead of firing late,
- * so shorter leaps would gain almost no accuracy.
+ * The value of `MAX_SKIP_FRACTION` for test apps. An app's maintenance timers are paused during a skip instead of
+ * firing late, so shorter skips would gain almost no accuracy.
  */
-export const APP_LEAP_SHARE = 1;
+export const APP_MAX_SKIP_FRACTION = 1;
 
 /**
- * The virtual time of a test cluster. Unlike `VirtualClock`, it can skip idle time in one jump, called a leap. Without
- * leaps, advancing by a month would simulate 26 million heartbeats. The effect of a leap depends on the kind of timer:
+ * The virtual time of a test cluster. Unlike `VirtualClock`, it can skip idle time in one jump. Without that, advancing
+ * by a month would simulate 26 million heartbeats. The effect of a skip depends on the kind of timer:
  *
- * - Protocol timers (nodes, network, disks) are paused during a leap, as if all machines were suspended.
- * - Maintenance timers (short timers that members and clients set while the cluster is idle) fire late, when the leap
+ * - Protocol timers (nodes, network, disks) are paused during a skip, as if all machines were suspended.
+ * - Maintenance timers (short timers that members and clients set while the cluster is idle) fire late, when the skip
  *   ends.
- * - An app's short timers are paused too, so that no lease expires. A leap ends well before the app's next work is due.
- * - All other timers are exact: a leap ends before they are due.
+ * - An app's short timers are paused too, so that no lease expires. A skip ends well before the app's next work is due.
+ * - All other timers are exact: a skip ends before they are due.
  */
 export class Timeline {
   /** While true, `protocolClock` stands still and its timers do not fire, but the test's clock keeps advancing. */
@@ -50,15 +49,15 @@ export class Timeline {
   /** The total idle time that has been skipped. */
   #skippedMs = 0;
   #activeAt = 0;
-  #lastLeapEnd = 0;
+  #lastSkipEnd = 0;
   /** No idle time may be skipped before this time. */
   #busyUntil = 0;
   readonly #wallMs: number;
   readonly #electionTimeoutMs: number;
-  readonly #leapShare: number;
+  readonly #maxSkipFraction: number;
   readonly #exactTimers = new EventQueue<Timer>();
   readonly #maintenanceTimers = new EventQueue<Timer>();
-  /** The protocol timers. Their deadlines exclude the time skipped by leaps. */
+  /** The protocol timers. Their deadlines exclude the skipped idle time. */
   readonly #protocolTimers = new EventQueue<Timer>();
 
   /** The test's clock, whose timers are exact. */
@@ -108,26 +107,26 @@ export class Timeline {
       if (ms <= MAINTENANCE_MS) return this.protocolClock.after(ms, callback);
       // Stop skipping time shortly before a long timer is due. That gives the paused short timers a chance to run
       // first, such as a lease renewal that cancels this timer.
-      const cancels = [this.#preventLeapsBefore(ms, MAINTENANCE_MS), this.programClock.after(ms, callback)];
+      const cancels = [this.#preventSkipsBefore(ms, MAINTENANCE_MS), this.programClock.after(ms, callback)];
       return () => cancels.forEach((cancel) => cancel());
     },
     expectWork: (dueInMs, pollMs) => {
-      if (dueInMs < Infinity) this.#preventLeapsBefore(dueInMs + pollMs, 2 * pollMs);
+      if (dueInMs < Infinity) this.#preventSkipsBefore(dueInMs + pollMs, 2 * pollMs);
     },
   };
 
-  constructor(wallMs: number, electionTimeoutMs: number, leapShare = LEAP_SHARE) {
-    this.#leapShare = leapShare;
+  constructor(wallMs: number, electionTimeoutMs: number, maxSkipFraction = MAX_SKIP_FRACTION) {
+    this.#maxSkipFraction = maxSkipFraction;
     this.#wallMs = wallMs;
     this.#electionTimeoutMs = electionTimeoutMs;
   }
 
-  /** Records activity other than maintenance, which prevents leaps for the next few seconds. */
+  /** Records activity other than maintenance, which prevents skips for the next few seconds. */
   recordActivity(): void {
     this.#activeAt = this.#now;
   }
 
-  /** Records work by an app. This prevents leaps for a minute, so that the work's short timers are exact. */
+  /** Records work by an app. This prevents skips for a minute, so that the work's short timers are exact. */
   recordWork(): void {
     this.recordActivity();
     this.#stayBusy(MAINTENANCE_MS);
@@ -138,13 +137,13 @@ export class Timeline {
   }
 
   /** Prevents skipping time during the last `lastMs` before a deadline that is `ms` from now. */
-  #preventLeapsBefore(ms: number, lastMs: number): Cancel {
+  #preventSkipsBefore(ms: number, lastMs: number): Cancel {
     return this.clock.after(Math.max(ms - lastMs, 0), () => this.#stayBusy(Math.min(ms, lastMs)));
   }
 
   /** Fires the next timer that is due by `limit`. If there is none, moves to `limit` and returns `false`. */
-  step(limit: number, mayLeap: boolean): boolean {
-    if (mayLeap) this.#skipIdleTime(limit);
+  step(limit: number, maySkipIdleTime: boolean): boolean {
+    if (maySkipIdleTime) this.#skipIdleTime(limit);
     const protocolAt = this.isProtocolPaused ? Infinity : nextAt(this.#protocolTimers) + this.#skippedMs;
     const at = Math.min(protocolAt, nextAt(this.#exactTimers), nextAt(this.#maintenanceTimers));
     if (at === Infinity && limit === Infinity) return false;
@@ -172,13 +171,13 @@ export class Timeline {
    */
   #skipIdleTime(limit: number): void {
     const gapMs = this.#electionTimeoutMs;
-    if (!this.#isIdle || this.#now <= this.#busyUntil || this.#now - this.#lastLeapEnd < gapMs) return;
-    const longestMs = Math.max(MAINTENANCE_MS, (this.#now - this.#activeAt) * this.#leapShare);
+    if (!this.#isIdle || this.#now <= this.#busyUntil || this.#now - this.#lastSkipEnd < gapMs) return;
+    const longestMs = Math.max(MAINTENANCE_MS, (this.#now - this.#activeAt) * this.#maxSkipFraction);
     const end = Math.min(this.#now + longestMs, nextAt(this.#exactTimers) - gapMs, limit - gapMs);
     const ms = Math.floor(end - this.#now); // an integer, to add no rounding errors to the protocol's time
     if (ms < gapMs) return;
     this.#skippedMs += ms;
-    this.#lastLeapEnd = this.#now += ms;
+    this.#lastSkipEnd = this.#now += ms;
   }
 }
 

@@ -2,7 +2,7 @@ import { seededRandom, streamOf } from '../../../base/core/random.js';
 import { FaultyNetwork } from './network.js';
 import type { Settings } from './options.js';
 import { TimeDriver } from './time-driver.js';
-import { APP_LEAP_SHARE, Timeline } from './timeline.js';
+import { APP_MAX_SKIP_FRACTION, Timeline } from './timeline.js';
 
 /**
  * The simulated environment that all members and clients of one test share: the virtual clocks (`timeline`), the
@@ -17,7 +17,11 @@ export class World {
   /** @param isApp - whether to simulate an app, which gets a TCP-like network and skips idle time in larger steps */
   constructor(settings: Settings, isApp = false) {
     this.settings = settings;
-    this.timeline = new Timeline(settings.wallMs, settings.electionTimeoutMs, isApp ? APP_LEAP_SHARE : undefined);
+    this.timeline = new Timeline(
+      settings.wallMs,
+      settings.electionTimeoutMs,
+      isApp ? APP_MAX_SKIP_FRACTION : undefined,
+    );
     this.driver = new TimeDriver(this.timeline);
     this.network = new FaultyNetwork(settings.ids, this.timeline.protocolClock, this.random('network'), isApp);
   }

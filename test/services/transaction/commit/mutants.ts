@@ -162,6 +162,6 @@ export const commitMutants: readonly Mutant[] = [
     suite: 'test/services/transaction/commit/decision-log-explorer.test.ts',
     file: `${folder}/two-phase/coordinator.ts`,
     find: "this.effects.output({ type: 'record',",
-    replace: "this.effects.outputAtOnce({ type: 'record',",
+    replace: "this.effects.outputImmediately({ type: 'record',",
   },
 ];

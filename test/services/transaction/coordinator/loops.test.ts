@@ -3,7 +3,11 @@ import { resetWarnings } from '../../../../src/base/core/report.js';
 import { sleepInBackground } from '../../../../src/base/waiting/index.js';
 import { seededRandom, TimeoutError } from '../../../../src/entries/core.js';
 import { saga, type Coordinator, type StepContext, type VersionedStep } from '../../../../src/entries/transaction.js';
-import { inSlot, keyOf, slotName } from '../../../../src/services/transaction/coordinator/events.js';
+import {
+  withSlot,
+  deduplicationKeyOf,
+  eventRecordName,
+} from '../../../../src/services/transaction/coordinator/events.js';
 import { firstCalls } from '../../../../src/services/transaction/branch.js';
 import { seedsFor } from '../../../support/budget.js';
 import { catchWarnings } from '../../../support/warnings.js';
@@ -348,8 +352,8 @@ it('a step keeps its deadline through a crash in its first attempt', async () =>
 /** Stores `count` events named `mail` in one write. */
 async function storeMail(count: number): Promise<void> {
   const steps = Array.from({ length: count }, (_, index) => ({
-    name: slotName('mail', index + 1),
-    value: JSON.stringify(inSlot(index + 1, { ageMs: 0, id: `${index}`, result: '{}' })),
+    name: eventRecordName('mail', index + 1),
+    value: JSON.stringify(withSlot(index + 1, { ageMs: 0, id: `${index}`, result: '{}' })),
   }));
   await scene.store.update('t', (await advance(0)).token, { steps });
 }
@@ -615,7 +619,7 @@ it('`continueAsNew` forgets only the oldest event id beyond 1000', async () => {
       .then((id) => logStep(step, id))
       .then(() => step.continueAsNew(0)),
   );
-  const received = Array.from({ length: 1000 }, (_, id) => keyOf('mail', { id: `${id}` }));
+  const received = Array.from({ length: 1000 }, (_, id) => deduplicationKeyOf('mail', { id: `${id}` }));
   const steps = [{ name: '~run', value: JSON.stringify({ number: 1, firstToken: 1, received }) }];
   await scene.store.update('t', (await advance(0)).token, { steps });
   for (const id of ['new', 'new', '1', '0']) await coordinator.send('t', 'mail', id, { id }).then(() => advance(HOUR));

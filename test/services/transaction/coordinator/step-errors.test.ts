@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { FinalError, saga, type SagaErrorKeys, type Step } from '../../../../src/entries/transaction.js';
 import { RequestError } from '../../../../src/io/requests/request.js';
-import { isFinal, restoredError, storedError } from '../../../../src/services/transaction/coordinator/errors.js';
+import { isNonRetryable, restoredError, storedError } from '../../../../src/services/transaction/coordinator/errors.js';
 import { StepErrorCodec } from '../../../../src/services/transaction/coordinator/error-codec.js';
 import { dyingStore, Scene } from './scene.js';
 
@@ -188,7 +188,7 @@ it('bigints in inputs, results, events and errors survive a replay', async () =>
 });
 
 it.each(['queue-full', 'stream-full'])('a step is retried after %s from another member', (code) => {
-  expect(isFinal(new RequestError(code, 'full', { outcome: 'failed' }))).toBe(false);
+  expect(isNonRetryable(new RequestError(code, 'full', { outcome: 'failed' }))).toBe(false);
 });
 
 it('a listed error that exceeds the size limit is truncated and keeps its small fields', () => {

@@ -9,7 +9,7 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'an outbox sends later messages of a key whose first message is waiting',
     suite: outbox,
     file: `${folder}/message-table.ts`,
-    find: '${this.#isNotHeldBack(inRanges)}',
+    find: '${this.#keyNotBlockedSql(inRanges)}',
     replace: 'due = 0',
   },
   {

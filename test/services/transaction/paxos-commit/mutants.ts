@@ -93,7 +93,7 @@ export const paxosCommitMutants: readonly Mutant[] = [
     suite: roles,
     file: `${folder}/ending.ts`,
     find: "return sendDurably(pc, from, { type: 'ended'",
-    replace: "return sendAtOnce(pc, from, { type: 'ended'",
+    replace: "return sendImmediately(pc, from, { type: 'ended'",
   },
   {
     name: 'Paxos Commit has a participant vote again after a restart',

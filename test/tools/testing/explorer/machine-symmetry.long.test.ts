@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../../src/entries/core.js';
 import { exploreMachines, formatPath, type MachineSymmetry } from '../../../../src/entries/testing.js';
-import { renameBy } from '../../../../src/tools/testing/explorer/machine-symmetry.js';
+import { createRename } from '../../../../src/tools/testing/explorer/machine-symmetry.js';
 import { budget, isThorough } from '../../../support/budget.js';
 import { raft, serversSymmetry, type RaftModel } from '../../../stress/models/raft.js';
 import { clientsSymmetry, singleCopyRegister } from '../../../stress/models/register.js';
@@ -20,7 +20,7 @@ function permutations<T>(items: readonly T[]): readonly (readonly T[])[] {
 /** Renames every occurrence of each node `id` in a state to `names.get(id)`. */
 function renamed(model: NaiveModel, state: NaiveSystemState, names: ReadonlyMap<NodeId, NodeId>): NaiveSystemState {
   const symmetry = model.symmetry as Symmetry;
-  const rename = renameBy(names);
+  const rename = createRename(names);
   const envelope = (old: NaiveSystemState['messages'][0]): NaiveSystemState['messages'][0] => {
     const message = symmetry.message?.(old.message, rename, old) ?? rename(old.message);
     return { from: rename(old.from), to: rename(old.to), message };

@@ -7,7 +7,7 @@ import {
   type MachinesState,
   type Rename,
 } from '../../../../src/entries/testing.js';
-import { renameBy } from '../../../../src/tools/testing/explorer/machine-symmetry.js';
+import { createRename } from '../../../../src/tools/testing/explorer/machine-symmetry.js';
 
 /** The state of a node that passes a token around until some node keeps it. */
 interface Token {
@@ -134,7 +134,7 @@ it('`exploreMachines` supports zero, one or several symmetry groups', () => {
 });
 
 describe('renaming', () => {
-  const rename = renameBy(
+  const rename = createRename(
     new Map([
       ['a', 'b'],
       ['b', 'a'],

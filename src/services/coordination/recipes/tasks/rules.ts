@@ -73,7 +73,7 @@ export class TaskRules {
   async handleReminder(reminder: Reminder, signal: AbortSignal): Promise<StoredTask | boolean> {
     const table = this.#table;
     const now = table.now();
-    const task = await table.readFor(reminder, signal);
+    const task = await table.readByReminder(reminder, signal);
     const isEarly = task !== null && task.record.due > reminder.due;
     if (task?.record.state === 'waiting' && !isEarly) return task;
     if (reminder.isStart) return false; // another worker has probably claimed the task, and will delete the reminder
@@ -102,7 +102,7 @@ export class TaskRules {
   async checkLateTasks(signal: AbortSignal): Promise<void> {
     const table = this.#table;
     for (const mark of await table.lateMarks(signal)) {
-      const task = await table.readFor({ name: mark.text }, signal);
+      const task = await table.readByReminder({ name: mark.text }, signal);
       if (task?.record.state === 'running') await this.#failIfWorkerDead(task, table.reminderOf(task.record), signal);
       else await table.unmarkLate(mark, signal);
     }

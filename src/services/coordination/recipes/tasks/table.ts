@@ -111,11 +111,11 @@ export class TaskTable {
 
   /** Reads a task by its id. Returns `null` if it does not exist. @throws MalformedError */
   async read(id: string, signal?: AbortSignal): Promise<StoredTask | null> {
-    return this.readFor({ name: checkName(id) }, signal);
+    return this.readByReminder({ name: checkName(id) }, signal);
   }
 
   /** Reads the task that a reminder points to. Returns `null` if it does not exist. @throws MalformedError */
-  async readFor({ name }: Pick<Reminder, 'name'>, signal?: AbortSignal): Promise<StoredTask | null> {
+  async readByReminder({ name }: Pick<Reminder, 'name'>, signal?: AbortSignal): Promise<StoredTask | null> {
     const entry = await this.store.get(`${this.#prefix}tasks/${name}`, { signal });
     return entry === null ? null : { record: parseRecord(entry), revision: entry.revision };
   }
@@ -174,7 +174,7 @@ export class TaskTable {
    * kept if the stored task may need it too.
    */
   async #deleteUnusedReminder(reminder: Reminder, signal: AbortSignal): Promise<void> {
-    const task = await this.readFor(reminder, signal);
+    const task = await this.readByReminder(reminder, signal);
     const isObsolete = task === null || (task.record.state === 'waiting' && task.record.due !== reminder.due);
     if (isObsolete) await this.deleteReminder(reminder, task, signal);
   }

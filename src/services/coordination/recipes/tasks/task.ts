@@ -126,7 +126,7 @@ export class RunningTask implements Task {
   }
 
   /** Waits for pending checkpoints, and returns the task as last written. */
-  async settled(): Promise<StoredTask> {
+  async flushCheckpoints(): Promise<StoredTask> {
     await this.#lastWrite;
     return this.#storedTask;
   }

@@ -296,7 +296,7 @@ export class TaskWorker {
       const result = (await this.#runHandler(task)) ?? null;
       handlerSucceeded = true;
       toJson('the result', result, table.owner);
-      const stored = await task.settled();
+      const stored = await task.flushCheckpoints();
       if (task.parts !== null) await rules.split(stored, task.parts, workerEnded);
       else await rules.finish(stored, await postponedReminder, result, workerEnded);
     } catch (error) {
@@ -306,7 +306,7 @@ export class TaskWorker {
       // Record the failed attempt; this does nothing if the result was stored after all. It is retried until it
       // succeeds, because no other worker takes over a running task while this worker is alive.
       const fail = async (): Promise<void> =>
-        this.#fail(await task.settled(), await postponedReminder, error, workerEnded);
+        this.#fail(await task.flushCheckpoints(), await postponedReminder, error, workerEnded);
       const onFailure = (storeError: unknown): void => {
         report(storeError);
         // A stopping worker may give up: other workers take over the task once this worker's session has ended.

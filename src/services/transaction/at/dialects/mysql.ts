@@ -120,7 +120,7 @@ const isTimestamp = ({ type }: Column): boolean => type.startsWith('timestamp');
  * Casts a value to bytes for exact comparison. Different strings may compare equal, a `float` loses digits as a string,
  * and a local time may occur twice.
  */
-function asBytes(column: Column, value: string): string {
+function castToBytes(column: Column, value: string): string {
   if (isTimestamp(column)) return `CAST(IF(${value} + 0 = 0, 0, UNIX_TIMESTAMP(${value})) AS BINARY)`;
   return `CAST(${/^(float|double|bit)/.test(column.type) ? `${value} + 0` : value} AS BINARY)`;
 }
@@ -145,11 +145,11 @@ const guard: Dialect['guard'] = async (query, { undo, columns }, seqs) => {
 const isUnchangedSql = (columns: readonly Column[]): string =>
   joinConditions(
     columns,
-    (column) => `${asBytes(column, `OLD.${column.name}`)} <=> ${asBytes(column, `NEW.${column.name}`)}`,
+    (column) => `${castToBytes(column, `OLD.${column.name}`)} <=> ${castToBytes(column, `NEW.${column.name}`)}`,
   );
 
 /** Runs a statement in UTC, because MySQL converts a timestamp to local time and back when copying it. */
-const inUtc = (text: string): string => `
+const wrapInUtc = (text: string): string => `
   BEGIN
     DECLARE own_zone varchar(64) DEFAULT @@time_zone;
     DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET time_zone = own_zone; RESIGNAL; END;
@@ -192,13 +192,13 @@ function recordTriggerBody(table: TrackedTable, database: string, sides: readonl
       ${isUpdate ? `IF NOT (${isUnchangedSql(key)}) THEN ${takeLock('new')} END IF;` : ''}
       IF is_recorded THEN
         INSERT INTO ${log} (transaction_id, branch, table_name) VALUES (tx, @quorate_branch, ${literal(table.text)});
-        ${columns.some(isTimestamp) ? inUtc(insertImages) : insertImages}
+        ${columns.some(isTimestamp) ? wrapInUtc(insertImages) : insertImages}
       END IF;
     END IF;`;
 }
 
 /** A numeric table ID that distinguishes the table being restored from tables that its triggers write to. */
-const idOf = ({ table }: TableName): number => parseInt(digestOf(table), 16);
+const tableIdOf = ({ table }: TableName): number => parseInt(digestOf(table), 16);
 
 /** The body of the trigger that resets the restored row to its old image, overriding the user's triggers. */
 function restoreTriggerBody(table: TrackedTable): string {
@@ -207,7 +207,7 @@ function restoreTriggerBody(table: TrackedTable): string {
     const assignment = `SET NEW.${name} = ${image(old)};`;
     return markerColumn === null ? assignment : `IF ${image(markerColumn)} THEN ${assignment} END IF;`;
   });
-  return `IF @quorate_restoring = ${idOf(table)} THEN ${set.join(' ')} END IF;`;
+  return `IF @quorate_restoring = ${tableIdOf(table)} THEN ${set.join(' ')} END IF;`;
 }
 
 async function defaultDatabase(query: Query): Promise<string> {
@@ -247,7 +247,7 @@ function restore({ table, kind, at: keySide, seqs: [seq] }: RestoreStep): readon
     delete: `DELETE FROM ${sql} WHERE ${isRow}`,
   };
   return [
-    `SELECT seq, ${idOf(table)}, ${images.join(', ')} INTO @quorate_undoing, @quorate_restoring, ${variables.join(', ')}
+    `SELECT seq, ${tableIdOf(table)}, ${images.join(', ')} INTO @quorate_undoing, @quorate_restoring, ${variables.join(', ')}
      FROM ${undo} WHERE seq = ${seq!}`,
     write[kind],
     `SET ${variables.map((variable) => `${variable} = NULL`).join(', ')}`,
@@ -343,7 +343,7 @@ const logOf: Dialect['logOf'] = async (query, name) => {
 const restrictAdvice = (row: Readonly<Record<string, unknown>>): string =>
   `make ${String(row['name'])} of ${String(row['child'])} ON DELETE RESTRICT ON UPDATE RESTRICT`;
 
-const keyOf = ({ key }: TrackedTable): string => `PRIMARY KEY (${joinColumns(key, (column) => column.new)})`;
+const primaryKeySql = ({ key }: TrackedTable): string => `PRIMARY KEY (${joinColumns(key, (column) => column.new)})`;
 
 /** MariaDB and MySQL. */
 export const mysql: Dialect = {
@@ -428,19 +428,19 @@ export const mysql: Dialect = {
   createLock: (table) => [
     `CREATE TABLE ${table.lock} (${joinColumns(table.key, (column) => `${column.new} ${column.type} NOT NULL`)},
        transaction_id ${columnTypes.mysql.name} NOT NULL, branch ${columnTypes.mysql.name} NOT NULL,
-       ${keyOf(table)}, INDEX quorate_t_${table.suffix} (transaction_id, branch))`,
+       ${primaryKeySql(table)}, INDEX quorate_t_${table.suffix} (transaction_id, branch))`,
   ],
   rekeyLock(table, before) {
     const index = before.some(({ isKey }) => isKey) ? 'PRIMARY KEY' : `INDEX quorate_k_${table.suffix}`;
     const dropped = before.map(({ label }) => `DROP ${quoted('mysql', label)}`).join(', ');
     const added = joinColumns(table.key, (column) => `ADD ${column.new} ${column.type} NOT NULL`);
-    return [`ALTER TABLE ${table.lock} DROP ${index}, ${dropped}, ${added}, ADD ${keyOf(table)}`];
+    return [`ALTER TABLE ${table.lock} DROP ${index}, ${dropped}, ${added}, ADD ${primaryKeySql(table)}`];
   },
   // Replaces the old unique index with a primary key, because an insert into a unique index also locks adjacent rows.
   upgradeLock: (table, before) =>
     before.some(({ isKey }) => isKey)
       ? []
-      : [`ALTER TABLE ${table.lock} DROP INDEX quorate_k_${table.suffix}, ADD ${keyOf(table)}`],
+      : [`ALTER TABLE ${table.lock} DROP INDEX quorate_k_${table.suffix}, ADD ${primaryKeySql(table)}`],
   retype: (table, column, type, isLock) => [
     `ALTER TABLE ${table} MODIFY ${column} ${type} ${isLock ? 'NOT ' : ''}NULL`,
   ],
@@ -450,7 +450,7 @@ export const mysql: Dialect = {
   dropHelpers: () => [],
 
   fingerprint: (columns, valueOf) =>
-    `SHA2(CONCAT(${joinColumns(columns, (column) => `COALESCE(SHA2(${asBytes(column, valueOf(column))}, 256), '-')`)}), 256)`,
+    `SHA2(CONCAT(${joinColumns(columns, (column) => `COALESCE(SHA2(${castToBytes(column, valueOf(column))}, 256), '-')`)}), 256)`,
   guard,
   suspend: () => null,
   restore,

@@ -22,7 +22,7 @@ export class ThreePhaseCoordinator extends Role<
     const { maxTransactions: limit } = this.options;
     if (coordinated[transaction] !== undefined) return;
     if (Object.keys(coordinated).length >= limit) {
-      return this.effects.outputAtOnce({ type: 'refused', transaction, limit });
+      return this.effects.outputImmediately({ type: 'refused', transaction, limit });
     }
     coordinated[transaction] = { attempt, participants, phase: 'voting', reached: [], rounds: 0 };
     this.#sendRequests(transaction);
@@ -70,7 +70,7 @@ export class ThreePhaseCoordinator extends Role<
    * abort on its own. If no vote has arrived, it ends this attempt without answering the caller, because an earlier
    * attempt may have committed.
    */
-  round(): void {
+  onRetryRound(): void {
     for (const [transaction, entry] of Object.entries(this.state.coordinated)) {
       const rounds = entry.rounds++;
       // The request was sent less than one retry interval ago.
@@ -86,7 +86,7 @@ export class ThreePhaseCoordinator extends Role<
     const { attempt, participants, phase, reached } = this.state.coordinated[transaction]!;
     for (const id of participants) {
       if (reached.includes(id)) continue;
-      if (phase === 'voting') this.effects.sendAtOnce(id, { type: 'prepare', transaction, attempt, participants });
+      if (phase === 'voting') this.effects.sendImmediately(id, { type: 'prepare', transaction, attempt, participants });
       else this.effects.send(id, { type: 'pre', transaction, attempt, decision: 'committed' });
     }
   }

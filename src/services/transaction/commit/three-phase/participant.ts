@@ -39,7 +39,7 @@ export class ThreePhaseParticipant extends Role<
     } else if (entry === undefined) {
       if (Object.keys(this.state.joined).length >= this.options.maxTransactions) return vote('no');
       this.state.joined[transaction] = participantEntry({ attempt, participants }, 'preparing', from);
-      this.effects.outputAtOnce({ type: 'prepare', transaction });
+      this.effects.outputImmediately({ type: 'prepare', transaction });
     } else if (isDecided(entry.phase)) {
       this.effects.send(from, { type: 'standing', transaction, attempt, standing: entry.phase });
     } else if (entry.attempt !== attempt) {
@@ -49,7 +49,7 @@ export class ThreePhaseParticipant extends Role<
   }
 
   /** Handles the local resource's vote. A `read-only` vote counts as `yes`, so the node takes part to the end. */
-  voted(transaction: string, vote: Vote): void {
+  onLocalVote(transaction: string, vote: Vote): void {
     const entry = this.state.joined[transaction];
     if (entry?.phase !== 'preparing') return;
     const { attempt, coordinator } = entry;
@@ -58,7 +58,7 @@ export class ThreePhaseParticipant extends Role<
       // Do not journal the abort: the vote request may be a delayed duplicate for a transaction that has already
       // committed and been cleaned up.
       delete this.state.joined[transaction];
-      this.effects.outputAtOnce({ type: 'end', transaction, decision: 'aborted' });
+      this.effects.outputImmediately({ type: 'end', transaction, decision: 'aborted' });
     }
     this.effects.send(coordinator, { type: 'vote', transaction, attempt, vote: vote === 'no' ? 'no' : 'yes' });
   }
@@ -78,7 +78,7 @@ export class ThreePhaseParticipant extends Role<
     // Abort even an unknown transaction: the local resource may have done work for it although the vote request never
     // arrived.
     if (entry === undefined && decision === 'aborted')
-      this.effects.outputAtOnce({ type: 'end', transaction, decision });
+      this.effects.outputImmediately({ type: 'end', transaction, decision });
   }
 
   /** Handles a poll from a participant that is in doubt, or is checking whether it can forget the transaction. */
@@ -117,22 +117,22 @@ export class ThreePhaseParticipant extends Role<
   }
 
   /** Called when the local resource has committed or aborted. */
-  ended(transaction: string, heuristic: HeuristicOutcome | null): void {
+  onLocalEnd(transaction: string, heuristic: HeuristicOutcome | null): void {
     const entry = this.state.joined[transaction];
     if (!entry?.isEnding || !isDecided(entry.phase)) return;
     entry.isEnding = false;
     if (heuristic === null) return;
     const report = { transaction, participant: this.state.id, decision: entry.phase, outcome: heuristic };
-    this.effects.outputAtOnce({ type: 'heuristic', report });
+    this.effects.outputImmediately({ type: 'heuristic', report });
   }
 
   /**
    * Handles a transaction that the resource had prepared at startup. Without a journal record the node never voted, so
    * it aborts.
    */
-  found(transaction: string): void {
+  onRecovered(transaction: string): void {
     if (this.state.joined[transaction] !== undefined) return;
-    this.effects.outputAtOnce({ type: 'end', transaction, decision: 'aborted' });
+    this.effects.outputImmediately({ type: 'end', transaction, decision: 'aborted' });
   }
 
   /** Reapplies the decisions in the journal, because the resource may not have carried them out before the restart. */
@@ -147,7 +147,7 @@ export class ThreePhaseParticipant extends Role<
    * Runs the termination protocol for transactions whose coordinator is silent, and polls whether decided transactions
    * can be forgotten.
    */
-  round(): void {
+  onRetryRound(): void {
     const { maxRounds } = this.options;
     for (const [transaction, entry] of Object.entries(this.state.joined)) {
       const { phase, isEnding, rounds } = entry;

@@ -114,8 +114,8 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     }
     // A remote participant has already made the commit durable, so only a local commit waits for the disk.
     if (from === this.state.id) this.#answerCaller(transaction, 'committed');
-    else this.effects.outputAtOnce({ type: 'decided', transaction, decision: 'committed' });
-    this.effects.sendAtOnce(from, { type: 'settled', transactions: [transaction] });
+    else this.effects.outputImmediately({ type: 'decided', transaction, decision: 'committed' });
+    this.effects.sendImmediately(from, { type: 'settled', transactions: [transaction] });
   }
 
   /** Handles a participant's acknowledgement of a commit, or its report of a heuristic outcome. */
@@ -123,14 +123,14 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     const { transaction, attempt, decision, heuristic } = ack;
     if (heuristic !== null) {
       const report = { transaction, participant: from, decision, outcome: heuristic };
-      this.effects.outputAtOnce({ type: 'heuristic', report });
+      this.effects.outputImmediately({ type: 'heuristic', report });
     }
     const entry = this.#find({ transaction, attempt });
     if (entry?.phase !== 'committing') return;
     entry.waiting = entry.waiting.filter((id) => id !== from);
     if (entry.waiting.length > 0) return;
     this.effects.write({ type: 'ended', transaction, attempt });
-    if (this.options.decisions !== null) this.effects.outputAtOnce({ type: 'forget', transaction });
+    if (this.options.decisions !== null) this.effects.outputImmediately({ type: 'forget', transaction });
     finishCommit(this.state, { transaction, attempt });
     this.#openCount--;
   }
@@ -139,7 +139,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
    * Handles the winning decision from the decision log, which may be another coordinator's. This node carries out a
    * commit no matter which node began it.
    */
-  recorded({ transaction, attempt, decision, participants }: CommitCommand & { type: 'recorded' }): void {
+  onDecisionRecorded({ transaction, attempt, decision, participants }: CommitCommand & { type: 'recorded' }): void {
     const entry = this.state.coordinated[transaction];
     if (entry?.phase === 'committing') return;
     if (entry !== undefined && (decision === 'committed' || entry.attempt === attempt)) this.#remove(transaction);
@@ -160,10 +160,10 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     }
     const isCommitted = entry !== undefined || committedAttempt(this.state, transaction) === attempt;
     if (!isCommitted && mayBeInLog(this.state, attempt)) {
-      return this.effects.outputAtOnce({ type: 'logMissing', transaction, participant: from });
+      return this.effects.outputImmediately({ type: 'logMissing', transaction, participant: from });
     }
     if (!isCommitted && isOfAnotherJournal(attempt, this.state.journal)) {
-      this.effects.outputAtOnce({ type: 'decisionLost', transaction, participant: from });
+      this.effects.outputImmediately({ type: 'decisionLost', transaction, participant: from });
     }
     this.#sendDecision(from, { transaction, attempt }, isCommitted ? 'committed' : 'aborted');
   }
@@ -174,7 +174,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   }
 
   /** Resends unanswered messages, and times out participants that do not vote. */
-  round(): void {
+  onRetryRound(): void {
     const { maxRounds } = this.options;
     for (const [transaction, entry] of Object.entries(this.state.coordinated)) {
       const { attempt, phase, rounds, waiting, participants } = entry;
@@ -204,7 +204,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   }
 
   #askForVotes(attempt: Attempt, participants: readonly NodeId[], recipients: readonly NodeId[]): void {
-    const send = this.isStoringIdentity ? 'send' : 'sendAtOnce';
+    const send = this.isStoringIdentity ? 'send' : 'sendImmediately';
     for (const id of recipients) this.effects[send](id, { type: 'prepare', ...attempt, participants });
   }
 
@@ -270,12 +270,12 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   #sendDecision(to: NodeId, attempt: Attempt, decision: CommitDecision): void {
     const message = { type: 'decision', ...attempt, decision } as const;
     if (decision === 'committed') this.effects.send(to, message);
-    else this.effects.sendAtOnce(to, message);
+    else this.effects.sendImmediately(to, message);
   }
 
   #answerCaller(transaction: string, decision: CommitDecision): void {
     const answer = { type: 'decided', transaction, decision } as const;
     if (decision === 'committed') this.effects.output(answer);
-    else this.effects.outputAtOnce(answer);
+    else this.effects.outputImmediately(answer);
   }
 }

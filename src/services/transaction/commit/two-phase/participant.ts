@@ -38,7 +38,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     if (entry?.phase === 'preparing' && isSoleParticipant(entry)) return; // an earlier attempt may still commit
     if (entry === undefined && !this.#isFull && !this.#hasFinished(transaction)) {
       this.#join(transaction, participantEntry({ attempt, coordinator }, 'preparing', participants));
-      this.effects.outputAtOnce({ type: 'prepare', transaction });
+      this.effects.outputImmediately({ type: 'prepare', transaction });
     } else if (entry?.phase === 'committed' && participants.length === 1) {
       this.effects.send(coordinator, { type: 'committed', transaction, attempt: entry.attempt });
     } else if (entry?.attempt !== attempt || entry.phase === 'refused' || entry.phase === 'aborted') {
@@ -49,7 +49,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   }
 
   /** Handles the local resource's vote. */
-  voted(transaction: string, vote: Vote): void {
+  onLocalVote(transaction: string, vote: Vote): void {
     const entry = this.state.joined[transaction];
     if (entry?.phase !== 'preparing') return;
     const { attempt, coordinator, participants } = entry;
@@ -92,7 +92,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   }
 
   /** Called when the local resource has committed or aborted. */
-  ended(transaction: string, heuristic: HeuristicOutcome | null): void {
+  onLocalEnd(transaction: string, heuristic: HeuristicOutcome | null): void {
     const entry = this.state.joined[transaction];
     if (!entry?.isEnding) return;
     entry.isEnding = false;
@@ -124,7 +124,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
    * Handles a transaction that the resource had prepared at startup. Without a journal record the node never voted, so
    * it aborts.
    */
-  found(transaction: string): void {
+  onRecovered(transaction: string): void {
     const { joined: entries, id } = this.state;
     const phase = entries[transaction]?.phase;
     if (phase === 'prepared' || phase === 'committed') return;
@@ -144,7 +144,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
    * Requests the decisions of in-doubt transactions, and asks the coordinators which finished transactions can be
    * forgotten.
    */
-  round(): void {
+  onRetryRound(): void {
     const finished = new Map<NodeId, string[]>();
     for (const [transaction, entry] of Object.entries(this.state.joined)) {
       const { phase, isEnding, rounds, attempt, coordinator } = entry;
@@ -160,7 +160,10 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     }
     for (const [coordinator, transactions] of finished) {
       for (let i = 0; i < transactions.length; i += MAX_SETTLED) {
-        this.effects.sendAtOnce(coordinator, { type: 'settle', transactions: transactions.slice(i, i + MAX_SETTLED) });
+        this.effects.sendImmediately(coordinator, {
+          type: 'settle',
+          transactions: transactions.slice(i, i + MAX_SETTLED),
+        });
       }
     }
   }
@@ -255,7 +258,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     // A commit that this node decided, as the coordinator or the only participant, may not be durable yet.
     const isLocalDecision = isSoleParticipant(entry) || entry.coordinator === this.state.id;
     if (isLocalDecision && decision === 'committed') this.effects.output(output);
-    else this.effects.outputAtOnce(output);
+    else this.effects.outputImmediately(output);
   }
 
   #acknowledge(transaction: string, entry: TwoPhaseParticipantEntry, heuristic: HeuristicOutcome | null): void {
@@ -282,7 +285,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     const others = rounds < maxRounds ? [] : [...participants, ...coordinators];
     const inquiry = { type: 'ask', transaction, attempt, coordinator } as const;
     for (const id of new Set([coordinator, ...others])) {
-      if (id !== this.state.id || id === coordinator) this.effects.sendAtOnce(id, inquiry);
+      if (id !== this.state.id || id === coordinator) this.effects.sendImmediately(id, inquiry);
     }
   }
 }

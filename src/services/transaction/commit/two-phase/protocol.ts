@@ -148,7 +148,7 @@ class TwoPhaseMachine extends LoopingMachine<TwoPhaseMessage, TwoPhaseRecord, Tw
         break;
       case 'settle': {
         const transactions = this.coordination.filterFinished(message.transactions);
-        if (transactions.length > 0) this.effects.sendAtOnce(from, { type: 'settled', transactions });
+        if (transactions.length > 0) this.effects.sendImmediately(from, { type: 'settled', transactions });
         break;
       }
       case 'settled':
