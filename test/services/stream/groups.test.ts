@@ -313,7 +313,7 @@ describe('partition ownership', () => {
     expect(seen).toHaveLength(19);
   });
 
-  it('a closing consumer first finishes all records before the last completed record', async () => {
+  it('on close, finishes the slow records that precede an already completed one, and commits past all of them', async () => {
     const { world, stream, consume, offset } = await numberStream(5, 1);
     await world.end(stream.append({ key: 'quick', data: -1 }));
     const consumer = consume((n) => n >= 0 && world.sleep(100));

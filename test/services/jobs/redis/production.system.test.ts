@@ -117,15 +117,19 @@ describe.runIf(isInstalled('redis'))('the Redis job engine', () => {
     [null, 1],
     [{}, 0],
     [{ keepsDead: true }, 1],
-  ] as const)('evicts cancelled jobs at `maxmemory` only if a claim permits it: %j', async (keep, dead) => {
-    const { server, jobs, queue } = await start();
-    await queue.cancel((await queue.add(0)).id);
-    if (keep) await jobs.engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 1000, limits: {}, ...keep });
-    await server.call('CONFIG', 'SET', 'maxmemory', '1');
-    await expect(queue.add(1)).rejects.toMatchObject({ code: 'queue-full' });
-    const onCancelled = (count: number) => expect(count).toBe(1);
-    expect(await jobs.engine.sweep('q', { state: 'dead', maxAgeMs: 0, maxCount: 0 }, { onCancelled })).toBe(dead);
-  });
+  ] as const)(
+    'at `maxmemory`, evicts a cancelled job only after a claim without `keepsDead` (claim options: %j)',
+    async (keep, dead) => {
+      const { server, jobs, queue } = await start();
+      await queue.cancel((await queue.add(0)).id);
+      if (keep)
+        await jobs.engine.claim('q', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 1000, limits: {}, ...keep });
+      await server.call('CONFIG', 'SET', 'maxmemory', '1');
+      await expect(queue.add(1)).rejects.toMatchObject({ code: 'queue-full' });
+      const onCancelled = (count: number) => expect(count).toBe(1);
+      expect(await jobs.engine.sweep('q', { state: 'dead', maxAgeMs: 0, maxCount: 0 }, { onCancelled })).toBe(dead);
+    },
+  );
 
   it('evicts cancelled jobs before recent results, even if 1,000 failed jobs precede them', async () => {
     const { server, jobs, queue } = await start();
