@@ -59,7 +59,7 @@ export class PrefetchBuffer {
   /** The waiters that need a new deadline. */
   readonly #newWaiters: Waiter[] = [];
   /** The start time of each run that has a slot. */
-  readonly #running = new Map<JobRun, number>();
+  readonly #startTimes = new Map<JobRun, number>();
   #averageMs: number | undefined;
   #limit = Infinity;
   /** How long the last claim took. */
@@ -106,9 +106,9 @@ export class PrefetchBuffer {
 
   /** Frees the slot of a run, if it has one. */
   leave(run: JobRun): void {
-    const startedAt = this.#running.get(run);
+    const startedAt = this.#startTimes.get(run);
     if (startedAt === undefined) return;
-    this.#running.delete(run);
+    this.#startTimes.delete(run);
     const ms = this.#clock.now() - startedAt;
     this.#averageMs = ms * SMOOTHING + (this.#averageMs ?? ms) * (1 - SMOOTHING);
     // Cap the claim's duration, so that one slow claim does not inflate the limit. While it is pending, the worker can
@@ -151,8 +151,8 @@ export class PrefetchBuffer {
     for (const waiter of this.#newWaiters.splice(0)) waiter.deadline = now + MAX_PREFETCH_MS;
     for (const [run, { deadline }] of this.#waiting) {
       if (now >= deadline) return this.#timeOut();
-      if (this.#running.size >= this.#slots) return this.#checkAfter(deadline - now);
-      this.#running.set(run, now);
+      if (this.#startTimes.size >= this.#slots) return this.#checkAfter(deadline - now);
+      this.#startTimes.set(run, now);
       this.#endWait(run, { hasSlot: true });
     }
   }

@@ -39,7 +39,7 @@ export class AppliedPosition {
         this.#listeners.add(wrapper);
         return () => void this.#listeners.delete(wrapper);
       },
-      endOf: (_, epoch) => this.#endOf(this.#state!, epoch),
+      endOf: (_, epoch) => this.#lastIndexOfEpoch(this.#state!, epoch),
     };
   }
 
@@ -47,7 +47,7 @@ export class AppliedPosition {
    * The last index of an epoch. Returns 0 if neither the log nor the store's epoch record has the epoch: it left no
    * entries, or is too old to be listed.
    */
-  #endOf(state: PrimaryBackupState, epoch: number): number {
+  #lastIndexOfEpoch(state: PrimaryBackupState, epoch: number): number {
     const end = endOfEpoch(state, epoch);
     if (end !== undefined || knowsEpochEnds(state)) return end ?? 0;
     throw new QuorateError(

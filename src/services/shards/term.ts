@@ -81,7 +81,7 @@ export class SessionMembership {
   /** When the current attempt at each shard began. */
   readonly #attemptStarts = new Map<number, number>();
   /** The member keys that earlier runs of this server seem to have left behind. */
-  #predecessors: { readonly term: string; readonly revision: bigint }[] | undefined;
+  #staleMemberKeys: { readonly term: string; readonly revision: bigint }[] | undefined;
   #isLeaving = false;
 
   constructor(settings: MembershipSettings, session: Session, record: ShardMemberRecord) {
@@ -207,13 +207,13 @@ export class SessionMembership {
    */
   #evictPredecessors(): StoreWrite[] {
     const { members } = this.#settings.view;
-    this.#predecessors ??= [...members.values()].filter(({ id, address, prefers }) => {
+    this.#staleMemberKeys ??= [...members.values()].filter(({ id, address, prefers }) => {
       const [isSameId, isSameAddress] = [id === this.record.id, address !== null && address === this.record.address];
       // The match may be a live process. With an older protocol version, deleting its key would restart its shards, so
       // both the id and the address must match.
       return isCurrent(prefers) ? isSameId || isSameAddress : isSameId && isSameAddress;
     });
-    return this.#predecessors
+    return this.#staleMemberKeys
       .filter(({ term, revision }) => members.get(term)?.revision === revision)
       .map(({ term, revision }) => this.#delete(`members/${term}`, { ifRevision: revision }));
   }

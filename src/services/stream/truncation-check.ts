@@ -39,7 +39,7 @@ export class TruncationCheck {
   readonly #isEnabled: boolean;
   readonly #histories = new Map<number, ReadHistory>();
   /** By partition: the id of the group's last seek. */
-  readonly #seeks = new Map<number, string | undefined>();
+  readonly #lastSeekIds = new Map<number, string | undefined>();
 
   constructor({ caps }: StreamEngine, info: StreamInfo) {
     this.#info = info;
@@ -48,8 +48,8 @@ export class TruncationCheck {
 
   /** Resumes at a stored position, which follows the record `last`. A seek discards the earlier read history. */
   resume(partition: number, from: number, last: Fingerprint | undefined, seek: string | undefined): void {
-    if (this.#histories.get(partition)?.next === from && this.#seeks.get(partition) === seek) return;
-    this.#seeks.set(partition, seek);
+    if (this.#histories.get(partition)?.next === from && this.#lastSeekIds.get(partition) === seek) return;
+    this.#lastSeekIds.set(partition, seek);
     this.#histories.set(partition, { first: from, next: from, checkpoints: last === undefined ? [] : [last] });
   }
 

@@ -72,7 +72,7 @@ export class Handler {
     const file = pageFile(path);
     if (file !== null) return respond(200, file.type, file.text);
     if (path === '/metrics') return this.#metrics(request);
-    if (path === '/events') return this.#events(request);
+    if (path === '/events') return this.#serveEvents(request);
     return this.#api(request, path);
   }
 
@@ -95,7 +95,7 @@ export class Handler {
   }
 
   /** Serves an event stream if the client accepts one, and otherwise the retained events as JSON. */
-  async #events({ headers, signal }: Request): Promise<Response> {
+  async #serveEvents({ headers, signal }: Request): Promise<Response> {
     const { api, events, streams } = this.#deps;
     try {
       await api.authorize(headers.get('authorization'));

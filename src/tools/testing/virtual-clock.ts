@@ -37,7 +37,7 @@ const MAX_TURNS = 250_000;
 export class VirtualClock implements Clock {
   #now: number;
   /** Counts the uses of this clock, which indicate that code is still running. */
-  #uses = 0;
+  #useCount = 0;
   readonly #timers = new EventQueue<Timer>();
   readonly #soon = new EventQueue<Timer>();
   readonly #wallOffset: number;
@@ -53,12 +53,12 @@ export class VirtualClock implements Clock {
   }
 
   now(): number {
-    this.#uses++;
+    this.#useCount++;
     return this.#now;
   }
 
   wall(): number {
-    this.#uses++;
+    this.#useCount++;
     return this.#now + this.#wallOffset;
   }
 
@@ -67,7 +67,7 @@ export class VirtualClock implements Clock {
    * @throws InvalidOptionError
    */
   after(ms: number, callback: () => void): Cancel {
-    this.#uses++;
+    this.#useCount++;
     const timer: Timer = { callback };
     this.#timers.add(this.#now + Math.max(checkDelay('ms', ms), 0), timer);
     return () => {
@@ -77,7 +77,7 @@ export class VirtualClock implements Clock {
 
   /** Calls `callback` in a microtask, or sooner if the time is moved: always before any time has passed. */
   soon(callback: () => void): void {
-    this.#uses++;
+    this.#useCount++;
     const call: Timer = { callback };
     this.#soon.add(0, call);
     inMicrotask(() => call.callback !== null && this.#callSoon());
@@ -122,9 +122,9 @@ export class VirtualClock implements Clock {
   async #settle(maxTurns: number): Promise<boolean> {
     for (let turn = 0, idleAt = MIN_TURNS; turn < idleAt; turn++) {
       if (turn === maxTurns) return false;
-      const uses = this.#uses;
+      const uses = this.#useCount;
       await Promise.resolve();
-      if (this.#uses !== uses) idleAt = turn + QUIET_TURNS;
+      if (this.#useCount !== uses) idleAt = turn + QUIET_TURNS;
     }
     return true;
   }

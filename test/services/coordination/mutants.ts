@@ -206,7 +206,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'renews a lease whose expiry is already proposed',
     suite: leases,
     file: 'services/coordination/embedded/lease-keeper.ts',
-    find: 'ttlMs === 0 || this.#due.has(id)',
+    find: 'ttlMs === 0 || this.#expiredLeases.has(id)',
     replace: 'ttlMs === 0',
   },
   {
@@ -318,8 +318,8 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'ending a watch stops events for another watch with the same prefix length',
     suite: 'test/services/coordination/embedded/watches.test.ts',
     file: 'services/coordination/embedded/range-index.ts',
-    find: 'if (remaining === 0) this.#lengths',
-    replace: 'if (remaining <= 1) this.#lengths',
+    find: 'if (remaining === 0) this.#groupCountByPrefixLength',
+    replace: 'if (remaining <= 1) this.#groupCountByPrefixLength',
   },
   {
     name: 'a fence forgets its cluster after a token without one',

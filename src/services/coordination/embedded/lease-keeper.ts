@@ -35,7 +35,7 @@ export class LeaseKeeper {
   readonly #expiries = new Map<string, number>();
   readonly #deadlines: Deadlines<string>;
   /** Expired leases that have yet to be removed through the log. */
-  readonly #due = new Set<string>();
+  readonly #expiredLeases = new Set<string>();
   /**
    * The lease epoch, which authorizes this member to expire leases, or `null` while it is not the leader. The `keep`
    * command starts a new epoch, and the state stores the current epoch as `keeper`.
@@ -95,7 +95,7 @@ export class LeaseKeeper {
     this.#lastLease = 0;
     this.#isExpiring = false;
     this.#expiries.clear();
-    this.#due.clear();
+    this.#expiredLeases.clear();
     this.#deadlines.close();
   }
 
@@ -147,7 +147,7 @@ export class LeaseKeeper {
     await this.#confirmLeadership();
     return this.#replica.local.ttls(ids).map((ttlMs, index) => {
       const id = ids[index]!;
-      if (ttlMs === 0 || this.#due.has(id)) return 0;
+      if (ttlMs === 0 || this.#expiredLeases.has(id)) return 0;
       this.#extend(id, Math.max(now + ttlMs, this.#expiries.get(id) ?? 0));
       return ttlMs;
     });
@@ -166,7 +166,7 @@ export class LeaseKeeper {
 
   #expire(id: string): void {
     this.#expiries.delete(id);
-    this.#due.add(id);
+    this.#expiredLeases.add(id);
     if (!this.#isExpiring) void this.#expireDue();
   }
 
@@ -176,12 +176,12 @@ export class LeaseKeeper {
     const isStillLeader = (): boolean => generation === this.#generation && this.#epoch !== null;
     this.#isExpiring = true;
     await Promise.resolve(); // batch the leases that expire in the same tick
-    while (isStillLeader() && this.#due.size > 0) {
+    while (isStillLeader() && this.#expiredLeases.size > 0) {
       await this.#retry(async () => {
         if (!isStillLeader()) return;
-        const ids = [...this.#due].slice(0, MAX_BATCH);
+        const ids = [...this.#expiredLeases].slice(0, MAX_BATCH);
         await this.#options.maintenance.expire(epoch!, ids);
-        if (isStillLeader()) for (const id of ids) this.#due.delete(id);
+        if (isStillLeader()) for (const id of ids) this.#expiredLeases.delete(id);
       });
     }
     if (isStillLeader()) this.#isExpiring = false;

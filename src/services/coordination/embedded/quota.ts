@@ -66,7 +66,7 @@ export interface StoreQuotaOptions {
  */
 export class StoreQuota {
   readonly #options: StoreQuotaOptions;
-  readonly #laneOf: (bytes: number) => WriteLane;
+  readonly #writeQueueFor: (bytes: number) => WriteLane;
   /**
    * The lane of each session's last queued command. The session's next command uses the same lane, to preserve order.
    */
@@ -79,7 +79,7 @@ export class StoreQuota {
   constructor(options: StoreQuotaOptions) {
     const windowBytes = Math.min(WINDOW_BYTES, options.limit.budgetBytes);
     this.#options = options;
-    this.#laneOf = lanesBySize(windowBytes, windowBytes);
+    this.#writeQueueFor = lanesBySize(windowBytes, windowBytes);
   }
 
   /** Invalidates the cached store size. Call it each time the member has applied log entries. */
@@ -90,7 +90,7 @@ export class StoreQuota {
   /** Proposes a client's command or batch, or rejects with `store-full` or `overloaded`. */
   admit(command: Uint8Array, propose: () => Promise<CommandAnswer>): Promise<CommandAnswer> {
     const { limit, isLeader, decodeNewCalls } = this.#options;
-    const laneForSize = this.#laneOf(command.length);
+    const laneForSize = this.#writeQueueFor(command.length);
     // The session matters only for ordering queued commands, so skip parsing it when nothing is or will be queued.
     const session = laneForSize.hasCapacity && this.#lastQueued.size === 0 ? undefined : sessionOf(command);
     const previous = this.#lastQueued.get(session);

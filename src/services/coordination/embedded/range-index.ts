@@ -10,9 +10,9 @@ type Keyed = readonly [key: string, ...unknown[]];
  */
 export class RangeIndex<Range extends KeyRange> {
   /** Single-key and prefix ranges, grouped by the prefix that their keys share. All other ranges are under `''`. */
-  readonly #groups = new Map<string, Set<Range>>();
+  readonly #rangesByPrefix = new Map<string, Set<Range>>();
   /** The number of groups for each prefix length. */
-  readonly #lengths = new Map<number, number>();
+  readonly #groupCountByPrefixLength = new Map<number, number>();
   #size = 0;
 
   get size(): number {
@@ -20,34 +20,35 @@ export class RangeIndex<Range extends KeyRange> {
   }
 
   has(range: Range): boolean {
-    return this.#groups.get(commonPrefix(range))?.has(range) === true;
+    return this.#rangesByPrefix.get(commonPrefix(range))?.has(range) === true;
   }
 
   /** Adds a range, which must not be in the set yet. */
   add(range: Range): void {
     const prefix = commonPrefix(range);
-    const group = this.#groups.get(prefix) ?? new Set();
-    if (group.size === 0) this.#groups.set(prefix, group);
-    if (group.size === 0) this.#lengths.set(prefix.length, (this.#lengths.get(prefix.length) ?? 0) + 1);
+    const group = this.#rangesByPrefix.get(prefix) ?? new Set();
+    if (group.size === 0) this.#rangesByPrefix.set(prefix, group);
+    if (group.size === 0)
+      this.#groupCountByPrefixLength.set(prefix.length, (this.#groupCountByPrefixLength.get(prefix.length) ?? 0) + 1);
     group.add(range);
     this.#size++;
   }
 
   delete(range: Range): void {
     const prefix = commonPrefix(range);
-    const group = this.#groups.get(prefix);
+    const group = this.#rangesByPrefix.get(prefix);
     if (group?.delete(range) !== true) return;
     this.#size--;
     if (group.size > 0) return;
-    this.#groups.delete(prefix);
-    const remaining = this.#lengths.get(prefix.length)! - 1;
-    if (remaining === 0) this.#lengths.delete(prefix.length);
-    else this.#lengths.set(prefix.length, remaining);
+    this.#rangesByPrefix.delete(prefix);
+    const remaining = this.#groupCountByPrefixLength.get(prefix.length)! - 1;
+    if (remaining === 0) this.#groupCountByPrefixLength.delete(prefix.length);
+    else this.#groupCountByPrefixLength.set(prefix.length, remaining);
   }
 
   /** Returns a copy, so the set may change during iteration. */
   all(): Range[] {
-    return [...this.#groups.values()].flatMap((group) => [...group]);
+    return [...this.#rangesByPrefix.values()].flatMap((group) => [...group]);
   }
 
   /**
@@ -75,8 +76,8 @@ export class RangeIndex<Range extends KeyRange> {
     const found = new Map<Set<Range>, Change[]>();
     for (const change of changes) {
       const [key] = change;
-      for (const length of this.#lengths.keys()) {
-        const group = length > key.length ? undefined : this.#groups.get(key.slice(0, length));
+      for (const length of this.#groupCountByPrefixLength.keys()) {
+        const group = length > key.length ? undefined : this.#rangesByPrefix.get(key.slice(0, length));
         if (group === undefined) continue;
         const candidates = found.get(group);
         if (candidates === undefined) found.set(group, [change]);

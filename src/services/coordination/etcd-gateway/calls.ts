@@ -54,20 +54,20 @@ export class EtcdCalls {
    * The store's commands and queries, with linearizable reads. Cached, because creating this object costs more than a
    * call.
    */
-  readonly #linearizable: StoreCalls;
+  readonly #linearizableCalls: StoreCalls;
   readonly #local: StoreCalls;
   /**
    * Picks the queue (lane) for a write by its size. All etcd clients write through one session of the store, which
    * limits its in-flight bytes. The lanes together stay below that limit, so small writes are never stuck behind large
    * ones in the session.
    */
-  readonly #laneOf = lanesBySize(MIB, 3 * MIB);
+  readonly #writeQueueFor = lanesBySize(MIB, 3 * MIB);
 
   /** @throws QuorateError with code `not-supported` for a store that is not embedded */
   constructor(store: CoordinationStore) {
     this.#store = store;
     this.#access = accessOf(store);
-    this.#linearizable = this.#access.with({});
+    this.#linearizableCalls = this.#access.with({});
     this.#local = this.#access.with({ reads: 'local' });
     this.feed = new WatchFeed(store);
   }
@@ -82,7 +82,7 @@ export class EtcdCalls {
     handle: () => Promise<Result>,
   ): Promise<Result> {
     if (bytes <= TINY_BYTES) return handle();
-    const lane = this.#laneOf(bytes);
+    const lane = this.#writeQueueFor(bytes);
     if (lane.hasCapacity) return lane.run(bytes, handle);
     if (lane.bytes >= MAX_LANE_BYTES)
       return Promise.reject(new OverloadedError('the size of waiting requests in bytes', MAX_LANE_BYTES));
@@ -114,7 +114,7 @@ export class EtcdCalls {
     const { key, value, lease, withPrevious } = operation;
     if (value === null || lease === null || withPrevious) return this.#runSingle(operation);
     checkBytes(key.length + value.length);
-    return responseAt(await this.#linearizable.put(key, value, lease));
+    return responseAt(await this.#linearizableCalls.put(key, value, lease));
   }
 
   async deleteRange(fields: Fields): Promise<EtcdResponse> {
@@ -122,18 +122,18 @@ export class EtcdCalls {
   }
 
   async txn(fields: Fields): Promise<EtcdResponse> {
-    return fromTransaction(await runTransaction(this.#store, this.#linearizable, toTransaction(fields)));
+    return fromTransaction(await runTransaction(this.#store, this.#linearizableCalls, toTransaction(fields)));
   }
 
   async compact(fields: Fields): Promise<EtcdResponse> {
     const revision = fields.number('revision');
-    const head = await this.#linearizable.head();
+    const head = await this.#linearizableCalls.head();
     if (revision === compactionRevision(head) && revision > 0)
       throw new QuorateError('compacted', 'it is compacted already');
     checkReadable(head, revision);
     // In etcd, a watch can still start at the compacted revision. Keep that revision's changes by compacting only up to
     // the one before it.
-    if (revision - 1 > FIRST_REVISION) await this.#linearizable.compact(revision - 1);
+    if (revision - 1 > FIRST_REVISION) await this.#linearizableCalls.compact(revision - 1);
     return this.buildResponse();
   }
 
@@ -143,16 +143,16 @@ export class EtcdCalls {
     const requestedId = fields.id('ID');
     const ID = await (requestedId === ''
       ? this.#access.grant(TTL * 1000)
-      : this.#linearizable.grant(TTL * 1000, requestedId));
+      : this.#linearizableCalls.grant(TTL * 1000, requestedId));
     return this.buildResponse({ ID, TTL });
   }
 
   async revoke(fields: Fields): Promise<EtcdResponse> {
-    const isRevoked = await this.#linearizable.revoke(fields.id('ID'));
+    const isRevoked = await this.#linearizableCalls.revoke(fields.id('ID'));
     if (!isRevoked) throw new QuorateError('session-lost', 'requested lease not found');
     // The response needs a revision that includes the revocation, which a follower may not have applied yet, so read it
     // linearizably. If that fails, use the local revision, since the revocation did succeed.
-    const { revision } = await this.#linearizable.head().catch(() => this.#local.head());
+    const { revision } = await this.#linearizableCalls.head().catch(() => this.#local.head());
     return responseAt(revision);
   }
 
@@ -183,7 +183,7 @@ export class EtcdCalls {
 
   /** Resolves if a majority of the members is available. */
   async checkHealth(): Promise<void> {
-    await this.#linearizable.head();
+    await this.#linearizableCalls.head();
   }
 
   /** Builds a response whose header has the revision from a local read, which may be slightly stale. */
@@ -193,12 +193,12 @@ export class EtcdCalls {
 
   #callsForRead(signal: AbortSignal | undefined, isLocal = false): StoreCalls {
     if (signal !== undefined) return this.#access.with({ signal, reads: isLocal ? 'local' : 'linearizable' });
-    return isLocal ? this.#local : this.#linearizable;
+    return isLocal ? this.#local : this.#linearizableCalls;
   }
 
   async #runSingle(operation: Operation): Promise<EtcdResponse> {
     const transaction = { compare: [], success: [operation], failure: [] };
-    const { results, revision } = await runTransaction(this.#store, this.#linearizable, transaction);
+    const { results, revision } = await runTransaction(this.#store, this.#linearizableCalls, transaction);
     return fromOperation(results[0]!, revision);
   }
 }

@@ -76,7 +76,7 @@ export class JsonCall {
 
   /** Streams one JSON line per response. @param open - receives a signal that aborts when the client stops reading */
   respondEach(open: (signal: AbortSignal) => AsyncIterable<EtcdResponse>, feed: WatchFeed): Response {
-    return this.#stream((signal) => this.#lines(open(signal), feed, signal));
+    return this.#stream((signal) => this.#encodeLines(open(signal), feed, signal));
   }
 
   async *#chunks(objects: readonly object[], terminator: string): AsyncGenerator<Uint8Array, void> {
@@ -99,7 +99,7 @@ export class JsonCall {
    * Encodes each response as one JSON line. A line is never split across chunks, because some clients parse every chunk
    * as a complete JSON object.
    */
-  async *#lines(
+  async *#encodeLines(
     responses: AsyncIterable<EtcdResponse>,
     feed: WatchFeed,
     signal: AbortSignal,

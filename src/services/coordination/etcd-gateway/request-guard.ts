@@ -29,7 +29,7 @@ export class RequestGuard {
   readonly #tokens: Tokens;
   readonly #checksEveryHost: boolean;
   /** A cache of valid tokens, because a constant-time comparison takes longer than a put. */
-  readonly #accepted = new Set<string>();
+  readonly #validTokens = new Set<string>();
 
   /** @throws InvalidOptionError */
   constructor({ hosts, token }: GatewayOptions) {
@@ -81,8 +81,8 @@ export class RequestGuard {
   /** Returns whether a string is a valid token. etcd clients send the token without `Bearer`. */
   async accepts(text: string): Promise<boolean> {
     const token = text.replace(/^Bearer /i, '');
-    if (!this.#accepted.has(token) && (await this.#tokens.ownerOf(`Bearer ${token}`)) !== null)
-      this.#accepted.add(token);
-    return this.#accepted.has(token);
+    if (!this.#validTokens.has(token) && (await this.#tokens.ownerOf(`Bearer ${token}`)) !== null)
+      this.#validTokens.add(token);
+    return this.#validTokens.has(token);
   }
 }

@@ -102,7 +102,7 @@ export class BucketIdentity {
 
   async #identify(signal: AbortSignal, created: string): Promise<string | undefined> {
     try {
-      const [marker] = (await this.#consumers(signal)).filter((name) => name.startsWith(MARKER_PREFIX)).sort();
+      const [marker] = (await this.#listConsumerNames(signal)).filter((name) => name.startsWith(MARKER_PREFIX)).sort();
       return marker?.slice(MARKER_PREFIX.length) ?? (await this.#createMarker(signal, created.replace(/\D/g, '')));
     } catch (error) {
       if (isQuorateError(error, 'unauthorized') || isQuorateError(error, 'not-supported')) return undefined;
@@ -114,7 +114,7 @@ export class BucketIdentity {
    * Lists consumer names with a raw request. The client can only list full details, which waits for each consumer's
    * leader.
    */
-  #consumers(signal: AbortSignal): Promise<readonly string[]> {
+  #listConsumerNames(signal: AbortSignal): Promise<readonly string[]> {
     const { link, bucket } = this.#options;
     return link.run(signal, 'failed', async ({ connection, manager }) => {
       const { apiPrefix, timeout } = manager.getOptions();

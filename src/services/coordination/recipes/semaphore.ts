@@ -45,7 +45,7 @@ export class Semaphore {
    * The key under which this process groups its waiting calls. Semaphores with the same key have interchangeable
    * permits.
    */
-  readonly #kind: string;
+  readonly #localQueueKey: string;
 
   /**
    * @param permits - the number of permits; use the same number in all processes
@@ -59,7 +59,7 @@ export class Semaphore {
     this.#maxPermits = checkNumber('permits', permits, { min: 1 });
     this.#permits = new Queue(store, `${prefix}permits/`, checked);
     this.#turnstile = new QueueLock(new Queue(store, `${prefix}line/`, checked));
-    this.#kind = `${this.#permits.kindOf(SHARED_TICKET)} ${permits}`;
+    this.#localQueueKey = `${this.#permits.kindOf(SHARED_TICKET)} ${permits}`;
   }
 
   /**
@@ -73,7 +73,7 @@ export class Semaphore {
     const what = `a permit of ${this.#permits.prefix}`;
     const wait = async (signal: AbortSignal | undefined): Promise<Grant> => {
       const waitsThroughOutages = true;
-      const permit = await PermitWaiters.wait(this.#store, this.#kind, signal, (waiters) =>
+      const permit = await PermitWaiters.wait(this.#store, this.#localQueueKey, signal, (waiters) =>
         retryWhenLost(this.#store, waiters.signal, () =>
           this.#permits.inSession(waitsThroughOutages, waiters.signal, (sharedSignal) =>
             this.#takeTurn(waiters, sharedSignal),
@@ -93,7 +93,7 @@ export class Semaphore {
     const isGranted = async ({ place, signal }: QueuePosition): Promise<boolean> =>
       (await this.#filterPermitHolders([place], signal)).length > 0;
     const waitsThroughOutages = false;
-    return tryInRound(this.#store, this.#kind, {
+    return tryInRound(this.#store, this.#localQueueKey, {
       signal: callerSignal,
       countFree: (sharedSignal) =>
         this.#permits.inSession(waitsThroughOutages, sharedSignal, (signal) => this.#countFree(signal)),

@@ -19,7 +19,7 @@ export class Renewals {
   /**
    * Acknowledged renewals that the leader may not have counted yet, oldest first. They span about a quarter of the TTL.
    */
-  readonly #unconfirmed: Renewal[] = [];
+  readonly #unconfirmedRenewals: Renewal[] = [];
   #countedAt: number;
 
   /**
@@ -38,7 +38,7 @@ export class Renewals {
 
   /** Records an acknowledged renewal, which must have been a write. */
   add(renewal: Renewal): void {
-    const unconfirmed = this.#unconfirmed;
+    const unconfirmed = this.#unconfirmedRenewals;
     unconfirmed.push(renewal);
     while (unconfirmed[0]!.answeredAt + this.#reportDelayMs <= renewal.sentAt)
       this.#countedAt = unconfirmed.shift()!.sentAt;

@@ -33,7 +33,7 @@ export class ScheduleDispatcher {
   readonly #report: Report;
   readonly #signal: AbortSignal;
   /** The problem that was last reported for each schedule. */
-  readonly #reported = new Map<string, string>();
+  readonly #lastReportedProblems = new Map<string, string>();
   /**
    * Whether another worker was first to add the last scheduled job. If so, this worker reduces contention by polling
    * slightly later and reading only one schedule.
@@ -171,8 +171,8 @@ export class ScheduleDispatcher {
   }
 
   #reportOnce(name: string, problem: QuorateError): void {
-    if (this.#reported.get(name) !== problem.message) this.#report(problem);
-    evictOldest(this.#reported.set(name, problem.message), MAX_REPORTED);
+    if (this.#lastReportedProblems.get(name) !== problem.message) this.#report(problem);
+    evictOldest(this.#lastReportedProblems.set(name, problem.message), MAX_REPORTED);
   }
 
   /**

@@ -135,7 +135,7 @@ export class ScheduleLoop {
     this.#hasPolled = true;
     this.#startedAt = Math.min(this.#startedAt, now);
     const minWaitMs = this.#stalledClock.minWaitMs(now);
-    const record = this.#recordOf(snapshot);
+    const record = this.#parseRecord(snapshot);
     if (record === null) this.#contest.reset();
     else this.#contest.begin(record);
     if (record !== null && !isFirst && (await this.#reconcileDefinition(snapshot, record))) return 0;
@@ -167,7 +167,7 @@ export class ScheduleLoop {
   }
 
   /** Parses the stored record. Reports the problem and returns `null` if it is missing or unreadable. */
-  #recordOf({ now, text }: ScheduleSnapshot): ScheduleRecord | null {
+  #parseRecord({ now, text }: ScheduleSnapshot): ScheduleRecord | null {
     const { name, onRecord } = this.#options;
     const record = text === null ? null : readRecord(name, text);
     if (record === null) {

@@ -12,7 +12,7 @@ export class ScheduleQuota {
    * The schedule creations started since the last count. They are awaited before recounting, so that the new count
    * includes them.
    */
-  readonly #writes: Promise<unknown>[] = [];
+  readonly #pendingCreations: Promise<unknown>[] = [];
   #maxWrites = 0;
   #countExpiresAt = 0;
 
@@ -31,14 +31,14 @@ export class ScheduleQuota {
     signal: AbortSignal | undefined,
   ): Promise<boolean> {
     const { written } = await this.#lock.run(null, signal, async () => {
-      if (this.#writes.length >= this.#maxWrites || this.#clock.now() >= this.#countExpiresAt) {
+      if (this.#pendingCreations.length >= this.#maxWrites || this.#clock.now() >= this.#countExpiresAt) {
         this.#maxWrites = 0;
-        await Promise.all(this.#writes.splice(0));
+        await Promise.all(this.#pendingCreations.splice(0));
         this.#maxWrites = (await countFree()) / 10; // use only a tenth: other processes share the quota
         this.#countExpiresAt = this.#clock.now() + COUNT_TTL_MS;
       }
       const pending = write();
-      this.#writes.push(pending.catch(() => {})); // the caller gets the error
+      this.#pendingCreations.push(pending.catch(() => {})); // the caller gets the error
       // Wrap the promise in an object, so that the lock is released without waiting for the write.
       return { written: pending };
     });

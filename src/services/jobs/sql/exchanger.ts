@@ -44,7 +44,7 @@ export class Exchanger {
    * The primary keys (`seq`) of the jobs that this process has claimed, by `queue/id`. On MySQL they allow a lease
    * renewal without a prior read.
    */
-  readonly #seqs = new BoundedCache<number>();
+  readonly #claimedPrimaryKeys = new BoundedCache<number>();
   /** The id of the database server on which this process last raised the fencing token sequence to the current time. */
   #serverId: string | undefined;
 
@@ -96,7 +96,7 @@ export class Exchanger {
     if (this.#access.database.dialect === 'postgres')
       return this.#access.autocommit(signal, (session) => settleInPostgres(session, queue, settlements, this.#plans));
     const renewals = settlements.flatMap((settlement) => {
-      const seq = this.#seqs.get(qualify(queue, settlement.id));
+      const seq = this.#claimedPrimaryKeys.get(qualify(queue, settlement.id));
       const isRenewal = settlement.type === 'renew' && settlement.isUncounted !== true;
       return isRenewal && seq !== undefined ? { ...settlement, seq } : [];
     });
@@ -110,7 +110,7 @@ export class Exchanger {
     if (rest.length === 0) return settlements.map(() => true);
     const outcomeIfLost = settled.size > 0 ? 'unknown' : 'failed';
     const answers = await this.#change(signal, (session) => settle(session, queue, rest), outcomeIfLost);
-    for (const { id, type } of rest) if (type !== 'renew') this.#seqs.delete(qualify(queue, id));
+    for (const { id, type } of rest) if (type !== 'renew') this.#claimedPrimaryKeys.delete(qualify(queue, id));
     const byId = new Map(rest.map(({ id }, index) => [id, answers[index]!]));
     return settlements.map(({ id }) => byId.get(id) ?? true);
   }
@@ -189,7 +189,8 @@ export class Exchanger {
     if (this.#serverId !== undefined) this.#serverId = serverId;
     const { entries, expiredSeqs, serials, nextInMs } = started;
     if (entries.length === 0) return { claimed: { jobs: [], nextInMs }, leavesWork: false };
-    if (access.database.dialect === 'mysql') for (const { path, seq } of entries) this.#seqs.set(path, seq);
+    if (access.database.dialect === 'mysql')
+      for (const { path, seq } of entries) this.#claimedPrimaryKeys.set(path, seq);
     // Read the payloads after the commit. Otherwise the server would hold its locks while sending a large response to a
     // frozen process.
     const rows = await access.read(signal, (session) => session.reread(entries, sql`${JOB_COLUMNS}, claim`), 'unknown');

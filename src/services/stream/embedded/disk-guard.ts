@@ -42,7 +42,7 @@ export class DiskGuard {
   peers: Pick<Peers, 'others' | 'reachable' | 'ask'> | undefined;
   readonly #deps: DiskGuardDeps;
   /** For each member, how high `#admittedBytes` may grow before its disk has only the reserved space left. */
-  #ceilings = new Map<NodeId, number>();
+  #admissionLimits = new Map<NodeId, number>();
   /** The running total of the disk space of all admitted appends. */
   #admittedBytes = 0;
   /** The running total of the disk space of the appends that have finished. */
@@ -99,7 +99,7 @@ export class DiskGuard {
   }
 
   #findFullMember(bytes: number): NodeId | undefined {
-    for (const [member, ceiling] of this.#ceilings) if (this.#admittedBytes + bytes > ceiling) return member;
+    for (const [member, ceiling] of this.#admissionLimits) if (this.#admittedBytes + bytes > ceiling) return member;
     return undefined;
   }
 
@@ -120,9 +120,9 @@ export class DiskGuard {
     const [peers, completed] = [this.peers!, this.#completedBytes];
     const ceilingOf = async (member: NodeId): Promise<[NodeId, number]> => {
       const disk = member === id ? measure() : await this.#fetchUsage(member);
-      return [member, disk ? completed + this.#spareBytesOf(disk) : (this.#ceilings.get(member) ?? Infinity)];
+      return [member, disk ? completed + this.#spareBytesOf(disk) : (this.#admissionLimits.get(member) ?? Infinity)];
     };
-    this.#ceilings = new Map(await Promise.all([id, ...peers.reachable(peers.others)].map(ceilingOf)));
+    this.#admissionLimits = new Map(await Promise.all([id, ...peers.reachable(peers.others)].map(ceilingOf)));
     this.#measuredAt = clock.now();
   }
 
@@ -130,7 +130,7 @@ export class DiskGuard {
     const answer = await this.peers!.ask(member, { $cluster: 'capacity' }, { timeoutMs: MEASURE_TIMEOUT_MS }).catch(
       // After a timeout, keep the member's last measurement. After any other error, discard it: the member may have
       // been rolled back to release 0.3.0, which does not support this request.
-      (error: unknown) => isQuorateError(error, 'timeout') || this.#ceilings.delete(member),
+      (error: unknown) => isQuorateError(error, 'timeout') || this.#admissionLimits.delete(member),
     );
     return parseCapacity(answer).find(({ resource }) => resource === 'disk');
   }

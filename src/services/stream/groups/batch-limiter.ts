@@ -14,7 +14,7 @@ export class BatchLimiter {
   readonly #clock: Clock;
   readonly #report: Report;
   /** The partitions whose open transaction is a batch. */
-  readonly #batches = new Set<object>();
+  readonly #batchingPartitions = new Set<object>();
   #limit = Infinity;
   #limitExpiresAt = -Infinity;
 
@@ -32,13 +32,13 @@ export class BatchLimiter {
    * `end`.
    */
   tryExtend(partition: object): boolean {
-    if (this.#batches.size - (this.#batches.has(partition) ? 1 : 0) >= this.limit) return false;
-    this.#batches.add(partition);
+    if (this.#batchingPartitions.size - (this.#batchingPartitions.has(partition) ? 1 : 0) >= this.limit) return false;
+    this.#batchingPartitions.add(partition);
     return true;
   }
 
   end(partition: object): void {
-    this.#batches.delete(partition);
+    this.#batchingPartitions.delete(partition);
   }
 
   /**

@@ -67,7 +67,7 @@ class KeyScheduler {
   /** The records that the previous owner finished out of order. Cleared once they have all been read. */
   #inheritedProgress: Assignment['passed'];
   /** The window: a linked list that starts at the oldest unfinished record. */
-  #oldest: WindowEntry | undefined;
+  #oldestUnfinished: WindowEntry | undefined;
   #newest: WindowEntry | undefined;
   #readUntil: number;
   #highestStartedOffset = -1;
@@ -120,7 +120,7 @@ class KeyScheduler {
 
   #add(record: StoredRecord, isDone: boolean): void {
     const entry: WindowEntry = { record, isDone, attempts: 0 };
-    if (this.#oldest === undefined) this.#oldest = entry;
+    if (this.#oldestUnfinished === undefined) this.#oldestUnfinished = entry;
     else this.#newest!.next = entry;
     this.#newest = entry;
     this.#window.records++;
@@ -188,7 +188,7 @@ class KeyScheduler {
   #finish(entry: WindowEntry): void {
     entry.isDone = true;
     this.#run.failures?.finish(entry.record.offset);
-    if (!this.#isCheckpointDue && (entry !== this.#oldest || this.#run.finishedAhead !== undefined))
+    if (!this.#isCheckpointDue && (entry !== this.#oldestUnfinished || this.#run.finishedAhead !== undefined))
       void this.#checkpointSoon();
     this.#advance();
     if (entry.nextOfKey === undefined) this.#lastEntryByKey.delete(entry.record.key);
@@ -228,11 +228,11 @@ class KeyScheduler {
   }
 
   #advance(): void {
-    for (; this.#oldest?.isDone === true; this.#oldest = this.#oldest.next) {
+    for (; this.#oldestUnfinished?.isDone === true; this.#oldestUnfinished = this.#oldestUnfinished.next) {
       this.#window.records--;
-      this.#window.length -= lengthOf(this.#oldest.record);
+      this.#window.length -= lengthOf(this.#oldestUnfinished.record);
     }
-    this.#run.advance(this.#oldest?.record.offset ?? this.#readUntil);
+    this.#run.advance(this.#oldestUnfinished?.record.offset ?? this.#readUntil);
     this.#progress.wake();
   }
 
@@ -243,7 +243,7 @@ class KeyScheduler {
   #finishedAhead(): Assignment['passed'] {
     const open: number[] = [];
     let last: StoredRecord | undefined;
-    for (let entry = this.#oldest; entry !== undefined; entry = entry.next) {
+    for (let entry = this.#oldestUnfinished; entry !== undefined; entry = entry.next) {
       if (entry.isDone) last = entry.record;
       else open.push(entry.record.offset);
     }

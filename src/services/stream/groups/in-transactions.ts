@@ -90,7 +90,7 @@ class TransactionRunner {
         if (this.#requestedCauseOf(record) !== undefined) continue;
       }
       index += await run.processor.withSlot(() =>
-        run.runWithCrashDetection(record, () => this.#runBatch(this.#batchOf(records, index), offsetAfter)),
+        run.runWithCrashDetection(record, () => this.#runBatch(this.#selectBatch(records, index), offsetAfter)),
       );
     }
   }
@@ -109,7 +109,7 @@ class TransactionRunner {
   /**
    * Selects the records for the next transaction. A record that has failed, or may have crashed a process, runs alone.
    */
-  #batchOf(records: readonly StoredRecord[], index: number): readonly StoredRecord[] {
+  #selectBatch(records: readonly StoredRecord[], index: number): readonly StoredRecord[] {
     const batch = records.slice(index, index + MAX_BATCH_RECORDS);
     const firstIsolated = batch.findIndex(
       (record) =>

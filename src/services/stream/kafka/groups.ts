@@ -29,7 +29,7 @@ export class KafkaGroups implements GroupEngine {
   readonly #ids: GroupIds;
   readonly #retryOptions: RetryOptions;
   /** The local groups by Kafka group id. */
-  readonly #local = new Map<string, LocalGroup>();
+  readonly #localGroups = new Map<string, LocalGroup>();
   /** All memberships, including temporary ones that joined only to seek. */
   readonly #memberships = new Set<KafkaMembership>();
   readonly #closed = new AbortController();
@@ -42,21 +42,21 @@ export class KafkaGroups implements GroupEngine {
 
   async join(stream: StreamInfo, group: string, member: GroupMember): Promise<{ close(): Promise<void> }> {
     const id = this.#ids.idOf(stream, group);
-    const local = this.#local.get(id) ?? { members: new Set(), isPaused: false };
+    const local = this.#localGroups.get(id) ?? { members: new Set(), isPaused: false };
     const membership = this.#createMembership(stream, group, member, () => local.isPaused);
-    this.#local.set(id, local);
+    this.#localGroups.set(id, local);
     local.members.add(membership);
     membership.reader.start?.(); // so that the member and its reader wait for their first rebalance in parallel
     const close = async (): Promise<void> => {
       await this.#leave(membership);
-      if (local.members.delete(membership) && local.members.size === 0) this.#local.delete(id);
+      if (local.members.delete(membership) && local.members.size === 0) this.#localGroups.delete(id);
     };
     return { close };
   }
 
   async list(stream: StreamInfo, options?: CallOptions): Promise<readonly string[]> {
     const listed = await this.#callIfSupported((admin) => admin.listGroups(), options);
-    const ids = new Set([...(listed?.groups ?? []).map(({ groupId }) => groupId), ...this.#local.keys()]);
+    const ids = new Set([...(listed?.groups ?? []).map(({ groupId }) => groupId), ...this.#localGroups.keys()]);
     return [...ids]
       .flatMap((id) => this.#ids.groupOf(stream, id) ?? [])
       .sort()
@@ -88,7 +88,7 @@ export class KafkaGroups implements GroupEngine {
     );
     const notes = commits.map(({ note }) => note);
     return {
-      isPaused: this.#local.get(this.#ids.idOf(stream, group))?.isPaused ?? false,
+      isPaused: this.#localGroups.get(this.#ids.idOf(stream, group))?.isPaused ?? false,
       members,
       partitions,
       copies,
@@ -109,7 +109,7 @@ export class KafkaGroups implements GroupEngine {
 
   async setPaused(stream: StreamInfo, group: string, isPaused: boolean, options?: CallOptions): Promise<void> {
     const others = await this.#remoteMemberIds(stream, group, options);
-    const local = this.#local.get(this.#ids.idOf(stream, group));
+    const local = this.#localGroups.get(this.#ids.idOf(stream, group));
     const problem = `Kafka cannot ${isPaused ? 'pause' : 'resume'} the group ${group} of the stream ${stream.name} from outside`;
     const remedy = 'call this in each process that has a consumer';
     if (local === undefined) throw new QuorateError('not-supported', `${problem}; ${remedy}`);
@@ -185,7 +185,7 @@ export class KafkaGroups implements GroupEngine {
   }
 
   #localMembers(stream: StreamInfo, group: string): readonly KafkaMembership[] {
-    return [...(this.#local.get(this.#ids.idOf(stream, group))?.members ?? [])];
+    return [...(this.#localGroups.get(this.#ids.idOf(stream, group))?.members ?? [])];
   }
 
   /** Returns the Kafka member ids of consumers in other processes; empty if the broker cannot list them. */

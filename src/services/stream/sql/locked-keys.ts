@@ -18,7 +18,7 @@ const ORDERED_WAIT_MS = 800;
 export class LockedKeys {
   readonly #access: TableAccess<StreamSession>;
   /** Serializes the checks, so that all waiting appends share one connection. */
-  readonly #checks = new Batch<() => Promise<void>>(1, ([check]) => check!());
+  readonly #checkQueue = new Batch<() => Promise<void>>(1, ([check]) => check!());
 
   constructor(access: TableAccess<StreamSession>) {
     this.#access = access;
@@ -58,7 +58,7 @@ export class LockedKeys {
     for (;;) {
       await sleep(this.#access.database.clock, POLL_MS, signal);
       const { promise, resolve, reject } = deferred<boolean>();
-      void this.#checks.add(() => this.#areFree(pathsOf(stream, append), signal).then(resolve, reject));
+      void this.#checkQueue.add(() => this.#areFree(pathsOf(stream, append), signal).then(resolve, reject));
       if (await unlessAborted(promise, signal)) return;
     }
   }

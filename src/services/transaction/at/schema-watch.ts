@@ -57,7 +57,7 @@ export class SchemaWatch {
   readonly #installer: Installer;
   readonly #isStrict: boolean;
   /** The schema version at which each table was last checked. The check is skipped until the version changes. */
-  readonly #versions = new Map<string, string>();
+  readonly #checkedVersions = new Map<string, string>();
   /** The schemas that each rollback checks for tables whose undo triggers were dropped. `null`: the default schema. */
   readonly #schemas = new Set<string | null>([null]);
   readonly #uncheckedSchemas = new Set<string | null>();
@@ -77,7 +77,7 @@ export class SchemaWatch {
    */
   async check(query: Query, names: BranchNames): Promise<void> {
     for (const touchedTable of await this.#dialect.touchedTables(query, names)) {
-      if (this.#versions.get(keyOf(touchedTable)) === touchedTable.version) continue;
+      if (this.#checkedVersions.get(keyOf(touchedTable)) === touchedTable.version) continue;
       const name = parseName(this.#dialect.name, touchedTable.table);
       this.include(name);
       if (touchedTable.undoWarning !== undefined) this.#installer.refuseOrWarn(name, [touchedTable.undoWarning]);
@@ -125,7 +125,7 @@ export class SchemaWatch {
     const warnings = (await this.#dialect.warnings(query, table)).map((warning) => `${table.text}: ${warning}`);
     const requirement = await this.#dialect.unmetRequirement(query, table);
     if (requirement !== undefined) warnings.push(`${table.text} must be ${requirement}`);
-    if (warnings.length > 0) this.#versions.clear();
+    if (warnings.length > 0) this.#checkedVersions.clear();
     return warnings;
   }
 
@@ -153,7 +153,7 @@ export class SchemaWatch {
 
   /** Runs a branch's transaction, and retries it after reinstalling any outdated tables. */
   async withCurrentTables<Result>(attempt: () => Promise<Result>): Promise<Result> {
-    await (this.#sweeping ??= this.#sweep().finally(() => (this.#sweeping = undefined)));
+    await (this.#sweeping ??= this.#reinstallLostTriggers().finally(() => (this.#sweeping = undefined)));
     for (let updates = 0; ; updates++) {
       try {
         return await attempt();
@@ -173,10 +173,10 @@ export class SchemaWatch {
    * Reinstalls tables that have lost triggers. A failure is only a warning, because the branch might not write to that
    * table.
    */
-  async #sweep(): Promise<void> {
+  async #reinstallLostTriggers(): Promise<void> {
     const [dialect, { clock }] = [this.#dialect, this.#database];
     if (dialect.withoutTriggers === undefined || clock.now() < this.#nextSweepAt) return;
-    this.#versions.clear();
+    this.#checkedVersions.clear();
     const lost = await this.#database.connection((query) => dialect.withoutTriggers!(query, null));
     for (const table of lost ?? [])
       await this.#installer
@@ -208,8 +208,8 @@ export class SchemaWatch {
   }
 
   #cacheVersion(touchedTable: TouchedTable): void {
-    if (this.#versions.size === MAX_CACHED_VERSIONS) this.#versions.clear();
-    this.#versions.set(keyOf(touchedTable), touchedTable.version);
+    if (this.#checkedVersions.size === MAX_CACHED_VERSIONS) this.#checkedVersions.clear();
+    this.#checkedVersions.set(keyOf(touchedTable), touchedTable.version);
   }
 }
 

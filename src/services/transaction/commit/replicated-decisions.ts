@@ -40,13 +40,13 @@ export class DecisionTable implements StateMachine<DecisionAnswer> {
   /** A snapshot reads a copy, so commands are applied while it is written. */
   readonly snapshotIsFrozen: boolean = true;
   /** Commits that not all participants have acknowledged. */
-  readonly #unfinished = new Map<string, DecisionRecord>();
+  readonly #unacknowledgedCommits = new Map<string, DecisionRecord>();
   #recent = new Map<string, DecisionRecord>();
   #older = new Map<string, DecisionRecord>();
 
   /** The commits that not all participants have acknowledged. */
   get unfinished(): readonly DecisionRecord[] {
-    return [...this.#unfinished.values()];
+    return [...this.#unacknowledgedCommits.values()];
   }
 
   /** Applies commands in order. Unknown commands, such as those from a newer release, change nothing. */
@@ -61,14 +61,14 @@ export class DecisionTable implements StateMachine<DecisionAnswer> {
 
   /** Returns a snapshot of all known decisions. */
   snapshot(): AsyncIterable<Uint8Array> {
-    const all = [...this.#older.values(), ...this.#recent.values(), ...this.#unfinished.values()];
-    const unfinished = this.#unfinished.size;
+    const all = [...this.#older.values(), ...this.#recent.values(), ...this.#unacknowledgedCommits.values()];
+    const unfinished = this.#unacknowledgedCommits.size;
     return recordChunks(encodeRecords(all, all.length - unfinished));
   }
 
   /** Replaces all decisions with those of a snapshot. */
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    this.#unfinished.clear();
+    this.#unacknowledgedCommits.clear();
     this.#recent.clear();
     this.#older.clear();
     for await (const block of decodeBlocks(chunks, 'a snapshot of decisions')) {
@@ -76,23 +76,24 @@ export class DecisionTable implements StateMachine<DecisionAnswer> {
       const parsed = parseFields(record, RECORD_PARSERS);
       if (parsed === undefined) continue;
       if (isOver) this.#addFinished(parsed);
-      else this.#unfinished.set(parsed.transaction, parsed);
+      else this.#unacknowledgedCommits.set(parsed.transaction, parsed);
     }
   }
 
   #record({ transaction, attempt, decision, participants }: DecisionRecord): DecisionRecord {
-    const existing = this.#unfinished.get(transaction) ?? this.#recent.get(transaction) ?? this.#older.get(transaction);
+    const existing =
+      this.#unacknowledgedCommits.get(transaction) ?? this.#recent.get(transaction) ?? this.#older.get(transaction);
     if (existing !== undefined) return existing;
     const record = { transaction, attempt, decision, participants };
-    if (decision === 'committed') this.#unfinished.set(transaction, record);
+    if (decision === 'committed') this.#unacknowledgedCommits.set(transaction, record);
     else this.#addFinished(record);
     return record;
   }
 
   #forget(transaction: string): void {
-    const record = this.#unfinished.get(transaction);
+    const record = this.#unacknowledgedCommits.get(transaction);
     if (record === undefined) return;
-    this.#unfinished.delete(transaction);
+    this.#unacknowledgedCommits.delete(transaction);
     this.#addFinished(record);
   }
 

@@ -41,7 +41,7 @@ interface PendingSend {
 export class EventSender {
   readonly #settings: CoordinatorSettings;
   /** The calls that wait for the next batch, by transaction. */
-  readonly #waiting = new Map<string, PendingSend[]>();
+  readonly #queuedCalls = new Map<string, PendingSend[]>();
 
   constructor(settings: CoordinatorSettings) {
     this.#settings = settings;
@@ -54,7 +54,7 @@ export class EventSender {
    */
   send(id: string, name: string, event: SentEvent): Promise<boolean> {
     return new Promise((resolve, reject) => {
-      const [waiting, send] = [this.#waiting.get(id), { name, event, resolve, reject }];
+      const [waiting, send] = [this.#queuedCalls.get(id), { name, event, resolve, reject }];
       const limit = Math.max(this.#settings.maxWaiting, MAX_UNREAD);
       if (waiting === undefined) void this.#sendAll(id, [send]);
       else if (waiting.length < limit) waiting.push(send);
@@ -63,12 +63,12 @@ export class EventSender {
   }
 
   async #sendAll(id: string, waiting: PendingSend[]): Promise<void> {
-    this.#waiting.set(id, waiting);
+    this.#queuedCalls.set(id, waiting);
     while (waiting.length > 0) {
       const batch = takeBatch(waiting);
       await this.#sendBatch(id, batch).catch((error: unknown) => batch.forEach(({ reject }) => reject(error)));
     }
-    this.#waiting.delete(id);
+    this.#queuedCalls.delete(id);
   }
 
   /**
@@ -149,7 +149,7 @@ class AppendPlan {
     // Without an id, the answer depends on the events before it, so those must be stored first.
     const dependsOnOthers = send.event.id === undefined && (!isSelected || send.event.result === NO_VALUE);
     if ((this.#isComplete ||= dependsOnOthers && this.#records.length > 0)) return undefined;
-    if (isExpected && send.isWritten !== true) this.#identifyRepeat(send, queue.length + 1);
+    if (isExpected && send.isWritten !== true) this.#assignIdIfRepeated(send, queue.length + 1);
     const key = deduplicationKeyOf(name, send.event);
     if (this.#storedKeys.has(key)) {
       if (isExpected && send.isWritten !== true && send.event.id === undefined) this.#warnOfRedelivery(name);
@@ -190,7 +190,7 @@ class AppendPlan {
    * nor value that follows an event of another name, as in "pause, resume, pause". The id is the event's queue
    * position, so two processes that deliver the event concurrently store it only once.
    */
-  #identifyRepeat(send: PendingSend, slot: number): void {
+  #assignIdIfRepeated(send: PendingSend, slot: number): void {
     const { name, event } = send;
     if (event.id !== undefined || event.result !== NO_VALUE || !this.#storedKeys.has(deduplicationKeyOf(name, event)))
       return;

@@ -17,7 +17,7 @@ export class ReceiverTracker {
   readonly #concurrency: number;
   readonly #timeoutMs: number;
   /** The number of calls in progress, by receiver. */
-  readonly #calls = new Map<string, number>();
+  readonly #inFlightCounts = new Map<string, number>();
   /** The slow receivers, each with its last call. `deferred` counts the messages that were delayed since that call. */
   readonly #slowReceivers = new Map<string, LastCall & { deferred: number }>();
 
@@ -36,8 +36,8 @@ export class ReceiverTracker {
     if (slow === undefined) return 0;
     if (slow.hasTimedOut) return takeRetrySlot() ? 0 : this.#timeoutMs;
     // Divide the slots evenly among the busy receivers, and keep one share free for the others.
-    const share = Math.max(Math.floor(this.#concurrency / (this.#calls.size + 1)), 1);
-    if ((this.#calls.get(receiver) ?? 0) < share || this.#hasSpareSlot(receiver, share)) return 0;
+    const share = Math.max(Math.floor(this.#concurrency / (this.#inFlightCounts.size + 1)), 1);
+    if ((this.#inFlightCounts.get(receiver) ?? 0) < share || this.#hasSpareSlot(receiver, share)) return 0;
     // Stagger the delayed messages at the rate at which this receiver handles them. If all became due at once, most
     // would be delayed again, leaving slots idle in between.
     return slow.tookMs / share + (((slow.deferred++ * slow.tookMs) / share) % this.#timeoutMs);
@@ -45,19 +45,19 @@ export class ReceiverTracker {
 
   /** Whether a receiver may take one of the slots that remain because the shares are rounded down. */
   #hasSpareSlot(receiver: string, share: number): boolean {
-    if (this.#calls.size === 1 || this.#calls.get(receiver) !== share) return false;
-    const used = [...this.#calls.values()].reduce((sum, calls) => sum + calls);
-    return used >= share * this.#calls.size && used < this.#concurrency - share;
+    if (this.#inFlightCounts.size === 1 || this.#inFlightCounts.get(receiver) !== share) return false;
+    const used = [...this.#inFlightCounts.values()].reduce((sum, calls) => sum + calls);
+    return used >= share * this.#inFlightCounts.size && used < this.#concurrency - share;
   }
 
   begin(receiver: string): void {
-    this.#calls.set(receiver, (this.#calls.get(receiver) ?? 0) + 1);
+    this.#inFlightCounts.set(receiver, (this.#inFlightCounts.get(receiver) ?? 0) + 1);
   }
 
   end(receiver: string, call: LastCall): void {
-    const calls = this.#calls.get(receiver)! - 1;
-    if (calls === 0) this.#calls.delete(receiver);
-    else this.#calls.set(receiver, calls);
+    const calls = this.#inFlightCounts.get(receiver)! - 1;
+    if (calls === 0) this.#inFlightCounts.delete(receiver);
+    else this.#inFlightCounts.set(receiver, calls);
     this.#slowReceivers.delete(receiver);
     if (call.hasTimedOut || call.tookMs > SLOW_MS) this.#slowReceivers.set(receiver, { ...call, deferred: 0 });
     if (this.#slowReceivers.size > MAX_SLOW) this.#slowReceivers.delete(this.#slowReceivers.keys().next().value!);

@@ -27,7 +27,7 @@ export class SendScheduler {
   readonly #healthy = new FairQueue<MessageGroup>();
   readonly #suspects = new FairQueue<MessageGroup>();
   /** The groups in flight, each with the queue that it came from. */
-  readonly #sending = new Map<MessageGroup, FairQueue<MessageGroup>>();
+  readonly #inFlightGroups = new Map<MessageGroup, FairQueue<MessageGroup>>();
   #lastWasSuspect = false;
 
   constructor(concurrency: number) {
@@ -66,14 +66,14 @@ export class SendScheduler {
 
   /** Assigns a slot to the next group, alternating between healthy and suspect groups. */
   next(): MessageGroup | undefined {
-    if (this.#sending.size >= this.#concurrency) return undefined;
+    if (this.#inFlightGroups.size >= this.#concurrency) return undefined;
     const mayBeSuspect =
       !(this.#lastWasSuspect && this.hasHealthyBacklog) && this.#suspects.length > 0 && this.#hasSuspectSlot();
     const queue = mayBeSuspect ? this.#suspects : this.#healthy;
     const group = queue.shift();
     if (group === undefined) return undefined;
     this.#lastWasSuspect = mayBeSuspect;
-    this.#sending.set(group, queue);
+    this.#inFlightGroups.set(group, queue);
     return group;
   }
 
@@ -84,11 +84,11 @@ export class SendScheduler {
 
   /** Frees a group's slot. */
   end(group: MessageGroup, tookMs = 0): void {
-    this.#sending.get(group)?.end(group, tookMs);
-    this.#sending.delete(group);
+    this.#inFlightGroups.get(group)?.end(group, tookMs);
+    this.#inFlightGroups.delete(group);
   }
 
   #hasSuspectSlot(): boolean {
-    return [...this.#sending.keys()].filter(({ isSuspect }) => isSuspect).length < this.#maxSuspects;
+    return [...this.#inFlightGroups.keys()].filter(({ isSuspect }) => isSuspect).length < this.#maxSuspects;
   }
 }

@@ -109,7 +109,7 @@ class Publisher {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   /** The current session, or the attempt to open it. */
-  #current: { readonly opened: Promise<ConfirmChannel>; readonly giveUp: AbortController } | undefined;
+  #currentSession: { readonly opened: Promise<ConfirmChannel>; readonly giveUp: AbortController } | undefined;
   /** Connection attempts since the last confirmed message. */
   #connectAttempts = 0;
   #relayCount = 0;
@@ -147,8 +147,8 @@ class Publisher {
   }
 
   async #disconnect(): Promise<void> {
-    const current = this.#current;
-    this.#current = undefined;
+    const current = this.#currentSession;
+    this.#currentSession = undefined;
     current?.giveUp.abort(new ClosedError('the RabbitMQ target'));
     await (await current?.opened.catch(() => undefined))?.session.close();
   }
@@ -157,10 +157,10 @@ class Publisher {
   async #healthyChannel(signal: AbortSignal): Promise<ConfirmChannel> {
     for (;;) {
       if (this.#isClosed) throw new ClosedError('the RabbitMQ target');
-      const current = (this.#current ??= this.#open());
+      const current = (this.#currentSession ??= this.#open());
       const channel = await unlessAborted(current.opened, signal);
       if (!channel.session.lost.aborted) return channel;
-      if (this.#current === current) this.#current = undefined;
+      if (this.#currentSession === current) this.#currentSession = undefined;
     }
   }
 
@@ -176,7 +176,7 @@ class Publisher {
     };
     const current = { opened: open(), giveUp: controller };
     current.opened.catch(() => {
-      if (this.#current === current) this.#current = undefined; // the waiting messages receive the error
+      if (this.#currentSession === current) this.#currentSession = undefined; // the waiting messages receive the error
     });
     return current;
   }
@@ -191,7 +191,7 @@ class ConfirmChannel {
   /**
    * The signals of the publishes in progress. The broker's reason for blocking is recorded on them, for timeout errors.
    */
-  readonly #waiting = new Set<AbortSignal>();
+  readonly #pendingPublishSignals = new Set<AbortSignal>();
 
   constructor(session: AmqpSession) {
     this.session = session;
@@ -203,7 +203,7 @@ class ConfirmChannel {
     session.connection.on('blocked', (reason) => {
       const error = new QuorateError('overloaded', `RabbitMQ blocks publishers: ${String(reason)}`);
       this.#blocked ??= { error, ended: deferred() };
-      for (const signal of this.#waiting) recordLastError(signal, error);
+      for (const signal of this.#pendingPublishSignals) recordLastError(signal, error);
     });
     session.connection.on('unblocked', () => {
       this.#blocked?.ended.resolve();
@@ -212,7 +212,7 @@ class ConfirmChannel {
   }
 
   async publish(routed: RoutedMessage, signal: AbortSignal): Promise<void> {
-    this.#waiting.add(signal);
+    this.#pendingPublishSignals.add(signal);
     try {
       await withAnySignal([signal, this.session.lost], async (combinedSignal) => {
         // Do not write while blocked, or each attempt would leave a copy in the socket buffer.
@@ -224,7 +224,7 @@ class ConfirmChannel {
         await unlessAborted(this.#publish(routed), combinedSignal);
       });
     } finally {
-      this.#waiting.delete(signal);
+      this.#pendingPublishSignals.delete(signal);
       // Reconnect after a timeout, because the connection may have died silently. That would not help if the broker is
       // blocking.
       if (isQuorateError(signal.reason, 'timeout') && this.#blocked === undefined) this.session.fail(signal.reason);

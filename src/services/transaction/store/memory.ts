@@ -57,7 +57,7 @@ export class MemoryTransactionStore implements TransactionStore {
   readonly #open = new Map<string, MemoryTransaction>();
   readonly #ended = new Map<string, MemoryTransaction>();
   /** The open transactions, indexed by due time. */
-  readonly #due = new SortedPages<readonly [dueAt: number, serial: number], MemoryTransaction>();
+  readonly #dueIndex = new SortedPages<readonly [dueAt: number, serial: number], MemoryTransaction>();
   #nextSerial = 0;
 
   /** @throws InvalidOptionError */
@@ -91,7 +91,7 @@ export class MemoryTransactionStore implements TransactionStore {
   async claim({ owner, names, leaseMs, limit }: ClaimOptions): Promise<readonly TransactionHistory[]> {
     const now = this.#clock.now();
     const due: MemoryTransaction[] = [];
-    for (const [, entry] of this.#due.entries({ to: [now, this.#nextSerial] })) {
+    for (const [, entry] of this.#dueIndex.entries({ to: [now, this.#nextSerial] })) {
       if (due.length + 1 > limit) break;
       if (names.includes(entry.name)) due.push(entry);
     }
@@ -148,7 +148,7 @@ export class MemoryTransactionStore implements TransactionStore {
 
   /** Returns the names of the transactions that have been claimable for more than `overdueMs`. */
   async overdueNames(overdueMs: number): Promise<readonly string[]> {
-    const overdue = this.#due.entries({ to: [this.#clock.now() - overdueMs, 0] });
+    const overdue = this.#dueIndex.entries({ to: [this.#clock.now() - overdueMs, 0] });
     return [...new Set(Array.from(overdue, ([, { name }]) => name))];
   }
 
@@ -191,13 +191,13 @@ export class MemoryTransactionStore implements TransactionStore {
 
   #put(entry: MemoryTransaction): void {
     const before = this.#open.get(entry.id);
-    if (before !== undefined) this.#due.delete([before.dueAt, before.serial]);
+    if (before !== undefined) this.#dueIndex.delete([before.dueAt, before.serial]);
     if (hasEnded(entry.state)) {
       this.#open.delete(entry.id);
       this.#ended.set(entry.id, { ...entry, owner: null, dueAt: this.#clock.now() });
     } else {
       this.#open.set(entry.id, entry);
-      this.#due.set([entry.dueAt, entry.serial], entry);
+      this.#dueIndex.set([entry.dueAt, entry.serial], entry);
     }
   }
 

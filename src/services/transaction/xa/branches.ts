@@ -102,7 +102,7 @@ export class XaBranches {
   readonly #lockTimeoutMs: number;
   readonly #maxKept: number;
   /** Keeps prepared branches on their MySQL connections. `null` for PostgreSQL, where any connection can end them. */
-  readonly #pinned: PinnedConnections | null;
+  readonly #pinnedConnections: PinnedConnections | null;
   readonly #admission: Admission;
   readonly #table: string;
 
@@ -123,7 +123,7 @@ export class XaBranches {
     this.#fence = new BranchFence(database, { table });
     this.#engine = createXaEngine(database, table, formatId);
     this.#admission = Admission.of(database);
-    this.#pinned = database.dialect === 'mysql' ? PinnedConnections.of(database) : null;
+    this.#pinnedConnections = database.dialect === 'mysql' ? PinnedConnections.of(database) : null;
   }
 
   /** The statements that create the table, for your own migrations. */
@@ -154,7 +154,9 @@ export class XaBranches {
           context,
           this.#lockTimeoutMs,
           (waitMs) => this.#engine.bounds(id, waitMs),
-          (bounds) => this.#pinned?.prepare(keyOf(id), bounds, this.#maxKept, run) ?? database.transaction(run, bounds),
+          (bounds) =>
+            this.#pinnedConnections?.prepare(keyOf(id), bounds, this.#maxKept, run) ??
+            database.transaction(run, bounds),
         );
       },
       confirm: (context) => this.#end(this.#idOf(context), 'commit', context.signal),
@@ -181,7 +183,8 @@ export class XaBranches {
    * @returns whether the prepared branch was found
    */
   async #endPrepared(id: BranchId, decision: 'commit' | 'abort'): Promise<boolean> {
-    if (await this.#pinned?.end(keyOf(id), (query) => this.#engine.end(query, id, decision, true))) return true;
+    if (await this.#pinnedConnections?.end(keyOf(id), (query) => this.#engine.end(query, id, decision, true)))
+      return true;
     try {
       return await this.#fence.database.connection((query) => this.#engine.end(query, id, decision, false));
     } catch (error) {

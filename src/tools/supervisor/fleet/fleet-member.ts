@@ -97,7 +97,7 @@ export class FleetMember implements AsyncDisposable {
     this.#loops = Promise.all([
       this.#watchStore(),
       this.#publishStatus(),
-      this.#lead(),
+      this.#runElection(),
       this.#runFallbackController(),
       this.#downloadMissing(),
     ]);
@@ -109,7 +109,7 @@ export class FleetMember implements AsyncDisposable {
   }
 
   /** Repeats an action with backoff until the member is closed. */
-  async #repeat(action: () => Promise<void>): Promise<void> {
+  async #repeatUntilClosed(action: () => Promise<void>): Promise<void> {
     const { signal } = this.#closed;
     const { clock } = this.#options.store;
     for (let attempts = 1; !signal.aborted; attempts++) {
@@ -129,7 +129,7 @@ export class FleetMember implements AsyncDisposable {
   /** Watches the fleet's keys in the store, and applies each change. */
   #watchStore(): Promise<void> {
     const { store, prefix } = this.#options;
-    return this.#repeat(async () => {
+    return this.#repeatUntilClosed(async () => {
       for await (const event of store.watch(prefix, { signal: this.#closed.signal })) {
         if (event.type === 'resync') this.#entries.clear();
         if (event.type === 'resync') for (const entry of event.entries) this.#entries.set(entry.key, entry);
@@ -137,7 +137,7 @@ export class FleetMember implements AsyncDisposable {
         else this.#entries.delete(event.key);
         this.#view = buildView(prefix, this.#entries.values());
         this.#fetches.follow(this.#view);
-        this.#apply();
+        this.#applyPlan();
         this.#problem = null;
       }
     });
@@ -147,16 +147,16 @@ export class FleetMember implements AsyncDisposable {
   #downloadMissing(): Promise<void> {
     const { agent } = this.#options;
     const { signal } = this.#closed;
-    return this.#repeat(async () => {
+    return this.#repeatUntilClosed(async () => {
       const missing = this.#missingDownload;
       if (missing === undefined) return;
       if (agent.downloads.lacks(missing.version)) await agent.fetch(missing.version, missing, { signal });
-      this.#apply();
+      this.#applyPlan();
     });
   }
 
   /** Passes this host's programs to the agent. Without a plan, the agent keeps its current programs. */
-  #apply(): void {
+  #applyPlan(): void {
     const { agent, host, prefix } = this.#options;
     if (!this.#entries.has(`${prefix}plan`)) return;
     // Leave out the hosts' status reports. A leftover report from an older release on this host would make this agent
@@ -186,7 +186,7 @@ export class FleetMember implements AsyncDisposable {
   #publishStatus(): Promise<void> {
     const { store, prefix, host, ttlMs, report: onError } = this.#options;
     const { signal } = this.#closed;
-    return this.#repeat(async () => {
+    return this.#repeatUntilClosed(async () => {
       await using session = await store.openSession({ ttlMs, signal, onError });
       for (
         let lastPublished = '';
@@ -220,10 +220,10 @@ export class FleetMember implements AsyncDisposable {
   }
 
   /** Campaigns for the controller role, and drives upgrades and plan changes while elected. */
-  #lead(): Promise<void> {
+  #runElection(): Promise<void> {
     const { store, name, host, ttlMs, report: onError } = this.#options;
     const { signal } = this.#closed;
-    return this.#repeat(async () => {
+    return this.#repeatUntilClosed(async () => {
       // Two controllers do no harm, because each writes only if the record is unchanged.
       const election = new Election(store, `fleet-${name}`, { owner: host, ttlMs, onError, unsafe: true });
       await using grant = await election.campaign({ signal });
@@ -239,7 +239,7 @@ export class FleetMember implements AsyncDisposable {
     const { host } = this.#options;
     const shouldControl = (): boolean =>
       this.#view !== null && this.#upgradeProgress === null && fallbackControllerOf(this.#view) === host;
-    return this.#repeat(async () => {
+    return this.#repeatUntilClosed(async () => {
       if (shouldControl()) await this.#control(false, shouldControl);
     });
   }

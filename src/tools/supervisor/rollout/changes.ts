@@ -193,12 +193,12 @@ export class Changes {
    * The program version that is passed to the gate (the user's health check). It is taken from a member that already
    * has the new options.
    */
-  #version = '';
+  #gateVersion = '';
 
   /** @param report - receives gate failures */
   constructor(rules: UpgradeRules, clock: Clock, report: Report) {
     const { gate } = rules;
-    const changeRules: UpgradeRules = { ...rules, gate: gate && ((_, signal) => gate(this.#version, signal)) };
+    const changeRules: UpgradeRules = { ...rules, gate: gate && ((_, signal) => gate(this.#gateVersion, signal)) };
     this.#createUpgrades = (record) => new Upgrades(record, changeRules, clock, report, 'change');
   }
 
@@ -214,7 +214,7 @@ export class Changes {
     }
     if (!isInProgress(rollout)) return record;
     const { to } = rollout!;
-    this.#version = members.find(({ name }) => changeNumberOf(record, name) === to)?.version ?? '';
+    this.#gateVersion = members.find(({ name }) => changeNumberOf(record, name) === to)?.version ?? '';
     const participants = members.flatMap((member): RolloutMember[] => {
       const { name, program, hasEnded } = member;
       const [before, after] = [startSpecAtChange(record, deployed, program), startSpecAtChange(record, to, program)];

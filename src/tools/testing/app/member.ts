@@ -90,7 +90,7 @@ export class SimulatedMember implements Member {
   }
 
   get replica(): Member['replica'] {
-    return { node: this.#running.app!.member?.node, ready: () => this.#ready() };
+    return { node: this.#running.app!.member?.node, ready: () => this.#waitUntilReady() };
   }
 
   /**
@@ -240,7 +240,7 @@ export class SimulatedMember implements Member {
   }
 
   /** Waits until the program has started and the app answers, or until a fault ends the process. */
-  async #ready(): Promise<void> {
+  async #waitUntilReady(): Promise<void> {
     const { started } = this.#running;
     const { promise: outcome, resolve } = deferred<true>();
     for (const { promise } of [started, this.#interrupted]) void promise.then(() => resolve(true));

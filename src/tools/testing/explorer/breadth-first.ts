@@ -43,7 +43,7 @@ class BreadthFirst<State> {
   #generated = 0;
   #depth = 0;
   /** The id of the state being expanded. */
-  #current = 0;
+  #currentStateId = 0;
 
   constructor(space: StateSpace<State>, visit: StateVisitor, budget: Budget) {
     this.#space = space;
@@ -67,7 +67,7 @@ class BreadthFirst<State> {
           break;
         }
       }
-      this.#current = id;
+      this.#currentStateId = id;
       const start = this.#states.start(id);
       for (let i = 0; i < width; i++) current[i] = this.#states.words[start + i]!;
       this.#space.expand(current, () => this.#add(id));
@@ -82,7 +82,7 @@ class BreadthFirst<State> {
 
   #progress(): { distinct: number; generated: number; depth: number; waiting: number } {
     const distinct = this.#states.size;
-    return { distinct, generated: this.#generated, depth: this.#depth, waiting: distinct - this.#current };
+    return { distinct, generated: this.#generated, depth: this.#depth, waiting: distinct - this.#currentStateId };
   }
 
   #add(parent: number): void {

@@ -55,12 +55,12 @@ class LivenessSearch<State> {
       if (this.#space.within()) starts.push(successor.slice());
     });
     for (const start of starts) {
-      this.#enter(start);
+      this.#pushState(start);
       while (this.#path.length > 0) {
         if (this.#budget.stopped !== null) return null;
         const top = this.#path.at(-1)!;
         const words = nextSuccessor(top.frame, width);
-        const violation = words === undefined ? this.#leave() : this.#step(words);
+        const violation = words === undefined ? this.#backtrack() : this.#step(words);
         if (violation !== null) return violation;
       }
     }
@@ -68,7 +68,7 @@ class LivenessSearch<State> {
   }
 
   /** Backtracks from the last state of the path. If that state is a dead end, returns the path as a counterexample. */
-  #leave(): LivenessViolation | null {
+  #backtrack(): LivenessViolation | null {
     const { hasSuccessor, id } = this.#path.at(-1)!;
     if (!hasSuccessor) return { chain: this.#chain(), loopsTo: null };
     this.#path.pop();
@@ -79,14 +79,14 @@ class LivenessSearch<State> {
   #step(words: Uint32Array): LivenessViolation | null {
     const top = this.#path.at(-1)!;
     top.hasSuccessor = true;
-    const index = this.#enter(words);
+    const index = this.#pushState(words);
     return index === DONE ? null : { chain: this.#chain(), loopsTo: index };
   }
 
   /**
    * Pushes an unvisited state onto the path. Returns the state's index if it is already on the path, otherwise `DONE`.
    */
-  #enter(words: Uint32Array): number {
+  #pushState(words: Uint32Array): number {
     if (this.#holds(this.#space.state(words))) return DONE;
     const knownCount = this.#seen.size;
     const id = this.#seen.add(words, words.length);

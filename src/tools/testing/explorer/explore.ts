@@ -95,26 +95,26 @@ class PropertyChecker<State> {
   /** The path to the state that decided a property, once there is one. */
   readonly #decidingPaths: (readonly Uint32Array[] | undefined)[];
   /** The indexes of the properties that are still undecided. */
-  #undecided: number[];
+  #undecidedProperties: number[];
 
   constructor(space: StateSpace<State>, properties: readonly Property<State>[], budget: Budget) {
     this.#space = space;
     this.#properties = properties;
     this.#budget = budget;
     this.#decidingPaths = properties.map(() => undefined);
-    this.#undecided = properties.flatMap(({ kind }, i) => (kind === 'eventually' ? [] : [i]));
+    this.#undecidedProperties = properties.flatMap(({ kind }, i) => (kind === 'eventually' ? [] : [i]));
   }
 
   readonly visit: StateVisitor = (chain) => {
-    if (this.#undecided.length === 0) return;
+    if (this.#undecidedProperties.length === 0) return;
     const state = this.#space.state(this.#space.successor);
-    for (const i of this.#undecided) {
+    for (const i of this.#undecidedProperties) {
       const { kind, holds } = this.#properties[i]!;
       // A `sometimes` property is decided by a state in which it holds, and an `always` property by a state in which it
       // does not.
       if (holds(state) !== (kind === 'sometimes')) continue;
       this.#decidingPaths[i] = chain();
-      this.#undecided = this.#undecided.filter((other) => other !== i);
+      this.#undecidedProperties = this.#undecidedProperties.filter((other) => other !== i);
       if (kind === 'always') this.#budget.stop('violation');
     }
   };

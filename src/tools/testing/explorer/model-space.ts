@@ -23,7 +23,7 @@ export class ModelSpace<State, Action> implements StateSpace<State> {
   /** Whether the search is still running. Once it has stopped, it ignores further successors. */
   readonly #shouldContinue: () => boolean;
   /** The field names of a state; `null` if states are not plain objects. */
-  readonly #names: readonly string[] | null;
+  readonly #fieldNames: readonly string[] | null;
   #successorState!: State;
   /** The last successor as the model produced it, before symmetry reduction replaced it with its canonical form. */
   #unreducedSuccessor!: State;
@@ -33,8 +33,8 @@ export class ModelSpace<State, Action> implements StateSpace<State> {
     this.#shouldContinue = () => budget.tick();
     this.#freeze = freeze;
     this.#interner = new Interner(freeze);
-    this.#names = fieldsOf(model.initial[0]);
-    this.width = this.#names?.length ?? 1;
+    this.#fieldNames = fieldsOf(model.initial[0]);
+    this.width = this.#fieldNames?.length ?? 1;
     this.successor = new Uint32Array(this.width);
   }
 
@@ -63,9 +63,9 @@ export class ModelSpace<State, Action> implements StateSpace<State> {
   }
 
   state(words: Uint32Array): State {
-    if (this.#names === null) return this.#interner.value(words[0]!) as State;
+    if (this.#fieldNames === null) return this.#interner.value(words[0]!) as State;
     const state: Record<string, unknown> = {};
-    for (let i = 0; i < this.#names.length; i++) state[this.#names[i]!] = this.#interner.value(words[i]!);
+    for (let i = 0; i < this.#fieldNames.length; i++) state[this.#fieldNames[i]!] = this.#interner.value(words[i]!);
     return (this.#freeze ? Object.freeze(state) : state) as State;
   }
 
@@ -116,7 +116,7 @@ export class ModelSpace<State, Action> implements StateSpace<State> {
       state = representative(symmetry, actual, shouldContinue);
     }
     this.#successorState = state;
-    const names = this.#names;
+    const names = this.#fieldNames;
     if (names === null) {
       this.successor[0] = this.#interner.id(state);
       return;

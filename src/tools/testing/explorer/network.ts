@@ -17,7 +17,7 @@ export class Networks {
    * Whether duplication is unlimited. A per-run limit is tracked by the caller, since it is not part of a network
    * state.
    */
-  readonly #duplicating: boolean;
+  readonly #isDuplicationUnlimited: boolean;
   /** Returns a number that identifies an envelope's sender and receiver. */
   readonly #pairOf: (envelope: number) => number;
   readonly #lists = new TupleTable();
@@ -25,7 +25,7 @@ export class Networks {
 
   constructor(options: NetworkModel, pairOf: (envelope: number) => number) {
     this.#ordered = options.ordered ?? false;
-    this.#duplicating = options.duplicating === true;
+    this.#isDuplicationUnlimited = options.duplicating === true;
     this.#pairOf = pairOf;
   }
 
@@ -62,7 +62,7 @@ export class Networks {
 
   /** The possible networks after an envelope is delivered. */
   afterDelivery(network: number, envelope: number): readonly number[] {
-    if (!this.#duplicating) return [this.without(network, envelope)];
+    if (!this.#isDuplicationUnlimited) return [this.without(network, envelope)];
     return this.#ordered ? [this.without(network, envelope), network] : [network];
   }
 
@@ -82,7 +82,8 @@ export class Networks {
     const { words } = this.#lists;
     let index = length;
     while (index > 0 && this.#goesBefore(envelope, words[start + index - 1]!)) index--;
-    if (this.#duplicating && !this.#ordered && index > 0 && words[start + index - 1] === envelope) return network;
+    if (this.#isDuplicationUnlimited && !this.#ordered && index > 0 && words[start + index - 1] === envelope)
+      return network;
     for (let i = 0; i < index; i++) this.#scratch[i] = words[start + i]!;
     this.#scratch[index] = envelope;
     for (let i = index; i < length; i++) this.#scratch[i + 1] = words[start + i]!;

@@ -35,7 +35,7 @@ export class NodePermutations<Message, Command, Output, Write, State, History> {
   readonly #nodes: NodeTable<Message, Command, Output, Write, State, History>;
   readonly #networks: Networks;
   /** All permutations except the identity. */
-  readonly #all: readonly Permutation[];
+  readonly #permutations: readonly Permutation[];
   readonly #nodeCount: number;
   #best: Uint32Array<ArrayBuffer>;
   #candidate: Uint32Array<ArrayBuffer>;
@@ -54,7 +54,7 @@ export class NodePermutations<Message, Command, Output, Write, State, History> {
     this.#candidate = new Uint32Array(width);
     const groups = model.symmetry!.groups.map((group) => group.map((id) => model.nodes.indexOf(id)));
     const orders = arrangements(groups, [model.nodes.map((_, nodeIndex) => nodeIndex)]);
-    this.#all = orders.slice(1).map((sources) => ({
+    this.#permutations = orders.slice(1).map((sources) => ({
       rename: createRename(
         new Map(sources.map((source, nodeIndex) => [model.nodes[source]!, model.nodes[nodeIndex]!])),
       ),
@@ -67,7 +67,7 @@ export class NodePermutations<Message, Command, Output, Write, State, History> {
 
   /** The number of permutations, excluding the identity. */
   get count(): number {
-    return this.#all.length;
+    return this.#permutations.length;
   }
 
   /**
@@ -76,21 +76,22 @@ export class NodePermutations<Message, Command, Output, Write, State, History> {
    */
   canonicalize(words: Uint32Array): void {
     this.#best.set(words);
-    for (let permutation = 0; permutation < this.#all.length; permutation++) {
-      if (this.#rename(permutation, words, this.#best)) [this.#best, this.#candidate] = [this.#candidate, this.#best];
+    for (let permutation = 0; permutation < this.#permutations.length; permutation++) {
+      if (this.#permuteIntoCandidate(permutation, words, this.#best))
+        [this.#best, this.#candidate] = [this.#candidate, this.#best];
     }
     words.set(this.#best);
   }
 
   /** Returns a copy of a state with one permutation applied. */
   permute(index: number, words: Uint32Array): Uint32Array<ArrayBuffer> {
-    this.#rename(index, words, null);
+    this.#permuteIntoCandidate(index, words, null);
     return this.#candidate.slice();
   }
 
   /** Writes the renamed state into `#candidate`. Returns false as soon as the result cannot be smaller than `bound`. */
-  #rename(index: number, words: Uint32Array, bound: Uint32Array | null): boolean {
-    const permutation = this.#all[index]!;
+  #permuteIntoCandidate(index: number, words: Uint32Array, bound: Uint32Array | null): boolean {
+    const permutation = this.#permutations[index]!;
     let isLess = bound === null;
     for (let i = 0; i < words.length; i++) {
       const word = this.#permuteWord(permutation, words, i);

@@ -58,12 +58,12 @@ export class SymmetryCheck {
     const count = this.#count++;
     if (this.#permutations.count === 0 || (count >= ALWAYS_CHECKED && count % SAMPLE_INTERVAL !== 0)) return;
     const permuted = this.#permutations.permute(count % this.#permutations.count, words);
-    const [one, other] = [words, permuted].map((from) => this.#successors(from, expand));
+    const [one, other] = [words, permuted].map((from) => this.#describeSuccessors(from, expand));
     if (one !== other) this.#fail('a state', words, permuted, 'leads to different states');
   }
 
   /** Returns a string that describes a state's successors, up to a permutation of node ids. */
-  #successors(words: Uint32Array, expand: (words: Uint32Array, successor: () => void) => void): string {
+  #describeSuccessors(words: Uint32Array, expand: (words: Uint32Array, successor: () => void) => void): string {
     const keys: string[] = [];
     const { successor } = this.#space;
     expand(words, () => {

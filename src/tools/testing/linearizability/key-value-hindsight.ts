@@ -53,7 +53,7 @@ class ObservedStrings {
   /** The distinct strings, sorted. */
   readonly #texts: string[];
   /** For each string, the latest time at which it could have been read. */
-  readonly #until: number[];
+  readonly #lastReadableAt: number[];
 
   constructor(operations: readonly Operation[]) {
     const until = new Map<string, number>();
@@ -62,7 +62,7 @@ class ObservedStrings {
       if (typeof text === 'string') until.set(text, Math.max(returnedAt, until.get(text) ?? -Infinity));
     }
     this.#texts = [...until.keys()].sort();
-    this.#until = this.#texts.map((text) => until.get(text)!);
+    this.#lastReadableAt = this.#texts.map((text) => until.get(text)!);
   }
 
   /** Whether a string with this prefix can be read at or after `since`. */
@@ -73,7 +73,8 @@ class ObservedStrings {
       if (this.#texts[middle]! < prefix) from = middle + 1;
       else to = middle;
     }
-    for (; this.#texts[from]?.startsWith(prefix) === true; from++) if (this.#until[from]! >= since) return true;
+    for (; this.#texts[from]?.startsWith(prefix) === true; from++)
+      if (this.#lastReadableAt[from]! >= since) return true;
     return false;
   }
 }

@@ -96,7 +96,7 @@ class Replay {
   readonly #startedAt: number;
   readonly #peers = new Map<NodeId, Transport>();
   /** The peers that are connected with the node. */
-  readonly #connected = new Set<NodeId>();
+  readonly #connectedPeers = new Set<NodeId>();
   readonly #waiters = new Set<() => void>();
   /** When the last message was replayed: `at` in recorded time, and `now` by the clock. */
   #lastPlayed = { at: 0, now: 0 };
@@ -175,7 +175,7 @@ class Replay {
   async #openAll(): Promise<void> {
     const ids = [...new Set(this.#recording.events.map(({ peer }) => peer))];
     for (const id of ids) await this.#peer(id);
-    const timedOut = await this.#until(() => ids.every((id) => this.#connected.has(id)));
+    const timedOut = await this.#timesOutWaitingFor(() => ids.every((id) => this.#connectedPeers.has(id)));
     this.#lastPlayed = { at: this.#recording.events[0]?.at ?? 0, now: this.#options.clock.now() };
     if (timedOut) this.#expectations.recordTimeout(this.#options.timeoutMs);
   }
@@ -198,7 +198,7 @@ class Replay {
         this.#notifyWaiters();
       },
       peer: (id, up) => {
-        if (id === this.#recording.node) this.#connected[up ? 'add' : 'delete'](transport.id);
+        if (id === this.#recording.node) this.#connectedPeers[up ? 'add' : 'delete'](transport.id);
         this.#notifyWaiters();
       },
     });
@@ -211,12 +211,12 @@ class Replay {
   }
 
   async #awaitExpected(condition: () => boolean): Promise<void> {
-    const timedOut = await this.#until(() => condition() || this.#expectations.mismatch !== null);
+    const timedOut = await this.#timesOutWaitingFor(() => condition() || this.#expectations.mismatch !== null);
     if (timedOut) this.#expectations.recordTimeout(this.#options.timeoutMs);
   }
 
   /** Resolves with false once the condition holds, or with true on a timeout. */
-  #until(condition: () => boolean): Promise<boolean> {
+  #timesOutWaitingFor(condition: () => boolean): Promise<boolean> {
     return new Promise((resolve, reject) => {
       const end = (settle: () => void): void => {
         unwatch();

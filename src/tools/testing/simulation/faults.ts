@@ -156,12 +156,12 @@ class Nemesis {
     const weights = this.#weights;
     this.#every(weights.cutEveryMs, () => ({
       type: 'cut',
-      links: this.#partition(),
+      links: this.#drawPartition(),
       ms: this.#randomInRange(weights.cutMs),
     }));
     this.#every(weights.clogEveryMs, () => ({
       type: 'clog',
-      links: this.#partition(),
+      links: this.#drawPartition(),
       ms: this.#randomInRange(weights.clogMs),
     }));
     this.#every(weights.crashEveryMs, () => ({
@@ -201,7 +201,7 @@ class Nemesis {
 
   #every(meanMs: number, fault: () => Fault): void {
     if (meanMs === Infinity) return;
-    for (let at = this.#gap(meanMs); at < this.#durationMs; at += this.#gap(meanMs)) {
+    for (let at = this.#drawGap(meanMs); at < this.#durationMs; at += this.#drawGap(meanMs)) {
       this.#faults.push({ at, fault: fault() });
     }
   }
@@ -227,7 +227,7 @@ class Nemesis {
     if (crashEverySteps === Infinity) return;
     let afterStep = 0;
     for (let crash = 0; crash < MAX_STEP_CRASHES; crash++) {
-      afterStep += 1 + Math.floor(this.#gap(crashEverySteps));
+      afterStep += 1 + Math.floor(this.#drawGap(crashEverySteps));
       this.#faults.push({ afterStep, fault: { type: 'crash', node: null, downMs: this.#randomInRange(downMs) } });
     }
   }
@@ -236,7 +236,7 @@ class Nemesis {
    * Draws a network partition: an isolated node, a random split, a one-way split, or a split in which one node (the
    * bridge) still reaches both sides.
    */
-  #partition(): readonly Link[] {
+  #drawPartition(): readonly Link[] {
     const kind = nextRandom(this.#random);
     const chosen = this.#randomNode();
     const side = new Set(this.#nodes.filter((id) => (kind < 0.3 ? id === chosen : nextRandom(this.#random) < 0.5)));
@@ -257,7 +257,7 @@ class Nemesis {
    * Draws the gap between two faults. It is uniform rather than exponential, because `Math.log` differs between
    * JavaScript engine versions, and a seed must give the same faults everywhere.
    */
-  #gap(mean: number): number {
+  #drawGap(mean: number): number {
     return 2 * mean * nextRandom(this.#random);
   }
 

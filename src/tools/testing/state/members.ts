@@ -41,7 +41,7 @@ export class Members<Process extends Member = Member> {
   readonly all: readonly Process[];
   readonly #world: World;
   /** The starts and stops in progress. */
-  readonly #changes = new Set<Promise<unknown>>();
+  readonly #pendingStartsAndStops = new Set<Promise<unknown>>();
   #isClosed = false;
 
   constructor(world: World, create: (id: NodeId) => Process) {
@@ -139,13 +139,13 @@ export class Members<Process extends Member = Member> {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.allSettled(this.#changes);
+    await Promise.allSettled(this.#pendingStartsAndStops);
     await Promise.all(this.running.map((member) => member.crash()));
   }
 
   #track(change: Promise<void>): Promise<void> {
-    this.#changes.add(change);
-    return change.finally(() => this.#changes.delete(change));
+    this.#pendingStartsAndStops.add(change);
+    return change.finally(() => this.#pendingStartsAndStops.delete(change));
   }
 
   #reachesMajority(member: Process): boolean {

@@ -41,7 +41,7 @@ export class TimeDriver {
   readonly #timeline: Timeline;
   readonly #waits = new Set<Wait>();
   /** The number of readers that are waiting for a watch result. */
-  #readers = 0;
+  #waitingReaderCount = 0;
   /** A short wait that lets a change reach the readers of watches; see `follow`. */
   #delivery: Wait | null = null;
   #isDriving = false;
@@ -93,13 +93,13 @@ export class TimeDriver {
    * only by `DELIVERY_MS`: once now, and once after each call or `advance`.
    */
   follow<Value>(promise: Promise<Value>): Promise<Value> {
-    this.#readers++;
+    this.#waitingReaderCount++;
     this.#deliver();
-    return promise.finally(() => this.#readers--);
+    return promise.finally(() => this.#waitingReaderCount--);
   }
 
   #deliver(): void {
-    if (this.#readers === 0 || this.#isClosed || this.#isHalted) return;
+    if (this.#waitingReaderCount === 0 || this.#isClosed || this.#isHalted) return;
     this.#delivery = {
       kind: 'advance',
       until: this.#timeline.clock.now() + DELIVERY_MS,
@@ -163,7 +163,7 @@ export class TimeDriver {
         port1.onmessage = resolve;
         this.#wake(port2);
       });
-      if (this.#waits.size === 0 && (this.#readers === 0 || this.#delivery === null)) break;
+      if (this.#waits.size === 0 && (this.#waitingReaderCount === 0 || this.#delivery === null)) break;
       try {
         this.#step();
       } catch (error) {

@@ -147,7 +147,7 @@ export const commitMutants: readonly Mutant[] = [
     name: 'keeps unfinished decisions that a snapshot does not have',
     suite: 'test/services/transaction/commit/decisions.test.ts',
     file: 'services/transaction/commit/replicated-decisions.ts',
-    find: 'this.#unfinished.clear();',
+    find: 'this.#unacknowledgedCommits.clear();',
     replace: '',
   },
   {

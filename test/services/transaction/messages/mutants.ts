@@ -31,7 +31,7 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'a relay sends as many messages at once as it finds',
     suite: outbox,
     file: `${folder}/send-scheduler.ts`,
-    find: 'if (this.#sending.size >= this.#concurrency) return undefined;',
+    find: 'if (this.#inFlightGroups.size >= this.#concurrency) return undefined;',
     replace: '',
   },
   {

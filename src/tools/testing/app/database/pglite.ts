@@ -38,7 +38,7 @@ export class PgliteBackend implements Backend {
    * The names of quorate's prepared statements, by SQL text. Planning them again at each poll would dominate the test's
    * running time.
    */
-  readonly #prepared = new Map<string, string>();
+  readonly #preparedStatementNames = new Map<string, string>();
 
   constructor(handle: PgliteHandle, pg: Pg) {
     this.#handle = handle;
@@ -56,11 +56,15 @@ export class PgliteBackend implements Backend {
       /quorate_|^SELECT (1 FROM pg_|pg_notify)/.test(text) &&
       !text.includes(';');
     if (values.length === 0 && !mayPrepare) return this.#read(this.#send([message('Q', text, '\0')]), statement);
-    const known = this.#prepared.get(text);
-    const name = known ?? (mayPrepare && this.#prepared.size < MAX_PREPARED ? `quorate_${this.#prepared.size}` : '');
+    const known = this.#preparedStatementNames.get(text);
+    const name =
+      known ??
+      (mayPrepare && this.#preparedStatementNames.size < MAX_PREPARED
+        ? `quorate_${this.#preparedStatementNames.size}`
+        : '');
     const parse = known === undefined ? [message('P', `${name}\0${text}\0\0\0`)] : [];
     const response = this.#send([...parse, ...executeMessages(name, values)]);
-    if (name !== '' && response.some(([type]) => type === '1')) this.#prepared.set(text, name);
+    if (name !== '' && response.some(([type]) => type === '1')) this.#preparedStatementNames.set(text, name);
     return this.#read(response, statement);
   }
 
@@ -91,8 +95,11 @@ export class PgliteBackend implements Backend {
     this.execute({ text: `SELECT setseed(${Math.random()})` });
     this.#discardRandomBytes();
     return () => {
-      this.#send([...[...this.#prepared.values()].map((name) => message('C', `S${name}\0`)), message('S')]);
-      this.#prepared.clear();
+      this.#send([
+        ...[...this.#preparedStatementNames.values()].map((name) => message('C', `S${name}\0`)),
+        message('S'),
+      ]);
+      this.#preparedStatementNames.clear();
       this.execute({ text: 'SELECT pg_advisory_unlock_all()' });
     };
   }

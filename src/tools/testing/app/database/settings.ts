@@ -31,7 +31,7 @@ export class SessionSettings {
   readonly #backend: Backend;
   readonly #saved = new WeakMap<object, [name: string, value: unknown][]>();
   /** The earlier values of the settings that the current connection may have changed. */
-  readonly #originals = new Map<string, unknown>();
+  readonly #originalValues = new Map<string, unknown>();
   #current: object | undefined;
 
   constructor(backend: Backend) {
@@ -44,24 +44,24 @@ export class SessionSettings {
     const saved = this.#current === connection ? [] : (this.#saved.get(connection) ?? []);
     this.#current = connection;
     for (const name of [...saved.map(([name]) => name), ...namesSetBy(statement)])
-      if (!this.#originals.has(name)) this.#originals.set(name, this.#get(name));
+      if (!this.#originalValues.has(name)) this.#originalValues.set(name, this.#get(name));
     for (const [name, value] of saved) this.#set(name, value);
   }
 
   /** Saves and undoes the current connection's settings. No transaction may be open. */
   leave(): void {
     if (this.#current === undefined) return;
-    const changed = [...this.#originals.keys()]
+    const changed = [...this.#originalValues.keys()]
       .map((name): [string, unknown] => [name, this.#get(name)])
-      .filter(([name, value]) => value !== this.#originals.get(name));
+      .filter(([name, value]) => value !== this.#originalValues.get(name));
     for (const [name] of [...changed].reverse()) {
       // Try a reset (`null`) before setting the old value explicitly. The library would mistake an explicitly set
       // `search_path` for a tenant's path when it locates its tables.
       this.#set(name, null);
-      if (this.#get(name) !== this.#originals.get(name)) this.#set(name, this.#originals.get(name));
+      if (this.#get(name) !== this.#originalValues.get(name)) this.#set(name, this.#originalValues.get(name));
     }
     this.#saved.set(this.#current, changed);
-    this.#originals.clear();
+    this.#originalValues.clear();
     this.#current = undefined;
   }
 
