@@ -1,9 +1,9 @@
 import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { connect, isIP, type Socket } from 'node:net';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { freePorts } from '../../e2e/process/free-ports.js';
+import { nextTurn } from '../../support/next-turn.js';
 import { openNode, reset, sockets } from './gossip-setup.js';
 
 afterEach(reset);
