@@ -8,7 +8,7 @@ import { digestOf, type Digest } from './embedded/tables.js';
 import { DEDUPE_WINDOW_MS, type NewRecord, type StreamInfo } from './engine.js';
 import { USER_ID_MARKER } from './id-collision-resolver.js';
 
-/** How long a given id is remembered unless newer ones evict it: seven days. */
+/** How long a custom id is remembered unless newer ones evict it: seven days. */
 export const CUSTOM_ID_WINDOW_MS = 604_800_000;
 
 /**

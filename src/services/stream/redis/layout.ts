@@ -36,8 +36,8 @@ export function partitionKey(prefix: string, name: string, partition: number): s
  * | `PARTITION key KEY`       | the key's version; for an erased key, -1 minus the records left to delete  |
  * | `PARTITION VERSION KEY`   | the entry id and the size of the key's record with that version            |
  * | `given`                   | the range of batch numbers, the id count and more; see `load_given`        |
- * | `given NUMBER`            | the time of a batch of given ids, and their digests                        |
- * | `#DIGEST`                 | the version of the record with that given id, key and data                 |
+ * | `given NUMBER`            | the time of a batch of custom ids, and their digests                       |
+ * | `#DIGEST`                 | the version of the record with that custom id, key and data                |
  */
 export const LAYOUT = String.raw`
 local FORMAT = '1'

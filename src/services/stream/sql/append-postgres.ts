@@ -86,7 +86,7 @@ function swapVersions(
 /**
  * Builds the SQL that appends the non-duplicate records, and selects each partition's new end and added ids. The CTE
  * `heads` has the rows of the locked partitions. The column `part` identifies a partition, `place` is the offset,
- * `line` is the `versions` path of the record's key or given id, and `turn` is the record's index in the call.
+ * `line` is the `versions` path of the record's key or custom id, and `turn` is the record's index in the call.
  */
 function addRecords(session: StreamSession, newRows: readonly NewRecordRow[]): Sql {
   const records = session.table('records');

@@ -65,7 +65,7 @@ export async function deduplicationWindowMs(session: StreamSession, stream: Stre
 }
 
 /**
- * Records a trim, remembers its given ids, and evicts expired or surplus ids. The partition must be locked.
+ * Records a trim, remembers its custom ids, and evicts expired or surplus ids. The partition must be locked.
  * @param trimmed - at least one row of `records`, oldest first
  */
 export async function recordTrim(

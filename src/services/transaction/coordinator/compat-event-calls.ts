@@ -10,7 +10,7 @@ import type { CoordinatorSettings } from './options.js';
 import type { ExecutedStep } from './step.js';
 import type { WaitCall } from './wait-call.js';
 
-/** Whether a wait lost its race, so that no code will ever receive its outcome, and has led to no further step. */
+/** Whether a wait lost its race, so that no code will ever receive its outcome, and the saga has not reacted to it. */
 const isAbandoned = ({ promise, step }: WaitCall): boolean => promise.hasLost && !step.wasOutcomeActedOn;
 
 /** The calls of `step.event` in one execution of a saga function. */

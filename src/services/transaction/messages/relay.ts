@@ -55,7 +55,7 @@ export interface RelayWork {
   /** Identifies a message's receiver, if known. */
   readonly receiverOf?: ((message: StoredMessage) => string) | undefined;
   /**
-   * Returns a message's lane for fair queuing, such as its destination host. The lane must be a prefix of the stored
+   * Returns the key of a message's lane in fair queuing, such as its host. The lane must be a prefix of the stored
    * text, so that an SQL query can skip the lane. Only for tables whose messages are unordered.
    */
   readonly fairnessKeyOf?: (message: StoredMessage) => string;
@@ -125,7 +125,7 @@ export class Relay implements AsyncDisposable {
   #idleWaiters: (() => void)[] = [];
   readonly #end: Promise<void>;
 
-  /** @throws InvalidOptionError */
+  /** @internal */
   constructor(table: MessageTable, work: RelayWork, options: RelayOptions & { readonly maxStuckMs?: number }) {
     const { concurrency = 16, timeoutMs = 30_000, pollMs = 1000, ttlMs = 10_000 } = checkOptions('options', options);
     const { clock } = table.database;

@@ -95,7 +95,7 @@ export class Connections {
 
   #dial(address: string, server: ServerState): Connection {
     const connection: Connection = new Connection(address, this.#options, (reason) => {
-      if (this.#servers.get(address) === server) this.#onRetired(server, connection, reason);
+      if (this.#servers.get(address) === server) this.#onUnavailable(server, connection, reason);
     });
     this.#open.add(connection);
     void connection.closed.then(() => this.#open.delete(connection));
@@ -106,7 +106,7 @@ export class Connections {
    * Updates a server's backoff when its connection stops accepting calls. A connection that closes soon after opening
    * counts as a failure, to prevent a reconnect storm.
    */
-  #onRetired(server: ServerState, { hasAnswered, readyAt }: Connection, error: QuorateError): void {
+  #onUnavailable(server: ServerState, { hasAnswered, readyAt }: Connection, error: QuorateError): void {
     const now = this.#options.clock.now();
     const wasHealthy = hasAnswered || now - readyAt > BACKOFF.maxBackoffMs;
     const count = wasHealthy ? 0 : (server.failure?.count ?? 0) + 1;
