@@ -52,8 +52,8 @@ export interface VersionOptions<C extends Collections = Collections> {
   migrate?(this: void, state: CommandState<C>, from: number, collection: CollectionOf): NotAsync | void;
   /**
    * Converts the data back to the older version `to`, once a majority of voters have been rolled back to it. A member
-   * that still runs this version does the conversion, so roll back one member at a time. A member that starts when
-   * most voters are already older does so only with the option `revertTo`.
+   * that still runs this version does the conversion, so roll back one member at a time. If most voters already
+   * run the older version when that member starts, it converts the data only with the option `revertTo`.
    *
    * @defaultValue none: members of older versions cannot use the data
    */
@@ -76,16 +76,16 @@ export interface StateDefinition<
   /** Whether the library defines this state, and so also calls it in the background. @internal */
   readonly isBuiltIn?: boolean;
   /** Returns a cheap lower bound of a result's encoded size. See `SessionTraits.minResultBytes`. @internal */
-  readonly leastResultBytes?: (result: unknown, maxBytes: number) => number;
+  readonly minResultBytes?: (result: unknown, maxBytes: number) => number;
   /** The built-in states that `combineStates` has added to this one, by name. @internal */
   readonly parts?: Readonly<Record<string, AnyState>>;
   /** Implements `context.addJob`. Set only in the built-in state that holds the job queues. @internal */
   addJob?(this: void, state: CommandState<C>, ...args: readonly unknown[]): string;
   /**
-   * For queries that run after nearly every command: all collections that the query reads, which must be counters or
-   * ordered maps without expiries. A leader then hides its uncommitted changes only in these. @internal
+   * The collections that each frequent query reads, which must be counters or ordered maps without expiries. To run
+   * such a query on committed data, a leader hides its uncommitted changes in only those collections. @internal
    */
-  readonly narrowQueries?: ReadonlyMap<string, readonly string[]>;
+  readonly queryReadSets?: ReadonlyMap<string, readonly string[]>;
 }
 
 /** Any {@link StateDefinition}. */

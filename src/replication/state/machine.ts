@@ -103,7 +103,7 @@ export class CollectionMachine implements StateMachine<CommandAnswer> {
       {
         commandOffset: (data) => (this.contents.chain === null ? startOfCommand(data) : 0),
         isSmall: (result) => result !== undefined && 'value' in result && isSmall(result.value),
-        minResultBytes: definition.leastResultBytes,
+        minResultBytes: definition.minResultBytes,
       },
     );
     const parts = this.#createParts();

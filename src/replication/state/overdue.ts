@@ -23,8 +23,8 @@ export function isOverdue({ contents, time }: CollectionMachine, graceMs: number
   const { next, nextCall } = contents.store.scheduler;
   if (next === undefined) return false;
   const cutoff = Math.min(time.read() - graceMs, limit);
-  // No timer was due at `caughtUpAt`, so any earlier timer was added afterwards, with a time in the past. Do not wait
-  // for such timers, because commands could keep adding them.
+  // All timers that were due by `caughtUpAt` have run, so a pending timer with an earlier time was backdated. Do not
+  // wait for backdated timers, because commands could keep adding them.
   if (contents.caughtUpAt >= cutoff) return false;
   // Element 0 is the due time. An expired entry is hidden once the committed time passes it, but a timer has to run.
   return next[0] <= cutoff && (contents.time < cutoff || (nextCall?.[0] ?? Infinity) <= cutoff);

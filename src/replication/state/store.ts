@@ -33,7 +33,7 @@ interface BoundFunction {
   readonly functions: Readonly<Record<string, StateFunction>>;
   readonly key: string;
   readonly state: object;
-  /** The only collections that this query reads, if the definition lists them in `narrowQueries`. */
+  /** The only collections that this query reads, if the definition lists them in `queryReadSets`. */
   readonly reads?: Collection[] | undefined;
 }
 
@@ -87,7 +87,7 @@ export class Store {
    * Adds the collections and functions of a definition under a prefix. Returns the collections by their plain names.
    */
   #declare(definition: AnyState, prefix: string): Record<string, Collection> {
-    const { addJob, narrowQueries } = definition;
+    const { addJob, queryReadSets } = definition;
     const { commands, queries } = definition as Record<'commands' | 'queries', BoundFunction['functions']>;
     const kinds = Object.entries(definition.collections as Collections);
     const declared = Object.fromEntries(kinds.map(([name, kind]) => [name, this.#add(prefix + name, kind).collection]));
@@ -97,7 +97,7 @@ export class Store {
     this.#states.set(definition, state);
     for (const key of Object.keys(commands)) this.#commands.set(prefix + key, { functions: commands, key, state });
     for (const key of Object.keys(queries)) {
-      const reads = narrowQueries?.get(key)?.map((name) => declared[name]!);
+      const reads = queryReadSets?.get(key)?.map((name) => declared[name]!);
       this.#queries.set(prefix + key, { functions: queries, key, state: queryState, reads });
     }
     if (addJob !== undefined) this.context.addJob = (...args) => this.changes.atomically(() => addJob(state, ...args));

@@ -173,7 +173,7 @@ onEachDatabase(
         expect((await queue.list('waiting')).jobs.map(({ input }) => input)).toEqual([0, 0, dataOf(1), dataOf(3)]);
       });
 
-      it('drops a job whose id was added after the transaction began', async () => {
+      it('treats a job as a duplicate if its id was added after the transaction began', async () => {
         await using jobs = openJobs();
         const queue = jobs.queue('raced');
         await orm.transaction(async (query) => {

@@ -28,10 +28,13 @@ it.each([
   ['g/crashed', 2, true],
   ['g/crashed', 1, false],
   ['g/running', 2, false],
-])('given only the first write of shard %s, write %i is flagged `isLost`: %s', (shard, index, isLost) => {
-  const token = setUp(['crashed', 'running']).positions.positionsFor([shard], { [shard]: at(index) }, true);
-  expect(token[shard]).toEqual(at(1, isLost ? { isLost } : {}));
-});
+])(
+  'flags a missing write as lost only if its writer has crashed (shard %s, write %i, lost: %s)',
+  (shard, index, isLost) => {
+    const token = setUp(['crashed', 'running']).positions.positionsFor([shard], { [shard]: at(index) }, true);
+    expect(token[shard]).toEqual(at(1, isLost ? { isLost } : {}));
+  },
+);
 
 it.each([
   [100, true, 100],

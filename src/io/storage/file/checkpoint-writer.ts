@@ -147,8 +147,8 @@ export class CheckpointWriter {
   }
 
   /**
-   * Records the new checkpoint in the metadata, and only then removes the files that it replaces. A file in use
-   * postpones the remaining steps until the next checkpoint, which leaves the disk as a crash at that step would.
+   * Records the new checkpoint in the metadata, and only then removes the files that it replaces. If a file is in
+   * use, the remaining steps wait for the next checkpoint. That is safe, because a crash could leave the same files.
    */
   #reclaim(old: CheckpointFile | undefined): Promise<void> {
     const journal = this.#journal;

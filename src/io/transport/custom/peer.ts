@@ -34,7 +34,7 @@ export class Peer {
   replyTo = '';
   /** Set while the peer's stored address differs from `replyTo`. */
   addressCheck: AddressCheck | null = null;
-  /** Whether the last send to the peer failed. */
+  /** Whether the last send to the peer failed, for a reason other than the message's size. */
   isDown = false;
   /** The most recent failed send. Its `bytes` is the smallest message size that has failed since the problem began. */
   #failure: (FailedSend & { readonly problem: PeerProblem; readonly isReported: boolean }) | null = null;

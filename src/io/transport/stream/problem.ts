@@ -25,7 +25,7 @@ const REMEDIES: Readonly<Record<PeerProblemReason, string>> = {
 
 type ProblemDescription = readonly [PeerProblemReason, string];
 
-/** Maps each refusal reason to a problem, and to the message shown when the peer refused and sent only the reason. */
+/** Maps a refusal reason to its problem, and to the message shown when the peer refused and sent only the reason. */
 const PROBLEMS_BY_REASON: ReadonlyMap<string, ProblemDescription> = new Map<RefusalReason, ProblemDescription>([
   ['malformed', ['other-program', 'it does not understand this node']],
   ['bad-frame-length', ['other-program', 'it does not understand this node']],

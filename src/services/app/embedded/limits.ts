@@ -87,7 +87,7 @@ export function limitsState(maxBytes: number): LimitsState {
       throw new QuorateError('store-full', `the keys of rate limits exceed their ${maxBytes} bytes; ${remedy}`);
     },
   };
-  return { ...defineState(collections, commands, { usage }), narrowQueries: new Map([['usage', ['bytes', 'byTime']]]) };
+  return { ...defineState(collections, commands, { usage }), queryReadSets: new Map([['usage', ['bytes', 'byTime']]]) };
 }
 
 /**

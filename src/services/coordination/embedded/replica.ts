@@ -168,7 +168,7 @@ export async function serveStore<Node extends ReplicaNode>(
     ...storeState,
     part: 'store',
     restoredFromBackup: skipToRevision,
-    leastResultBytes: minBytesOf,
+    minResultBytes: minBytesOf,
   } as const;
   const replica = await open({ state, group, onRequest });
   const storeService = (service = new StoreService(replica, { clock, random, report, limit }));

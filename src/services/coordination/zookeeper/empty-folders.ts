@@ -15,8 +15,8 @@ import type { ZnodeRequests } from './nodes.js';
 const DISPOSABLE = /^(?:(?:locks|read-write-locks|elections|semaphores)\/[^/]+|tasks\/[^/]+\/due\/\d+)\//;
 
 /**
- * The idle time after which no write can still rely on a folder's version, in milliseconds: its call and session would
- * have timed out.
+ * How long a folder must be idle before it is deleted, in milliseconds. By then, any write that has read the folder's
+ * version has timed out, and so has its session.
  */
 const UNUSED_MS = 3_600_000;
 

@@ -74,7 +74,7 @@ export type ClaimResult = { readonly nextInMs: number | null } & (
 export type JobsState = ReturnType<typeof jobsState>;
 
 /**
- * Defines the replicated state. Its `narrowQueries` lists the only collections that those queries read.
+ * Defines the replicated state. Its `queryReadSets` lists the only collections that those queries read.
  *
  * @throws InvalidOptionError
  */
@@ -128,11 +128,11 @@ export function jobsState({ maxBytes = MAX_BYTES, msSinceElection = () => Infini
         changesRetention(state, queue, claim) ? 0 : nextInMs(state, scopeOf(state, queue, limits)),
     },
   );
-  const narrowQueries = new Map([
+  const queryReadSets = new Map([
     ['news', ['queues', 'forgotten']],
     ['usage', ['bytes', 'queues', 'finished', 'rows', ...PAYLOADS]],
   ]);
-  return { ...definition, narrowQueries } as typeof definition;
+  return { ...definition, queryReadSets } as typeof definition;
 }
 
 /** Wraps a command so that it gets a new `JobWriter`, which is committed when the command returns. */

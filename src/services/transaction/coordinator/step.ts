@@ -61,7 +61,7 @@ export interface ExecutedStep extends StepProgress {
   readonly cause: ExecutedStep | undefined;
   hasOutcome: boolean;
   result?: unknown;
-  /** Whether the saga function reacted to this outcome: it called another step, returned, continued as new or threw. */
+  /** Whether the saga function reacted to this outcome: it called a step, returned, continued as new or threw. */
   wasOutcomeActedOn: boolean;
   /** For a `step.event` call: the position, in that event's queue, of the event that it consumed. */
   slot?: number | undefined;

@@ -86,6 +86,7 @@ function haveSameParticipants({ participants }: Roles, other: Roles): boolean {
  * because no ballot can then commit.
  */
 export function forget(pc: PaxosCommit, { name, recorded, roles, decision, promised }: Transaction): void {
+  // The record's `isCommitted` covers only the commits that this node led. Any other outcome goes into `outcome`.
   const isCommitted = roles.leader === pc.id && decision === 'committed';
   const outcome = !isCommitted && (decision === 'committed' || promised !== null) ? decision : null;
   const record = { type: 'forgotten', transaction: name, isCommitted, ...(outcome && { outcome }) } as const;
@@ -98,7 +99,8 @@ export function forget(pc: PaxosCommit, { name, recorded, roles, decision, promi
  * leader is alive.
  */
 export function setRetryTimer(pc: PaxosCommit, { name, attempt, attempts }: Transaction): void {
-  const doublings = attempt?.ballot === null ? 0 : Math.min(attempts, MAX_DOUBLINGS);
+  const isCollectingVotes = attempt?.ballot === null;
+  const doublings = isCollectingVotes ? 0 : Math.min(attempts, MAX_DOUBLINGS);
   scheduleWake(pc, name, exponentialMs(pc.options.retryMs, doublings));
 }
 

@@ -28,10 +28,11 @@ import {
 export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, TwoPhaseMessage, TwoPhaseRecord> {
   #openCount = Object.keys(this.state.coordinated).length;
   /**
-   * True while a write by {@link storeJournalId} or {@link recordLogUse} is not yet durable. Vote requests wait for it.
-   * Their attempt numbers embed the journal id, which must be stored first, or a crash would look like a lost journal.
+   * True while a write by {@link storeJournalId} or {@link markDecisionLogUsed} is not yet durable. Vote requests
+   * wait for it. Their attempt numbers embed the journal id, which must be stored first, or a crash would look like a
+   * lost journal.
    */
-  isStoringIdentity = false;
+  hasPendingStartupWrite = false;
 
   /**
    * Stores the random journal id (`state.journal` in memory, the identity record on disk), to detect a lost journal.
@@ -41,19 +42,19 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     if (this.state.journal !== undefined || this.options.decisions !== null) return;
     this.state.journal = journalId;
     this.effects.write(identityRecord(journalId));
-    this.isStoringIdentity = true;
+    this.hasPendingStartupWrite = true;
   }
 
   /**
    * Journals that this node uses a decision log. If the log is later removed from the options, the node then knows not
    * to presume that unknown transactions were aborted.
    */
-  recordLogUse(): void {
+  markDecisionLogUsed(): void {
     const { decisions, coordinators } = this.options;
     if (this.state.usedLog === true || (decisions === null && coordinators.length === 0)) return;
     this.state.usedLog = true;
     this.effects.write(USED_LOG_RECORD);
-    this.isStoringIdentity = true;
+    this.hasPendingStartupWrite = true;
   }
 
   /** Handles a request to commit a transaction. */
@@ -204,7 +205,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   }
 
   #askForVotes(attempt: Attempt, participants: readonly NodeId[], recipients: readonly NodeId[]): void {
-    const send = this.isStoringIdentity ? 'send' : 'sendImmediately';
+    const send = this.hasPendingStartupWrite ? 'send' : 'sendImmediately';
     for (const id of recipients) this.effects[send](id, { type: 'prepare', ...attempt, participants });
   }
 

@@ -111,18 +111,18 @@ class TwoPhaseMachine extends LoopingMachine<TwoPhaseMessage, TwoPhaseRecord, Tw
   protected readonly coordination: TwoPhaseCoordinator;
   protected readonly participation: TwoPhaseParticipant;
 
-  constructor(options: ResolvedTwoPhaseOptions, state: TwoPhaseState, identity?: number) {
+  constructor(options: ResolvedTwoPhaseOptions, state: TwoPhaseState, journalId?: number) {
     super(state, options.retryMs);
     this.#options = options;
     this.coordination = new TwoPhaseCoordinator(state, options, this.effects);
     this.participation = new TwoPhaseParticipant(state, options, this.effects);
-    if (identity === undefined) return;
-    this.coordination.storeJournalId(identity);
-    this.coordination.recordLogUse();
+    if (journalId === undefined) return;
+    this.coordination.storeJournalId(journalId);
+    this.coordination.markDecisionLogUsed();
   }
 
   override step(input: Input<TwoPhaseMessage, CommitCommand>, now: number): void {
-    if (input.type === 'stored') this.coordination.isStoringIdentity = false;
+    if (input.type === 'stored') this.coordination.hasPendingStartupWrite = false;
     super.step(input, now);
   }
 
