@@ -172,7 +172,7 @@ class KeyScheduler {
     const isCrash = crash !== undefined;
     const result = isCrash
       ? run.processor.handleFailure(run.originalOf(record), entry.attempts, crash.error, isCrash)
-      : await run.runWithCrashDetection(record, () => this.#attempt(record, entry.attempts, releaseSlot));
+      : await run.watch(record, () => this.#attempt(record, entry.attempts, releaseSlot));
     if (result === 'stopped') return;
     if (result === 'handled') return this.#finish(entry);
     if (isCrash) run.failures?.add(record, crash.error, result, crash.attempts);

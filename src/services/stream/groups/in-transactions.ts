@@ -90,7 +90,7 @@ class TransactionRunner {
         if (this.#requestedCauseOf(record) !== undefined) continue;
       }
       index += await run.processor.withSlot(() =>
-        run.runWithCrashDetection(record, () => this.#runBatch(this.#selectBatch(records, index), offsetAfter)),
+        run.watch(record, () => this.#runBatch(this.#selectBatch(records, index), offsetAfter)),
       );
     }
   }

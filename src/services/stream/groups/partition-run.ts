@@ -296,7 +296,7 @@ export class PartitionRun {
    * Runs an attempt. If the record is a crash suspect, isolates the attempt so that a crash can be traced to the
    * record.
    */
-  runWithCrashDetection<Result>({ offset }: StoredRecord, attempt: () => Promise<Result>): Promise<Result> {
+  watch<Result>({ offset }: StoredRecord, attempt: () => Promise<Result>): Promise<Result> {
     return this.crashes.isSuspect(offset) && !this.releasing.aborted
       ? this.crashes.watch(offset, this.releasing, attempt)
       : attempt();

@@ -189,7 +189,7 @@ export class MessageTable {
   };
 
   /** The stored text of a message, if the transaction of `query` can see it. */
-  async readText(query: DriverQuery, id: string): Promise<string | undefined> {
+  async textOf(query: DriverQuery, id: string): Promise<string | undefined> {
     try {
       const [row] = await this.run(query, `SELECT body FROM ${this.name} WHERE message_id = $1`, id);
       return row && String(row['body']);
@@ -279,13 +279,13 @@ export class MessageTable {
   }
 
   /** The messages of a key whose row id is above `after`, in insertion order. */
-  listByKey(key: string, limit: number, after = 0): Promise<readonly StoredMessage[]> {
+  ofKey(key: string, limit: number, after = 0): Promise<readonly StoredMessage[]> {
     const text = `SELECT ${COLUMNS} FROM ${this.name} WHERE message_key = $1 AND id > ${after} ORDER BY id LIMIT ${limit}`;
     return this.#select(text, checkName('key', key));
   }
 
   /** Marks messages as sent, and keeps their rows. */
-  async markSent(messages: readonly StoredMessage[]): Promise<void> {
+  async keep(messages: readonly StoredMessage[]): Promise<void> {
     await this.#write(
       `UPDATE ${this.#tableWithIndexHint} SET due = 0, reason = NULL WHERE id IN (${rowIdsOf(messages)})`,
     );
@@ -311,7 +311,7 @@ export class MessageTable {
   }
 
   /** Delays a message without counting an attempt. */
-  async delayWithoutAttempt({ place: rowId }: StoredMessage, delayMs: number): Promise<void> {
+  async setAside({ place: rowId }: StoredMessage, delayMs: number): Promise<void> {
     await this.#write(`UPDATE ${this.name} SET due = $2 WHERE id = $1`, rowId, Math.ceil(this.now() + delayMs));
   }
 

@@ -154,7 +154,7 @@ export class Notifications {
     encodeMessageBody(body);
     const due = this.#table.now();
     if (await this.#table.insert(query, { id, key: about, text: encodeMessageBody({ to, body }), due })) return id;
-    const stored = await this.#table.readText(query, id);
+    const stored = await this.#table.textOf(query, id);
     if (stored !== undefined && (JSON.parse(stored) as NewNotice).to !== to) {
       const problem = `${this.#table.name} has a notification with the same id for another receiver`;
       const describe = (): string => `notification ${id} is not added: ${problem}; give each receiver its own id`;
@@ -190,8 +190,8 @@ export class Notifications {
         throwIfErrorResponse(answer, clock, warnOnce, `the send function of ${this.#table.name}`);
       },
       receiverOf: (message) => originOf(toStatus(message).to),
-      fairnessKeyOf: ({ text }) => HOST_PREFIX.exec(text)?.[0] ?? text.slice(0, 100),
-      finish: (messages) => this.#table.markSent(messages),
+      laneOf: ({ text }) => HOST_PREFIX.exec(text)?.[0] ?? text.slice(0, 100),
+      finish: (messages) => this.#table.keep(messages),
       fail: async (message, error) => {
         const { isDead, backoffMs } = decideRetry(error, message.attempts + 1, retries);
         const failed = await this.#table.postpone(message, isDead ? null : backoffMs, error);
@@ -214,7 +214,7 @@ export class Notifications {
     const { limit = 100, after = 0 } = checkOptionKeys('about', options, 'limit after');
     checkNumber('limit', limit, { min: 1 });
     checkNumber('after', after, { min: 0 });
-    return (await this.#table.listByKey(about, limit, after)).map(toStatus);
+    return (await this.#table.ofKey(about, limit, after)).map(toStatus);
   }
 
   /** Counts the notifications that are still to be sent. Those with no attempts left are only listed by `failing`. */

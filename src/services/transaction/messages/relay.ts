@@ -58,7 +58,7 @@ export interface RelayWork {
    * Returns the key of a message's lane in fair queuing, such as its host. The lane must be a prefix of the stored
    * text, so that an SQL query can skip the lane. Only for tables whose messages are unordered.
    */
-  readonly fairnessKeyOf?: (message: StoredMessage) => string;
+  readonly laneOf?: (message: StoredMessage) => string;
   /** Records that messages were sent. */
   finish(messages: readonly StoredMessage[]): Promise<void>;
   /** Records a failure, and schedules the retry. */
@@ -125,7 +125,7 @@ export class Relay implements AsyncDisposable {
   #idleWaiters: (() => void)[] = [];
   readonly #end: Promise<void>;
 
-  /** @internal */
+  /** @throws InvalidOptionError */
   constructor(table: MessageTable, work: RelayWork, options: RelayOptions & { readonly maxStuckMs?: number }) {
     const { concurrency = 16, timeoutMs = 30_000, pollMs = 1000, ttlMs = 10_000 } = checkOptions('options', options);
     const { clock } = table.database;
@@ -251,7 +251,7 @@ export class Relay implements AsyncDisposable {
   /** Reads more messages if the queues have capacity. @returns whether the relay is idle */
   async #poll(): Promise<boolean> {
     await this.#renew();
-    const backlogMayHideLanes = this.#work.fairnessKeyOf !== undefined && !this.#scheduler.capacity.fresh;
+    const backlogMayHideLanes = this.#work.laneOf !== undefined && !this.#scheduler.capacity.fresh;
     if (backlogMayHideLanes && this.#clock.now() >= this.#nextSearchAt) await this.#readAhead();
     // Reload retries that have been queued for long: other messages may have fewer failures, or an operator may have
     // dropped them.
@@ -275,7 +275,7 @@ export class Relay implements AsyncDisposable {
     for (const message of fresh) this.#enqueue(message, readNumber, { isSuspect: false });
     for (const message of retries) this.#enqueue(message, readNumber, { isSuspect: true });
     this.#startQueuedGroups();
-    if (this.#work.fairnessKeyOf !== undefined && retries.length === BATCH_SIZE) {
+    if (this.#work.laneOf !== undefined && retries.length === BATCH_SIZE) {
       const suspects = [...this.#groups.values()].filter(({ isSuspect }) => isSuspect);
       await this.#readOtherLanes(new Set(suspects.map(({ lane }) => lane!)), { retries: true });
     }
@@ -308,9 +308,7 @@ export class Relay implements AsyncDisposable {
     ]);
     // Filter again, because the SQL prefix match may fail in a database with a different character set. That would
     // queue messages twice.
-    const messages = [...batch.fresh, ...batch.retries].filter(
-      (message) => !lanes.has(this.#work.fairnessKeyOf!(message)),
-    );
+    const messages = [...batch.fresh, ...batch.retries].filter((message) => !lanes.has(this.#work.laneOf!(message)));
     for (const message of messages) this.#enqueue(message, this.#readCount, { isSuspect: retries });
     this.#startQueuedGroups();
     return messages.length;
@@ -318,7 +316,7 @@ export class Relay implements AsyncDisposable {
 
   #enqueue(message: StoredMessage, readNumber: number, { isSuspect }: { readonly isSuspect: boolean }): void {
     const key = this.#table.groupOf(message);
-    const lane = this.#work.fairnessKeyOf?.(message);
+    const lane = this.#work.laneOf?.(message);
     const group = this.#groups.get(key) ?? { key, lane, messages: [], read: readNumber, isSuspect };
     if (group.messages.push(message) > 1) return;
     this.#groups.set(key, group);
@@ -358,7 +356,7 @@ export class Relay implements AsyncDisposable {
       const receiver = this.#work.receiverOf?.(message);
       const delayMs =
         receiver === undefined ? 0 : this.#receivers.delayMs(receiver, () => this.#scheduler.markSuspect(group));
-      if (delayMs > 0) await this.#write(() => this.#table.delayWithoutAttempt(message, delayMs));
+      if (delayMs > 0) await this.#write(() => this.#table.setAside(message, delayMs));
       else await this.#call(message, group.key, receiver);
       // Wake up when the delayed message is due. The receiver's slots would otherwise stay idle until the next poll.
       if (delayMs > 0 && delayMs < this.#pollMs)

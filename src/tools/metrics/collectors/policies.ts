@@ -72,7 +72,7 @@ export function cacheMetrics(cache: { status(): CacheStatus }): Collector<CacheS
         'Entries evicted because the cache was full.',
         ({ evictions }) => evictions,
       ),
-      gauge('quorate_cache_loads_running', 'Loads in flight.', ({ loading }) => loading),
+      gauge('quorate_cache_loads_running', 'Loads under way.', ({ loading }) => loading),
       counter('quorate_cache_loads_total', 'Loads begun.', ({ loads }) => loads),
       counter('quorate_cache_failed_loads_total', 'Loads that failed.', ({ failedLoads }) => failedLoads),
     ],
