@@ -48,7 +48,16 @@ export default {
   intentionallyNotExported: [
     'Site', // what kinds of merged values are made with
     ...['Call', 'LocalCall', 'Warn', 'storeState', 'Collection', 'ChangeLog', 'StoredTransaction', 'ErrorEmitter'],
-    ...['Readable', 'Writable', 'WithoutState', 'StateCalls', 'Expiries', 'PlainFunction', 'PlainParts', 'PlainTest'],
+    ...[
+      'ReadableState',
+      'WritableState',
+      'WithoutState',
+      'StateCalls',
+      'Expiries',
+      'PlainFunction',
+      'PlainParts',
+      'PlainTest',
+    ],
     // of the machines of quorate/transaction/commit
     ...['Prepare', 'Voted', 'Begin', 'PromiseReply', 'Propose', 'AcceptedReply', 'Refused', 'End', 'Ended', 'Forget'],
     ...['Transaction', 'Roles', 'Accepted', 'Attempt', 'ReportedPhase', 'Phase'],

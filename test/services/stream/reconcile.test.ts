@@ -85,11 +85,11 @@ describe('a restore watch', () => {
     const call = (_: unknown, action: (signal: AbortSignal) => unknown) => action(signal);
     const link = { clock, engine, call, attempt: call, closed: new AbortController().signal, newId: () => 'owner' };
     const shared = { ask: (_: string, ...rest: Parameters<typeof call>) => call(...rest) };
-    const stored = vi.fn(async (): Promise<object | undefined> => undefined);
+    const readStoredInfo = vi.fn(async (): Promise<object | undefined> => undefined);
     const log = {
       link,
       shared,
-      stored,
+      readStoredInfo,
       call: (_: unknown, action: (info: StreamInfo) => unknown) => action(info),
       use: (_: unknown, action: (opened: object) => unknown) => action({ info }),
     } as unknown as Log;
@@ -97,7 +97,7 @@ describe('a restore watch', () => {
     const runs = offsets.map((offset, partition) => ({ offset, assignment: { partition }, fail: vi.fn() }));
     const parts = { link, group: 'g', rules: { ttlMs: 100 }, dead: { log }, logging: { log() {} } };
     const watch = new RestoreWatch(table as never, parts as never, new Set(runs) as never);
-    return { clock, controller, signal, group, log, stored, table, runs, watch };
+    return { clock, controller, signal, group, log, readStoredInfo, table, runs, watch };
   }
 
   it('restarts only the runs that are ahead of the database', async () => {
@@ -131,8 +131,8 @@ describe('a restore watch', () => {
   );
 
   it('polls through failures until its signal aborts', async () => {
-    const { watch, table, stored, clock, controller, signal } = setup();
-    stored.mockRejectedValue(new Error('down'));
+    const { watch, table, readStoredInfo, clock, controller, signal } = setup();
+    readStoredInfo.mockRejectedValue(new Error('down'));
     table.read.mockRejectedValue(new Error('down'));
     const polling = watch.poll(info, signal);
     await clock.run(350);
@@ -142,8 +142,8 @@ describe('a restore watch', () => {
   });
 
   it('advances the replay position to the first remaining dead letter only after a restore', async () => {
-    const { watch, table, stored, clock, signal } = setup();
-    stored.mockResolvedValue({ ...info, id: 'dead' });
+    const { watch, table, readStoredInfo, clock, signal } = setup();
+    readStoredInfo.mockResolvedValue({ ...info, id: 'dead' });
     void watch.poll(info, signal);
     await clock.run(50);
     expect(table.claim).not.toHaveBeenCalled();

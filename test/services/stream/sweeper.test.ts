@@ -12,7 +12,7 @@ function open() {
   const engine = { name: 'the engine', caps: { wakes: false, administers: true }, async close() {}, sweep };
   const link = new Link('Streams', engine, { clock, onError() {} });
   const info = { ...infoOf(), maxBytes: 1600 };
-  return { clock, sweep, start: () => new Sweeper({ link, stored: async () => info } as never, info) };
+  return { clock, sweep, start: () => new Sweeper({ link, readStoredInfo: async () => info } as never, info) };
 }
 
 it('a retention sweep runs each time small appends add up to a sixteenth of `maxBytes`', async () => {
