@@ -39,7 +39,8 @@ export class UserProject {
       cwd,
       // Reading extra certificates takes longer than most of these programs, and none needs them.
       env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined, ...env },
-      timeout: 50_000,
+      // The slowest example needs about 25 s of CPU time, and shares two cores with three other test files.
+      timeout: 110_000,
       killSignal: 'SIGKILL',
     });
   }
