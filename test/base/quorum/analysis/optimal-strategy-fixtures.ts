@@ -41,7 +41,12 @@ interface BoundInput {
  * (summing to 1) and each message by z; no quorum costs less than the cheapest quorum. The result is a valid bound for
  * any y and z; the linear program only chooses values that make the bound tight.
  */
-export function lowerBound({ system, members, fraction, network }: BoundInput): number {
+export function lowerBound(input: BoundInput): number {
+  // At any one precision, rounding errors can stop the solver far from the optimum.
+  return Math.max(...[1e-8, 1e-10, 1e-12].map((precision) => boundAt(precision, input) || 0));
+}
+
+function boundAt(precision: number, { system, members, fraction, network }: BoundInput): number {
   const ids = [...new Set([...system.read.members, ...system.write.members])];
   const kinds = (['read', 'write'] as const).map((kind) => {
     const share = kind === 'read' ? fraction : 1 - fraction;
@@ -64,7 +69,10 @@ export function lowerBound({ system, members, fraction, network }: BoundInput): 
       variables.get('z')!.push([row, -share * quorum.length]);
     }
   }
-  const { variables: found } = solve({ direction: 'maximize', objective: 'bound', constraints, variables });
+  const { variables: found } = solve(
+    { direction: 'maximize', objective: 'bound', constraints, variables },
+    { precision },
+  );
   const value = new Map(found);
   const total = ids.reduce((sum, id) => sum + Math.max(0, value.get(id) ?? 0), 0);
   const y = (id: NodeId): number => Math.max(0, value.get(id) ?? 0) / total;
