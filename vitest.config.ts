@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { defineConfig, type UserWorkspaceConfig } from 'vitest/config';
 import { entries } from './scripts/entries.js';
 import { budget, isThorough } from './test/support/budget.js';
-import { groupOf, suiteOfFile, suitesOf, testFiles, type Suite } from './test/support/suites.js';
+import { groupOf, ISOLATED_GROUP, suiteOfFile, suitesOf, testFiles, type Suite } from './test/support/suites.js';
 
 const suites = suitesOf(process.env['TEST_SUITE']);
 // Node.js loads the modules itself, by test/support/loader. Vite takes much longer to load them, and turns each use of an import into a
@@ -14,7 +14,8 @@ const lateOptimizing = process.version.startsWith('v20.') ? ['--interrupt-budget
 // Node.js reads these certificates at each start. Tests start many processes, and bring their own certificates.
 if (!suites.includes('long')) delete process.env['NODE_EXTRA_CA_CERTS'];
 
-const groups = [...new Set(testFiles().map(groupOf))];
+const files = testFiles().map((path) => ({ path, suite: suiteOfFile(path), group: groupOf(path) }));
+const groups = [...new Set(files.map(({ group }) => group))];
 
 const projectOf = (suite: Suite, group: string): UserWorkspaceConfig => ({
   resolve: {
@@ -26,7 +27,7 @@ const projectOf = (suite: Suite, group: string): UserWorkspaceConfig => ({
   },
   test: {
     name: suite + group,
-    include: testFiles().filter((file) => suiteOfFile(file) === suite && groupOf(file) === group),
+    include: files.filter((file) => file.suite === suite && file.group === group).map(({ path }) => path),
     env: { TEST_SERVERS: suite === 'quick' ? 'hidden' : (process.env['TEST_SERVERS'] ?? 'required') },
     experimental: { viteModuleRunner: needsVite, nodeLoader: false },
     setupFiles: [...(needsVite ? [] : ['test/support/loader/setup.js']), 'test/support/setup.ts'],
@@ -43,7 +44,7 @@ const projectOf = (suite: Suite, group: string): UserWorkspaceConfig => ({
     // Files share the modules of their worker: loading them anew took half of the time. So what a helper keeps, or does before
     // and after the tests of a file, begins when the file calls it, not when it is imported.
     // With long budgets, each file gets its own worker: in a shared one, hours of virtual time took many times as long.
-    isolate: isThorough,
+    isolate: isThorough || group === ISOLATED_GROUP,
   },
 });
 

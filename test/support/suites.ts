@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 
 const SUITES = ['quick', 'system', 'long'] as const;
@@ -37,11 +37,27 @@ export function isGuideTest(file: string): boolean {
   return /^test\/e2e\/examples\/|guide|getting-started|tutorial|-recipe|custom-transports\/recipes/.test(file);
 }
 
+/** Whether a test file collects the warnings of its process, itself or through a helper in its folder. */
+function collectsWarnings(file: URL): boolean {
+  const text = readFileSync(file, 'utf8');
+  const helpers = Array.from(text.matchAll(/from '(\.\/[\w/-]+)\.js'/g), ([, name]) => new URL(`${name}.ts`, file))
+    .filter((helper) => existsSync(helper))
+    .map((helper) => readFileSync(helper, 'utf8'));
+  return [text, ...helpers].some((source) => /catchWarnings\(|emitWarning|on(ce)?\('warning'/.test(source));
+}
+
+/** The worker group in which each file gets a new process. */
+export const ISOLATED_GROUP = ', isolated';
+
 /**
  * The worker group of a test file. Each group has its own processes, isolated from timers that other files leave
  * running.
+ *
+ * @param project - the folder that contains `test`
  */
-export function groupOf(file: string): string {
+export function groupOf(file: string, project: URL = root): string {
+  // An object that an earlier file left open can warn at any time, and these tests would count that warning.
+  if (collectsWarnings(new URL(file, project))) return ISOLATED_GROUP;
   // `openTestApp` takes over periodic timers. Leftover timers stop it from skipping idle time, so a one-second test
   // takes a minute.
   if (file.startsWith('test/tools/testing/app/')) return ', test apps';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { findProgram, isInstalled } from '../support/servers/installed.js';
-import { suiteOfFile, suitesOf, testFiles } from '../support/suites.js';
+import { groupOf, ISOLATED_GROUP, suiteOfFile, suitesOf, testFiles } from '../support/suites.js';
 
 describe('test suites', () => {
   it.each([
@@ -10,6 +10,13 @@ describe('test suites', () => {
     ['test/system/kills.long.test.ts', 'long'],
   ])('assigns %s to the %s suite', (file, suite) => {
     expect(suiteOfFile(file)).toBe(suite);
+  });
+
+  it.each([
+    ['itself', 'test/tools/supervisor/agent.test.ts'],
+    ['through a helper', 'test/conventions/rules.test.ts'],
+  ])('gives a new process to a file that collects warnings %s', (_how, file) => {
+    expect(groupOf(file)).toBe(ISOLATED_GROUP);
   });
 
   it('no test file has a misspelled suite suffix', () => {
