@@ -96,12 +96,18 @@ function solvePrimal({ solve }: Yalps, { columns, rows }: Program, precision: nu
 
 function isFeasible({ columns, rows }: Program, values: readonly number[], tolerance: number): boolean {
   const sums = rows.map(() => 0);
+  // Rounding errors grow with a row's terms, which are large where a member has little capacity.
+  const largestTerms = rows.map(() => 0);
   for (const [i, { coefficients }] of columns.entries()) {
-    for (const [row, value] of coefficients) sums[row]! += value * values[i]!;
+    for (const [row, value] of coefficients) {
+      const term = value * values[i]!;
+      sums[row]! += term;
+      largestTerms[row] = Math.max(largestTerms[row]!, term);
+    }
   }
   return rows.every((row, i) => {
     if ('equal' in row) return Math.abs(sums[i]! - row.equal) <= tolerance;
-    return sums[i]! - row.max <= tolerance * Math.max(1, row.max);
+    return sums[i]! - row.max <= tolerance * Math.max(1, row.max, largestTerms[i]!);
   });
 }
 

@@ -251,6 +251,16 @@ describe('optimalStrategy of any system', () => {
     );
   });
 
+  it('minimizes the load when every member is fast for one kind of request and slow for the other', async () => {
+    const system = readWrite({ read: or(...['ec', 'cf', 'ca', 'fa', 'fb', 'ab'].map((pair) => and(...pair))) });
+    const capacities = { a: [6, 8906], b: [7707, 6], c: [7213, 10], e: [4, 5910], f: [7998, 12] } as const;
+    const members = Object.fromEntries(
+      Object.entries(capacities).map(([id, [read, write]]) => [id, { capacity: { read, write } }]),
+    );
+    const found = await load({ system, members, readFraction: 0.5 });
+    expect(found / lowerBound({ system, members, fraction: 0.5, network: 12 })).toBeLessThan(1.0001);
+  });
+
   it('minimizes the load within a network load limit', async () => {
     await fc.assert(
       fc.asyncProperty(anyPair(6), fc.double({ min: 0, max: 1, noNaN: true }), async (pair, position) => {
