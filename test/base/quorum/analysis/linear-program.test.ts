@@ -18,7 +18,7 @@ describe('minimizeCost', () => {
 
   it('rejects values that rounding has pushed over a constraint', async () => {
     // The solver rounds the first value up from 0.000000666…, which exceeds the constraint by at least 5e-5.
-    const columns = [column(1, [0, 1], [1, 1.5e6]), column(3, [0, 1])];
+    const columns = [column(1, [0, 1], [1, 1.5e6]), column(4, [0, 1])];
     await expect(minimizeCost(columns, [{ equal: 1 }, { max: 1 }])).rejects.toMatchObject({
       code: 'quorums-too-complex',
     });
