@@ -52,7 +52,14 @@ describe('the PostgreSQL probe', () => {
   it.each([
     ['ends the timeline last seen on the standby at the promotion LSN', [2], ['3:256', '2:240']],
     ['remembers the newest timeline when a disconnected standby reports an older one', [2, 1], ['3:256', '2:240']],
+    [
+      'ends the previous timeline if the standby showed the new one during its promotion',
+      [2, 3, 3],
+      ['3:256', '2:240'],
+    ],
+    ['reports no end for a timeline that was skipped during the promotion', [1, 3], ['3:256']],
     ['reports no end for a timeline if the promoted server may have skipped one', [1], ['3:256']],
+    ['reports no end for the previous timeline if the server has been on a later one', [2, 4], ['3:256']],
     ['reports no end for the previous timeline if it did not observe the promotion', [], ['3:256']],
   ])('%s', async (_, shown, ends) => {
     const { ask } = createProbe();

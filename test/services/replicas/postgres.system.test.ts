@@ -183,6 +183,8 @@ describe.each(['postgres' as const].filter(isInstalled))('a router on replicas o
       .toHaveLength(1);
     const lostId = await written;
     await setStandbys(b, '');
+    // A slow promotion lets the router see the new timeline while c is still a standby.
+    await c.run("ALTER SYSTEM SET recovery_end_command = 'sleep 0.3'", 'SELECT pg_reload_conf()');
     await c.promote();
     await c.run('INSERT INTO notes SELECT -n FROM generate_series(1, 5000) n');
     await untilRoles(router, { c: 'primary' });

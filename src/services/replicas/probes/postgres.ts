@@ -48,7 +48,7 @@ export type Timelines = Map<string, readonly LogMark[]>;
 /** Creates the probe of one PostgreSQL server. */
 export function postgresProbe(timelines: Timelines): Probe {
   const flushLingeringWal = createWalFlusher();
-  let highestSeenTimeline = 1;
+  let [highestTimeline, secondHighestTimeline] = [1, 0];
   return async (query): Promise<Observation> => {
     const row = await queryStrings(query, COLUMNS, FROM);
     const isWritable = row.standby === 'false';
@@ -56,14 +56,17 @@ export function postgresProbe(timelines: Timelines): Probe {
     const walPosition = { log: row.cluster, writer: row.timeline, index };
     const serverTimeMs = Number(row.time);
     if (isWritable) await flushLingeringWal(query, index, parseLsn(row.flushed), serverTimeMs);
+    const timeline = Number(row.timeline);
+    if (timeline > highestTimeline) [highestTimeline, secondHighestTimeline] = [timeline, highestTimeline];
+    // A server shows its new timeline shortly before its promotion ends, so an earlier poll may have seen it already.
+    const previousTimeline = timeline === highestTimeline ? secondHighestTimeline : undefined;
     const history = isWritable
-      ? [walPosition, ...(await earlierTimelines(query, row, timelines, highestSeenTimeline))]
+      ? [walPosition, ...(await earlierTimelines(query, row, timelines, previousTimeline))]
       : [];
-    highestSeenTimeline = Math.max(highestSeenTimeline, Number(row.timeline));
     return {
       isWritable,
       writer: walPosition.writer,
-      timeline: Number(walPosition.writer),
+      timeline,
       position: [walPosition],
       history,
       serverTimeMs,
@@ -104,14 +107,14 @@ function createWalFlusher(): (query: Query, inserted: number, flushed: number, t
 /**
  * Finds where the ancestors of a primary's timeline ended, as far as possible.
  *
- * @param highestSeenTimeline - the highest timeline that this server reported before. A promotion skips numbers that other
- *   servers have used
+ * @param previousTimeline - the timeline that this server reported before its current one. A promotion skips numbers
+ *   that other servers have used
  */
 async function earlierTimelines(
   query: Query,
   row: ProbeRow,
   timelines: Timelines,
-  highestSeenTimeline: number,
+  previousTimeline: number | undefined,
 ): Promise<readonly LogMark[]> {
   const { cluster: log, replayed, received } = row;
   const timeline = Number(row.timeline);
@@ -120,7 +123,7 @@ async function earlierTimelines(
   ancestorEnds = await readHistoryFile(query, log, timeline);
   // Without the history file, infer where the timeline forked: a promoted server's replay LSN stays at the point of
   // promotion. That holds only until it restarts, which an empty `received` LSN reveals.
-  if (ancestorEnds === undefined && received !== '' && highestSeenTimeline === timeline - 1) {
+  if (ancestorEnds === undefined && received !== '' && previousTimeline === timeline - 1) {
     const before = timelines.get(`${log}/${timeline - 1}`) ?? [];
     const fork = parseLsn(replayed);
     const earlier = before.map((walPosition) => ({ ...walPosition, index: Math.min(walPosition.index, fork) }));
