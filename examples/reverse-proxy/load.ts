@@ -1,18 +1,18 @@
+import { FixedRate } from '../helpers/fixed-rate.js';
+
 /** Sends requests at a fixed rate, and counts the outcomes. */
 export class Load {
   /** The number of responses per server. */
   readonly answers = new Map<string, number>();
   readonly failures: string[] = [];
   readonly #url: string;
-  readonly #inFlight = new Set<Promise<void>>();
-  readonly #timer: NodeJS.Timeout;
+  readonly #load: FixedRate;
 
   constructor(url: string, rate: number) {
     this.#url = url;
-    let due = performance.now();
-    this.#timer = setInterval(() => {
-      for (; due <= performance.now(); due += 1000 / rate) this.#send();
-    }, 5);
+    this.#load = new FixedRate(rate, () =>
+      this.#request().catch((error: unknown) => void this.failures.push(String(error))),
+    );
   }
 
   get requests(): number {
@@ -20,15 +20,8 @@ export class Load {
   }
 
   /** Stops sending, and waits for the requests in flight. */
-  async stop(): Promise<void> {
-    clearInterval(this.#timer);
-    await Promise.all(this.#inFlight);
-  }
-
-  #send(): void {
-    const request = this.#request().catch((error: unknown) => void this.failures.push(String(error)));
-    this.#inFlight.add(request);
-    void request.then(() => this.#inFlight.delete(request));
+  stop(): Promise<void> {
+    return this.#load.stop();
   }
 
   async #request(): Promise<void> {

@@ -2,6 +2,7 @@ import { LeastOutstanding } from 'quorate/balancer';
 import { HealthGate } from 'quorate/balancer/layers';
 import { HealthChecks } from 'quorate/health';
 import { httpCheck } from 'quorate/health/node';
+import { FixedRate } from '../helpers/fixed-rate.js';
 
 /** The health check interval. Two failures remove a server, so detection takes at most 250 ms. */
 const INTERVAL_MS = 100;
@@ -17,10 +18,9 @@ export class Client {
     onError: () => {}, // a server that drains fails its checks on purpose
   });
   readonly #balancer = new HealthGate(new LeastOutstanding(), { source: this.#checks });
-  readonly #inFlight = new Set<Promise<void>>();
   readonly answers = new Map<string, number>();
   readonly failures: string[] = [];
-  #timer: NodeJS.Timeout | undefined;
+  #load: FixedRate | undefined;
 
   constructor(nodes: readonly string[]) {
     for (const node of nodes) {
@@ -39,26 +39,18 @@ export class Client {
     return [...this.answers.values()].reduce((a, b) => a + b, this.failures.length);
   }
 
-  /** Starts an open-loop load: requests are sent on schedule, however many are in flight. */
+  /** Starts sending `rate` requests per second. */
   start(rate: number): void {
-    let due = performance.now();
-    this.#timer = setInterval(() => {
-      for (; due <= performance.now(); due += 1000 / rate) this.#send();
-    }, 5);
+    this.#load = new FixedRate(rate, () =>
+      this.#request().catch((error: unknown) => void this.failures.push(reasonOf(error))),
+    );
   }
 
   /** Stops sending, and waits for the requests in flight. */
   async stop(): Promise<void> {
-    clearInterval(this.#timer);
-    await Promise.all(this.#inFlight);
+    await this.#load?.stop();
     await this.#checks.close();
     this.#balancer.close();
-  }
-
-  #send(): void {
-    const request = this.#request().catch((error: unknown) => void this.failures.push(reasonOf(error)));
-    this.#inFlight.add(request);
-    void request.then(() => this.#inFlight.delete(request));
   }
 
   /** Does not retry, because retries would hide failures caused by the restart. */

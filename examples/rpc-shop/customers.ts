@@ -1,3 +1,5 @@
+import { FixedRate } from '../helpers/fixed-rate.js';
+
 /** The outcomes of one second's orders. */
 export interface Counts {
   paid: number;
@@ -14,8 +16,9 @@ const ITEMS = ['book', 'lamp', 'chair'];
 /** Sends orders at a fixed rate, and counts the outcomes. */
 export class Customers {
   readonly #url: string;
-  readonly #timers = new Map<string, NodeJS.Timeout>();
-  readonly #inFlight = new Set<Promise<void>>();
+  readonly #loads = new Map<string, FixedRate>();
+  /** Resolves once the orders of removed customers have ended. */
+  #removed: Promise<unknown> = Promise.resolve();
   /** Why orders failed. */
   readonly failures = new Set<string>();
   #counts = emptyCounts();
@@ -26,16 +29,12 @@ export class Customers {
 
   /** Adds a customer who places `rate` orders per second. */
   add(name: string, rate: number): void {
-    let due = performance.now();
-    const order = (): void => {
-      for (; due <= performance.now(); due += 1000 / rate) this.#order(name);
-    };
-    this.#timers.set(name, setInterval(order, 5));
+    this.#loads.set(name, new FixedRate(rate, () => this.#order(name)));
   }
 
   remove(name: string): void {
-    clearInterval(this.#timers.get(name));
-    this.#timers.delete(name);
+    this.#removed = Promise.all([this.#removed, this.#loads.get(name)?.stop()]);
+    this.#loads.delete(name);
   }
 
   /** Returns the counts since the previous call. */
@@ -47,25 +46,20 @@ export class Customers {
 
   /** Stops sending, and waits for the orders in flight. */
   async stop(): Promise<void> {
-    for (const name of this.#timers.keys()) this.remove(name);
-    await Promise.all(this.#inFlight);
+    for (const name of this.#loads.keys()) this.remove(name);
+    await this.#removed;
   }
 
-  #order(customer: string): void {
+  async #order(customer: string): Promise<void> {
     const start = performance.now();
     const item = ITEMS[Math.floor(Math.random() * ITEMS.length)]!;
-    const order = this.#send(customer, item)
-      .catch((error: unknown) => {
-        const { cause = error } = error as Error; // `fetch` puts the real reason in `cause`
-        this.failures.add(String(cause));
-        return 'failed' as const;
-      })
-      .then((result) => {
-        this.#counts[result]++;
-        this.#counts.slowestMs = Math.max(this.#counts.slowestMs, performance.now() - start);
-        this.#inFlight.delete(order);
-      });
-    this.#inFlight.add(order);
+    const result = await this.#send(customer, item).catch((error: unknown) => {
+      const { cause = error } = error as Error; // `fetch` puts the real reason in `cause`
+      this.failures.add(String(cause));
+      return 'failed' as const;
+    });
+    this.#counts[result]++;
+    this.#counts.slowestMs = Math.max(this.#counts.slowestMs, performance.now() - start);
   }
 
   async #send(customer: string, item: string): Promise<'paid' | 'unpaid' | 'limited'> {

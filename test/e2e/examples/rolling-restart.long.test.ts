@@ -58,7 +58,7 @@ describe.concurrent('the rolling-restart example', () => {
   );
 
   it.runIf(isThorough)('stops all its servers and exits on Ctrl-C', { timeout: TIMEOUT_MS }, async () => {
-    const { child, ended } = start('--rate', '10');
+    const { child, ended } = start();
     await new Promise<void>((resolve, reject) => {
       void ended.then(({ stdout, stderr }) =>
         reject(new Error(`it ended before it stopped a server: ${stdout}${stderr}`)),
