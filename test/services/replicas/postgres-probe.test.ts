@@ -69,6 +69,31 @@ describe('the PostgreSQL probe', () => {
     expect(history.map(({ writer, index }) => `${writer}:${index}`)).toEqual(ends);
   });
 
+  const standby = (timeline: number, received: string): Row => ({ standby: 'true', timeline, received });
+
+  it.each([
+    [
+      'forgets the timeline of a primary that is rebuilt on an earlier one',
+      [{ timeline: 2 }, standby(1, '0/F0')],
+      ['3'],
+    ],
+    [
+      'forgets the timeline of a standby that goes on to receive WAL on an earlier one',
+      [standby(2, '0/D0'), standby(1, '0/E0'), standby(1, '0/F0')],
+      ['3'],
+    ],
+    [
+      'keeps the timeline of a standby that received more WAL just before it disconnected',
+      [standby(2, '0/E0'), standby(1, '0/F0'), standby(1, '0/F0')],
+      ['3', '2'],
+    ],
+  ])('%s', async (_, polls, writers) => {
+    const { ask } = createProbe();
+    for (const row of polls) await ask(row);
+    const { history } = await ask({ timeline: 3, replayed: '0/F0', received: '0/F0' });
+    expect(history.map(({ writer }) => writer)).toEqual(writers);
+  });
+
   it('does not mistake the end of crash recovery for the promotion LSN', async () => {
     expect((await createProbe().ask({ timeline: 2, replayed: '0/F0' })).history).toHaveLength(1);
   });

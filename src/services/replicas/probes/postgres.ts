@@ -48,7 +48,7 @@ export type Timelines = Map<string, readonly LogMark[]>;
 /** Creates the probe of one PostgreSQL server. */
 export function postgresProbe(timelines: Timelines): Probe {
   const flushLingeringWal = createWalFlusher();
-  let [highestTimeline, secondHighestTimeline] = [1, 0];
+  const previousTimelineOf = createTimelineTracker();
   return async (query): Promise<Observation> => {
     const row = await queryStrings(query, COLUMNS, FROM);
     const isWritable = row.standby === 'false';
@@ -56,17 +56,14 @@ export function postgresProbe(timelines: Timelines): Probe {
     const walPosition = { log: row.cluster, writer: row.timeline, index };
     const serverTimeMs = Number(row.time);
     if (isWritable) await flushLingeringWal(query, index, parseLsn(row.flushed), serverTimeMs);
-    const timeline = Number(row.timeline);
-    if (timeline > highestTimeline) [highestTimeline, secondHighestTimeline] = [timeline, highestTimeline];
-    // A server shows its new timeline shortly before its promotion ends, so an earlier poll may have seen it already.
-    const previousTimeline = timeline === highestTimeline ? secondHighestTimeline : undefined;
+    const previousTimeline = previousTimelineOf(row);
     const history = isWritable
       ? [walPosition, ...(await earlierTimelines(query, row, timelines, previousTimeline))]
       : [];
     return {
       isWritable,
       writer: walPosition.writer,
-      timeline,
+      timeline: Number(walPosition.writer),
       position: [walPosition],
       history,
       serverTimeMs,
@@ -101,6 +98,25 @@ function createWalFlusher(): (query: Query, inserted: number, flushed: number, t
     if (flushed >= inserted || timeMs < pendingFlush.dueMs) return;
     pendingFlush.dueMs = Infinity;
     await query('SELECT txid_current()');
+  };
+}
+
+/**
+ * Creates a function that takes each poll of a server, and returns the timeline that the server showed before its
+ * current one. That need not be the timeline of the last poll: a standby shows its new timeline before its promotion
+ * ends, and a disconnected standby may show an outdated one.
+ */
+function createTimelineTracker(): (row: ProbeRow) => number | undefined {
+  let seen: { highest: number; previous?: number } = { highest: 1 };
+  let last: ProbeRow | undefined;
+  return (row) => {
+    const timeline = Number(row.timeline);
+    // A lower timeline is not outdated on a former primary, or while WAL arrives. The server has been rebuilt.
+    const isCurrent = last?.standby === 'false' || (last?.timeline === row.timeline && last.received !== row.received);
+    if (timeline < seen.highest && isCurrent) seen = { highest: timeline };
+    if (timeline > seen.highest) seen = { highest: timeline, previous: seen.highest };
+    last = row;
+    return timeline === seen.highest ? seen.previous : undefined;
   };
 }
 
