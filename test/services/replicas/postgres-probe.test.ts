@@ -94,6 +94,20 @@ describe('the PostgreSQL probe', () => {
     expect(history.map(({ writer }) => writer)).toEqual(writers);
   });
 
+  it('prefers the history file to what it infers from a promotion', async () => {
+    const { ask } = createProbe('1\t0/40\t\n2\t0/F0\t\n');
+    const promoted = { replayed: '0/F0', received: '0/F0' };
+    await ask({ ...promoted, standby: 'true', timeline: 2 });
+    const { history } = await ask({ ...promoted, timeline: 3 });
+    expect(history.map(({ writer, index }) => `${writer}:${index}`)).toEqual(['3:256', '1:64', '2:240']);
+  });
+
+  it('reports the current timeline of a server that was restored to an earlier one', async () => {
+    const { ask } = createProbe();
+    await ask({ timeline: 3 });
+    expect((await ask({ timeline: 2 })).timeline).toBe(2);
+  });
+
   it('does not mistake the end of crash recovery for the promotion LSN', async () => {
     expect((await createProbe().ask({ timeline: 2, replayed: '0/F0' })).history).toHaveLength(1);
   });
