@@ -24,6 +24,14 @@ describe('minimizeCost', () => {
     });
   });
 
+  it('does not loosen a constraint because another one has large terms', async () => {
+    // The first value is rounded up as above. The third column shares no row with it.
+    const columns = [column(1, [0, 1], [1, 1.5e6]), column(4, [0, 1]), column(0, [2, 1], [3, 1e6])];
+    await expect(minimizeCost(columns, [{ equal: 1 }, { max: 1 }, { equal: 1 }, { max: 2e6 }])).rejects.toMatchObject({
+      code: 'quorums-too-complex',
+    });
+  });
+
   it('solves a program with zero cost', async () => {
     expect(await minimizeCost([column(0, [0, 1])], [{ equal: 1 }])).toEqual([1]);
   });
