@@ -87,6 +87,11 @@ describe('the PostgreSQL probe', () => {
       [standby(2, '0/E0'), standby(1, '0/F0'), standby(1, '0/F0')],
       ['3', '2'],
     ],
+    [
+      'keeps the timeline of a standby that crashed and has received nothing since',
+      [standby(2, '0/F0'), standby(1, '0/F0'), standby(1, ''), standby(1, '0/80')],
+      ['3', '2'],
+    ],
   ])('%s', async (_, polls, writers) => {
     const { ask } = createProbe();
     for (const row of polls) await ask(row);

@@ -111,9 +111,10 @@ function createTimelineTracker(): (row: ProbeRow) => number | undefined {
   let last: ProbeRow | undefined;
   return (row) => {
     const timeline = Number(row.timeline);
-    // A lower timeline is not outdated on a former primary, or while WAL arrives. The server has been rebuilt.
-    const isCurrent = last?.standby === 'false' || (last?.timeline === row.timeline && last.received !== row.received);
-    if (timeline < seen.highest && isCurrent) seen = { highest: timeline };
+    const isStreaming =
+      last?.timeline === row.timeline && last.received !== '' && parseLsn(row.received) > parseLsn(last.received);
+    // A primary or a streaming standby that shows a lower timeline has been rebuilt, perhaps from another history.
+    if (timeline < seen.highest && (last?.standby === 'false' || isStreaming)) seen = { highest: timeline };
     if (timeline > seen.highest) seen = { highest: timeline, previous: seen.highest };
     last = row;
     return timeline === seen.highest ? seen.previous : undefined;
