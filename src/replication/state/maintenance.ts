@@ -213,7 +213,9 @@ export class ReplicaMaintenance {
       if (isNew(message)) this.#report(new QuorateError(code, `${message}; ${remedy}`));
     }
     if (versions.data !== versions.program) return;
-    for (const { name, kind } of this.#parts.machine.contents.store.undeclared) {
+    const { contents } = this.#parts.machine;
+    contents.showCommitted(); // An uncommitted revert has already filled the collections of the older version.
+    for (const { name, kind } of contents.store.undeclared) {
       const problem = `the state has data in the ${kind} ${name}, which this program does not declare`;
       const remedy =
         'the data is kept: check that this is not the directory of another state, then declare the collection, or move the data in a migration';

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { defineState, type AnyState, type VersionOptions } from '../../../src/entries/state.js';
+import { defineState, map, type AnyState, type VersionOptions } from '../../../src/entries/state.js';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.js';
 import { Peers } from '../../../src/replication/state/peers.js';
 import { UpdateSender } from '../../../src/replication/state/updates/outbox.js';
@@ -66,6 +66,35 @@ it('queries do not see an uncommitted revert', async () => {
   }
   revert.mockRestore();
   expect([last.status().state.dataVersion, ...seen]).toEqual([1, 'ann']);
+});
+
+it('an uncommitted revert causes no warning about the undeclared collection that it fills', async () => {
+  const log = vi.fn();
+  const revert = vi.fn((_, __, collection) => collection('guests', map()).set('1A', 'ann'));
+  const newer = stateV2With({ revert });
+  const cluster = new StateCluster<AnyState>();
+  const members = { a: null, b: null, c: null, d: null, e: null };
+  for (const id of Object.keys(members)) await cluster.open(id, newer, { members, log });
+  await cluster.settled(cluster.client(newer).state['book']!('1A', 'ann'));
+  const { node, transport } = cluster.leader!;
+  const propose = node.propose.bind(node);
+  const held: (() => void)[] = [];
+  vi.spyOn(node, 'propose').mockImplementation(async (...args) => {
+    await new Promise<void>((release) => held.push(release));
+    return propose(...args);
+  });
+  for (const id of Object.keys(members).filter((member) => member !== transport.id)) {
+    await cluster.crash(id);
+    await cluster.open(id, stateV1, { members });
+  }
+  await cluster.until(() => held.length === 4);
+
+  // Three announcements of version 1 start the revert. The fourth makes the leader check its collections.
+  for (const release of held.splice(0, 3)) release();
+  await cluster.until(() => revert.mock.calls.length > 0);
+  held.shift()!();
+  await cluster.clock.run(100);
+  expect(log.mock.calls.filter(([level]) => level === 'warn')).toEqual([]);
 });
 
 describe('a failing migration', () => {
