@@ -12,18 +12,19 @@ function startLoad(msPerSend: number, rate = 200) {
     counts.now += msPerSend;
     return Promise.resolve();
   });
-  const [tick] = setTimer.mock.calls[0]!;
+  const [tick, tickMs = 0] = setTimer.mock.calls[0]!;
   onTestFinished(() => {
     clock.mockRestore();
     setTimer.mockRestore();
     return load.stop();
   });
-  return (afterMs: number): number => {
+  const tickAfter = (afterMs: number): number => {
     const before = counts.sent;
     counts.now += afterMs;
     tick();
     return counts.sent - before;
   };
+  return { tickAfter, tickMs };
 }
 
 /** Starts a load that has sent two requests, which end when the test calls their functions in `finish`. */
@@ -44,25 +45,24 @@ function startTwoRequests() {
 
 describe("the examples' fixed-rate load", () => {
   it('sends the requests that became due since the last tick', () => {
-    expect([0, 5, 2, 48].map(startLoad(0))).toEqual([1, 1, 0, 10]);
+    expect([0, 5, 2, 48].map(startLoad(0).tickAfter)).toEqual([1, 1, 0, 10]);
   });
 
   it('sends at the given rate', () => {
-    expect([0, 100].map(startLoad(0, 50))).toEqual([1, 5]);
+    expect([0, 100].map(startLoad(0, 50).tickAfter)).toEqual([1, 5]);
   });
 
   it('ticks often enough to skip no request', () => {
-    const tick = startLoad(0);
-    const tickMs = vi.mocked(setInterval).mock.calls[0]![1]!;
-    expect([0, tickMs].map(tick)).toEqual([1, Math.floor(tickMs / 5)]);
+    const { tickAfter, tickMs } = startLoad(0);
+    expect([0, tickMs].map(tickAfter)).toEqual([1, Math.floor(tickMs / 5)]);
   });
 
   it('skips requests that are over 100 ms late', () => {
-    expect([0, 60_000].map(startLoad(0))).toEqual([1, 21]);
+    expect([0, 60_000].map(startLoad(0).tickAfter)).toEqual([1, 21]);
   });
 
   it('ends each tick even if sending takes longer than the interval between requests', () => {
-    expect([0, 0, 0, 0, 0, 0, 0].map(startLoad(10))).toEqual([1, 2, 4, 8, 16, 21, 21]);
+    expect([0, 0, 0, 0, 0, 0, 0].map(startLoad(10).tickAfter)).toEqual([1, 2, 4, 8, 16, 21, 21]);
   });
 
   it('clears its timer as soon as it is stopped', () => {
