@@ -48,7 +48,7 @@ import {
   type ServersOptions,
 } from './server-options.js';
 import { ServerSet, ServerLease, type PooledServer, type ServerStatus } from './server.js';
-import { StallDetector } from './stall-detector.js';
+import { ResponseTimes } from './response-times.js';
 import { WeightedLeastBusy } from './weighted-least-busy.js';
 
 interface PoolOptions<Context> extends Omit<ServersOptions, 'balancer' | 'checks'> {
@@ -345,7 +345,7 @@ export class ServerPool<Context = HttpRequest> {
  * hash ring.
  */
 function httpStrategy<Context>(key: ServerPoolConfig<Context>['stickyKey'], clock: Clock): Balancer<Context> {
-  const fallback: Balancer<Context> = new WeightedLeastBusy([], new StallDetector(clock));
+  const fallback: Balancer<Context> = new WeightedLeastBusy([], new ResponseTimes(clock));
   if (key === undefined) return fallback;
   return new ConsistentHashing([], { key, fallback, hash: (nodes) => new RendezvousHash(nodes) });
 }

@@ -2,7 +2,7 @@ import { observeLease, type Lease, type NodesLike } from '../balancer/balancer.j
 import { candidatesOf, pickByCredit } from '../balancer/candidates.js';
 import { hasEqualWeights, type Member } from '../balancer/members.js';
 import { NginxLeastConnections, type SmoothMember } from '../balancer/nginx-least-connections.js';
-import type { StallDetector } from './stall-detector.js';
+import type { ResponseTimes } from './response-times.js';
 
 /**
  * The server that round robin chose counts as overloaded if its load per unit of weight is more than this many times
@@ -17,19 +17,20 @@ const MIN_RELATIVE_WEIGHT = 1 / 3;
  * servers of equal weight the least busy is picked. Plain least connections would send every request to a low-weight
  * canary whenever the canary is idle.
  *
- * If the chosen server is overloaded, another server takes the request. That substitute must not have a much lower
- * weight, and must not be failing: a broken server answers at once, so it always looks idle. A pick is O(servers).
+ * If the chosen server is overloaded or slow, a substitute takes the request. Load alone cannot tell a slow server from
+ * a busy server beside an idle canary, so a substitute with a much lower weight needs the evidence of response times. A
+ * failing server is never a substitute: it answers at once, so it always looks idle. A pick is O(servers).
  */
 export class WeightedLeastBusy extends NginxLeastConnections {
   #hasEqualWeights = true;
   /** The servers whose last request failed. */
   #failingServers = new Set<Member>();
-  readonly #stalls: StallDetector | undefined;
+  readonly #times: ResponseTimes | undefined;
 
-  /** @param stalls - detects hung servers, for which a substitute of any weight is allowed */
-  constructor(nodes: NodesLike = [], stalls?: StallDetector) {
+  /** @param times - detects hung and slow servers, for which a substitute of any weight is allowed */
+  constructor(nodes: NodesLike = [], times?: ResponseTimes) {
     super(nodes);
-    this.#stalls = stalls;
+    this.#times = times;
   }
 
   override pick(): Lease {
@@ -42,7 +43,7 @@ export class WeightedLeastBusy extends NginxLeastConnections {
       if (result?.failed === true) this.#failingServers.add(member);
       else if (result?.aborted !== true) this.#failingServers.delete(member);
     });
-    return this.#hasEqualWeights || this.#stalls === undefined ? lease : this.#stalls.watch(member, lease);
+    return this.#hasEqualWeights || this.#times === undefined ? lease : this.#times.watch(member, lease);
   }
 
   /** Whether plain least connections could prefer a failing server to a busy one. */
@@ -68,13 +69,17 @@ export class WeightedLeastBusy extends NginxLeastConnections {
   #choose(candidates: readonly SmoothMember[]): SmoothMember {
     const scheduled = this.#leastBusyPeer(pickByCredit(candidates), candidates);
     const { weight } = scheduled;
-    const minWeight = this.#stalls?.hasStalled(scheduled) ? 0 : MIN_RELATIVE_WEIGHT * weight;
-    const canTakeOver = (other: Member): boolean =>
+    const minWeight = this.#times?.hasStalled(scheduled) ? 0 : MIN_RELATIVE_WEIGHT * weight;
+    // The margin of one request on each side keeps small counts from looking like overload.
+    const isFarLessBusy = (other: Member): boolean =>
       other.weight > minWeight &&
-      // The margin of one request on each side keeps small counts from looking like overload.
-      (scheduled.inFlight - 1) / weight > (OVERLOAD_FACTOR * (other.inFlight + 1)) / other.weight &&
-      !this.#failingServers.has(other);
-    const substitutes = candidates.filter(canTakeOver);
+      (scheduled.inFlight - 1) / weight > (OVERLOAD_FACTOR * (other.inFlight + 1)) / other.weight;
+    const isFasterAndLessBusy = (other: Member): boolean =>
+      scheduled.inFlight / weight > other.inFlight / other.weight &&
+      this.#times?.isFarSlower(scheduled, other) === true;
+    const substitutes = candidates.filter(
+      (other) => (isFarLessBusy(other) || isFasterAndLessBusy(other)) && !this.#failingServers.has(other),
+    );
     return substitutes.length === 0 ? scheduled : this.leastBusyOf(substitutes);
   }
 

@@ -5,6 +5,7 @@ import type { SmoothMember } from '../../balancer/nginx-least-connections.js';
 import { withView } from '../../balancer/pick-view.js';
 import { replaceNodes } from '../../balancer/replace-nodes.js';
 import { SmoothWeightedRoundRobin } from '../../balancer/smooth-weighted-round-robin.js';
+import { ResponseTimes } from '../../http/response-times.js';
 import { WeightedLeastBusy } from '../../http/weighted-least-busy.js';
 
 /**
@@ -32,7 +33,7 @@ export class DefaultTcpBalancer extends WeightedLeastBusy {
   readonly #hangUps = new WeakMap<Member, { readonly at: number; pickedAt?: number }>();
 
   constructor(clock: Clock) {
-    super();
+    super([], new ResponseTimes(clock));
     this.#clock = clock;
   }
 
@@ -45,7 +46,7 @@ export class DefaultTcpBalancer extends WeightedLeastBusy {
     // server's picks to round robin would distort the weighted shares.
     const suspects = hasEqualWeights(active) ? [this.memberOf(lease.node)!] : active;
     if (suspects.some((member) => this.#onlyLooksIdle(member, serversKeepingConnections, now))) {
-      lease.done();
+      lease.done({ aborted: true });
       lease = this.pickNode(withView(this.#roundRobin, this.pickView, () => this.#roundRobin.pick()).node)!;
     }
     const member = this.memberOf(lease.node)!;

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { SmoothMember } from '../../../src/traffic/balancer/nginx-least-connections.js';
-import { StallDetector } from '../../../src/traffic/http/stall-detector.js';
+import { ResponseTimes } from '../../../src/traffic/http/response-times.js';
 
 /** A server that has answered one request after `callMs`, and has another in flight. */
 function busyServer(callMs: number) {
   const clock = new VirtualClock(5000);
-  const stalls = new StallDetector(clock);
+  const stalls = new ResponseTimes(clock);
   const member = new SmoothMember('a', 0);
   const send = () => stalls.watch(member, member.lease());
   const first = send();

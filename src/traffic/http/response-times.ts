@@ -1,0 +1,93 @@
+import type { Clock } from '../../base/core/clock.js';
+import { observeLease, type Lease } from '../balancer/balancer.js';
+import type { Member } from '../balancer/members.js';
+
+/**
+ * The minimum time without a successful request that counts as a stall. A shorter gap may be a garbage collection
+ * pause.
+ */
+const MIN_STALL_MS = 1000;
+/** A server has stalled if no request succeeds for this many times the duration of its last successful request. */
+const STALL_FACTOR = 3;
+
+/** How many durations are kept for each server. */
+const WINDOW = 16;
+/** How many of them must be long for a server to count as slow, so that a few long polls or downloads do not. */
+const SLOW_SAMPLES = 5;
+/**
+ * How many times as long a slow server's requests take: the ratio of the two weights, within these bounds. So a canary
+ * keeps its small share even if it is several times as fast.
+ */
+const SLOW_FACTOR = { min: 3, max: 10 };
+/** Smaller differences in duration are noise. */
+const SLOW_MARGIN_MS = 50;
+
+interface History {
+  /** The durations of the last successful requests, oldest first. */
+  readonly durationsMs: number[];
+  longestMs: number;
+  /** The duration that at least `SLOW_SAMPLES` of those requests reached. */
+  slowMs: number;
+  /** When the server last succeeded or became busy. */
+  progressAt: number;
+  pickedAt: number;
+}
+
+/** Measures the servers' requests, to tell a hung or slow server from a server that is only busy. */
+export class ResponseTimes {
+  readonly #clock: Clock;
+  readonly #histories = new WeakMap<Member, History>();
+  /** The duration of the last successful request to any server. */
+  #lastMs = Infinity;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Whether a server with requests in flight has stopped completing them. Until its first success, the other servers
+   * show how long a request may take.
+   */
+  hasStalled(member: Member): boolean {
+    const history = this.#histories.get(member);
+    if (history === undefined) return false;
+    const limitMs = Math.max(MIN_STALL_MS, STALL_FACTOR * (history.durationsMs.at(-1) ?? this.#lastMs));
+    return this.#clock.now() - history.progressAt > limitMs;
+  }
+
+  /**
+   * Whether several recent requests of `member` took far longer than any recent request of `other`. That evidence
+   * expires if `member` gets no request for twice their duration, so that a server that has recovered can show it.
+   */
+  isFarSlower(member: Member, other: Member): boolean {
+    const history = this.#histories.get(member);
+    if (history === undefined || history.slowMs <= SLOW_MARGIN_MS) return false;
+    const factor = Math.min(Math.max(member.weight / other.weight, SLOW_FACTOR.min), SLOW_FACTOR.max);
+    return (
+      history.slowMs > factor * (this.#histories.get(other)?.longestMs ?? Infinity) + SLOW_MARGIN_MS &&
+      this.#clock.now() - history.pickedAt <= 2 * history.slowMs
+    );
+  }
+
+  /** Wraps the lease of a new request, to record its duration if it succeeds. */
+  watch(member: Member, lease: Lease): Lease {
+    const startedAt = this.#clock.now();
+    let history = this.#histories.get(member);
+    history ??= { durationsMs: [], longestMs: Infinity, slowMs: 0, progressAt: startedAt, pickedAt: startedAt };
+    this.#histories.set(member, history);
+    history.pickedAt = startedAt;
+    if (member.inFlight === 1) history.progressAt = startedAt; // idle time does not count
+    return observeLease(lease, (result) => {
+      if (result?.failed !== true && result?.aborted !== true) this.#recordSuccess(history, startedAt);
+    });
+  }
+
+  #recordSuccess(history: History, startedAt: number): void {
+    history.progressAt = this.#clock.now();
+    this.#lastMs = history.progressAt - startedAt;
+    if (history.durationsMs.push(this.#lastMs) > WINDOW) history.durationsMs.shift();
+    const longestFirst = [...history.durationsMs].sort((a, b) => b - a);
+    history.longestMs = longestFirst[0]!;
+    history.slowMs = longestFirst[SLOW_SAMPLES - 1] ?? 0;
+  }
+}

@@ -1,0 +1,86 @@
+import { expect, it } from 'vitest';
+import { seededRandom } from '../../../src/base/core/random.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { ResponseTimes } from '../../../src/traffic/http/response-times.js';
+import { WeightedLeastBusy } from '../../../src/traffic/http/weighted-least-busy.js';
+import { DefaultTcpBalancer } from '../../../src/traffic/tcp/node/default-balancer.js';
+
+type Weights = Record<string, number>;
+
+/** Callers that each send one request after another. `shareIn` returns the percentage that server a gets. */
+function load(weights: Weights, callers: number, durationOf: (node: string) => number, protocol = 'HTTP') {
+  const clock = new VirtualClock();
+  const balancer =
+    protocol === 'HTTP' ? new WeightedLeastBusy([], new ResponseTimes(clock)) : new DefaultTcpBalancer(clock);
+  for (const [node, weight] of Object.entries(weights)) balancer.add(node, weight);
+  let picks: string[] = [];
+  const send = (): void => {
+    const { node, done } = balancer.pick();
+    picks.push(node);
+    clock.after(durationOf(node), () => (done(), send()));
+  };
+  for (let caller = 0; caller < callers; caller++) clock.after(0, send);
+  const shareIn = (ms: number): number => {
+    picks = [];
+    clock.advance(ms);
+    return (100 * picks.filter((node) => node === 'a').length) / picks.length;
+  };
+  return { balancer, shareIn };
+}
+
+it.each<[string, Weights, number]>([
+  ['HTTP', { a: 2, b: 1, c: 1 }, 2000],
+  ['HTTP', { a: 4, b: 1, c: 1 }, 200],
+  ['HTTP', { a: 95, b: 5 }, 2000],
+  ['TCP', { a: 4, b: 1, c: 1 }, 2000],
+])('over %s with the weights %j, a server loses its share while it takes %i ms', (protocol, weights, slowMs) => {
+  let durationMs = 20;
+  const { shareIn } = load(weights, 16, (node) => (node === 'a' ? durationMs : 20), protocol);
+  const share = shareIn(2000);
+  durationMs = slowMs;
+  shareIn(5000);
+  expect(shareIn(10_000)).toBeLessThan(share / 3);
+  durationMs = 20;
+  shareIn(5000);
+  expect(shareIn(2000)).toBeCloseTo(share, -0.5);
+});
+
+it('a server loses its share if half of its requests are slow', () => {
+  const random = seededRandom(1);
+  const { shareIn } = load({ a: 4, b: 1, c: 1 }, 16, (node) => (node === 'a' && random() < 0.5 ? 2000 : 20));
+  expect(shareIn(30_000)).toBeLessThan(15);
+});
+
+it('a server loses its share if it hangs before its first response', () => {
+  const clock = new VirtualClock();
+  const balancer = new WeightedLeastBusy({ a: 4, b: 1 }, new ResponseTimes(clock));
+  const picks = Array.from({ length: 100 }, () => {
+    const { node, done } = balancer.pick();
+    clock.advance(50);
+    if (node === 'b') done();
+    return node;
+  });
+  expect(new Set(picks.slice(30))).toEqual(new Set('b'));
+});
+
+it('a server that holds a long stream gets its share back after it has recovered', () => {
+  let durationMs = 2000;
+  const { balancer, shareIn } = load({ a: 4, b: 1 }, 1, (node) => (node === 'a' ? durationMs : 20));
+  balancer.pickNode('a');
+  shareIn(15_000);
+  expect(shareIn(10_000)).toBeLessThan(5);
+  durationMs = 20;
+  shareIn(60_000);
+  expect(shareIn(2000)).toBeCloseTo(80, -0.5);
+});
+
+it.each([2, 16])('a canary keeps its share among %i callers if it is eight times as fast', (callers) => {
+  const { shareIn } = load({ a: 5, b: 95 }, callers, (node) => (node === 'a' ? 50 : 400));
+  expect(shareIn(200_000)).toBeCloseTo(5, 0);
+});
+
+it.each([2, 16])('a canary keeps its share among %i callers if a twentieth of all requests is slow', (callers) => {
+  const random = seededRandom(1);
+  const { shareIn } = load({ a: 5, b: 95 }, callers, () => (random() < 0.05 ? 2000 : 10));
+  expect(shareIn(600_000 / callers)).toBeLessThan(6);
+});
