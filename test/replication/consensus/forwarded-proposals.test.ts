@@ -130,26 +130,73 @@ describe('a forwarded proposal', () => {
     expect(await cluster.failure(proposal)).toMatchObject({ code: 'proposal-lost', outcome: 'unknown' });
   });
 
+  /** Proposes on a follower that receives the entry only inside a snapshot. Returns the result or the error. */
+  async function proposeIntoSnapshot(delayMs: number, result?: () => unknown) {
+    const { cluster, leader, id, node, notebook } = await start(raft, { trailingEntries: 0, maxTrailingEntries: 0 });
+    let isCut = true;
+    intercept(leader.transport, 'log', (to, _message, send) => (isCut && to === id ? null : send()));
+    intercept(leader.transport, CHANNEL, (_to, _message, send) => (cluster.clock.after(delayMs, send), null));
+    if (result) Object.assign(leader.notebook, { apply: (commands: readonly unknown[]) => commands.map(result) });
+    const outcome = node.propose(line('x')).then(
+      (value) => ({ value, lines: [...notebook.lines] }),
+      (error: unknown) => error,
+    );
+    await write(cluster, leader, 'y', 'z');
+    await cluster.settled(leader.node.snapshot());
+    isCut = false;
+    return cluster.settled(outcome);
+  }
+
   it.each([0, 150])(
-    'rejects with `proposal-lost` if its entry arrives in a snapshot (reply delayed by %i ms)',
+    "resolves with the leader's result once it has restored a snapshot with its entry (reply delayed by %i ms)",
     async (delayMs) => {
-      const { cluster, leader, id, node } = await start(raft, { trailingEntries: 0, maxTrailingEntries: 0 });
-      let isCut = true;
-      intercept(leader.transport, 'log', (to, _message, send) => (isCut && to === id ? null : send()));
-      intercept(leader.transport, CHANNEL, (_to, _message, send) => (cluster.clock.after(delayMs, send), null));
-      const outcome = node.propose(line('x')).catch((error: unknown) => error);
-      await write(cluster, leader, 'y', 'z');
-      await cluster.settled(leader.node.snapshot());
-      isCut = false;
-      expect(await cluster.settled(outcome)).toMatchObject({ code: 'proposal-lost', outcome: 'unknown' });
+      expect(await proposeIntoSnapshot(delayMs)).toEqual({ value: '2: x', lines: ['y', 'x', 'z'] });
     },
   );
 
-  it.each(['timeout', 'closed'])('rejects with `%s` while it waits for the local state machine', async (code) => {
+  it.each([undefined, null, { id: Buffer.from('a'), sums: [1.5] }])(
+    "gets the leader's result %j unchanged if its entry arrives in a snapshot",
+    async (result) => {
+      expect(await proposeIntoSnapshot(0, () => result)).toStrictEqual({ value: result, lines: [] });
+    },
+  );
+
+  const circular: Record<string, unknown> = {};
+  Object.assign(circular, { left: circular, right: circular });
+
+  it.each([
+    ['a class instance', new Map()],
+    ['large', 'x'.repeat(1024)],
+    ['circular', circular],
+  ])('rejects with `proposal-lost` if its entry arrives in a snapshot, and its result is %s', async (_, result) => {
+    expect(await proposeIntoSnapshot(0, () => result)).toMatchObject({ code: 'proposal-lost', outcome: 'unknown' });
+  });
+
+  it('waits beyond `callTimeoutMs` for the local state machine once it is committed', async () => {
+    const { cluster, node, notebook } = await start(raft, { callTimeoutMs: 300 });
+    notebook.lines.push('only here');
+    notebook.beforeApply = () => new Promise((resolve) => cluster.clock.after(1000, resolve));
+    expect(await cluster.settled(node.propose(line('x')))).toBe('2: x');
+  });
+
+  it('rejects with `closed` while it waits for the local state machine', async () => {
     const { cluster, node, notebook } = await start(raft, { callTimeoutMs: 300 });
     notebook.beforeApply = () => deferred().promise;
     const proposal = node.propose(line('x'));
-    if (code === 'closed') void node.stop();
-    expect(await cluster.failure(proposal)).toMatchObject({ code, outcome: 'unknown' });
+    void node.stop();
+    expect(await cluster.failure(proposal)).toMatchObject({ code: 'closed', outcome: 'unknown' });
+  });
+
+  it.each([0, 150])("resolves with the leader's result if its node is removed (reply delayed by %i ms)", async (ms) => {
+    const { cluster, leader, id, node, notebook, transport } = await start(raft);
+    let forward = (): unknown => null;
+    intercept(transport, CHANNEL, (_to, _message, send) => ((forward = send), null));
+    intercept(leader.transport, CHANNEL, (_to, _message, send) => (cluster.clock.after(ms, send), null));
+    notebook.beforeApply = () => new Promise((resolve) => cluster.clock.after(80, resolve));
+    await write(cluster, leader, 'y');
+    const proposal = node.propose(line('x'));
+    await cluster.settled(leader.node.changeMembers({ type: 'remove', member: id }));
+    forward();
+    expect(await cluster.settled(proposal)).toBe('2: x');
   });
 });

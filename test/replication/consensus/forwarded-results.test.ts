@@ -14,7 +14,7 @@ function follower(...commands: number[]) {
   const replies: ((reply: unknown) => void)[] = [];
   const outcomes: unknown[] = [];
   const log = { index: 0, checkCommand() {}, onResults(_entries: unknown[], _results: unknown[]) {} };
-  const forwarding = { propose: () => new Promise((resolve) => replies.push(resolve)) };
+  const forwarding = { propose: () => new Promise((resolve) => replies.push(resolve)), awaitDrained() {} };
   const options = { clock: new VirtualClock(), callTimeoutMs: 1000 };
   const proposals = new ForwardedProposals<unknown>(options as never, forwarding as never, log as never);
   function propose(command: number): void {
@@ -124,4 +124,15 @@ it('a follower keeps only the last `MAX_FORWARDED` results while replies are out
   await reply(0, 1);
   await reply(1, 2);
   expect(outcomes).toEqual(['proposal-lost', 'y']);
+});
+
+it('a follower refuses a proposal while `MAX_FORWARDED` are unanswered or wait to be applied', async () => {
+  const { outcomes, propose, reply, apply } = follower();
+  for (let request = 0; request < MAX_FORWARDED; request++) propose(1);
+  await reply(0, 1);
+  propose(2);
+  await apply([1], ['x']);
+  propose(3);
+  await nextTask();
+  expect(outcomes.slice(MAX_FORWARDED)).toEqual(['overloaded', 'pending']);
 });

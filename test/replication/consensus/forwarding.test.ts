@@ -42,7 +42,7 @@ function server() {
 }
 
 it.each([
-  ['a term', 'the position of its entry', { term: 2, index: 0 }, { term: 3, index: 7, body: null }],
+  ['a term', 'its position and result', { term: 2, index: 0 }, { term: 3, index: 7, body: { result: 'result' } }],
   ['no term', 'its result', {}, { body: 'result' }],
 ])('once a forwarded proposal with %s is applied, the leader replies with %s', async (_has, _with, fields, reply) => {
   const { gate, sent, receive } = server();

@@ -1,6 +1,7 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import { isQuorateError, MalformedError, type QuorateError } from '../../../base/core/errors.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
+import type { Channel } from '../../../base/core/transport.js';
 import { groupChannelName } from '../../../io/driver/group.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { openRequests, RequestError, type Requests } from '../../../io/requests/request.js';
@@ -8,7 +9,9 @@ import type { RequestContext } from '../../../io/requests/serve.js';
 import { restrictToOwnCluster } from '../../log/cluster-requests.js';
 import { NotLeaderError } from '../../log/log-errors.js';
 import type { OnAppended } from '../../log/proposals.js';
+import type { Position } from '../joining.js';
 import { DuplicateFilter } from './duplicate-filter.js';
+import { packResult } from './forwarded-result.js';
 import { PositionedBody, withPositions } from './forwarding-channel.js';
 import type { BlockedCallers } from './node/blocked-callers.js';
 import type { ResolvedNodeOptions } from './node/options.js';
@@ -27,7 +30,7 @@ export interface ForwardingHost {
  */
 const WAIT_FOR_CAPACITY = null;
 
-/** The limit on a follower's unanswered proposals: as many entries as fit into the default `maxUncommittedBytes`. */
+/** The limit on a follower's pending proposals: as many entries as fit into the default `maxUncommittedBytes`. */
 export const MAX_FORWARDED = 262_144;
 
 /** The limit on open {@link WAIT_FOR_CAPACITY} requests. Further requests are answered at once. */
@@ -42,6 +45,7 @@ export class Forwarding {
   readonly #host: ForwardingHost;
   readonly #requests: Requests;
   readonly #timeoutMs: number;
+  readonly #channel: Channel;
   readonly #blockedCallers: BlockedCallers;
   /** The leader that refused a proposal as `overloaded`, until it accepts proposals again. */
   #overloadedLeader: NodeId | null = null;
@@ -53,7 +57,8 @@ export class Forwarding {
     this.#timeoutMs = callTimeoutMs;
     this.#blockedCallers = blocked;
     this.#host = host;
-    this.#requests = openRequests(withPositions(transport.channel(groupChannelName(group, 'forward'))), {
+    this.#channel = withPositions(transport.channel(groupChannelName(group, 'forward')));
+    this.#requests = openRequests(this.#channel, {
       clock,
       onError,
       log,
@@ -73,9 +78,12 @@ export class Forwarding {
     this.duplicates.accept(context, term);
     // A follower with an older library version sends no term, and expects the command's result instead of its position.
     if (term === undefined) return this.#host.propose(body, context);
-    let reply: PositionedBody;
-    const onAppended: OnAppended = (index, entryTerm) => (reply = new PositionedBody(null, entryTerm, index));
-    return this.#host.propose(body, context, onAppended).then(() => reply);
+    let position: Position;
+    const onAppended: OnAppended = (index, entryTerm) => (position = { term: entryTerm, index });
+    const maxBytes = this.#channel.maxBytesTo?.(context.from) ?? this.#channel.supports.maxBytes;
+    return this.#host
+      .propose(body, context, onAppended)
+      .then((result) => new PositionedBody(packResult(result, maxBytes), position.term, position.index));
   }
 
   async #serveLongPoll(context: RequestContext): Promise<void> {
@@ -94,7 +102,7 @@ export class Forwarding {
     try {
       return await this.#requests.request(leader, command, { signal: options.signal, timeoutMs: this.#timeoutMs });
     } catch (error) {
-      if (isQuorateError(error, 'overloaded')) void this.#awaitDrained(leader);
+      if (isQuorateError(error, 'overloaded')) void this.awaitDrained(leader);
       throw asNotLeader(error) ?? error;
     }
   }
@@ -105,7 +113,7 @@ export class Forwarding {
   }
 
   /** Holds the local callers until the leader accepts proposals again. One request serves all callers. */
-  async #awaitDrained(leader: NodeId): Promise<void> {
+  async awaitDrained(leader: NodeId): Promise<void> {
     this.#blockedCallers.refused();
     if (this.isOverloaded(leader)) return;
     this.#overloadedLeader = leader;

@@ -2,6 +2,7 @@
  * The acceptor of CASPaxos. Every request names a register and a ballot (`OfRegister`). A proposal may also carry a
  * `next` ballot to promise, which lets the proposer skip phase 1 of its next change.
  */
+import { sizeOf } from '../../../base/codec/plain-size.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { compareBallots, type Ballot } from '../ballot.js';
 import { isDiskBehind, send, write, type Context } from './context.js';
@@ -9,7 +10,7 @@ import { contentOf, NOTHING_ACCEPTED, type OfRegister, type Proposal } from './m
 import { fromPatch, hasLargeTable } from './patches.js';
 import { fail, finishWatchingReads } from './round.js';
 import { observe, promisedFor } from './state.js';
-import { getOwn, sizeOf } from './value.js';
+import { getOwn } from './value.js';
 
 /** Reports the accepted value without making a promise. */
 export function handleRead(context: Context, from: NodeId, { key, ballot, known }: OfRegister): void {

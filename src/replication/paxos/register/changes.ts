@@ -1,4 +1,5 @@
 /** Computes a CASPaxos register's next value, by running the requested change functions on its current value. */
+import { sizeOf } from '../../../base/codec/plain-size.js';
 import { describeValue } from '../../../base/core/errors.js';
 import { isPromise } from '../../../base/core/callback-results.js';
 import { isError } from '../../../base/core/reason.js';
@@ -7,7 +8,7 @@ import { smallestLimit, type Context } from './context.js';
 import { contentOf, type Accepted } from './messages.js';
 import { ClientTable } from './once.js';
 import type { ResolvedRegisterOptions } from './options.js';
-import { deepCopy, getOwn, sizeOf } from './value.js';
+import { deepCopy, getOwn } from './value.js';
 
 /** An operation on a register, requested by the host or by the node itself. @group Machine */
 export interface Change {

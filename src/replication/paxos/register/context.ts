@@ -2,6 +2,7 @@
  * The context and the basic operations that all parts of the CASPaxos machine share: writing records, sending, and
  * picking ballots. An item is one request or reply about one register, and a message carries many items.
  */
+import { sizeOf } from '../../../base/codec/plain-size.js';
 import type { Decision, Outgoing } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { nextRandom } from '../../../base/core/random.js';
@@ -17,7 +18,6 @@ import {
   type RegisterState,
   type UnstoredTurn,
 } from './state.js';
-import { sizeOf } from './value.js';
 
 /** Items of one type for one receiver, sent as one message. */
 interface Bundle {

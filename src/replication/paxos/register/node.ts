@@ -1,3 +1,4 @@
+import { sizeOf } from '../../../base/codec/plain-size.js';
 import { ClosedError, InvalidOptionError } from '../../../base/core/errors.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
@@ -30,7 +31,7 @@ import {
 } from './options.js';
 import { isRegisterKey, parseRegisterMessage } from './parse.js';
 import type { RegisterRecord, RegisterState } from './state.js';
-import { deepCopy, getOwn, sizeOf } from './value.js';
+import { deepCopy, getOwn } from './value.js';
 
 /** Options of a {@link RegisterNode}. */
 export interface RegisterNodeOptions<Changes extends ChangeFunctions = ChangeFunctions>

@@ -2,6 +2,7 @@
  * Validates the messages and journal records of the CASPaxos registers. Each small parser is named after the field that
  * it checks, and returns `undefined` for an invalid value.
  */
+import { sizeOf } from '../../../base/codec/plain-size.js';
 import { isNodeId } from '../../../base/core/node-id.js';
 import { isCount } from '../../../base/core/parsing.js';
 import {
@@ -17,7 +18,6 @@ import { parseBallot, parseBallotOrNone } from '../ballot.js';
 import type { Accepted, OfRegister, RegisterItems, RegisterMessage, Registers } from './messages.js';
 import { CLIENT_PREFIX } from './once.js';
 import type { RegisterRecord } from './state.js';
-import { sizeOf } from './value.js';
 
 /** The longest key of a register, in characters. */
 const MAX_KEY_LENGTH = 256;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseRegisterMessage } from '../../../../src/entries/paxos.js';
 import { resolveRegisterOptions } from '../../../../src/replication/paxos/register/options.js';
-import { sizeOf } from '../../../../src/replication/paxos/register/value.js';
+import { sizeOf } from '../../../../src/base/codec/plain-size.js';
 import { newCluster } from './node-cluster.js';
 
 const nested = (depth: number): unknown => (depth === 0 ? 1 : [nested(depth - 1)]);

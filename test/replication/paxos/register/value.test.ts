@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { deepCopy, sizeOf } from '../../../../src/replication/paxos/register/value.js';
+import { sizeOf } from '../../../../src/base/codec/plain-size.js';
+import { deepCopy } from '../../../../src/replication/paxos/register/value.js';
 
 const nested = (depth: number): unknown => (depth === 0 ? true : [nested(depth - 1)]);
 

@@ -1,13 +1,14 @@
 import { copyBytes } from '../../../../base/core/bytes.js';
 import type { Clock } from '../../../../base/core/clock.js';
 import { crc32 } from '../../../../base/core/crc32.js';
+import { OverloadedError } from '../../../../base/core/errors.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { deferred, unlessAborted, type Deferred } from '../../../../base/waiting/index.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
-import { openCall, OpenCalls, type OpenCall } from '../../../../io/requests/open-calls.js';
+import { openCall, type OpenCall } from '../../../../io/requests/open-calls.js';
 import { proposalLostError, replacedError } from '../../../log/log-errors.js';
-import type { Position } from '../../joining.js';
 import type { Entry } from '../entry.js';
+import { unpackResult } from '../forwarded-result.js';
 import { PositionedBody } from '../forwarding-channel.js';
 import { MAX_FORWARDED, type Forwarding } from '../forwarding.js';
 import type { Host } from './host.js';
@@ -18,6 +19,8 @@ const FINGERPRINT_BYTES = 256;
 
 interface Proposal<Result> extends OpenCall<Result> {
   readonly term: number;
+  /** The body of the leader's reply; see `packResult`. */
+  readonly leaderResult: unknown;
 }
 
 interface AppliedEntry<Result> {
@@ -27,13 +30,16 @@ interface AppliedEntry<Result> {
 
 /**
  * Settles the proposals that a follower has forwarded to the leader, with the results of the follower's own state
- * machine. The leader's reply has only the log position of the entry. That reply may arrive after the follower has
- * applied the entry, so results are cached while a reply is outstanding.
+ * machine. The leader's reply has the log position of the entry. That reply may arrive after the follower has applied
+ * the entry, so results are cached while a reply is outstanding.
+ *
+ * The reply proves that the command is committed, so no timeout applies after it: a caller would repeat the command.
  */
 export class ForwardedProposals<Result> {
   readonly #clock: Clock;
   readonly #forwarding: Forwarding;
   readonly #log: Host<Result>['log'];
+  readonly #isRemoved: () => boolean;
   /** The requests without a reply, oldest first, each with the index that was applied when it was sent. */
   readonly #unansweredRequests = new Set<{ readonly appliedIndex: number }>();
   /** How many pending commands have each fingerprint. */
@@ -41,24 +47,33 @@ export class ForwardedProposals<Result> {
   /** The applied entries that may belong to an unanswered request, by index. */
   readonly #results = new Map<number, AppliedEntry<Result>>();
   /** The answered proposals that are not applied here yet, by index. */
-  readonly #awaitingApply: OpenCalls<number, Proposal<Result>>;
+  readonly #awaitingApply = new Map<number, Proposal<Result>>();
   #pendingCount = 0;
   /** Set by `finish`, and resolved when the last pending proposal settles. */
   #allSettled: Deferred | null = null;
   #closeReason: Error | null = null;
 
-  constructor(options: ResolvedNodeOptions<Result>, forwarding: Forwarding, log: Host<Result>['log']) {
+  /** @param isRemoved - whether this node was removed from the cluster, and so receives no further entries */
+  constructor(
+    options: ResolvedNodeOptions<Result>,
+    forwarding: Forwarding,
+    log: Host<Result>['log'],
+    isRemoved = () => false,
+  ) {
+    this.#isRemoved = isRemoved;
     this.#clock = options.clock;
     this.#forwarding = forwarding;
     this.#log = log;
-    this.#awaitingApply = new OpenCalls(options.clock, 'the proposal', options.callTimeoutMs);
     log.onResults = (entries, results) => this.#handleApplied(entries, results);
   }
 
   /** Forwards a command to the leader of `term`, and resolves with the result from the local state machine. */
   async propose(leader: NodeId, term: number, command: Uint8Array, options?: CallOptions): Promise<Result> {
     this.#log.checkCommand(command);
-    const deadline = this.#awaitingApply.deadline();
+    if (this.#unansweredRequests.size + this.#awaitingApply.size >= MAX_FORWARDED) {
+      void this.#forwarding.awaitDrained(leader);
+      throw new OverloadedError('forwarded proposals', MAX_FORWARDED);
+    }
     const request = { appliedIndex: this.#log.index };
     this.#unansweredRequests.add(request);
     const fingerprint = fingerprintOf(command);
@@ -69,7 +84,7 @@ export class ForwardedProposals<Result> {
       this.#unansweredRequests.delete(request);
       if (this.#closeReason !== null) throw this.#closeReason;
       if (reply instanceof PositionedBody) {
-        return await openCall<Result>(deadline, options, (call) => this.#awaitEntry(reply, call), this.#clock);
+        return await openCall<Result>(Infinity, options, (call) => this.#awaitEntry(reply, call), this.#clock);
       }
       // A leader that runs an older library version replies with the result instead of a log position. The read waits
       // until this node has applied the command. A failed read is ignored, because the command is already committed.
@@ -89,14 +104,14 @@ export class ForwardedProposals<Result> {
     else this.#fingerprints.set(fingerprint, count);
   }
 
-  #awaitEntry({ term, index }: Position, call: OpenCall<Result>): void {
-    const proposal = { term, ...call };
+  #awaitEntry({ term, index, body }: PositionedBody, call: OpenCall<Result>): void {
+    const proposal = { term, leaderResult: body, ...call };
     const entry = this.#results.get(index);
     if (entry?.term === term) this.#results.delete(index);
-    if (index <= this.#log.index) return settle(proposal, entry);
+    if (index <= this.#log.index || this.#isRemoved()) return settle(proposal, entry);
     // A forced primary-backup failover can reuse an index. An earlier proposal that waits for this index is then lost.
-    this.#awaitingApply.take(index)?.reject(proposalLostError());
-    this.#awaitingApply.add(index, proposal);
+    this.#awaitingApply.get(index)?.reject(proposalLostError());
+    this.#awaitingApply.set(index, proposal);
   }
 
   #handleApplied(entries: readonly Entry[], results: readonly Result[]): void {
@@ -104,7 +119,8 @@ export class ForwardedProposals<Result> {
     let next = 0;
     for (const { type, term, index, data } of entries) {
       const entry = { term, result: type === 'command' ? results[next++] : undefined };
-      const proposal = this.#awaitingApply.take(index);
+      const proposal = this.#awaitingApply.get(index);
+      this.#awaitingApply.delete(index);
       if (proposal !== undefined) settle(proposal, entry);
       else if (type === 'command' && this.#fingerprints.has(fingerprintOf(data))) this.#results.set(index, entry);
     }
@@ -116,9 +132,13 @@ export class ForwardedProposals<Result> {
     }
   }
 
-  /** Reports that a snapshot replaced the log up to `index`. A snapshot contains no results. */
+  /** Reports that this node will not apply the entries up to `index`, as when a snapshot has replaced them. */
   overtaken(index: number): void {
-    this.#awaitingApply.rejectAll(proposalLostError(), (waiting) => waiting <= index);
+    for (const [waiting, proposal] of this.#awaitingApply) {
+      if (waiting > index) continue;
+      this.#awaitingApply.delete(waiting);
+      settle(proposal, undefined);
+    }
   }
 
   /** Resolves when no proposal is pending, or when the signal aborts. Called once, when the node stops. */
@@ -131,8 +151,8 @@ export class ForwardedProposals<Result> {
   /** Rejects the answered proposals. Closing the {@link Forwarding} rejects the others. */
   close(reason: Error): void {
     this.#closeReason = reason;
-    this.#awaitingApply.rejectAll(reason);
-    this.#awaitingApply.close();
+    for (const proposal of this.#awaitingApply.values()) proposal.reject(reason);
+    this.#awaitingApply.clear();
   }
 }
 
@@ -144,8 +164,10 @@ function fingerprintOf(command: Uint8Array): number {
   return crc32(command.subarray(0, FINGERPRINT_BYTES), command.length);
 }
 
+/** @param entry - `undefined` if this node has no result of its own, so that only the leader's result can be used */
 function settle<Result>(proposal: Proposal<Result>, entry: AppliedEntry<Result> | undefined): void {
-  if (entry === undefined) proposal.reject(proposalLostError());
-  else if (entry.term !== proposal.term) proposal.reject(replacedError());
-  else proposal.resolve(entry.result as Result);
+  if (entry !== undefined && entry.term !== proposal.term) return proposal.reject(replacedError());
+  const source = entry ?? unpackResult(proposal.leaderResult);
+  if (source === undefined) proposal.reject(proposalLostError());
+  else proposal.resolve(source.result as Result);
 }

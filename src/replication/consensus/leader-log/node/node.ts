@@ -98,9 +98,10 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       ...protocol.diagnostics?.(),
     });
     this.#leaderships = this.#openLeaderships();
-    this.#removalWatch = new RemovalWatch(options.tuning.id, state, () =>
-      callListeners(() => this.#events.emit('removed')),
-    );
+    this.#removalWatch = new RemovalWatch(options.tuning.id, state, () => {
+      this.#forwardedProposals?.overtaken(Infinity);
+      callListeners(() => this.#events.emit('removed'));
+    });
     const { voters } = currentConfiguration(state);
     this.#announcer = new IdentityAnnouncer({ id: options.tuning.id, channel: options.channel, state, voters });
     const command = (input: LeaderLogCommand): void => this.#host.driver.command(input);
@@ -128,7 +129,9 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       this.#forwarding?.close();
       throw error;
     }
-    this.#forwardedProposals = this.#forwarding && new ForwardedProposals(options, this.#forwarding, this.#host.log);
+    const isRemoved = (): boolean => this.#removalWatch.isRemoved;
+    this.#forwardedProposals =
+      this.#forwarding && new ForwardedProposals(options, this.#forwarding, this.#host.log, isRemoved);
     void runFailback(this, this.#host, options);
   }
 

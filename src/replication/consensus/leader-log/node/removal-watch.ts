@@ -22,6 +22,10 @@ export class RemovalWatch {
     this.#isMember = this.#isIn(configurationAt(state, state.lastApplied));
   }
 
+  get isRemoved(): boolean {
+    return this.#isRemoved;
+  }
+
   /** Reports an applied configuration. A removal is obsolete if a `later` configuration adds this server again. */
   applied(index: number, configuration: Configuration, later: readonly ConfigurationAt[]): void {
     const isMember = this.#isIn(configuration);
