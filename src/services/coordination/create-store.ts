@@ -235,6 +235,7 @@ class EngineStore implements CoordinationStore {
   ): AsyncGenerator<WatchEvent, void, undefined> {
     const controller = new AbortController();
     const unlink = linkAbort(controller, [signal, this.#shutdown.signal]);
+    const unregister = holdersOf(this).registerWatch(controller);
     let release = this.#holdProcess();
     try {
       controller.signal.throwIfAborted();
@@ -251,6 +252,7 @@ class EngineStore implements CoordinationStore {
       }
     } finally {
       release();
+      unregister();
       unlink();
     }
   }
@@ -269,9 +271,12 @@ class EngineStore implements CoordinationStore {
     const callerSignal = this.#checkCall(checkOptionKeys('untilGone', options, 'signal', logOptionsOf(this)));
     if (engine.untilGone !== undefined) {
       const report = createStoreReporter(this, {}, WATCH_FAILED);
-      return withAnySignal([callerSignal, this.#shutdown.signal], (signal) =>
+      const drain = new AbortController();
+      return withAnySignal([callerSignal, drain.signal, this.#shutdown.signal], (signal) =>
         retryWatch(this, signal, report, () => engine.untilGone!(key, signal)),
-      ).finally(this.#holdProcess());
+      )
+        .finally(holdersOf(this).registerWatch(drain))
+        .finally(this.#holdProcess());
     }
     for await (const event of this.watch(key, { signal: callerSignal })) {
       if (event.type === 'delete' && event.key === key) return;

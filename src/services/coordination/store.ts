@@ -172,8 +172,8 @@ export interface CoordinationStore extends AsyncDisposable {
   untilGone(key: string, options?: CallOptions): Promise<void>;
   /**
    * Drains running work, as an app does: tasks, schedules and shards stop, and functions in `run` of a lock or an
-   * election get their signal and up to 9 s. Then ends the sessions that were opened through this object, and all its
-   * pending calls. Closing twice is harmless.
+   * election get their signal and up to 9 s. The watches that those functions have open end with that signal. Then ends
+   * the sessions that were opened through this object, and all its pending calls. Closing twice is harmless.
    */
   close(): Promise<void>;
 }

@@ -1,7 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { Election, memoryStore, Mutex, Semaphore } from '../../../src/entries/coordination.js';
+import { Election, memoryStore, Mutex, Semaphore, Settings, Tasks } from '../../../src/entries/coordination.js';
 import { openSchedule } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import { createStore, engineOf } from '../../../src/services/coordination/create-store.js';
 import { World } from '../shards/world.js';
 
 type Store = ReturnType<typeof memoryStore>;
@@ -77,4 +78,70 @@ it.each<[string, (store: Store) => Promise<unknown>]>([
   await expect(take(store)).rejects.toMatchObject({ code: 'closed' });
   await clock.run(2000);
   expect(await inside).toHaveProperty('token');
+});
+
+async function consume(events: AsyncIterable<unknown>): Promise<void> {
+  for await (const _ of events);
+}
+
+it.each<[string, (store: Store) => Promise<unknown>]>([
+  ['a watch', (store) => consume(store.watch('orders/'))],
+  ['settings', (store) => consume(new Settings(store, 's', { initial: 1 }).watch())],
+  ['`untilGone`', (store) => store.put('k', '').then(() => store.untilGone('k'))],
+  ['a watch inside a second lock', (store) => new Mutex(store, 'b').run(() => consume(store.watch('orders/')))],
+])('a store closes at once if a leader waits for %s', async (_, wait) => {
+  const { clock, store, closed } = setup();
+  const ended = vi.fn();
+  new Election(store, 'a').run(() => wait(store).catch(ended)).catch(() => {});
+  await clock.run(1000);
+  void store.close().then(closed);
+  await clock.run(1);
+  expect([ended.mock.calls, closed.mock.calls.length]).toMatchObject([[[{ code: 'closed' }]], 1]);
+});
+
+it('a closing store keeps the watches that are outside a lock, or that a lock holder opens to clean up', async () => {
+  const { clock, store } = setup();
+  const ended = vi.fn();
+  consume(store.watch('orders/')).catch(ended);
+  await store.put('k', '');
+  const cleanup = new Mutex(store, 'a').run(
+    ({ signal }) => new Promise((resolve) => signal.addEventListener('abort', () => resolve(store.untilGone('k')))),
+  );
+  await clock.run(1);
+  void store.close();
+  await clock.run(2000);
+  expect(ended).not.toHaveBeenCalled();
+  await Promise.all([store.delete('k'), clock.run(1)]);
+  await expect(cleanup).resolves.toBeUndefined();
+});
+
+it.each<[string, (store: Store) => Promise<{ release(): Promise<unknown> }>]>([
+  ['a lock', (store) => new Mutex(store, 'b').lock()],
+  ['a permit', (store) => new Semaphore(store, 'b', 1).acquire()],
+])('a lock holder that waits for %s when its store closes still gets it', async (_, take) => {
+  const { clock, store } = setup();
+  const [other] = await Promise.all([take(createStore(engineOf(store)!)), clock.run(1)]);
+  const inside = new Mutex(store, 'a').run(() => take(store));
+  await clock.run(1000);
+  void store.close();
+  await clock.run(1000);
+  await Promise.all([other.release(), clock.run(1000)]);
+  expect(await inside).toHaveProperty('token');
+});
+
+it.each<[string, (store: Store, work: () => Promise<void>) => Promise<unknown> | unknown]>([
+  [
+    'task',
+    (store, work) => {
+      const tasks = new Tasks(store, 'a');
+      tasks.work(work).catch(() => {});
+      return tasks.add('t', 1);
+    },
+  ],
+  ['schedule', (store, work) => openSchedule(store, 'a', { everyMs: 1000 }, work)],
+])('a %s that closes its store does not wait for itself', async (_, start) => {
+  const { clock, store, closed } = setup();
+  void start(store, () => store.close().then(closed));
+  await clock.run(1500);
+  expect(closed).toHaveBeenCalled();
 });

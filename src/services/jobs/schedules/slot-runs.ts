@@ -1,11 +1,12 @@
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, pickOptions } from '../../../base/core/options.js';
 import { createWarnOnce, type Report } from '../../../base/core/report.js';
-import { retryForever, withAnySignal } from '../../../base/waiting/index.js';
+import { deferred, retryForever, withAnySignal, type Deferred } from '../../../base/waiting/index.js';
 import { Attempt, checkMaxStuck, drain, Runner } from '../../../base/waiting/runner.js';
 import { addWork } from '../../../base/waiting/work.js';
 import { nullOnError } from '../../../io/client/errors.js';
 import { logOf, createStoreReporter } from '../../coordination/background.js';
+import { holdersOf } from '../../coordination/drain.js';
 import type { Grant } from '../../coordination/recipes/grant.js';
 import { Mutex } from '../../coordination/recipes/mutex.js';
 import type { OwnerOptions } from '../../coordination/recipes/queue.js';
@@ -89,7 +90,8 @@ export class SlotRuns {
   readonly #drainMs: number;
   readonly #reportStore: Report;
   readonly #reportRun: Report<[{ readonly slot: number }]>;
-  readonly #pendingSlots = new Map<number, Promise<void>>();
+  /** Each resolves when its run has ended, or is itself closing the store. */
+  readonly #pendingSlots = new Map<number, Deferred>();
   /** The three stages of `close`, in order: start no more runs, abort the handlers, abandon pending writes. */
   readonly #draining = new AbortController();
   readonly #stopping = new AbortController();
@@ -127,8 +129,9 @@ export class SlotRuns {
   runOpenSlots({ definition, open }: ScheduleRecord): void {
     for (const [slot] of definition.overlap === 'allow' ? open : open.slice(0, 1)) {
       if (this.#pendingSlots.has(slot) || this.#draining.signal.aborted) continue;
-      const pending = this.#lockAndRun(slot).finally(() => this.#pendingSlots.delete(slot));
+      const pending = deferred();
       this.#pendingSlots.set(slot, pending);
+      void this.#lockAndRun(slot).finally(() => (this.#pendingSlots.delete(slot), pending.resolve()));
     }
   }
 
@@ -140,7 +143,8 @@ export class SlotRuns {
     const { clock } = this.#store;
     const closed = new ClosedError('the schedule', { outcome: 'unknown' });
     this.#draining.abort(closed);
-    await drain(clock, this.#drainMs, Promise.all(this.#pendingSlots.values()), () => this.#stopping.abort(closed));
+    const ended = Promise.all(Array.from(this.#pendingSlots.values(), ({ promise }) => promise));
+    await drain(clock, this.#drainMs, ended, () => this.#stopping.abort(closed));
     this.#ended.abort(closed);
     this.#release();
   }
@@ -196,11 +200,13 @@ export class SlotRuns {
     };
     const run = new Attempt();
     const slotRun = run.addSignalTo({ slot, input, attempt, token: grant.token });
+    const handle = (): Promise<unknown> =>
+      holdersOf(this.#store).runHandler(() => this.#handler(slotRun), this.#pendingSlots.get(slot)!.resolve);
     grant.requireHeld();
     if (this.#draining.signal.aborted) return false;
     try {
       await withAnySignal([grant.signal, this.#stopping.signal], (signal) =>
-        this.#runner.run({ ...runOptions, signal, holdUntil: signal }, () => this.#handler(slotRun), run),
+        this.#runner.run({ ...runOptions, signal, holdUntil: signal }, handle, run),
       );
     } catch (error) {
       if (grant.signal.aborted && error === grant.signal.reason) throw error;

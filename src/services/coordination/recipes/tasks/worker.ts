@@ -7,6 +7,7 @@ import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import type { Report, WarnOnce } from '../../../../base/core/report.js';
 import {
   backOffMs,
+  deferred,
   onAbort,
   sleepInBackground,
   retryForever,
@@ -16,6 +17,7 @@ import {
 import { Runner } from '../../../../base/waiting/runner.js';
 import { addWork, DRAIN_MS } from '../../../../base/waiting/work.js';
 import { reportUnlessOutage } from '../../background.js';
+import { holdersOf } from '../../drain.js';
 import { backgroundRetryOptions, retryCall, retryWhenLost } from '../../waits.js';
 import { toJson } from '../json.js';
 import { ReminderBuffer } from './reminder-buffer.js';
@@ -274,7 +276,9 @@ export class TaskWorker {
       if (claimed.status === 'rejected' || claimed.value === null) continue;
       this.#freeSlots--;
       this.#idleReads = 0;
-      void this.#track(this.#run(claimed.value, ready[index]!.reminder, identity));
+      const awaited = deferred();
+      void this.#track(awaited.promise);
+      void this.#run(claimed.value, ready[index]!.reminder, identity, awaited.resolve).finally(awaited.resolve);
     }
     for (const claimed of claims) if (claimed.status === 'rejected') throw claimed.reason;
   }
@@ -284,7 +288,8 @@ export class TaskWorker {
     this.#slotFreed.wake();
   }
 
-  async #run(claimed: StoredTask, reminder: Reminder, identity: WorkerIdentity): Promise<void> {
+  /** @param release - ends a drain's wait for this task */
+  async #run(claimed: StoredTask, reminder: Reminder, identity: WorkerIdentity, release: () => void): Promise<void> {
     const { table, rules, stop, report } = this.#options;
     const { ended: workerEnded } = identity;
     const postponedReminder = table
@@ -293,7 +298,7 @@ export class TaskWorker {
     const task = new RunningTask(table, rules, claimed, identity, stop);
     let handlerSucceeded = false;
     try {
-      const result = (await this.#runHandler(task)) ?? null;
+      const result = (await this.#runHandler(task, release)) ?? null;
       handlerSucceeded = true;
       toJson('the result', result, table.owner);
       const stored = await task.flushCheckpoints();
@@ -327,10 +332,10 @@ export class TaskWorker {
    * Runs the handler. Only a timeout fails the attempt. If the task's signal aborts for another reason, the store
    * decides whether the result counts.
    */
-  #runHandler(task: RunningTask): Promise<unknown> {
+  #runHandler(task: RunningTask, release: () => void): Promise<unknown> {
     return this.#runner.run({ what: `the task ${task.id}`, stuckWaitMs: 0 }, ({ signal }) => {
       onAbort(signal, () => task.abort(signal.reason));
-      return this.#options.handler(task);
+      return holdersOf(this.#options.table.store).runHandler(() => this.#options.handler(task), release);
     });
   }
 
