@@ -1,20 +1,20 @@
 /** Subscribes to PostgreSQL's LISTEN/NOTIFY through a pool of `pg` or `postgres`. */
+import { sharedWeakMap } from '../../base/core/copies.js';
+import { systemClock } from '../../base/core/system.js';
+import { SharedListener, type Listen, type ListeningConnection } from './shared-listen.js';
 
-/**
- * Listens on a PostgreSQL channel, and resolves with a function that stops listening. `onEnd` reports a lost
- * connection, so messages may have been missed. If `isRestored`, the driver is already listening again.
- */
-export type Listen = (
-  channel: string,
-  onMessage: (text: string) => void,
-  onEnd: (isRestored?: boolean) => void,
-) => Promise<() => Promise<unknown>>;
+export type { Listen };
+
+interface PgNotification {
+  readonly channel: string;
+  readonly payload: string;
+}
 
 interface PgClient {
   connect(): Promise<unknown>;
   query(text: string): Promise<unknown>;
   end(): Promise<unknown>;
-  on(event: string, listener: (message: { readonly payload: string }) => void): unknown;
+  on(event: string, listener: (message: PgNotification) => void): unknown;
 }
 
 /** The pool members needed for LISTEN: `listen` for the `postgres` package, or `Client` and `options` for `pg`. */
@@ -28,11 +28,15 @@ interface Pool {
   readonly options?: unknown;
 }
 
+/** The listening connection of each pool whose driver does not keep one itself. */
+export const poolListeners = /* @__PURE__ */ sharedWeakMap<object, SharedListener>('poolListeners');
+
 /**
- * Returns a {@link Listen} function if the pool's driver supports it. It connects outside the pool, so a pool of size 1
- * still works.
+ * Returns a {@link Listen} function if the pool's driver supports it. All channels of a pool share one connection
+ * outside the pool, so a pool of size 1 still works.
  */
-export function listenerOf(pool: Pool): Listen | undefined {
+export function listenerOf(pool: Pool, clock = systemClock): Listen | undefined {
+  if (poolListeners.has(pool)) return poolListeners.get(pool)!.listen;
   const { Client } = pool;
   if (typeof pool.listen === 'function') {
     return async (channel, onMessage, onEnd) => {
@@ -42,17 +46,30 @@ export function listenerOf(pool: Pool): Listen | undefined {
     };
   }
   if (typeof Client !== 'function') return undefined;
-  return async (channel, onMessage, onEnd) => {
-    const client = new Client(pool.options);
-    client.on('error', () => onEnd());
-    client.on('notification', ({ payload }) => onMessage(payload));
-    try {
-      await client.connect();
-      await client.query(`LISTEN "${channel}"`);
-    } catch (error) {
-      client.end().catch(() => {}); // the client may never have connected
-      throw error;
-    }
-    return () => client.end();
+  const listener = new SharedListener(() => listenWithPg(new Client(pool.options)), clock);
+  poolListeners.set(pool, listener);
+  return listener.listen;
+}
+
+function listenWithPg(client: PgClient): ListeningConnection {
+  const listeners = new Set<{ channel: string; onMessage(text: string): void; onEnd(): void }>();
+  client.on('error', () => listeners.forEach((listener) => listener.onEnd()));
+  client.on('notification', ({ channel, payload }) => {
+    for (const listener of listeners) if (listener.channel === channel) listener.onMessage(payload);
+  });
+  // The driver has deprecated concurrent statements on one client.
+  let lastStatement = Promise.resolve(client.connect());
+  const run = (text: string): Promise<unknown> => (lastStatement = lastStatement.then(() => client.query(text)));
+  return {
+    async listen(channel, onMessage, onEnd) {
+      const listener = { channel, onMessage, onEnd };
+      listeners.add(listener);
+      await run(`LISTEN "${channel}"`);
+      return async () => {
+        listeners.delete(listener);
+        if (![...listeners].some((other) => other.channel === channel)) await run(`UNLISTEN "${channel}"`);
+      };
+    },
+    close: () => client.end(),
   };
 }

@@ -92,7 +92,11 @@ export interface Connections extends LogOptions {
 
 /** Wraps a user's pool. Closing the engine leaves the pool open. */
 export function borrowConnections(database: Database, { log }: LogOptions = {}): Connections {
-  return { database, log, listen: database.dialect === 'postgres' ? listenerOf(poolOf(database)) : undefined };
+  return {
+    database,
+    log,
+    listen: database.dialect === 'postgres' ? listenerOf(poolOf(database), database.clock) : undefined,
+  };
 }
 
 /** The tables of an engine. */

@@ -182,7 +182,8 @@ export class WakeNotifier {
         await pause.wait(PROBE_INTERVAL_MS, signal);
       }
     } finally {
-      listening.then((stop) => stop()).catch(() => {}); // the connection may be gone
+      const isBroken = !signal.aborted;
+      listening.then((stop) => stop(isBroken)).catch(() => {}); // the connection may be gone
     }
   }
 }

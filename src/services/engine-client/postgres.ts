@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/core/clock.js';
+import { ClosedError } from '../../base/core/errors.js';
 import { checkNumber, pickOptions } from '../../base/core/options.js';
 import { waitAtMost, withTimeout } from '../../base/waiting/index.js';
 import { checkServerOptions } from '../../io/client/settings.js';
@@ -6,10 +7,12 @@ import type { EngineTlsOptions } from '../../io/client/tls.js';
 import { checkUrl } from '../../io/client/url.js';
 import type { Connections } from '../../io/sql/table-access.js';
 import { Database } from '../../io/sql/database.js';
+import { poolListeners } from '../../io/sql/listen.js';
 import { connectOnce, registerPool, type Connect } from '../../io/sql/pools.js';
 import { loadPostgres, PostgresClient } from '../../io/sql/postgres-client.js';
 import { readPostgresUrl } from '../../io/sql/postgres-url.js';
 import { drainStatements } from '../../io/sql/pool-share.js';
+import { SharedListener } from '../../io/sql/shared-listen.js';
 import { warnOfSecurity } from '../../io/sql/url-security.js';
 import type { LinkOptions } from './link.js';
 
@@ -52,8 +55,8 @@ export async function openWithPool<Engine extends { createTables(): Promise<void
 }
 
 /**
- * Opens a pool of `max` connections. Engines may hold at most `share` of them at once. Each LISTEN channel uses one
- * extra connection. The returned `forUser` is the application's handle on the same pool.
+ * Opens a pool of `max` connections. Engines may hold at most `share` of them at once. One extra connection listens
+ * for notifications. The returned `forUser` is the application's handle on the same pool.
  */
 export function openConnections(
   open: (size: number) => PostgresClient,
@@ -76,21 +79,22 @@ export function openConnections(
     connectExtra: knownPool.connectExtra && (() => connectExtra(true)),
   };
   const database = registerPool(client, new Database({ dialect: 'postgres', connect, clock }), knownPool);
-  const listeners = new Map<string, PostgresClient>();
+  let isClosed = false;
+  const listener = new SharedListener(() => {
+    if (isClosed) throw new ClosedError('the pool');
+    return open(1);
+  }, clock);
+  const userHandle = {};
+  for (const pool of [client, userHandle]) poolListeners.set(pool, listener);
   return {
     database,
     securityWarning: client.securityWarning,
-    forUser: registerPool({ listen: client.listen }, database.through(forUser), userPool),
-    async listen(channel, ...callbacks) {
-      void listeners.get(channel)?.close(); // the old connection may be unresponsive
-      const listener = open(1);
-      listeners.set(channel, listener);
-      await listener.listen(channel, ...callbacks);
-      return () => listener.close();
-    },
+    forUser: registerPool(userHandle, database.through(forUser), userPool),
+    listen: listener.listen,
     async close() {
       await waitAtMost({ clock, timeoutMs: CLOSE_MS }, drainStatements(database));
-      await Promise.all([client, ...listeners.values()].map((each) => each.close()));
+      isClosed = true;
+      await Promise.all([client.close(), listener.close()]);
     },
   };
 }

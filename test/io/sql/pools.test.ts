@@ -36,7 +36,7 @@ describe('pg pool', () => {
       (text) => heard.push(text),
       () => heard.push('end'),
     );
-    for (const payload of 'ab') client.emit('notification', { payload });
+    for (const payload of 'ab') client.emit('notification', { channel: 's.jobs', payload });
     client.emit('error');
     await stop();
     expect([Client.mock.calls, client.query.mock.calls, heard]).toEqual([

@@ -33,7 +33,7 @@ export interface AppOptions<State extends AnyState = AnyState>
   /** Makes this process a member in a StatefulSet, in place of `id` and the members of the URL. @defaultValue none */
   readonly statefulSet?: StatefulSetOptions;
   /**
-   * The size of the pool on PostgreSQL and MySQL; at least 4. On PostgreSQL, up to four more connections listen for
+   * The size of the pool on PostgreSQL and MySQL; at least 4. On PostgreSQL, one more connection listens for
    * changes. An embedded app ignores it.
    *
    * @defaultValue 10

@@ -10,14 +10,14 @@ import { WakeNotifier } from '../../../io/sql/wake-notifier.js';
 import type { TransactionStore } from './store.js';
 import { wakeChannels, type WakeChannel } from './wakes.js';
 
-/** All tables of a pool share one notifier, and so one listening connection. */
+/** All tables of a pool share one notifier. */
 const notifiers = /* @__PURE__ */ sharedWeakMap<object, WakeNotifier>('sagaNotifiers');
 
 /** Sends a store's wakes through LISTEN/NOTIFY, if the database and its driver support that. */
 export function wakeByNotify(store: TransactionStore, database: Database, table: string, appListen?: Listen): void {
   if (database.dialect !== 'postgres') return;
   const pool = poolOf(database);
-  const listen = appListen ?? listenerOf(pool);
+  const listen = appListen ?? listenerOf(pool, database.clock);
   if (listen === undefined) return;
   if (!notifiers.has(pool)) notifiers.set(pool, new WakeNotifier({ database, listen }, 'quorate_sagas'));
   wakeChannels.set(store, tableChannel(notifiers.get(pool)!, table));

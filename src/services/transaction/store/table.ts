@@ -69,7 +69,7 @@ const ASYNC_COMMIT = "set_config('synchronous_commit', 'off', true)";
  * MySQL 8 or SQLite 3.35, or a later version.
  *
  * Its calls stay within the share of the pool that jobs and streams use, and fail after 30 s without a connection or an
- * answer. Lease renewals go first. On PostgreSQL, coordinators listen for changes on one connection outside the pool.
+ * answer. Lease renewals go first. On PostgreSQL, one connection outside the pool listens for changes, for all parts that use the pool.
  */
 export class TransactionTable implements TransactionStore {
   readonly database: Database;

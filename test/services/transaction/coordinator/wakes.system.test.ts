@@ -1,6 +1,7 @@
 import pg from 'pg';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openApp } from '../../../../src/entries/app.js';
+import { sqlJobs } from '../../../../src/entries/jobs/sql.js';
 import { postgresDatabase } from '../../../../src/entries/sql.js';
 import { openCoordinator, TransactionTable } from '../../../../src/entries/transaction.js';
 import { wakeChannelOf } from '../../../../src/services/transaction/store/wakes.js';
@@ -21,6 +22,29 @@ describe.runIf(isInstalled('postgres'))('on PostgreSQL', () => {
     await store.create({ id: 'open', name: 'other', input: '', dueInMs: 0 });
     expect(await store.endedAmong(['first', 'open', 'unknown'])).toEqual(['first']);
   });
+
+  it.each(['a URL', 'a pool'])(
+    'all parts of an app on %s listen on one connection, and again after its loss',
+    async (kind) => {
+      const server = await startPostgres();
+      const url = postgresUrl(server.port);
+      const pool = new pg.Pool({ connectionString: url }).on('error', () => {});
+      onTestFinished(() => pool.end().then(() => server.stop()));
+      const options = { coordinator: RARE_POLLS, onError() {} };
+      await using app = await (kind === 'a URL' ? openApp(url, options) : openApp(postgresDatabase(pool), options));
+      await using jobs = sqlJobs({ database: app.database!, prefix: 'other', onError() {} });
+      await jobs.createTables();
+      for (const each of [jobs, app.jobs]) each.queue('mails').work(() => {});
+      app.streams.stream('orders').consume('billing', () => {});
+      await using worker = openCoordinator({ store: new TransactionTable(app.database!), ...RARE_POLLS, onError() {} });
+      await expectWakes(app.sagas, worker, async () => {});
+      const listeners = "FROM pg_stat_activity WHERE query ILIKE 'listen%'";
+      const [lost, ...others] = (await pool.query(`SELECT pid, pg_terminate_backend(pid) ${listeners}`)).rows;
+      expect(others).toEqual([]);
+      const countNew = async () => (await pool.query(`SELECT ${listeners} AND pid <> ${lost.pid}`)).rowCount;
+      await expect.poll(countNew).toBe(1);
+    },
+  );
 
   it('tables that share a pool listen on one connection, and a CLI command wakes only the table that it changes', async () => {
     const server = await startPostgres();
