@@ -267,6 +267,13 @@ export interface JobCapabilities {
   readonly roundTrips?: boolean;
   /** Whether `upsert` applies `maxDelayMs`. @defaultValue false */
   readonly maxDelay?: boolean;
+  /**
+   * Whether a `retry` with `keepsRunAt` keeps the job's position in the queue. Only then does a worker return prefetched
+   * jobs that wait too long for a slot.
+   *
+   * @defaultValue false
+   */
+  readonly keepsRunAt?: boolean;
   /** Whether `add` stores a job's `history`. Either all jobs of a call have one, or none. @internal */
   readonly takesHistory?: boolean;
 }

@@ -42,11 +42,15 @@ interface Waiter {
 }
 
 /**
- * Keeps the jobs of a key in order when `keyConcurrency` is above 1. A prefetched job with a key must then not return
- * to the queue on a timeout, because a later job of its key could overtake it. Instead, the buffer requests a claim to
- * check that the queue is not paused, and then extends the job's deadline.
+ * Keeps jobs in order that later jobs could overtake if they returned to the queue on a timeout. Instead, the buffer
+ * requests a claim to check that the queue is not paused, and then extends their deadline.
  */
-interface KeyOrder {
+interface JobOrder {
+  /**
+   * Set if the engine would put a returned job at the back of the queue. Otherwise only jobs with a key stay, which a
+   * `keyConcurrency` above 1 requires.
+   */
+  readonly keepsAllJobs?: boolean;
   readonly requestClaim: () => void;
 }
 
@@ -54,7 +58,7 @@ interface KeyOrder {
 export class PrefetchBuffer {
   readonly #clock: Clock;
   readonly #slots: number;
-  readonly #keyOrder: KeyOrder | undefined;
+  readonly #order: JobOrder | undefined;
   readonly #waiting = new Map<JobRun, Waiter>();
   /** The waiters that need a new deadline. */
   readonly #newWaiters: Waiter[] = [];
@@ -68,10 +72,10 @@ export class PrefetchBuffer {
   #hasTimer = false;
   #needsClaim = false;
 
-  constructor(clock: Clock, slots: number, keyOrder?: KeyOrder) {
+  constructor(clock: Clock, slots: number, order?: JobOrder) {
     this.#clock = clock;
     this.#slots = slots;
-    this.#keyOrder = keyOrder;
+    this.#order = order;
   }
 
   /** The number of runs that wait for a slot. */
@@ -87,9 +91,14 @@ export class PrefetchBuffer {
     return this.#limit;
   }
 
-  /** Whether the worker must send a claim, even one for no jobs. See {@link KeyOrder}. */
+  /** Whether the worker must send a claim, even without a free slot. See {@link JobOrder}. */
   get needsClaim(): boolean {
     return this.#needsClaim;
+  }
+
+  /** The fewest jobs to ask for. An engine that lacks `keepsRunAt` may also refuse a claim for no jobs. */
+  get minClaimSize(): number {
+    return this.#needsClaim && this.#order?.keepsAllJobs !== true ? 0 : 1;
   }
 
   /** Waits for a slot. Resolves with `false` if the run is aborted or dismissed first, or waits too long. */
@@ -150,8 +159,11 @@ export class PrefetchBuffer {
     const now = this.#clock.now();
     for (const waiter of this.#newWaiters.splice(0)) waiter.deadline = now + MAX_PREFETCH_MS;
     for (const [run, { deadline }] of this.#waiting) {
+      const isFull = this.#startTimes.size >= this.#slots;
+      // Nothing can return to the queue, and each further claim would add a job to the buffer.
+      if (isFull && this.#order?.keepsAllJobs === true) return;
       if (now >= deadline) return this.#timeOut();
-      if (this.#startTimes.size >= this.#slots) return this.#checkAfter(deadline - now);
+      if (isFull) return this.#checkAfter(deadline - now);
       this.#startTimes.set(run, now);
       this.#endWait(run, { hasSlot: true });
     }
@@ -159,13 +171,15 @@ export class PrefetchBuffer {
 
   /**
    * Called when the first waiting job is overdue. Returns that job to the queue along with the later jobs, so that they
-   * do not overtake it. See {@link KeyOrder} for the exception.
+   * do not overtake it. See {@link JobOrder} for the exception.
    */
   #timeOut(): void {
+    const order = this.#order;
     for (const run of this.#waiting.keys())
-      if (this.#keyOrder === undefined || run.stored.key === null) this.#endWait(run, { hasSlot: false });
+      if (order === undefined || (run.stored.key === null && order.keepsAllJobs !== true))
+        this.#endWait(run, { hasSlot: false });
     this.#needsClaim = this.#waiting.size > 0;
-    if (this.#needsClaim) this.#keyOrder!.requestClaim();
+    if (this.#needsClaim) order!.requestClaim();
   }
 
   #checkAfter(ms: number): void {

@@ -19,7 +19,8 @@ export interface WorkerOptions extends LogOptions {
    * The most jobs to claim ahead, for handlers that are faster than a request to the engine. These jobs hold their
    * leases and keys, and the queue lists them as running. A job that has not started within 200 ms returns to its place
    * in the queue, but a crash costs it an attempt. Nothing is claimed ahead under a `concurrency`, `rate` or `keyRate`
-   * in the queue's `limits`. Under a `keyConcurrency` above 1, jobs with a key stay, to keep their order.
+   * in the queue's `limits`. Under a `keyConcurrency` above 1, jobs with a key stay, to keep their order. So do all
+   * jobs on a custom engine without `caps.keepsRunAt`.
    *
    * @defaultValue 0
    */

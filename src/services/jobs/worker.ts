@@ -92,8 +92,10 @@ export class Worker implements AsyncDisposable {
     this.#handler = handler;
     this.#concurrency = checkNumber('concurrency', concurrency, { min: 1, max: 10_000 });
     this.#capacity = concurrency + effectivePrefetch(rules.limits, prefetch);
-    const keyOrder = (rules.limits.keyConcurrency ?? 1) > 1 ? { requestClaim: () => this.#wakeUp.wake() } : undefined;
-    if (this.#capacity > concurrency) this.#prefetchBuffer = new PrefetchBuffer(clock, concurrency, keyOrder);
+    const order = { requestClaim: () => this.#wakeUp.wake(), keepsAllJobs: link.engine.caps.keepsRunAt !== true };
+    const keepsJobs = order.keepsAllJobs || (rules.limits.keyConcurrency ?? 1) > 1;
+    if (this.#capacity > concurrency)
+      this.#prefetchBuffer = new PrefetchBuffer(clock, concurrency, keepsJobs ? order : undefined);
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 100, max: 86_400_000 });
     this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
     this.#reportEngine = link.reporter(reporting, `a worker of the queue ${queue} has trouble with ${engine.name}`);
@@ -257,7 +259,7 @@ export class Worker implements AsyncDisposable {
       isRepeat = sentAt !== undefined;
       sentAt = clock.now();
       if (!isRepeat) {
-        maxJobs = Math.max(this.#prefetchBuffer?.needsClaim ? 0 : 1, this.#freeSlots());
+        maxJobs = Math.max(this.#prefetchBuffer?.minClaimSize ?? 1, this.#freeSlots());
         this.#wakeUp = new WakeablePause(clock); // this claim covers all earlier wake-ups
       }
       return { id, isRepeat, maxJobs, ttlMs, limits: this.#limits(), ...retention };

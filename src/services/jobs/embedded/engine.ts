@@ -58,6 +58,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
     keyTokens: true,
     roundTrips: true,
     maxDelay: true,
+    keepsRunAt: true,
   };
   /** The largest payload that fits in one message, in bytes. */
   readonly roomBytes: number | undefined;

@@ -53,6 +53,7 @@ export class RedisJobEngine implements Engine.JobEngine {
     keyTokens: true,
     roundTrips: true,
     maxDelay: true,
+    keepsRunAt: true,
     takesHistory: true,
   };
   readonly #keys: readonly string[];

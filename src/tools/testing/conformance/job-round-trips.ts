@@ -1,6 +1,6 @@
 /**
- * Cases for engines with the capability `roundTrips`, which promises that operator actions are reversible: after a
- * cancel and a retry, for example, jobs keep their original order and due times.
+ * Cases for engines with the capabilities `roundTrips` and `keepsRunAt`, which promise that actions are reversible: after
+ * a cancel and a retry, for example, jobs keep their original order and due times.
  */
 import type { JobEngine } from '../../../services/jobs/engine.js';
 import { assertEqual, skipUnless, type ConformanceCase } from './case.js';
@@ -19,7 +19,28 @@ export function roundTripCases(test: JobTest): ConformanceCase[] {
       for (const method of ['cancel', 'upsert'] as const) skipUnless(f.engine[method] !== undefined, method);
       await run(f, f.engine as Required<JobEngine>);
     });
-  return [singleJobCases, jobTreeCases].flatMap((cases) => cases(ifCapable));
+  return [...[singleJobCases, jobTreeCases].flatMap((cases) => cases(ifCapable)), returnedJobsCase(test)];
+}
+
+/** A worker returns its prefetched jobs in any order, and they must not fall behind jobs that were added since. */
+function returnedJobsCase(test: JobTest): ConformanceCase {
+  return test('keeps the position of a returned job, if it has keepsRunAt', async (f) => {
+    skipUnless(f.engine.caps.keepsRunAt === true, 'keepsRunAt');
+    const children = { group: 'returned', jobs: f.jobs('child') };
+    await f.add('plain', { id: 'keyed', key: 'k' }, { id: 'parent', children });
+    const claimed = await f.claimOnly(['plain', 'keyed', 'child']);
+    await f.add('later');
+    for (const job of [...claimed].reverse())
+      await f.settle(job, { type: 'retry', delayMs: 0, isUncounted: true, keepsRunAt: true });
+    for (const { id, runAt } of claimed) {
+      const [next] = await f.take(1);
+      assertEqual(
+        'the id, runAt and attempts of the next job',
+        [next?.id, next?.runAt, next?.attempts],
+        [id, runAt, 1],
+      );
+    }
+  });
 }
 
 function singleJobCases(test: RoundTripTest): ConformanceCase[] {

@@ -6,7 +6,6 @@ import { isThorough } from '../../../support/budget.js';
 import { until } from '../../../support/until.js';
 import { onEachServer } from '../../transaction/databases.js';
 import { browseCases } from '../browse-cases.js';
-import { expectReturnsKeepPlace } from '../return-case.js';
 import { begin, jobFixtureOn, intercepted } from './fixtures.js';
 import { openQueue, REPLACE, testMerges } from './merge-cases.js';
 
@@ -17,10 +16,6 @@ onEachServer('the SQL job engine', (here) => {
     const jobs = sqlJobs({ database: here.database });
     await jobs.createTables();
     return jobs;
-  });
-
-  it('keeps the queue position of a job that is requeued with `keepsRunAt`', async () => {
-    await expectReturnsKeepPlace(await jobFixtureOn(here.database));
   });
 
   describe('`ifWaiting` with `query`', () => {
