@@ -2,6 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { inspect } from 'quorate/inspect';
 import { FinalError, saga } from 'quorate/transaction';
 import { partsOf } from '../../../src/services/app/create-app.js';
+import { operatorStores } from '../../../src/services/transaction/coordinator/operator.js';
 import { QueuesFixture } from '../queues.js';
 import { waitingSagas } from '../sagas.js';
 import { ask } from './ask.js';
@@ -124,7 +125,7 @@ describe('saga views', () => {
     for (const [index, name] of ['item', 'item', 'pay'].entries())
       await app.sagas.send('c', name, index, { id: `${index}` });
     await runSeconds(5);
-    const { store } = app.sagas.operator;
+    const store = operatorStores.get(app.sagas.operator)!;
     const stored = (await store.get('c'))!;
     store.get = async () => ({ ...stored, steps: [...stored.steps].reverse() });
     const { timeline } = await view('sagas/transaction?id=c');

@@ -1,3 +1,4 @@
+import { sharedWeakMap } from '../../../base/core/copies.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { ABORT, BEGIN, CONTINUES, finishedMark, parseStoredName, SUSPENSION, RETRY, RUN } from '../records.js';
 import {
@@ -13,6 +14,9 @@ import { storedError } from './errors.js';
 import { History } from './history.js';
 import { changeTransaction, isSuspended, requestRetry } from './requests.js';
 import type { StoredResult } from './results.js';
+
+/** The store of each operator, for the status page. A property could collide with a field of a user's subclass. */
+export const operatorStores = /* @__PURE__ */ sharedWeakMap<object, TransactionStore>('operatorStores');
 
 /** Whether the records belong to a saga. Other features share the store, and `History` cannot parse their records. */
 function isSaga(steps: readonly StepRecord[]): boolean {
@@ -69,11 +73,7 @@ export class TransactionOperator {
   constructor(store: TransactionStore, afterAbort?: (id: string) => unknown) {
     this.#afterAbort = afterAbort;
     this.#store = checkStore(store);
-  }
-
-  /** @internal */
-  get store(): TransactionStore {
-    return this.#store;
+    operatorStores.set(this, this.#store);
   }
 
   /**

@@ -2,7 +2,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import type { CommitNode } from '../../../services/transaction/commit/node.js';
 import type { Coordinator } from '../../../services/transaction/coordinator/coordinator.js';
-import { listStuckFirst } from '../../../services/transaction/coordinator/operator.js';
+import { listStuckFirst, operatorStores } from '../../../services/transaction/coordinator/operator.js';
 import type { TransactionCount, TransactionRecord } from '../../../services/transaction/store/store.js';
 import type { Part, PartArgument } from '../part.js';
 import { toTransactionRow, transactionViews } from '../views/transactions.js';
@@ -34,6 +34,7 @@ export const transactionsKind: Kind = {
     const { operator } = part as Partial<Coordinator>;
     if (!hasMethods<Coordinator['operator']>(operator, 'retry', 'abort', 'settle')) return null;
     const reader = createReader(operator, clock);
+    const store = operatorStores.get(operator);
     const refreshAfter = async (change: Promise<void>): Promise<void> => {
       await change;
       reader.endCooldown();
@@ -43,7 +44,7 @@ export const transactionsKind: Kind = {
         status: async () => ({ store: await reader.status(), ...((await (part as Part).status()) as object) }),
         verdict: () => reader.verdict(),
       }),
-      ...('store' in operator && { views: transactionViews(operator.store) }),
+      ...(store && { views: transactionViews(store) }),
       commands: {
         retry: {
           description: 'Retries a waiting transaction now.',
