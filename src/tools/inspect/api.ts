@@ -14,6 +14,7 @@ import { buildClusterView, type ClusterView } from './cluster.js';
 import type { CommandRecord, Commands } from './commands.js';
 import { readEvents, SHARED_EVENTS, type EventLog, type MemberEvent } from './events.js';
 import { readLogStatus } from './log-status.js';
+import type { ShownPayloads } from './options.js';
 import { toErrorFields, type NamedPart } from './parts.js';
 import type { PartCommand } from './part.js';
 import type { PeerAnswer, PeerRequest, Peers } from './peers.js';
@@ -24,6 +25,7 @@ import { ViewReader, type ViewRequest } from './views/view.js';
 export interface ApiDependencies {
   readonly parts: ReadonlyMap<string, NamedPart>;
   readonly tokens: Tokens;
+  readonly payloads: ShownPayloads;
   readonly commands: Commands;
   readonly events: EventLog;
   readonly clock: Clock;
@@ -105,7 +107,7 @@ export class Api {
     }
     if (first === 'views' && third !== undefined && rest.length === 0 && query !== undefined) {
       const { views = {} } = this.#part(second!).require();
-      return ok(await this.#views.read(views, third, { query, hasToken: user !== null }));
+      return ok(await this.#views.read(views, third, { query, payloads: this.#deps.payloads }));
     }
     if (first === 'status' && third === undefined) return ok(await this.#readStatus(this.#part(second!)));
     throw new QuorateError('not-found', `there is nothing at ${path}; see /cluster, /status, /events and /metrics`);

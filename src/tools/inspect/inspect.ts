@@ -47,7 +47,7 @@ export function inspectParts(parts: PartsOrEngines, inspected: Inspected, option
     ...checkedOptions,
     metrics: checkedOptions.metrics ?? createAppMetrics(inspected, options, closed.signal),
   };
-  const { clock, tokens, onCommand } = settings;
+  const { clock, tokens, payloads, onCommand } = settings;
   const reportOpenFailure = reporter<[part: string]>(
     options,
     'a part of the inspection could not be opened',
@@ -64,7 +64,7 @@ export function inspectParts(parts: PartsOrEngines, inspected: Inspected, option
     peers = new Peers(transport, clock, (request) => api.answer(request, true));
   };
   const namedParts = new Map<string, NamedPart>();
-  const api = new Api({ parts: namedParts, tokens, commands, events, clock, peers: () => peers });
+  const api = new Api({ parts: namedParts, tokens, payloads, commands, events, clock, peers: () => peers });
   const probes = new Probes(namedParts, clock);
   const handler = new Handler({ settings, api, probes, events, streams });
   const close = async (): Promise<void> => {
@@ -78,6 +78,7 @@ export function inspectParts(parts: PartsOrEngines, inspected: Inspected, option
   try {
     connectPeers(settings.transport);
     openParts(parts, namedParts, {
+      hidesPayloads: payloads === 'none',
       clock,
       events,
       opened: (inspected) => connectPeers(transportOf(inspected)),

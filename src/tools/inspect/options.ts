@@ -26,6 +26,14 @@ export interface InspectOptions extends ReportOptions {
    */
   readonly token?: Token;
   /**
+   * Whose payloads the page and its JSON routes show: the inputs and results of jobs, sagas and their steps, and the data
+   * and headers of records. `'dead'` shows only those of dead jobs and dead letters. `'all'` needs a `token`. Ids, keys,
+   * progress and error messages are always shown.
+   *
+   * @defaultValue `'all'` with a `token`, otherwise `'dead'`
+   */
+  readonly payloads?: 'all' | 'dead' | 'none';
+  /**
    * The host names of this server besides `localhost`, without ports. Behind a proxy, list the names that the proxy
    * forwards. Requests for other names are refused, so that pages of other sites cannot read the status page. IP
    * addresses are always accepted.
@@ -58,11 +66,15 @@ export interface InspectOptions extends ReportOptions {
 }
 
 /** The keys of {@link InspectOptions}. */
-export const INSPECT_KEYS = 'token hosts path metrics onCommand transport clock onError log';
+export const INSPECT_KEYS = 'token payloads hosts path metrics onCommand transport clock onError log';
+
+/** The value of the option `payloads`. */
+export type ShownPayloads = NonNullable<InspectOptions['payloads']>;
 
 /** The options of `inspect` after validation. */
 export interface InspectSettings {
   readonly tokens: Tokens;
+  readonly payloads: ShownPayloads;
   readonly hosts: AllowedHosts;
   readonly path: string;
   readonly metrics: MetricsSource | null;
@@ -90,8 +102,15 @@ export function checkInspectOptions(options: InspectOptions): InspectSettings {
   if (transport !== null && !hasMethods<Transport>(transport, 'channel')) {
     throw new InvalidOptionError('transport', transport, 'a Transport');
   }
+  const tokens = new Tokens(token);
+  const { payloads = tokens.isConfigured ? 'all' : 'dead' } = options;
+  if (!['all', 'dead', 'none'].includes(payloads))
+    throw new InvalidOptionError('payloads', payloads, "'all', 'dead' or 'none'");
+  if (payloads === 'all' && !tokens.isConfigured)
+    throw new InvalidOptionError('payloads', payloads, "'dead' or 'none', unless you also set token");
   return {
-    tokens: new Tokens(token),
+    tokens,
+    payloads,
     hosts: new AllowedHosts(hosts),
     path,
     metrics,

@@ -56,9 +56,9 @@ const kinds: readonly Kind[] = [
  *
  * @throws InvalidOptionError
  */
-function extendPart(name: string, part: Part | Jobs | Streams, clock: Clock): ExtendedPart {
-  if (isJobs(part)) return withExtensions(jobsPart(part, clock), { views: jobViews(part) });
-  if (isStreams(part)) return withExtensions(streamsPart(part, clock), { views: streamViews(part) });
+function extendPart(name: string, part: Part | Jobs | Streams, { clock, hidesPayloads }: PartListeners): ExtendedPart {
+  if (isJobs(part)) return withExtensions(jobsPart(part, clock, hidesPayloads), { views: jobViews(part) });
+  if (isStreams(part)) return withExtensions(streamsPart(part, clock, hidesPayloads), { views: streamViews(part) });
   if (!hasMethods<Part>(part, 'status')) {
     if (hasMethods<CoordinationStore>(part, 'list', 'openSession')) return withExtensions(coordinationPart(part), {});
     throw new InvalidOptionError(`parts.${name}`, part, 'an object with status(), or a promise of one');
@@ -102,6 +102,8 @@ function definedFieldsOf({ kind, commands, checks, events, verdict }: Part): Omi
 /** The dependencies and lifecycle callbacks of a {@link NamedPart}. */
 interface PartListeners {
   readonly clock: Clock;
+  /** Whether a status omits the payloads of dead jobs and dead letters. */
+  readonly hidesPayloads?: boolean;
   readonly events: EventLog;
   readonly opened: (part: object) => void;
   readonly failed: Report<[part: string]>;
@@ -117,11 +119,12 @@ export class NamedPart {
   #unsubscribe = (): void => {};
   #isClosed = false;
 
-  constructor(name: string, partOrPromise: PartsOrEngines[string], { clock, events, opened, failed }: PartListeners) {
+  constructor(name: string, partOrPromise: PartsOrEngines[string], listeners: PartListeners) {
+    const { events, opened, failed } = listeners;
     this.name = name;
     const open = (part: Part | Jobs | Streams): void => {
       if (this.#isClosed) return;
-      this.part = extendPart(name, part, clock);
+      this.part = extendPart(name, part, listeners);
       this.#unsubscribe = this.part.events?.((event) => events.add(name, event)) ?? this.#unsubscribe;
       opened(part);
     };

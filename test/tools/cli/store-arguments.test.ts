@@ -29,6 +29,7 @@ it.each<[string, object]>([
   [`${START} --group streams --max-keys 77`, { service: 'streams', maxKeys: 77 }],
   [`${START} --group jobs --key-file k`, { service: 'jobs', keys: { file: 'k', acceptPlain: false } }],
   [`${START} --key-file k --accept-plain`, { service: 'store', keys: { acceptPlain: true } }],
+  [`${START} --http-port 80 --payloads none`, { http: { payloads: 'none' } }],
   [`${START} --http-port 80 --http-host x --token-file t`, { http: { host: 'x' }, tokenFile: 't' }],
   [
     `${START} --etcd-port 9 --etcd-cert-file c --etcd-key-file k --etcd-ca-file a`,
@@ -65,6 +66,8 @@ it.each([
   [`${START} --token-file t`, 'need --http-port or --etcd-port'],
   [`${START} --allow-host x`, 'need --http-port or --etcd-port'],
   [`${START} --http-host x`, '--http-host needs --http-port'],
+  [`${START} --payloads none`, '--payloads needs --http-port'],
+  [`${START} --http-port 80 --payloads some`, 'must be dead or none'],
 ])('quorate %s is a usage error', (line, message) => {
   expect(() => parseStoreCommand(line.split(' '), { QUORATE_MEMBERS: 'a=a:1' })).toThrow(message);
 });

@@ -37,6 +37,7 @@ it('accepts all options of `inspect`, including `path`', async () => {
     onError: () => {},
     log: () => {},
     token: TOKEN,
+    payloads: 'none',
     hosts: ['ops.example.com'],
     path: '/cluster',
     metrics: { render: () => ({ contentType: 'text/plain', body: '' }) },

@@ -25,6 +25,7 @@ const START_OPTIONS = {
   ...ETCD_OPTIONS,
   'http-port': { type: 'string' },
   'http-host': { type: 'string' },
+  payloads: { type: 'string' },
   'allow-host': { type: 'string', multiple: true },
   'token-file': { type: 'string' },
 } as const;
@@ -64,7 +65,7 @@ export interface StartCommand {
   readonly etcdPort: number | null;
   readonly etcd: EtcdAccess;
   /** The address for the status page, health probes and metrics. */
-  readonly http: { readonly port: number; readonly host: string } | null;
+  readonly http: { readonly port: number; readonly host: string; readonly payloads?: 'dead' | 'none' } | null;
   /** The host names that clients may use for the status page and the etcd gateway. */
   readonly hosts: readonly string[];
   readonly tokenFile: string | null;
@@ -228,14 +229,21 @@ function parseHttpOptions({
   'http-port': port,
   'http-host': host,
   'token-file': tokenFile,
+  payloads,
 }: Values): StartCommand['http'] {
   if (port === undefined) {
-    if (host === undefined) return null;
-    throw usageError('--http-host needs --http-port');
+    if ((host ?? payloads) === undefined) return null;
+    throw usageError(`${host === undefined ? '--payloads' : '--http-host'} needs --http-port`);
   }
+  if (payloads !== undefined && payloads !== 'dead' && payloads !== 'none')
+    throw usageError(`--payloads is ${quoteArg(payloads)}; it must be dead or none`);
   if (host !== undefined && tokenFile === undefined)
     throw usageError(
       '--http-host needs --token-file, with 16 or more random characters, since other machines may reach the page',
     );
-  return { port: parseNumberOption('--http-port', port, 65_535), host: host ?? '127.0.0.1' };
+  return {
+    port: parseNumberOption('--http-port', port, 65_535),
+    host: host ?? '127.0.0.1',
+    ...(payloads && { payloads }),
+  };
 }

@@ -70,7 +70,7 @@ export interface QueueView extends QueueCounts {
 
 /** A job that has failed permanently. Long strings are truncated. */
 export interface DeadLetter extends Pick<JobInfo, 'id' | 'key' | 'attempts' | 'finishedAt'> {
-  /** The job's input, as JSON. */
+  /** The job's input, as JSON; empty if `payloads` is `'none'`. */
   readonly input: string;
   readonly error: string;
   readonly stack: string;
@@ -87,13 +87,13 @@ export function isJobs(part: unknown): part is Jobs {
 }
 
 /** Shows the queues of a `Jobs`. The engine is queried only when the status is requested. */
-export function jobsPart(jobs: Jobs, clock: Clock): Part {
+export function jobsPart(jobs: Jobs, clock: Clock, hidesPayloads = false): Part {
   const reader = new EngineReader<JobsData>(
     {
       label: 'jobs',
       engine: jobs.engine.name,
       empty: { queues: [], moreQueues: 0 },
-      read: (signal) => readQueues(jobs, signal),
+      read: (signal) => readQueues(jobs, hidesPayloads, signal),
       warnings,
       healthyVerdict: 'No job is dead, and no queue is paused.',
     },
@@ -108,7 +108,7 @@ export function jobsPart(jobs: Jobs, clock: Clock): Part {
   };
 }
 
-async function readQueues(jobs: Jobs, signal: AbortSignal): Promise<JobsData> {
+async function readQueues(jobs: Jobs, hidesPayloads: boolean, signal: AbortSignal): Promise<JobsData> {
   const reports = await examineQueues(jobs.engine, signal);
   const shown = reports.sort((a, b) => urgencyOf(b) - urgencyOf(a)).slice(0, MAX_SHOWN);
   const limitOf = (state: JobState): number =>
@@ -123,7 +123,7 @@ async function readQueues(jobs: Jobs, signal: AbortSignal): Promise<JobsData> {
       ...report,
       problems: problemsOf(report),
       jobs: explained.filter(({ state }) => state !== 'dead').map(toJobRow),
-      deadLetters: listed.filter(({ state }) => state === 'dead').map(toDeadLetter),
+      deadLetters: listed.filter(({ state }) => state === 'dead').map((job) => toDeadLetter(job, hidesPayloads)),
       ...(await readSchedules(jobs, queue, signal)),
     };
   });
@@ -159,9 +159,9 @@ function toScheduleView(schedule: ScheduleInfo): QueueView['schedules'][number] 
   };
 }
 
-function toDeadLetter({ id, key, attempts, finishedAt, input, error }: JobInfo): DeadLetter {
+function toDeadLetter({ id, key, attempts, finishedAt, input, error }: JobInfo, hidesPayloads: boolean): DeadLetter {
   const texts = {
-    input: truncate(JSON.stringify(input)),
+    input: hidesPayloads ? '' : truncate(JSON.stringify(input)),
     error: truncate(error?.message),
     stack: truncate(error?.stack),
   };

@@ -53,7 +53,7 @@ export interface StreamsView extends EngineView {
 export interface GroupView extends GroupStatus {
   /** Whether retention has removed records that the group has not handled. */
   readonly isTrimmed: boolean;
-  /** The group's oldest dead letters. Data and headers are JSON, and long strings are truncated. */
+  /** The group's oldest dead letters. Data and headers are JSON, or empty if `payloads` is `'none'`. Long strings are truncated. */
   readonly deadLetters: readonly (Omit<DeadLetter<string>, 'headers'> & { readonly headers: string })[];
 }
 
@@ -68,13 +68,13 @@ export function isStreams(part: unknown): part is Streams {
 }
 
 /** Shows the streams and groups of a `Streams`. The engine is queried only when the status is requested. */
-export function streamsPart(streams: Streams, clock: Clock): Part {
+export function streamsPart(streams: Streams, clock: Clock, hidesPayloads = false): Part {
   const reader = new EngineReader<StreamsData>(
     {
       label: 'streams',
       engine: streams.engine.name,
       empty: { streams: [], groups: [], moreStreams: 0, moreGroups: 0 },
-      read: (signal) => readStreams(streams, signal),
+      read: (signal) => readStreams(streams, hidesPayloads, signal),
       warnings,
       healthyVerdict: 'No group has dead letters, is paused or has lost records.',
     },
@@ -89,7 +89,7 @@ export function streamsPart(streams: Streams, clock: Clock): Part {
   };
 }
 
-async function readStreams(streams: Streams, signal: AbortSignal): Promise<StreamsData> {
+async function readStreams(streams: Streams, hidesPayloads: boolean, signal: AbortSignal): Promise<StreamsData> {
   const all = await countStreams(streams.engine, signal);
   const urgency = (status: GroupStatus): number =>
     isTrimmed(status) ? 4 : status.stuck ? 3 : status.dead > 0 ? 2 : Number(status.isPaused);
@@ -109,7 +109,7 @@ async function readStreams(streams: Streams, signal: AbortSignal): Promise<Strea
       ...stuck,
       partitions,
       isTrimmed: isTrimmed(status),
-      deadLetters: dead.map(toDeadLetterView),
+      deadLetters: dead.map((letter) => toDeadLetterView(letter, hidesPayloads)),
     });
   }
   return {
@@ -120,11 +120,14 @@ async function readStreams(streams: Streams, signal: AbortSignal): Promise<Strea
   };
 }
 
-function toDeadLetterView({ data, headers, error, ...rest }: DeadLetter): GroupView['deadLetters'][number] {
+function toDeadLetterView(
+  { data, headers, error, ...rest }: DeadLetter,
+  hidesPayloads: boolean,
+): GroupView['deadLetters'][number] {
   return {
     ...rest,
-    data: truncate(JSON.stringify(data)),
-    headers: truncate(JSON.stringify(headers)),
+    data: hidesPayloads ? '' : truncate(JSON.stringify(data)),
+    headers: hidesPayloads ? '' : truncate(JSON.stringify(headers)),
     error: truncate(error),
   };
 }

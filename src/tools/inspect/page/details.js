@@ -48,7 +48,7 @@ export function renderFacts(facts) {
  * @param {string | null} text - `null` if the reader may not see it
  */
 export function renderText(heading, text) {
-  const hidden = element('p', { class: 'none' }, 'Hidden, because anyone may read this page. Set the option token.');
+  const hidden = element('p', { class: 'none' }, 'Hidden. To show it, set the option token, and payloads: all.');
   return (
     text !== '' && element('div', {}, element('h3', {}, heading), text === null ? hidden : element('pre', {}, text))
   );

@@ -53,7 +53,7 @@ async function listJobs(jobs: Jobs, { query, signal }: ViewRequest): Promise<Job
   return { jobs: state === 'delayed' && !indexed ? rows.filter(({ isDelayed }) => isDelayed) : rows, next: page.next };
 }
 
-async function readJob(jobs: Jobs, { query, signal, hasToken }: ViewRequest): Promise<JobDetails> {
+async function readJob(jobs: Jobs, { query, signal, payloads }: ViewRequest): Promise<JobDetails> {
   const id = parameter(query, 'id');
   const queue = await requireQueue(jobs, parameter(query, 'queue'), { signal });
   const job = await queue.get(id, { signal });
@@ -66,8 +66,8 @@ async function readJob(jobs: Jobs, { query, signal, hasToken }: ViewRequest): Pr
     error: job.error?.message ?? '',
     stack: job.error?.stack ?? '',
     progress: formatJson(job.progress),
-    input: hasToken || job.state === 'dead' ? formatJson(job.input) : null,
-    result: hasToken || job.result === undefined ? formatJson(job.result) : null,
+    input: payloads === 'all' || (payloads === 'dead' && job.state === 'dead') ? formatJson(job.input) : null,
+    result: payloads === 'all' || job.result === undefined ? formatJson(job.result) : null,
   };
 }
 

@@ -24,6 +24,8 @@ interface RecordContent {
   readonly headers: string | null;
 }
 
+const HIDDEN: RecordContent = { data: null, headers: null };
+
 /** A group, with the first records that it is stuck on. */
 export interface GroupDetails extends GroupStatus {
   readonly stuck: readonly (StuckRecord & RecordContent)[];
@@ -55,11 +57,11 @@ async function openGroup(streams: Streams, { query, signal }: ViewRequest): Prom
 }
 
 async function readGroup(streams: Streams, request: ViewRequest): Promise<GroupDetails> {
-  const { signal, hasToken } = request;
+  const { signal, payloads } = request;
   const [stream, group] = await openGroup(streams, request);
   const { stuck: all = [], ...status } = await group.status({ signal });
   const stuck = await countInBatches(all.slice(0, PAGE_SIZE), signal, async (record) => {
-    if (!hasToken) return { ...record, data: null, headers: null };
+    if (payloads !== 'all') return { ...record, ...HIDDEN };
     return {
       ...record,
       ...toRecordContent((await readRecordAt(stream, record.partition, record.offset, { signal })) ?? {}),
@@ -77,14 +79,14 @@ async function listDeadLetters(streams: Streams, request: ViewRequest): Promise<
 
 /** Finds a dead letter by id. The search starts at the pagination cursor in the query parameter `after`, if given. */
 async function readDeadLetter(streams: Streams, request: ViewRequest): Promise<DeadLetterDetails> {
-  const { query, signal } = request;
+  const { query, signal, payloads } = request;
   const id = parameter(query, 'id');
   const [stream, group] = await openGroup(streams, request);
   const { letter, isComplete } = await findDeadLetter(stream, group.name, id, {
     after: query.get('after') ?? undefined,
     signal,
   });
-  if (letter !== null) return { ...letter, ...toRecordContent(letter) };
+  if (letter !== null) return { ...letter, ...(payloads === 'none' ? HIDDEN : toRecordContent(letter)) };
   const reason = isComplete ? 'it may have been replayed' : 'only the oldest were searched';
   throw new QuorateError('not-found', `no dead letter ${id} was found in ${group.name} of ${stream.name}; ${reason}`);
 }

@@ -102,14 +102,14 @@ async function browseByList(store: TransactionStore, query: BrowseQuery): Promis
   return takePage(positions.sort(byPosition), query);
 }
 
-async function readTransaction(store: TransactionStore, { query, hasToken }: ViewRequest): Promise<TransactionDetails> {
+async function readTransaction(store: TransactionStore, { query, payloads }: ViewRequest): Promise<TransactionDetails> {
   const id = parameter(query, 'id');
   const stored = await store.get(id);
   if (stored === null)
     throw new QuorateError('not-found', `there is no transaction ${id}; it may have finished and been deleted`);
   const transaction = toOperatorView(stored);
   const show = (value: unknown, maxLength?: number): string | null =>
-    hasToken || value === undefined ? formatJson(value, maxLength) : null;
+    payloads === 'all' || value === undefined ? formatJson(value, maxLength) : null;
   const [input, output] = [parseResult(transaction.input), parseResult(transaction.output)];
   const timeline = tryOrUndefined(() => timelineOf(stored)) ?? []; // other users of a store need not write JSON
   return {

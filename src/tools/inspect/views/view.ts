@@ -6,6 +6,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import { withTimeout } from '../../../base/waiting/index.js';
 import { truncate } from '../kinds/engine-reader.js';
+import type { ShownPayloads } from '../options.js';
 
 /** The number of rows in a page of a list. */
 export const PAGE_SIZE = 25;
@@ -23,11 +24,7 @@ const READ_TIMEOUT_MS = 4500;
 export interface ViewRequest {
   readonly query: { get(name: string): string | null };
   readonly signal: AbortSignal;
-  /**
-   * Whether the request has an access token. Without a token, results are hidden, and inputs are shown only for
-   * dead-lettered items.
-   */
-  readonly hasToken: boolean;
+  readonly payloads: ShownPayloads;
 }
 
 /** The views of a part, by name. */
