@@ -8,6 +8,7 @@ export { Layer, LayerOrderError } from '../../traffic/balancer/layers/layer.js';
 export { pickExcept } from '../../traffic/balancer/layers/pick-except.js';
 export { HealthGate, type HealthGateOptions } from '../../traffic/balancer/layers/health-gate.js';
 export { OutlierEjection } from '../../traffic/balancer/layers/outlier-ejection.js';
+export type { OutlierEjectionOptions } from '../../traffic/balancer/layers/outlier-ejection.js';
 export { Backups, type BackupsOptions } from '../../traffic/balancer/layers/backups.js';
 export type { GroupedOptions } from '../../traffic/balancer/layers/grouped.js';
 export { PreferLocal, type PreferLocalOptions } from '../../traffic/balancer/layers/prefer-local.js';

@@ -8,7 +8,7 @@ import { USE_ENDPOINTS_HINT } from '../balancer/endpoints/follow-endpoints.js';
 import type { HttpRequest } from '../balancer/keys/http-request.js';
 import type { Endpoint } from '../health/endpoint.js';
 import type { HealthChecksOptions, IsHealthyOptions } from '../health/health-checks.js';
-import type { OutlierDetectorOptions } from '../health/outlier-detector.js';
+import type { OutlierEjectionOptions } from '../balancer/layers/outlier-ejection.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
 
 /**
@@ -113,13 +113,14 @@ export interface ServersOptions extends LogOptions {
    * most half of the servers are ejected, since a wider failure usually has another cause. If servers differ in
    * `priority`, all but one may be ejected, so that a standby can take over
    */
-  readonly ejection?: OutlierDetectorOptions | false;
+  readonly ejection?: OutlierEjectionOptions | false;
   /**
    * The balancer that picks a server for each request. Pass a balancer that has no servers yet. With a
    * `ConnectionLimits` in it, requests wait in its queue while all servers are full.
    *
    * @defaultValue servers get shares of the requests by weight, and of equal servers the least busy is picked. A
-   * server that is far busier than a similar one is skipped. Only the default follows the `priority` of endpoints
+   * server that is far slower than another, or far busier than a similar one, is skipped. Only the default follows the
+   * `priority` of endpoints
    */
   readonly balancer?: Balancer<HttpRequest> | Balancer;
   /**

@@ -4,6 +4,7 @@
  * the inner balancer.
  */
 import { isQuorateError } from '../../../base/core/errors.js';
+import { checkBoolean, checkOptions } from '../../../base/core/options.js';
 import { OutlierDetector, type OutlierDetectorOptions, type OutlierStatus } from '../../health/outlier-detector.js';
 import { observeLease, type Balancer, type Lease } from '../balancer.js';
 import { withView, type PickView } from '../pick-view.js';
@@ -13,6 +14,17 @@ import { Layer, forbidInside, walkLayers } from './layer.js';
 
 /** How many last-resort requests must succeed in a row to end an ejection. */
 const SUCCESSES_TO_RETURN = 5;
+
+/** Options of {@link OutlierEjection}. */
+export interface OutlierEjectionOptions extends OutlierDetectorOptions {
+  /**
+   * Whether a request that has no other server left gets an ejected server. With `false` the pick fails with `no-node`,
+   * so that you can fall back on something else, such as a cached response.
+   *
+   * @defaultValue true
+   */
+  readonly lastResort?: boolean;
+}
 
 /** The signs that an ejected server has recovered. */
 interface Probation {
@@ -31,9 +43,9 @@ interface Probation {
  * database, does not eject them all. If half of them may fail together, raise `maxEjected` or add health checks. Put
  * `SlowStart` inside this layer.
  *
- * A request that has no other server left gets an ejected one as a last resort. Five such successes in a row end the
- * ejection. So do passed `HealthChecks` of a `HealthGate`, unless you set `baseEjectionMs`: two for a first ejection,
- * and twice as many for each further one.
+ * A request that has no other server left gets an ejected one, unless `lastResort` is false. Five such successes in a
+ * row end the ejection. So do passed `HealthChecks` of a `HealthGate`, unless you set `baseEjectionMs`: two for a first
+ * ejection, and twice as many for each further one.
  *
  * O(1) per request, O(servers) per interval. There is no timer: pending work is done at the next request.
  *
@@ -51,17 +63,20 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   readonly outlierDetector: OutlierDetector;
   /** The ejected servers, in the order in which they become the last resort. */
   readonly #ejected = new Map<string, Probation>();
+  readonly #offersLastResort: boolean;
   #ignoresEjections = false;
 
   /**
    * @param inner - an empty balancer
    * @throws InvalidOptionError, LayerOrderError
    */
-  constructor(inner: Balancer<Context>, options: OutlierDetectorOptions = {}) {
+  constructor(inner: Balancer<Context>, options: OutlierEjectionOptions = {}) {
     super(inner);
+    const { lastResort = true, ...detectorOptions } = checkOptions('options', options);
+    this.#offersLastResort = checkBoolean('lastResort', lastResort);
     forbidInside(OutlierEjection, inner, OutlierEjection, 'both would count the same failures; use one of them');
     this.outlierDetector = new OutlierDetector({
-      ...options,
+      ...detectorOptions,
       onEjection: (node, ...details) => {
         const checksLeft =
           options.baseEjectionMs === undefined ? 2 ** this.outlierDetector.multiplierOf(node) : Infinity;
@@ -83,9 +98,10 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
     try {
       return super.pick(context);
     } catch (error) {
-      const lease = isNoServerError(error)
-        ? this.#pickEjected(context, this.pickView ?? { excluded: new Set() })
-        : undefined;
+      const lease =
+        this.#offersLastResort && isNoServerError(error)
+          ? this.#pickEjected(context, this.pickView ?? { excluded: new Set() })
+          : undefined;
       if (lease === undefined) throw error;
       return lease;
     }

@@ -15,14 +15,14 @@ import {
   pickExcept,
   SlowStart,
   TwoLevels,
+  type OutlierEjectionOptions,
 } from 'quorate/balancer/layers';
 import { seededRandom } from 'quorate/core';
-import type { OutlierDetectorOptions } from 'quorate/health';
 import { sequence } from '../active-nodes.js';
 import { budget } from '../../../support/budget.js';
 
 /** Creates OutlierEjection over round robin, with a manual clock. */
-function setUp(nodes: string, options: OutlierDetectorOptions = {}) {
+function setUp(nodes: string, options: OutlierEjectionOptions = {}) {
   const time = { now: 0 };
   const balancer = new OutlierEjection(new RoundRobin(), { now: () => time.now, ...options });
   for (const node of nodes) balancer.add(node);
@@ -215,6 +215,13 @@ describe('an ejected server as the last resort', () => {
     balancer.setAvailable('b', false);
     fail('a');
     expect(balancer.pick().node).toBe('a');
+  });
+
+  it('is not picked with `lastResort: false`', () => {
+    const { balancer, fail } = setUp('ab', { lastResort: false });
+    balancer.setAvailable('b', false);
+    fail('a');
+    expect(() => balancer.pick()).toThrow(expect.objectContaining({ code: 'no-node' }));
   });
 
   it('is picked when the other group has weight 0', () => {
