@@ -12,8 +12,8 @@ import type { Append, Appended, InTransaction, NewRecord, StreamEngine, StreamIn
 const NO_VERSION = Number.MAX_SAFE_INTEGER;
 
 /**
- * The property that holds a record's user-supplied id, even after `id` was replaced by a derived id. It is a symbol so
- * that engines do not store it.
+ * The property that marks a record with a user-supplied id. It holds that id, even after `id` was replaced by a derived
+ * id, or `undefined` if the record is exempt from long-term deduplication. It is a symbol so that engines do not store it.
  */
 export const USER_ID_MARKER = /* @__PURE__ */ Symbol.for('quorate.user-id');
 

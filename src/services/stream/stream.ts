@@ -71,6 +71,8 @@ export interface StreamParts {
   readonly schema: StandardSchema | undefined;
   /** @internal */
   readonly format: Format;
+  /** @internal */
+  readonly dropsLateDuplicates: boolean;
   /** Returns the appender of a group's dead-letter stream. */
   readonly deadLetterAppender: (group: string) => Appender;
 }
@@ -135,7 +137,7 @@ export class Stream<Input = unknown, Data = Input> {
     options: (AppendOptions & { readonly query?: DriverQuery }) | undefined,
     mayBePassed: boolean,
   ): Promise<AppendResult<Position | null>> {
-    const { appender, schema, format } = this.#parts;
+    const { appender, schema, format, dropsLateDuplicates } = this.#parts;
     if (options !== undefined)
       checkOptionKeys('append', checkOptions('options', options), 'expected query signal', this.#log.link.reporting);
     const signal = checkSignal(options?.signal);
@@ -152,7 +154,8 @@ export class Stream<Input = unknown, Data = Input> {
     // callers that set `mayBePassed`, because their ids are generated.
     if (!mayBePassed)
       for (const [index, { id }] of drafts.entries())
-        if (id !== undefined) Object.assign(records[index]!, { [USER_ID_MARKER]: id });
+        if (id !== undefined)
+          Object.assign(records[index]!, { [USER_ID_MARKER]: dropsLateDuplicates ? id : undefined });
     const query = options !== undefined && 'query' in options ? checkFunction('query', options.query) : undefined;
     const validation =
       schema && Promise.all(records.map((record) => parseData(schema, format.decode(record).data, 'a record')));
@@ -255,7 +258,9 @@ export class Stream<Input = unknown, Data = Input> {
     return this.#log.call(signalOf('status', options, this.#log.link.reporting), async (info, signal) => {
       const { engine } = this.#log.link;
       const bounds = await engine.bounds(info, { signal });
-      const deduplicationWindowMs = await engine.deduplicationWindowMs?.(info, { signal });
+      const deduplicationWindowMs = this.#parts.dropsLateDuplicates
+        ? await engine.deduplicationWindowMs?.(info, { signal })
+        : undefined;
       const { maxBytes, maxAgeMs } = (await this.#log.readStoredInfo(signal)) ?? info;
       return {
         ...info,

@@ -61,6 +61,14 @@ export interface StreamOptions<Schema extends StandardSchema = StandardSchema> {
    * @defaultValue `'json'`
    */
   readonly format?: 'json' | 'bytes';
+  /**
+   * Whether this handle drops a record whose id, key and data were already appended within seven days; it is not stored.
+   * Set it to `false` if you append equal records with the same id on purpose. An id is then remembered for only two
+   * minutes, so a job that is retried later can append its record twice.
+   *
+   * @defaultValue true
+   */
+  readonly dropLateDuplicates?: boolean;
 }
 
 /**
@@ -104,7 +112,7 @@ export class Streams implements AsyncDisposable {
     checkOptionKeys(
       'stream',
       checkOptions('options', options),
-      'partitions versioned maxBytes maxAgeMs schema format',
+      'partitions versioned maxBytes maxAgeMs schema format dropLateDuplicates',
       this.#link.reporting,
     );
     const appender = this.#getAppender(checkStreamName(this.engine, name), checkSettings(this.engine, options));
@@ -114,6 +122,7 @@ export class Streams implements AsyncDisposable {
       appender,
       schema,
       format,
+      dropsLateDuplicates: checkBoolean('dropLateDuplicates', options.dropLateDuplicates ?? true),
       deadLetterAppender: (group) => this.#getAppender(deadLetterStreamName(name, group), {}),
     });
   }

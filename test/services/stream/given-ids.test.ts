@@ -131,3 +131,27 @@ describe('caller-supplied ids of trimmed records on SQL', () => {
     expect(await stream.status()).toMatchObject({ deduplicationWindowMs: 2 * HOUR });
   });
 });
+
+it('a handle with `dropLateDuplicates: false` drops a duplicate for only two minutes', async () => {
+  const clock = new VirtualClock();
+  await using streams = memoryStreams({ clock });
+  const [usual, short] = [streams.stream('s'), streams.stream('s', { dropLateDuplicates: false })];
+  const added: number[] = [];
+  for (const [stream, waitMs] of [
+    [usual, 60_000],
+    [short, HOUR],
+    [short, HOUR],
+    [usual, 0],
+  ] as const) {
+    added.push((await stream.append(sale('a'))).added);
+    clock.advance(waitMs);
+  }
+  expect([added, (await short.status()).deduplicationWindowMs]).toEqual([[1, 0, 1, 0], 120_000]);
+});
+
+it('a handle with `dropLateDuplicates: false` stores a record with `expected` whose id another key has used', async () => {
+  await using streams = memoryStreams();
+  const stream = streams.stream('s', { versioned: true, dropLateDuplicates: false });
+  await stream.append(sale('a', 'ann'), { expected: 0 });
+  expect(await stream.append(sale('a', 'bob'), { expected: 0 })).toMatchObject({ added: 1 });
+});
