@@ -6,8 +6,9 @@ import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
 import { readReport, type Report } from '../../../scripts/test-report.js';
 import { groupBy } from '../../../src/base/collections/grouped.js';
-import { ACCEPTED, RELEASE } from '../../compat/previous/accepted.js';
+import { ACCEPTED, PUBLISHED, RELEASE } from '../../compat/previous/accepted.js';
 import { checkOut, restoreOldNames, swapVersions, wasEdited } from '../../compat/previous/checkout.js';
+import { findUnquoted } from '../../compat/previous/quotes.js';
 import { RENAMES } from '../../compat/previous/renames.js';
 import { unproven, verdictOn } from '../../compat/previous/verdict.js';
 import { groupOf, ISOLATED_GROUP, suiteOfFile } from '../suites.js';
@@ -20,6 +21,11 @@ const program = new Command('npm run test:previous --')
   .parse();
 if (spawnSync('git', ['cat-file', '-e', RELEASE]).status !== 0)
   program.error(`error: the history lacks the commit ${RELEASE}; run "git fetch --unshallow"`);
+
+const readPublished = (path: string) => spawnSync('git', ['show', `${PUBLISHED}:${path}`], { encoding: 'utf8' }).stdout;
+const unquoted = findUnquoted(ACCEPTED, readPublished);
+for (const problem of unquoted) console.log(`A break, unless you correct test/compat/previous/accepted.ts: ${problem}`);
+if (unquoted.length > 0) process.exit(1);
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'quorate-previous-')));
 process.on('exit', () => rmSync(folder, { recursive: true }));
