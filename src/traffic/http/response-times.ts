@@ -21,10 +21,16 @@ const SLOW_SAMPLES = 5;
 const SLOW_FACTOR = { min: 3, max: 10 };
 /** Smaller differences in duration are noise. */
 const SLOW_MARGIN_MS = 50;
+/**
+ * A slow server gets a fresh start if it has had no request for this many times their duration. Otherwise a server that
+ * has recovered, but looks busy because of a long stream, could never show it.
+ */
+const EXPIRY_FACTOR = 10;
 
 interface History {
   /** The durations of the last successful requests, oldest first. */
   readonly durationsMs: number[];
+  lastMs?: number;
   longestMs: number;
   /** The duration that at least `SLOW_SAMPLES` of those requests reached. */
   slowMs: number;
@@ -51,21 +57,18 @@ export class ResponseTimes {
   hasStalled(member: Member): boolean {
     const history = this.#histories.get(member);
     if (history === undefined) return false;
-    const limitMs = Math.max(MIN_STALL_MS, STALL_FACTOR * (history.durationsMs.at(-1) ?? this.#lastMs));
+    const limitMs = Math.max(MIN_STALL_MS, STALL_FACTOR * (history.lastMs ?? this.#lastMs));
     return this.#clock.now() - history.progressAt > limitMs;
   }
 
-  /**
-   * Whether several recent requests of `member` took far longer than any recent request of `other`. That evidence
-   * expires if `member` gets no request for twice their duration, so that a server that has recovered can show it.
-   */
+  /** Whether several recent requests of `member` took far longer than any recent request of `other`. */
   isFarSlower(member: Member, other: Member): boolean {
     const history = this.#histories.get(member);
     if (history === undefined || history.slowMs <= SLOW_MARGIN_MS) return false;
     const factor = Math.min(Math.max(member.weight / other.weight, SLOW_FACTOR.min), SLOW_FACTOR.max);
     return (
       history.slowMs > factor * (this.#histories.get(other)?.longestMs ?? Infinity) + SLOW_MARGIN_MS &&
-      this.#clock.now() - history.pickedAt <= 2 * history.slowMs
+      !hasExpired(history, this.#clock.now())
     );
   }
 
@@ -75,6 +78,7 @@ export class ResponseTimes {
     let history = this.#histories.get(member);
     history ??= { durationsMs: [], longestMs: Infinity, slowMs: 0, progressAt: startedAt, pickedAt: startedAt };
     this.#histories.set(member, history);
+    if (hasExpired(history, startedAt)) Object.assign(history, { durationsMs: [], slowMs: 0 });
     history.pickedAt = startedAt;
     if (member.inFlight === 1) history.progressAt = startedAt; // idle time does not count
     return observeLease(lease, (result) => {
@@ -84,10 +88,14 @@ export class ResponseTimes {
 
   #recordSuccess(history: History, startedAt: number): void {
     history.progressAt = this.#clock.now();
-    this.#lastMs = history.progressAt - startedAt;
+    this.#lastMs = history.lastMs = history.progressAt - startedAt;
     if (history.durationsMs.push(this.#lastMs) > WINDOW) history.durationsMs.shift();
     const longestFirst = [...history.durationsMs].sort((a, b) => b - a);
     history.longestMs = longestFirst[0]!;
     history.slowMs = longestFirst[SLOW_SAMPLES - 1] ?? 0;
   }
+}
+
+function hasExpired({ slowMs, pickedAt }: History, now: number): boolean {
+  return slowMs > SLOW_MARGIN_MS && now - pickedAt > EXPIRY_FACTOR * slowMs;
 }

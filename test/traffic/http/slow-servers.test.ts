@@ -70,7 +70,7 @@ it('a server that holds a long stream gets its share back after it has recovered
   shareIn(15_000);
   expect(shareIn(10_000)).toBeLessThan(5);
   durationMs = 20;
-  shareIn(60_000);
+  shareIn(10_000);
   expect(shareIn(2000)).toBeCloseTo(80, -0.5);
 });
 
