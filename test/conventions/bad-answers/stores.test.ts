@@ -1,0 +1,267 @@
+// The engines of the coordination store, and the parts that read from a store.
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { z } from 'zod';
+import { openConfig, sharedSettings } from 'quorate/config';
+import { Mutex, Registry, Settings, unavailableError, type CoordinationStore } from 'quorate/coordination';
+import { connectConsul } from 'quorate/coordination/consul';
+import { connectEtcd } from 'quorate/coordination/etcd';
+import { QuorateError } from 'quorate/core';
+import { Fleet } from 'quorate/supervisor';
+import { VirtualClock } from 'quorate/testing';
+import { firstRowIfAllowed } from '../../../src/services/coordination/postgres/statements.js';
+import { countKeys } from '../../../src/services/coordination/create-store.js';
+import { onFakeNats, onFakeZooKeeper } from '../../services/coordination/on-mocks.js';
+import { Owners } from '../../services/coordination/owners.js';
+import { FakeNatsBuckets } from '../../support/servers/fake-nats-buckets.js';
+import { FakeZooKeeper } from '../../support/servers/fake-zookeeper.js';
+import { VirtualTime } from '../../support/virtual-time.js';
+import { describeFollower, describeReader, failure, latestOf, Source, upTo } from './rules.js';
+
+/** The reads of a store whose keys are `k/1` and so on, and in which `k/1` holds the number of keys. */
+const READS: Readonly<Record<string, (store: CoordinationStore) => Promise<number | undefined>>> = {
+  '`get`': async (store) => Number((await store.get('k/1'))?.text ?? 0),
+  '`list`': async (store) => (await store.list('k/')).entries.length,
+  '`list` with a limit': async (store) => (await store.list('k/', { limit: 5 })).entries.length,
+  'the count of keys': (store) => countKeys(store, 'k/'),
+};
+
+type Reply = () => Response;
+
+const FROM_PROXIES: Readonly<Record<string, Reply>> = {
+  'a 404 without a body': () => new Response('', { status: 404 }),
+  'a 200 without a body': () => new Response(''),
+  'an empty object': () => Response.json({}),
+  'a login page': () => new Response('<html>'),
+  'a 403': () => new Response('Forbidden', { status: 403 }),
+  'a 502': () => new Response('', { status: 502 }),
+};
+
+function consulReply(url: string, count: number): Response {
+  const pairs = upTo(count).map((at) => ({ Key: `k/${at}`, Value: btoa(`${count}`), ModifyIndex: 9 }));
+  const headers = { 'x-consul-index': '9' };
+  if (url.includes('/txn')) return Response.json({ Results: pairs.map((KV) => ({ KV })), Errors: null });
+  if (count === 0) return new Response('', { status: 404, headers });
+  return Response.json(url.endsWith('&keys') ? pairs.map(({ Key }) => Key) : pairs, { headers });
+}
+
+function etcdReply(_url: string, count: number): Response {
+  const kvs = upTo(count).map((at) => ({ key: btoa(`k/${at}`), value: btoa(`${count}`), mod_revision: '9' }));
+  return Response.json({ header: { revision: '9' }, ...(count > 0 && { kvs, count: `${count}` }) }); // etcd omits empty fields
+}
+
+/** Replaces the keys of a store. */
+async function fill(store: CoordinationStore, count: number): Promise<void> {
+  for (const at of upTo(3)) await (at <= count ? store.put(`k/${at}`, `${count}`) : store.delete(`k/${at}`));
+}
+
+for (const [call, read] of Object.entries(READS)) {
+  for (const [engine, connect, replyTo] of [
+    ['Consul', connectConsul, consulReply],
+    ['etcd', connectEtcd, etcdReply],
+  ] as const)
+    describeReader(`${call} on ${engine}`, {
+      bad: FROM_PROXIES,
+      error: /^(wrong-server|unauthorized|unavailable)/,
+      async open() {
+        const [time, source] = [new VirtualTime(), new Source<Reply>()];
+        const fetch = async (url: string) => {
+          const answer = source.read();
+          return typeof answer === 'number' ? replyTo(url, answer) : answer();
+        };
+        const store = await connect({ endpoints: 'a.invalid', prefix: '', fetch, clock: time.clock, onError() {} });
+        onTestFinished(() => store.close());
+        return source.giveTo(() => read(store));
+      },
+    });
+}
+
+for (const [call, read] of Object.entries(READS).slice(0, 2)) {
+  describeReader(`${call} on ZooKeeper`, {
+    bad: { 'a denied read': failure('NO_AUTH', { code: -102 }), 'a system error': failure('SYSTEM_ERROR', { code: -1 }) },
+    error: /^(unauthorized|unavailable|timeout)/,
+    async open() {
+      const time = new VirtualTime();
+      const server = new FakeZooKeeper(time.clock);
+      const store = await time.settled(onFakeZooKeeper(server, { callTimeoutMs: 500 }));
+      onTestFinished(() => time.settled(store.close()));
+      return async (answer) => {
+        if (typeof answer === 'number') return time.settled(fill(store, answer).then(() => read(store)));
+        const refuse = (_path: string, _watcher: unknown, done: (error: never) => void) =>
+          void time.clock.after(10, () => done(answer as never));
+        const spies = (['getData', 'getChildren'] as const).map((method) =>
+          vi.spyOn(server.clients[0]!, method).mockImplementation(refuse as never),
+        );
+        return time.settled(read(store)).finally(() => spies.forEach((spy) => spy.mockRestore()));
+      };
+    },
+  });
+
+  describeReader(`${call} on NATS`, {
+    bad: {
+      'a denied read': failure('Permissions Violation'),
+      'a cluster without a leader': failure('JetStream system temporarily unavailable', { code: 10_008, status: 503 }),
+    },
+    error: /^(unauthorized|unavailable|timeout)/,
+    async open() {
+      const time = new VirtualTime();
+      const server = new FakeNatsBuckets(time.clock);
+      const store = await time.settled(onFakeNats(server, { callTimeoutMs: 500 }));
+      onTestFinished(() => time.settled(store.close()));
+      return async (answer) => {
+        if (typeof answer === 'number') return time.settled(fill(store, answer).then(() => read(store)));
+        const spy = vi.spyOn(server, 'stream').mockImplementation(() => {
+          throw answer;
+        });
+        return time.settled(read(store)).finally(() => spy.mockRestore());
+      };
+    },
+  });
+}
+
+describeReader("a query of PostgreSQL's system views, which an operator may hide", {
+  bad: { 'a lost connection': failure('ECONNRESET'), 'a cancelled statement': failure('canceled', { code: '57014' }) },
+  error: /^(unavailable|timeout)/,
+  open: () => async (answer) => {
+    if (answer instanceof Error) return firstRowIfAllowed(Promise.reject(answer));
+    const denied = failure('permission denied', { code: '42501' });
+    const rows = answer === 0 ? Promise.reject(denied) : Promise.resolve([{ answer }]);
+    return (await firstRowIfAllowed(rows))?.['answer'] ?? 0;
+  },
+});
+
+const STORE_FAILURES = {
+  'an outage': unavailableError('memory', 'it is down'),
+  'a denied read': new QuorateError('unauthorized', 'the read is denied'),
+};
+
+/**
+ * Opens two clients of one store. The reads of `store` throw the errors of `source`, but its writes work, so that a
+ * part could act on a failed read.
+ */
+function openStores() {
+  const owners = new Owners();
+  const source = new Source<Error>();
+  const client = owners.client();
+  const store = owners.open({
+    get: async (key) => (source.read(), client.get(key)),
+    list: async (prefix) => (source.read(), client.list(prefix)),
+  });
+  return { owners, source, store, writer: owners.open() };
+}
+
+describeReader('`Settings.get`', {
+  bad: STORE_FAILURES,
+  error: /^(unavailable|unauthorized)/,
+  open() {
+    const { source, store, writer } = openStores();
+    const [settings, written] = [store, writer].map((client) => new Settings(client, 'shop', { initial: 0 }));
+    return source.giveTo(async () => {
+      if (typeof source.answer === 'number' && source.answer > 0) await written!.set(source.answer);
+      return (await settings!.get()).value;
+    });
+  },
+});
+
+describeReader('`Settings.set`, which reads the version that it replaces,', {
+  bad: STORE_FAILURES,
+  error: /^(unavailable|unauthorized)/,
+  open() {
+    const { source, store, writer } = openStores();
+    const settings = new Settings(store, 'shop', { initial: 0 });
+    return source.giveTo(async () => {
+      const { answer: version } = source;
+      const stored = JSON.stringify({ version, value: 0, changedAt: 0, note: '' });
+      if (typeof version === 'number' && version > 0) await writer.put('settings/shop/current', stored);
+      return (await settings.set(1)).version - 1;
+    });
+  },
+});
+
+describeReader('`openConfig` with shared settings', {
+  bad: STORE_FAILURES,
+  error: /^invalid-config.*shared settings/s,
+  open() {
+    const { source, store, writer } = openStores();
+    const [settings, written] = [store, writer].map((client) => new Settings<object>(client, 'shop', { initial: {} }));
+    const schema = z.object({ workers: z.number().default(0) });
+    return source.giveTo(async () => {
+      if (typeof source.answer === 'number' && source.answer > 0) await written!.set({ workers: source.answer });
+      const sources = [sharedSettings(settings!)];
+      await using config = await openConfig({ schema, sources, clock: new VirtualClock(), onError() {} });
+      return config.value.workers;
+    });
+  },
+});
+
+describeFollower('`Registry.endpoints`', {
+  bad: { 'an outage': STORE_FAILURES['an outage'] },
+  error: /^unavailable/,
+  open(onError) {
+    const owners = new Owners({ onError });
+    const { store, cut, mend } = owners.openCuttable();
+    const writer = new Registry(owners.open());
+    const endpoints = new Registry(store).endpoints('web', { graceMs: 0 });
+    onTestFinished(async () => void (await endpoints.return?.()));
+    let [latest, registered] = [undefined as (() => readonly unknown[] | undefined) | undefined, 0];
+    return async (answer) => {
+      if (typeof answer === 'number') {
+        while (registered < answer) await writer.register('web', { address: `10.0.0.${++registered}:80` });
+        mend();
+      } else cut();
+      latest ??= latestOf(endpoints);
+      await owners.run(10_000, 500);
+      return latest()?.length;
+    };
+  },
+});
+
+describeReader('`Fleet.status`', {
+  bad: { ...STORE_FAILURES, 'a damaged record of the rollout': '{ "rollout": ' },
+  error: /^(unavailable|unauthorized|state-damaged)/,
+  open() {
+    const { source, store, writer } = openStores();
+    const fleet = new Fleet(store, 'shop');
+    return async (answer) => {
+      source.answer = answer instanceof Error ? answer : 0;
+      const text = typeof answer === 'string' ? answer : JSON.stringify({ versions: {}, rollout: { to: answer } });
+      await (answer === 0 ? writer.delete('fleets/shop/versions') : writer.put('fleets/shop/versions', text));
+      return (await fleet.status()).rollout?.to ?? 0;
+    };
+  },
+});
+
+describe.each(Object.entries(STORE_FAILURES))('during %s that affects only reads', (_, error) => {
+  const TTL_MS = 1000;
+
+  it('a lock stays held, and is lost once a read shows that its key was deleted', async () => {
+    const { owners, source, store, writer } = openStores();
+    const grant = await owners.settled(new Mutex(store, 'a', { ttlMs: TTL_MS }).lock());
+    for (const answer of [error, 0, error]) {
+      source.answer = answer;
+      await owners.run(3 * TTL_MS, 100);
+    }
+    expect(grant.signal.aborted).toBe(false);
+    source.answer = 0;
+    await writer.delete(grant.key);
+    await owners.run(3 * TTL_MS, 100);
+    expect(grant.signal.aborted).toBe(true);
+  });
+
+  it('an instance is not registered again, until a read shows that its key was deleted', async () => {
+    const { owners, source, store, writer } = openStores();
+    const codes: string[] = [];
+    const registry = new Registry(store, { ttlMs: TTL_MS, onError: (e) => codes.push((e as QuorateError).code) });
+    await owners.settled(registry.register('web', { address: '10.0.0.1:80' }));
+    const { entries } = await writer.list('services/');
+    for (const answer of [error, 0, error]) {
+      source.answer = answer;
+      await owners.run(3 * TTL_MS, 100);
+    }
+    expect((await writer.list('services/')).entries[0]?.revision).toBe(entries[0]!.revision);
+    expect(new Set(codes.splice(0))).toEqual(new Set(error.code === 'unavailable' ? [] : [error.code])); // the session reports outages
+    source.answer = 0;
+    await writer.delete(entries[0]!.key);
+    await owners.run(3 * TTL_MS, 100);
+    expect([codes, (await writer.list('services/')).entries.length]).toEqual([['not-found'], 1]);
+  });
+});

@@ -1,0 +1,124 @@
+// The engines of streams, and the calls that inspect streams.
+import Sqlite from 'libsql';
+import { onTestFinished, vi } from 'vitest';
+import { QuorateError } from 'quorate/core';
+import { sqliteDatabase } from 'quorate/sql';
+import { memoryStreams, Streams, type StreamEngine } from 'quorate/stream';
+import { VirtualClock } from 'quorate/testing';
+import { PositionTable, rowName } from '../../../src/services/stream/groups/position-table.js';
+import { Topics } from '../../../src/services/stream/kafka/topics.js';
+import { Partition } from '../../../src/services/stream/nats/partition.js';
+import { countStreams } from '../../../src/services/stream/operate.js';
+import { deadLetterStreamName } from '../../../src/services/stream/groups/group.js';
+import { infoOf } from '../../services/stream/samples.js';
+import { VirtualTime } from '../../support/virtual-time.js';
+import { describeReader, failure, Source, upTo } from './rules.js';
+
+const { signal } = new AbortController();
+const DEAD_LETTERS = deadLetterStreamName('events', 'mail');
+
+/** Returns the row of a call that reads the records of the stream `name`, while one method of the engine fails. */
+function whileFailing(method: 'find' | 'bounds', name: string, call: (streams: Streams) => Promise<unknown>) {
+  function open() {
+    const time = new VirtualTime();
+    const writer = memoryStreams({ clock: time.clock });
+    onTestFinished(() => time.settled(writer.close()));
+    const source = new Source<Error>();
+    const engine = writer.engine as Required<StreamEngine>;
+    const original = engine[method].bind(engine) as (...args: unknown[]) => Promise<never>;
+    let isReading = false;
+    vi.spyOn(engine, method).mockImplementation(async (stream: string | { name: string }, ...rest: unknown[]) => {
+      if (isReading && (typeof stream === 'string' ? stream : stream.name) === name) source.read();
+      return original(stream, ...rest);
+    });
+    let count = 0;
+    return source.giveTo(async () => {
+      isReading = false;
+      if (name === DEAD_LETTERS) await time.settled(writer.stream('events').group('mail').pause());
+      const stream = writer.stream(name, { partitions: 1 });
+      if (method !== 'find') await time.settled(stream.status());
+      while (typeof source.answer === 'number' && count < source.answer)
+        await time.settled(stream.append({ data: ++count }));
+      isReading = true;
+      return time.settled(call(new Streams(engine))); // a new client, which has not opened the stream
+    });
+  }
+  return { bad: { 'a denied read': new QuorateError('unauthorized', 'denied') }, error: /^unauthorized/, open };
+}
+
+describeReader(
+  '`Stream.read`, which looks for its stream first,',
+  whileFailing('find', 'events', async (streams) => {
+    let count = 0;
+    for await (const batch of streams.stream('events').readBatches()) count += batch.length;
+    return count;
+  }),
+);
+
+describeReader(
+  'the count of records that the inspection shows',
+  whileFailing('bounds', 'events', async ({ engine }) => (await countStreams(engine, signal))[0]?.records ?? 0),
+);
+
+describeReader(
+  'the count of dead letters that the inspection shows',
+  whileFailing('bounds', DEAD_LETTERS, async ({ engine }) => {
+    const [events] = await countStreams(engine, signal, 'events');
+    return events!.groups[0]!.dead;
+  }),
+);
+
+describeReader("the lookup of a Kafka topic's partitions", {
+  bad: {
+    'a denied lookup': failure('denied', { type: 'TOPIC_AUTHORIZATION_FAILED' }),
+    'a cluster without a leader': failure('no leader', { type: 'LEADER_NOT_AVAILABLE' }),
+  },
+  error: /^(unauthorized|unavailable)/,
+  open() {
+    const source = new Source<Error>();
+    const fetchTopicMetadata = async () => {
+      if (source.read() === 0) throw failure('no topic', { type: 'UNKNOWN_TOPIC_OR_PARTITION' });
+      return { topics: [{ partitions: upTo(source.read()) }] };
+    };
+    const admin = { async connect() {}, async disconnect() {}, fetchTopicMetadata };
+    const topics = new Topics({ admin: () => admin, consumer() {} } as never, new VirtualClock());
+    return source.giveTo(async () => (await topics.find('orders'))?.partitions ?? 0);
+  },
+});
+
+describeReader('the check that a partition was deleted from NATS', {
+  bad: { 'a failed listing': new QuorateError('unavailable', 'no leader'), 'a listing with the partition': 'listed' },
+  error: /no leader|stream not found/,
+  open() {
+    const source = new Source<Error | string>();
+    const names = () => ({ next: async () => (source.read() === 'listed' ? [partition.name] : []) });
+    const run = async (_signal: unknown, _outcome: string, action: (jetStream: object) => unknown) =>
+      action({ manager: { streams: { names } } });
+    const partition = new Partition({ run } as never, 'p', infoOf(), 1);
+    const request = async (): Promise<number> => {
+      if (typeof source.answer === 'number' && source.answer > 0) return source.answer;
+      throw failure('stream not found', { code: 10_059 }); // also the answer for a stream without a leader
+    };
+    return source.giveTo(() =>
+      partition
+        .run(undefined, 'failed', request)
+        .catch((error: QuorateError) => (error.code === 'stream-deleted' ? 0 : Promise.reject(error))),
+    );
+  },
+});
+
+describeReader('the positions of a group in SQL', {
+  bad: { 'an unreadable table': 'CREATE VIEW positions AS SELECT 1 AS name, 1 AS place WHERE json(\'{\')' },
+  error: /malformed JSON/,
+  open() {
+    const sqlite = new Sqlite(':memory:');
+    onTestFinished(() => void sqlite.close());
+    const table = new PositionTable(sqliteDatabase(sqlite), 'positions');
+    return async (answer) => {
+      const row = `SELECT '${rowName(infoOf(), 'mail', 0)}' AS name, ${answer} AS place`;
+      sqlite.exec('DROP VIEW IF EXISTS positions');
+      if (answer !== 0) sqlite.exec(typeof answer === 'number' ? `CREATE VIEW positions AS ${row}` : answer);
+      return (await table.read(infoOf(), 'mail')).get(0) ?? 0;
+    };
+  },
+});
