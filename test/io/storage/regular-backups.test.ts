@@ -1,6 +1,7 @@
-import { mkdir, readdir, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import fs, { mkdir, readdir, writeFile } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
+import { basename, join } from 'node:path';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { processHolds } from '../../../src/base/waiting/process-hold.js';
 import { backUpRegularly, inspectFileJournal, type RegularBackupsOptions } from '../../../src/entries/storage/file.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
@@ -190,4 +191,28 @@ describe('backUpRegularly with existing backups', () => {
     await backups.end();
     expect(await backups.names()).toEqual(['2026-01-01T05-00-00.000Z']);
   });
+});
+
+it('`backUpRegularly` keeps an old backup that it cannot list, which may have the last verified records', async () => {
+  const root = await withThreeBackups();
+  const verified = join(root, 'backups', '2026-01-01T01-00-00.000Z');
+  await writeFile(join(verified, 'synced-1.records'), '');
+  await writeFile(join(root, 'backups', '2025-01-01T00-00-00.000Z'), 'not a folder');
+  const list = fs.readdir;
+  const error = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
+  const failing = async (path: string) => (path === verified ? Promise.reject(error) : list(path));
+  const spy = vi.spyOn(fs, 'readdir').mockImplementation(failing as never);
+  const restore = (): void => (spy.mockRestore(), syncBuiltinESMExports());
+  onTestFinished(restore);
+  syncBuiltinESMExports();
+  const backups = await startHourlyBackups({ keep: 1 }, START + 5 * HOUR, root);
+  const outcome = await backups.next();
+  await backups.end();
+  restore();
+  expect(await backups.names()).toContain(basename(verified));
+  expect(outcome).toBe(error);
+  const later = await startHourlyBackups({ keep: 1 }, START + 7 * HOUR, root);
+  await later.next();
+  await later.end();
+  expect(await later.names()).toEqual([basename(verified), '2026-01-01T07-00-00.000Z']);
 });

@@ -149,9 +149,17 @@ async function removeOld(target: string, keep: number, { records }: JournalRepor
   const names = (await listAllBackups(target)).filter((name) => name < oldest);
   for (const name of names) {
     const path = join(target, name);
-    if (records?.isVerified === true || manifestsIn(await readdir(path).catch(() => [])).length === 0)
+    if (records?.isVerified === true || manifestsIn(await filesIn(path)).length === 0)
       await rm(path, { recursive: true });
   }
+}
+
+/** Lists the files of a backup. A listing that fails must not make a verified backup look unverified, so it throws. */
+function filesIn(path: string): Promise<string[]> {
+  return readdir(path).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw error;
+    return [];
+  });
 }
 
 /** Formats a time as a valid file name that sorts chronologically. */
