@@ -1,6 +1,6 @@
 // Sources of servers, their weights and their positions.
-import { onTestFinished } from 'vitest';
-import { AgentWeights, RoundRobin } from 'quorate/balancer';
+import { expect, it, onTestFinished } from 'vitest';
+import { AgentWeights, ReportedWeights, RoundRobin } from 'quorate/balancer';
 import { kubernetesEndpoints } from 'quorate/kubernetes';
 import type { Row } from 'quorate/sql';
 import { RETRY_MS, Target } from '../../../src/io/transport/udp/target.js';
@@ -100,7 +100,10 @@ describeFollower<Reply>('`kubernetesEndpoints`', {
 });
 
 describeFollower('`AgentWeights`', {
-  bad: { 'a report with a valid state and an invalid weight': 'down 1.5%', 'a report that is too long': '0% '.repeat(400) },
+  bad: {
+    'a report with a valid state and an invalid weight': 'down 1.5%',
+    'a report that is too long': '0% '.repeat(400),
+  },
   error: /^malformed/,
   open(onError) {
     const balancer = new RoundRobin([]);
@@ -137,4 +140,22 @@ describeFollower<Error | Row[]>('the MariaDB replica probe', {
       return index;
     });
   },
+});
+
+// Servers that do not measure their load send such reports with each response, so they are ignored without an error.
+it.each([
+  { requestsPerSecond: 0, utilization: 0 },
+  { requestsPerSecond: NaN, utilization: 1 },
+  { requestsPerSecond: 1, utilization: 1, errorsPerSecond: -1 },
+])("`ReportedWeights` keeps a server's weight after the load report %o", (bad) => {
+  const balancer = new RoundRobin(['a', 'b']);
+  const weights = new ReportedWeights(balancer, { blackoutMs: 0 });
+  const good = (requestsPerSecond: number) => ({ requestsPerSecond, utilization: 1 });
+  weights.report('b', good(1), 0);
+  const seen = [bad, good(3), bad, good(7)].map((load, now) => {
+    weights.report('a', load, now);
+    weights.update(now);
+    return balancer.stateOf('a')!.weight / balancer.stateOf('b')!.weight;
+  });
+  expect(seen).toEqual([1, 3, 3, 7]);
 });

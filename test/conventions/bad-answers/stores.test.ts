@@ -1,4 +1,5 @@
 // The engines of the coordination store, and the parts that read from a store.
+import { EventEmitter } from 'node:events';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { openConfig, sharedSettings } from 'quorate/config';
@@ -8,6 +9,9 @@ import { connectEtcd } from 'quorate/coordination/etcd';
 import { QuorateError } from 'quorate/core';
 import { Fleet } from 'quorate/supervisor';
 import { VirtualClock } from 'quorate/testing';
+import { RedisConnections } from '../../../src/io/redis/connections.js';
+import { checkScriptOptions } from '../../../src/io/redis/script-client.js';
+import { Bucket } from '../../../src/services/coordination/nats/bucket.js';
 import { firstRowIfAllowed } from '../../../src/services/coordination/postgres/statements.js';
 import { countKeys } from '../../../src/services/coordination/create-store.js';
 import { onFakeNats, onFakeZooKeeper } from '../../services/coordination/on-mocks.js';
@@ -49,6 +53,26 @@ function etcdReply(_url: string, count: number): Response {
   return Response.json({ header: { revision: '9' }, ...(count > 0 && { kvs, count: `${count}` }) }); // etcd omits empty fields
 }
 
+it.each(Object.entries({ 'a 404 page': 404, 'a 502': 502 }))(
+  'a Consul session survives %s from a proxy, and ends when Consul says that it is gone',
+  async (_, status) => {
+    const time = new VirtualTime();
+    const renew = vi.fn(() => Response.json([{ ID: 's' }]));
+    const fetch = async (url: string) =>
+      url.includes('/renew/') ? renew() : url.includes('/kv/') ? consulReply(url, 0) : Response.json({ ID: 's' });
+    await using store = await connectConsul({ endpoints: 'a.invalid', fetch, clock: time.clock, onError() {} });
+    const { signal } = await store.openSession({ ttlMs: 10_000 });
+    for (const renewals of [3, 6]) {
+      renew.mockReturnValueOnce(new Response('<html>', { status }));
+      await time.until(() => signal.aborted || renew.mock.calls.length >= renewals);
+    }
+    expect(signal.aborted).toBe(false);
+    renew.mockReturnValueOnce(new Response("Session id 's' not found", { status: 404 }));
+    await time.until(() => signal.aborted || renew.mock.calls.length > 7);
+    expect(signal.aborted).toBe(true);
+  },
+);
+
 /** Replaces the keys of a store. */
 async function fill(store: CoordinationStore, count: number): Promise<void> {
   for (const at of upTo(3)) await (at <= count ? store.put(`k/${at}`, `${count}`) : store.delete(`k/${at}`));
@@ -77,7 +101,10 @@ for (const [call, read] of Object.entries(READS)) {
 
 for (const [call, read] of Object.entries(READS).slice(0, 2)) {
   describeReader(`${call} on ZooKeeper`, {
-    bad: { 'a denied read': failure('NO_AUTH', { code: -102 }), 'a system error': failure('SYSTEM_ERROR', { code: -1 }) },
+    bad: {
+      'a denied read': failure('NO_AUTH', { code: -102 }),
+      'a system error': failure('SYSTEM_ERROR', { code: -1 }),
+    },
     error: /^(unauthorized|unavailable|timeout)/,
     async open() {
       const time = new VirtualTime();
@@ -117,6 +144,47 @@ for (const [call, read] of Object.entries(READS).slice(0, 2)) {
     },
   });
 }
+
+describeReader("Redis's `INFO`, which an ACL may hide,", {
+  bad: { 'a lost connection': failure('Connection is closed.'), 'a server that is loading': failure('LOADING data') },
+  error: /^unavailable/,
+  open() {
+    const source = new Source<Error>();
+    class Client extends EventEmitter {
+      readonly stream = { unref() {} };
+      async connect(): Promise<void> {}
+      disconnect(): void {}
+      async info(): Promise<string> {
+        if (source.read() === 0) throw failure('NOPERM no permissions', { name: 'ReplyError' });
+        return `${source.read()}`;
+      }
+    }
+    const settings = checkScriptOptions({ url: 'redis://a.invalid', clock: new VirtualClock() });
+    const connections = new RedisConnections(Client as never, { ...settings, keys: ['key'], lua: '' } as never);
+    onTestFinished(() => connections.close());
+    return source.giveTo(async () => Number(await connections.info('memory', new AbortController().signal)));
+  },
+});
+
+describeReader('opening a NATS bucket, which is created if it is missing,', {
+  bad: { 'a cluster without a leader': failure('temporarily unavailable', { code: 10_008 }) },
+  error: /temporarily unavailable/,
+  open() {
+    const source = new Source<Error>();
+    const jetStream = new FakeNatsBuckets(new VirtualClock()).connect();
+    const { streams } = jetStream.manager;
+    const info = streams.info.bind(streams);
+    vi.spyOn(streams, 'info').mockImplementation(async (name) => (source.read(), info(name)));
+    const add = vi.spyOn(streams, 'add');
+    const run = async (_signal: unknown, _outcome: unknown, action: (on: object) => unknown) => action(jetStream);
+    const bucket = new Bucket({ run } as never, { name: 'b', replicas: () => 1, maxAgeMs: 0 });
+    return source.giveTo(async () => {
+      add.mockClear();
+      await bucket.open(new AbortController().signal);
+      return add.mock.calls.length > 0 ? 0 : source.answer;
+    });
+  },
+});
 
 describeReader("a query of PostgreSQL's system views, which an operator may hide", {
   bad: { 'a lost connection': failure('ECONNRESET'), 'a cancelled statement': failure('canceled', { code: '57014' }) },
@@ -166,14 +234,14 @@ describeReader('`Settings.set`, which reads the version that it replaces,', {
   bad: STORE_FAILURES,
   error: /^(unavailable|unauthorized)/,
   open() {
-    const { source, store, writer } = openStores();
+    const { store, writer } = openStores();
     const settings = new Settings(store, 'shop', { initial: 0 });
-    return source.giveTo(async () => {
-      const { answer: version } = source;
+    return async (version) => {
       const stored = JSON.stringify({ version, value: 0, changedAt: 0, note: '' });
-      if (typeof version === 'number' && version > 0) await writer.put('settings/shop/current', stored);
+      if (version instanceof Error) vi.spyOn(store, 'get').mockRejectedValueOnce(version);
+      else if (version > 0) await writer.put('settings/shop/current', stored);
       return (await settings.set(1)).version - 1;
-    });
+    };
   },
 });
 

@@ -1,6 +1,6 @@
 // The engines of streams, and the calls that inspect streams.
 import Sqlite from 'libsql';
-import { onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { QuorateError } from 'quorate/core';
 import { sqliteDatabase } from 'quorate/sql';
 import { memoryStreams, Streams, type StreamEngine } from 'quorate/stream';
@@ -8,8 +8,9 @@ import { VirtualClock } from 'quorate/testing';
 import { PositionTable, rowName } from '../../../src/services/stream/groups/position-table.js';
 import { Topics } from '../../../src/services/stream/kafka/topics.js';
 import { Partition } from '../../../src/services/stream/nats/partition.js';
-import { countStreams } from '../../../src/services/stream/operate.js';
+import { countStreams, readRecordAt } from '../../../src/services/stream/operate.js';
 import { deadLetterStreamName } from '../../../src/services/stream/groups/group.js';
+import { bareMember } from '../../services/stream/embedded/bare-member.js';
 import { infoOf } from '../../services/stream/samples.js';
 import { VirtualTime } from '../../support/virtual-time.js';
 import { describeReader, failure, Source, upTo } from './rules.js';
@@ -18,7 +19,7 @@ const { signal } = new AbortController();
 const DEAD_LETTERS = deadLetterStreamName('events', 'mail');
 
 /** Returns the row of a call that reads the records of the stream `name`, while one method of the engine fails. */
-function whileFailing(method: 'find' | 'bounds', name: string, call: (streams: Streams) => Promise<unknown>) {
+function whileFailing(method: 'find' | 'bounds' | 'read', name: string, call: (streams: Streams) => Promise<unknown>) {
   function open() {
     const time = new VirtualTime();
     const writer = memoryStreams({ clock: time.clock });
@@ -68,6 +69,14 @@ describeReader(
   }),
 );
 
+it('the inspection does not take a record for a missing record if its read is denied', async () => {
+  const { bad, open } = whileFailing('read', 'events', (streams) => readRecordAt(streams.stream('events'), 0, 1));
+  const give = open();
+  expect([await give(0), await give(2)]).toMatchObject([null, { data: 2 }]);
+  await expect(give(bad['a denied read'])).rejects.toMatchObject({ code: 'unauthorized' });
+  expect(await give(3)).toMatchObject({ data: 2 });
+});
+
 describeReader("the lookup of a Kafka topic's partitions", {
   bad: {
     'a denied lookup': failure('denied', { type: 'TOPIC_AUTHORIZATION_FAILED' }),
@@ -108,7 +117,7 @@ describeReader('the check that a partition was deleted from NATS', {
 });
 
 describeReader('the positions of a group in SQL', {
-  bad: { 'an unreadable table': 'CREATE VIEW positions AS SELECT 1 AS name, 1 AS place WHERE json(\'{\')' },
+  bad: { 'an unreadable table': "CREATE VIEW positions AS SELECT 1 AS name, 1 AS place WHERE json('{')" },
   error: /malformed JSON/,
   open() {
     const sqlite = new Sqlite(':memory:');
@@ -121,4 +130,32 @@ describeReader('the positions of a group in SQL', {
       return (await table.read(infoOf(), 'mail')).get(0) ?? 0;
     };
   },
+});
+
+describeReader("the lookup of a Kafka topic's cleanup policy, which an ACL may hide,", {
+  bad: { 'a lost connection': failure('closed', { name: 'KafkaJSConnectionClosedError' }) },
+  error: /^unavailable/,
+  open() {
+    const source = new Source<Error>();
+    const describeConfigs = async () => {
+      if (source.read() === 0) throw failure('denied', { type: 'TOPIC_AUTHORIZATION_FAILED' });
+      return { resources: [{ configEntries: [{ configValue: 'compact' }] }] };
+    };
+    const admin = { async connect() {}, async disconnect() {}, describeConfigs };
+    const time = new VirtualTime();
+    const topics = new Topics({ admin: () => admin, consumer() {} } as never, time.clock, undefined, { log() {} });
+    return source.giveTo(async () => ((await time.settled(topics.isCompacted('orders'))) ? source.answer : 0));
+  },
+});
+
+it('an embedded stream does not take a file that it cannot open for a damaged file', async () => {
+  const { engine, info, files, append, report } = await bareMember();
+  await append(0);
+  const error = failure('EMFILE');
+  for (let round = 0; round < 2; round++) {
+    vi.spyOn(files, 'read').mockRejectedValueOnce(error);
+    await expect(engine.read(info, 0, 0)).rejects.toMatchObject({ code: 'journal-read', cause: error });
+    expect((await engine.read(info, 0, 0)).records).toHaveLength(1);
+  }
+  expect(report).not.toHaveBeenCalled();
 });

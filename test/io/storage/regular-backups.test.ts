@@ -216,3 +216,13 @@ it('`backUpRegularly` keeps an old backup that it cannot list, which may have th
   await later.end();
   expect(await later.names()).toEqual([basename(verified), '2026-01-01T07-00-00.000Z']);
 });
+
+it('`backUpRegularly` does not take a backup that it cannot list for an interrupted backup', async () => {
+  const root = await withThreeBackups();
+  const unreadable = join(root, 'backups', '2026-01-01T03-00-00.000Z');
+  await writeFile(unreadable, ''); // a file cannot be listed, even by root
+  const backups = await startHourlyBackups({}, START + 5 * HOUR, root);
+  expect(await backups.next()).toBe(0);
+  await backups.end();
+  expect(await backups.names()).toContain(basename(unreadable));
+});

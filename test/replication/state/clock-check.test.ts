@@ -100,3 +100,22 @@ it('a partitioned member cannot confirm a clock jump, and retries after reconnec
   await Promise.all([confirmed, clock.run(500)]);
   expect(time.agree.mock.calls).toEqual([[[-86_400_000], 3]]);
 });
+
+it('`ClockCheck` does not take a failed request for a time, and uses the next answer', async () => {
+  const clock = new VirtualClock(60_000);
+  const time = { localTime: () => clock.now(), agree: vi.fn(), aheadMs: 0, disagrees: false };
+  const timeOf = vi.fn<() => Promise<number>>().mockRejectedValue(new Error('unreachable'));
+  const check = new ClockCheck({
+    id: 'a',
+    clock,
+    time: time as never,
+    others: () => ['b'],
+    timeOf,
+    async reachQuorum() {},
+  });
+  await clock.run(30_000);
+  expect([check.problems, time.agree.mock.calls]).toEqual([[], []]);
+  timeOf.mockImplementation(async () => clock.now());
+  await clock.run(30_000);
+  expect(time.agree).toHaveBeenCalledWith([0], 2);
+});
