@@ -1,5 +1,7 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
 import type { QuorateError } from '../../../src/entries/core.js';
+import { nextTurn } from '../../support/next-turn.js';
 import { Relay } from '../../support/relay.js';
 import { spinUntil } from '../../support/until.js';
 import { controlFramesIn, helloFrame, StreamBench, tcp, untilRefused } from './stream-bench.js';
@@ -150,3 +152,25 @@ describe('shared secret authentication', () => {
     expect(a.status().refused).toEqual({ malformed: 1 });
   });
 });
+
+it.each(['before', 'after'])(
+  'a node that closes %s it has verified the proof of its peer is left without a connection',
+  async (when) => {
+    const bench = new StreamBench(tcp);
+    onTestFinished(() => bench.reset());
+    const a = await bench.node('a', { secret });
+    const verdicts = [deferred<boolean>(), deferred<boolean>()];
+    const verify = vi.spyOn(crypto.subtle, 'verify');
+    for (const { promise } of verdicts) verify.mockReturnValueOnce(promise);
+    onTestFinished(() => verify.mockRestore());
+    const b = await bench.node('b', { secret, listen: null, addresses: { a: a.address! } });
+    watch(b.channel('c'));
+    verdicts[0]!.resolve(true); // the dialer verifies first
+    await spinUntil(() => verify.mock.calls.length === 2);
+    if (when === 'before') await a.close();
+    verdicts[1]!.resolve(true);
+    await nextTurn();
+    if (when === 'after') await a.close();
+    expect(a.status().peers).toMatchObject(when === 'before' ? [] : [{ id: 'b', connected: false }]);
+  },
+);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Session, SessionReplica } from '../../../src/entries/session-token.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { budget, seedsFor } from '../../support/budget.js';
@@ -206,3 +206,26 @@ it('a replica calls every `onChange` listener that is still subscribed', async (
   replica.data.tags.add('x');
   expect(called).toEqual([0, 2]);
 });
+
+it.each(['before', 'while'])(
+  'a closing replica acknowledges a change that arrives %s it waits, so that its peer can close at once',
+  async (when) => {
+    const onError = vi.fn();
+    const group = await Group.start(['a', 'b'], { onError });
+    const [a, b] = group.all;
+    await group.clock.run(1000);
+    group.delays = (from) => [from === 'a' ? 20 : 0]; // so that `a` waits for the acknowledgement of its own change
+    if (when === 'before') b!.data.tags.add('b');
+    await group.clock.run(5);
+    a!.data.tags.add('a');
+    const closing = a!.close();
+    await group.clock.run(5);
+    if (when === 'while') b!.data.tags.add('b');
+    await group.settled(closing);
+    await group.clock.run(100);
+    const closed = vi.fn();
+    void b!.close().then(closed);
+    await group.clock.run(10);
+    expect([textOf(a!), closed.mock.calls.length, onError.mock.calls]).toEqual(['[["a","b"],null,[]]', 1, []]);
+  },
+);

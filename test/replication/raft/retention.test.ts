@@ -95,3 +95,16 @@ describe('log retention after a snapshot', () => {
     expect(keptFrom(leader(0, { trailingEntries: 0, maxTrailingEntries: 0 }))).toBe(ENTRIES + 1);
   });
 });
+
+it.each([
+  [81, 71],
+  [71, 81],
+])(
+  'overlapping checkpoints that keep the entries from %i and from %i leave only the entries that both keep',
+  (first, second) => {
+    const server = leader(70);
+    server.command({ type: 'compacted', index: 90, firstIndex: first });
+    server.command({ type: 'compacted', index: 95, firstIndex: second });
+    expect(server.state.log).toMatchObject({ snapshotIndex: 95, firstIndex: 81 });
+  },
+);

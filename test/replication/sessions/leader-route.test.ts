@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { sleep } from '../../../src/base/waiting/index.js';
 import type { Transport } from '../../../src/entries/core.js';
 import { openRequests, type ReplicatedLog } from '../../../src/entries/host.js';
 import { LeaderRoute, serveClients } from '../../../src/entries/host/sessions.js';
@@ -243,3 +244,28 @@ describe('sibling routes', () => {
     expect(sibling.members).toEqual(['a', 'b', 'c']);
   });
 });
+
+it.each([
+  ['before', 10, 'b'],
+  ['after', 30, 'c'],
+])(
+  'two failed calls change the target only once if the member list arrives %s the redirect',
+  async (_, listMs, target) => {
+    const clock = new VirtualClock();
+    const network = new MemoryNetwork({ clock });
+    const open = (transport: Transport) => openRequests(transport.channel('clients'), { clock });
+    const members = { a: null, b: null, c: null };
+    let hasRefused = false;
+    open(network.transport('a')).serve(async (body) => {
+      if (body === 'members') return hasRefused ? sleep(clock, listMs).then(() => members) : members;
+      if (body === 'redirect') await sleep(clock, 20);
+      hasRefused = true;
+      throw new NotLeaderError(body === 'redirect' ? 'c' : null);
+    });
+    for (const id of 'bc') open(network.transport(id)).serve((body) => (body === 'members' ? members : id));
+    const transport = network.transport('client');
+    const route = new LeaderRoute({ transport, requests: open(transport), members: ['a', 'b', 'c'] });
+    await settled(clock, Promise.allSettled(['refuse', 'redirect'].map((body) => route.ask(body, undefined, 8000))));
+    expect(route.leader).toBe(target);
+  },
+);

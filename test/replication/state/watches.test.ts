@@ -1,8 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { unlessAborted } from '../../../src/base/waiting/index.js';
+import { deferred, unlessAborted } from '../../../src/base/waiting/index.js';
 import { QuorateError, TimeoutError } from '../../../src/entries/core.js';
 import { counter, defineState } from '../../../src/entries/state.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import type { RetriedCall } from '../../../src/replication/sessions/attempts.js';
 import { Watches } from '../../../src/replication/state/watches/watches.js';
 
 /** Creates a client's `Watches` on a mock member whose result changes with each request. */
@@ -78,3 +79,22 @@ it('a watch resends its request when its member does not answer a probe', async 
   await clock.run(5000);
   expect(next).toHaveBeenCalledWith({ done: false, value: 2 });
 });
+
+it.each(['late', 'newer'] as const)(
+  'a watch that has repeated its request cancels the other request if the %s one is answered first',
+  async (first) => {
+    const { clock, ask, watches } = open();
+    const answers = { late: deferred<unknown>(), newer: deferred<unknown>() };
+    const cancelled: string[] = [];
+    ask.mockImplementationOnce(((_: unknown, { signal }: { signal: AbortSignal }, call: RetriedCall) => {
+      call.trackLate({ to: 'a', answer: answers.late.promise, cancel() {}, release: () => cancelled.push('late') });
+      signal.addEventListener('abort', () => cancelled.push('newer'));
+      return unlessAborted(answers.newer.promise, signal);
+    }) as never);
+    const next = watches.open('sum').next();
+    await clock.run(10);
+    answers[first].resolve({ digest: first, result: { value: first } });
+    expect(await next).toEqual({ done: false, value: first });
+    expect(cancelled).toContain(first === 'late' ? 'newer' : 'late');
+  },
+);

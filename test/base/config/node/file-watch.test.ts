@@ -1,16 +1,18 @@
-import {
+import fs, {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  realpathSync,
   renameSync,
   rmSync,
   symlinkSync,
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { FileWatcher } from '../../../../src/base/config/node/file.js';
 import { openConfig, type Config } from '../../../../src/entries/config.js';
@@ -176,3 +178,21 @@ describe('a config file watcher', () => {
     expect(first).toEqual({ port: 1 });
   });
 });
+
+it.each(['before', 'after'])(
+  'a folder is watched if it appears just %s the watcher of its parent opens',
+  async (when) => {
+    const { watch } = fs;
+    const spy = vi.spyOn(fs, 'watch').mockImplementationOnce((...args) => {
+      if (when === 'before') mkdirSync(at('settings'));
+      const parentWatcher = watch(...args);
+      if (when === 'after') mkdirSync(at('settings'));
+      return parentWatcher;
+    });
+    syncBuiltinESMExports();
+    const watcher = new FileWatcher(at('settings', 'a.json'), { changed() {}, failed() {} });
+    onTestFinished(() => (watcher.close(), spy.mockRestore(), syncBuiltinESMExports()));
+    await watcher.refresh();
+    expect(spy.mock.lastCall?.[0]).toBe(join(realpathSync(folder), 'settings'));
+  },
+);
