@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { sleep } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import type { NatsEngineOptions } from '../../../../src/services/coordination/nats/engine.js';
 import { FakeNatsBuckets } from '../../../support/servers/fake-nats-buckets.js';
@@ -327,5 +328,31 @@ it.each([
     const warn = vi.fn();
     await open({ replicas, hasWriteRace, warn });
     expect(warn).toHaveBeenCalledTimes(count);
+  },
+);
+
+it.each(['before', 'after'])(
+  '`untilGone` resolves without a poll if the key is deleted just %s its first read',
+  async (when) => {
+    const time = new VirtualTime();
+    const nats = new FakeNatsBuckets(time.clock);
+    const other = await onFakeNats(nats, { pollMs: 60_000 });
+    const jetStream = nats.connect();
+    vi.spyOn(nats, 'connect').mockReturnValueOnce(jetStream);
+    const store = await onFakeNats(nats, { pollMs: 60_000 });
+    await other.put('a', '');
+    const { streams } = jetStream.manager;
+    const getMessage = streams.getMessage.bind(streams);
+    vi.spyOn(streams, 'getMessage').mockImplementationOnce(async (...args) => {
+      if (when === 'before') await other.delete('a');
+      const message = await getMessage(...args);
+      if (when === 'after') await other.delete('a');
+      await sleep(time.clock, 100); // the hint is sent
+      return message;
+    });
+    const gone = vi.fn();
+    void store.untilGone('a').then(gone);
+    await time.clock.run(1000);
+    expect(gone).toHaveBeenCalled();
   },
 );

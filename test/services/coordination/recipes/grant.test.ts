@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   createStore,
   Election,
@@ -112,4 +112,24 @@ it('the loss of a shared session is reported for each grant that is still held',
   resume();
   await owners.run(20);
   expect(reported).toEqual(new Set(['a', 'c']));
+});
+
+it.each([
+  ['before', 'ignores'],
+  ['while', 'reports'],
+])('a grant that is released %s its session aborts %s the loss', async (when) => {
+  const owners = new Owners();
+  const { store, pause, resume } = owners.openPausable();
+  const onError = vi.fn();
+  const first = await new Mutex(store, 'a', { ttlMs: 1000 }).lock();
+  first.signal.addEventListener('abort', () => void second.release());
+  const second = await new Mutex(store, 'b', { ttlMs: 1000, onError }).lock();
+  const { signal } = second;
+  if (when === 'before') await second.release();
+  pause();
+  await owners.run(1500);
+  resume();
+  await owners.run(10);
+  expect([first.signal.aborted, signal.aborted]).toEqual([true, when === 'while']);
+  expect(onError.mock.calls).toMatchObject(when === 'while' ? [[{ code: 'session-lost' }]] : []);
 });

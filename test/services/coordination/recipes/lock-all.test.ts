@@ -84,3 +84,23 @@ it('`lockAll` with `timeoutMs: 0` does not report `unauthorized` as a timeout', 
   const store = new Owners().open({ put: () => Promise.reject(new QuorateError('unauthorized', 'refused')) });
   await expect(lockAll([new Mutex(store, 'a')], { timeoutMs: 0 })).rejects.toMatchObject({ code: 'unauthorized' });
 });
+
+it.each(['before', 'after'])(
+  '`lockAll` notices at once that its first lock is lost %s it gets the last',
+  async (when) => {
+    const owners = new Owners();
+    const { store, pause, resume } = owners.openPausable();
+    const other = await new Mutex(owners.open(), 'b').lock();
+    const a = new Mutex(store, 'a', { ttlMs: 1000 });
+    const waiting = lockAll([a, new Mutex(store, 'b', { ttlMs: 60_000 })]);
+    if (when === 'after') await other.release();
+    await owners.run(10);
+    pause();
+    await owners.run(1500);
+    resume();
+    await owners.run(100);
+    expect((await a.holder()) !== null, 'it has locked `a` again').toBe(when === 'before');
+    await other.release();
+    expect((await owners.settled(waiting)).signal.aborted).toBe(when === 'after');
+  },
+);

@@ -163,3 +163,26 @@ describe('a worker', () => {
     },
   );
 });
+
+it.each(['before', 'after'])(
+  'a parent task continues if its last subtask finishes just %s the write of `partsOver`',
+  async (when) => {
+    const { table, rules, write } = open();
+    await write('a', { state: 'split', parts: 3, partsOver: 0, due: 7000 });
+    const finish = async (part: number): Promise<void> => {
+      const task = (await table.read(`a/${part}`))!;
+      await rules.finish(task, table.reminderOf(task.record), null, signal);
+    };
+    for (const part of [0, 1, 2]) await write(`a/${part}`, { state: 'running', parent: { id: 'a', part } });
+    await finish(2);
+    const update = table.update.bind(table);
+    vi.spyOn(table, 'update').mockImplementationOnce(async (...args) => {
+      if (when === 'before') await finish(1);
+      const updated = await update(...args);
+      if (when === 'after') await finish(1);
+      return updated;
+    });
+    await finish(0);
+    expect((await table.read('a'))?.record).toMatchObject({ state: 'waiting', partsOver: 3 });
+  },
+);

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
 import { memoryStore, unavailableError, type CoordinationStore } from '../../../../src/entries/coordination.js';
 import { seededRandom, type QuorateError } from '../../../../src/entries/core.js';
 import {
@@ -263,5 +264,29 @@ it.each([
     await replica({ timeoutMs: 100, maxStuckMs: 2000 });
     await owners.run(next + 500, 50);
     expect(slots()).toEqual([1000, next]);
+  },
+);
+
+it.each(['before', 'after'])(
+  'without guards, a replica does not run a slot if it loses the lock just %s it reads the record',
+  async (when) => {
+    const { owners, replica, runs } = world({ everyMs: 10_000 }, 2000, false);
+    const slow = await replica();
+    const get = slow.store.get.bind(slow.store);
+    const resumed = deferred();
+    const freeze = vi.fn(() => (slow.process.pause(), resumed.promise));
+    vi.spyOn(slow.store, 'get').mockImplementation(async (key, options) => {
+      const holdsLock = (await slow.store.list('')).entries.some((entry) => entry.key.includes('schedule.s.'));
+      if (key !== 'schedules/s' || !holdsLock || freeze.mock.calls.length > 0) return get(key, options);
+      return when === 'before' ? freeze().then(() => get(key, options)) : get(key, options).finally(freeze);
+    });
+    await owners.run(11_500, 50);
+    expect([freeze.mock.calls.length, runs.length]).toEqual([1, 0]);
+    const other = await replica();
+    await owners.until(() => runs.length > 0);
+    slow.process.resume();
+    resumed.resolve();
+    await owners.run(5000, 50);
+    expect(runs.map(({ by, attempt }) => [by === other, attempt])).toEqual([[true, 1]]);
   },
 );
