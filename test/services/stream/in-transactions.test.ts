@@ -188,3 +188,13 @@ it('a lowered transaction batch limit is reset after ten minutes', () => {
   batching.lower(Infinity);
   expect([first, {}, first].map((partition) => batching.tryExtend(partition))).toEqual([true, false, true]);
 });
+
+it.each([
+  ['before', [Infinity, Infinity, 1]],
+  ['after', [Infinity, 1, Infinity]],
+])('batching stays disabled if a conflict under the first limit arrives %s one under the second', (_, limits) => {
+  const report = vi.fn();
+  const batching = new BatchLimiter(new VirtualClock(), report);
+  for (const limitAtBegin of limits) batching.lower(limitAtBegin);
+  expect([batching.limit, report.mock.calls.length]).toEqual([0, 2]);
+});

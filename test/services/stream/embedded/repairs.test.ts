@@ -191,3 +191,21 @@ describe('repairing a segment file', () => {
     }
   });
 });
+
+it.each(['during', 'after'])('damage that is found %s a repair of the same file is repaired too', async (when) => {
+  const { damage, machine, sources, files, good, size, offer, clock } = await memberWithRecords();
+  const find = async (offset: number): Promise<void> => {
+    await damage(offset, BODY);
+    machine.repairs.add([{ name: FILE, from: offset * size, to: (offset + 1) * size }]);
+  };
+  offer(good);
+  sources.ask.mockImplementationOnce(async (_, { position, length }) => {
+    if (when === 'during') await find(6);
+    return good.slice(position, position + length);
+  });
+  await find(2);
+  await clock.run(10);
+  if (when === 'after') await find(6);
+  await machine.repairs.round();
+  expect(await files.read(FILE, 0, Infinity)).toEqual(good);
+});

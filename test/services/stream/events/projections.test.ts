@@ -345,3 +345,22 @@ describe('a projection with several stopped versions', () => {
     expect(await current()).toBe(2);
   });
 });
+
+it.each(['before', 'during'])(
+  '`current` skips a version that is marked as behind %s the check of its database',
+  async (when) => {
+    const world = new World();
+    const stream = world.open().stream('s', { partitions: 2 });
+    const { id } = await world.end(stream.status());
+    const marks = world.open().stream('quorate.projections');
+    const mark = (mark: string) => marks.append({ key: `${id}/p`, data: { mark, version: 1 } });
+    await world.end(mark('ready'));
+    const projection = new Projection(stream, 'p', { database: sqliteDatabase(new Sqlite(':memory:')) });
+    expect(await world.end(projection.current())).toBe(1);
+    const { groups } = stream.parts.appender.log.link.engine;
+    const get = groups.get.bind(groups);
+    if (when === 'before') await world.end(mark('behind'));
+    else vi.spyOn(groups, 'get').mockImplementationOnce((...args) => mark('behind').then(() => get(...args)));
+    expect(await world.end(projection.current())).toBeNull();
+  },
+);

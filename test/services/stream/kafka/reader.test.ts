@@ -83,3 +83,24 @@ it('a Kafka reader closed during startup rejects reads and never runs its consum
   await expect(read(0)).rejects.toMatchObject({ code: 'closed' });
   expect([kafka.callsOf('run'), kafka.connections]).toEqual([[], 0]);
 });
+
+it.each(['before', 'after'])(
+  'a Kafka reader rejects with `trimmed` if records are removed just %s the broker answers its range check',
+  async (when) => {
+    const { kafka, partitions, read, consumer } = open(9);
+    const trim = (): void => {
+      consumer().deliver(0, 0); // the first batch after a seek may be stale, so the reader ignores a gap in it
+      Object.assign(partitions[0]!, { start: 5, end: 9 });
+      consumer().deliver(0, 2);
+    };
+    await read(0, 1);
+    partitions[0]!.end = 2;
+    kafka.instead.set('fetchTopicOffsets', async (call) => {
+      if (when === 'before') trim();
+      const offsets = await call();
+      if (when === 'after') trim();
+      return offsets;
+    });
+    await expect(read(0)).rejects.toMatchObject({ code: 'trimmed' });
+  },
+);

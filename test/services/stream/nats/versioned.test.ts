@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { DEDUPE_WINDOW_MS } from '../../../../src/services/stream/engine.js';
+import { findDeleted } from '../../../../src/services/stream/nats/keys.js';
 import { idsOf, numberedIds } from '../../../../src/tools/testing/conformance/stream/fixture.js';
 import { unavailable } from '../../jobs/world.js';
 import { jetStreamError, beforeNext, openFakeEngine } from './fixtures.js';
@@ -186,4 +187,21 @@ it('two keys in one batch both store a shared id when `expected` is set', async 
     records: [{ id: 'a', key, data: '0', headers: {} }],
   }));
   expect(await engine.append(stream, appends)).toMatchObject([1, 1, 0].map((added) => ({ added, version: 1 })));
+});
+
+describe('the search for externally deleted messages, when message 2 is missing,', () => {
+  const INTACT = { last: 3, messages: 3, bytes: 30 };
+  const ERASED = { last: 4, messages: 3, bytes: 30 }; // message 4 is the erasure marker
+  const DELETED = { last: 3, messages: 2, bytes: 20 };
+
+  it.each([
+    ['ignores an erasure before its scan', ERASED, ERASED, undefined],
+    ['ignores an erasure during its scan', INTACT, ERASED, undefined],
+    ['finds the message if there was no erasure', DELETED, DELETED, 2],
+  ])('%s', async (_, before, after, found) => {
+    const state = vi.fn(async () => after).mockResolvedValueOnce(before);
+    const messages = [1, 3, 4].map((sequence) => ({ sequence, headers: { has: () => sequence === 4 } }));
+    const scan = async () => messages.filter(({ sequence }) => sequence <= before.last);
+    expect(await findDeleted({ state, scan } as never, undefined)).toBe(found);
+  });
 });

@@ -435,3 +435,26 @@ it.each(CHANGED)(
     ]);
   },
 );
+
+describe('an abort by an operator whose store sends no wake-ups', () => {
+  it.each(['before', 'after'])('takes effect at the next poll if a sleep begins %s its write', async (when) => {
+    await start(async (step) => {
+      await step('reserve', delay(100), { undo: scene.logAction('release') });
+      await step.sleep('long', DAY);
+    });
+    const store = storeWith(({ state }) => state === 'aborting', delay(when === 'before' ? 200 : 0));
+    await scene.settle(scene.open([], { ...SLOW, store }).operator.abort('t'));
+    expect([(await advance(2 * HOUR)).state, scene.log]).toEqual(['aborted', ['release']]);
+  });
+
+  it.each([
+    ['before', 0],
+    ['during', 150],
+  ])("prevents a step's retry if it is stored %s the backoff", async (_, abortAfterMs) => {
+    const fail = () => delay(100)().then(failsWith(new Error('away')));
+    await start((step) => step('away', fail), { firstPauseMs: 400, maxPauseMs: 400 });
+    await scene.clock.run(abortAfterMs);
+    await scene.open([], { ...SLOW, store: dyingStore(scene.store, Infinity) }).operator.abort('t');
+    expect([(await advance(5 * HOUR)).state, scene.log]).toEqual(['aborted', ['attempt']]);
+  });
+});

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Ballot } from '../../../../src/entries/paxos/core.js';
 import { votesToPropose } from '../../../../src/services/transaction/paxos-commit/leader.js';
 import type { PaxosCommitMessage } from '../../../../src/services/transaction/paxos-commit/messages.js';
@@ -247,4 +247,23 @@ it('a leader that lost its transaction in a crash stores the commit that another
   cluster.start('a');
   cluster.commit('a', roles.participants);
   expect(cluster.decided).toEqual(['committed']);
+});
+
+it.each([
+  ['before', true],
+  ['after', false],
+])('a participant that finishes preparing just %s it learns of an abort votes: %s', (when, hasVoted) => {
+  const cluster = new Cluster(NODES, { acceptors: NODES });
+  Object.assign(cluster.votes, { b: null, c: null });
+  const command = cluster.command.bind(cluster);
+  // No rollback ends, so the participant still knows the transaction when its vote arrives.
+  vi.spyOn(cluster, 'command').mockImplementation((id, next) => void (next.type === 'ended' || command(id, next)));
+  cluster.commit('a', ['b', 'c']);
+  cluster.settle();
+  for (const id of when === 'before' ? 'bc' : 'cb') {
+    cluster.command(id, { type: 'voted', transaction, vote: id === 'b' ? 'yes' : 'no' });
+    cluster.settle();
+  }
+  expect(cluster.state('b').transactions.t).toMatchObject({ decision: 'aborted', work: 'ending' });
+  expect(cluster.records('b').some(({ type }) => type === 'voted')).toBe(hasVoted);
 });

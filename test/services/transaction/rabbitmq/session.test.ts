@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { sleep } from '../../../../src/base/waiting/index.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { AmqpSession } from '../../../../src/services/transaction/rabbitmq/session.js';
 import { MockAmqp } from './mock-amqp.js';
@@ -54,4 +55,17 @@ it('an AMQP connection is destroyed if its channel does not open in time, even i
   connection.close = () => Promise.reject(new Error('closed already'));
   await Promise.all([expect(open()).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' }), clock.run(200)]);
   expect(destroy).toHaveBeenCalledOnce();
+});
+
+it.each([
+  ['confirms', () => Promise.resolve(undefined)],
+  ['refuses', () => Promise.reject(new Error('closed already'))],
+])('an AMQP connection closes only after the broker %s the close of its channel', async (_, answer) => {
+  const { clock, channel, connection, open } = start();
+  channel.close = () => sleep(clock, 100).then(answer);
+  void (await open()).close();
+  await clock.run(99);
+  expect(connection.isClosed).toBe(false);
+  await clock.run(2);
+  expect(connection.isClosed).toBe(true);
 });
