@@ -125,3 +125,20 @@ it.each([
   expect((await ask(inspection, `/members/${member}/status`, { headers: bearer })).status).toBe(status);
   expect(run).toHaveBeenCalledTimes(runs);
 });
+
+it.each(['before', 'while'])('/overview shows a leader that was elected %s the peers are queried', async (when) => {
+  const network = new MemoryNetwork();
+  let leader = when === 'before' ? 'b' : null;
+  const [a] = ['a', 'b'].map((id) => {
+    const status = () => {
+      if (id === 'b') leader = 'b';
+      return { id, leader, members: ['a', 'b'], addresses: { a: null, b: null } };
+    };
+    const options = { token: TOKEN, clock: new VirtualClock(), transport: network.transport(id) };
+    const inspection = inspect({ log: { kind: 'log', status } }, options);
+    onTestFinished(() => inspection.close());
+    return inspection;
+  });
+  const { json } = await ask(a!, '/overview', { headers: bearer });
+  expect(json).toMatchObject({ status: { parts: { log: { status: { leader: 'b' } } } } });
+});

@@ -128,3 +128,12 @@ it('gives up a download after three attempts, and leaves no files', async () => 
   await expect(agent.fetch('2', source)).rejects.toMatchObject({ code: 'no-such-version' });
   expect([serve.mock.calls.length, readdirSync(versions)]).toEqual([3, []]);
 });
+
+it.each(['before', 'during'])('accepts a version that another agent installs %s its own download', async (when) => {
+  const { agent, versions, archive, serve, source } = await open();
+  const other = await agents.open({ directory: agents.folder(), versions, version: '1' });
+  if (when === 'before') await other.fetch('2', source);
+  else serve.mockImplementationOnce((response) => other.fetch('2', source).finally(() => response.end(archive)));
+  await agent.fetch('2', source);
+  expect([readdirSync(versions), serve.mock.calls.length]).toEqual([['2'], when === 'before' ? 1 : 2]);
+});

@@ -499,3 +499,22 @@ it('a restarted server passes a health check that takes a second', async () => {
   const isHealthy = () => new Promise<boolean>((resolve) => void fleet.clock.after(1000, () => resolve(true)));
   expect(await fleet.restart({ settleMs: 2000 }, { isHealthy })).toBeUndefined();
 });
+
+it.each([
+  ['before', 0],
+  ['during', 1000],
+])('a rollback repairs a server first that crashes %s the drain of another server', async (_, crashAfterMs) => {
+  const fleet = new Fleet();
+  const start = (node: string): void => {
+    if (node === 'c') throw new Error('the new release does not start');
+    fleet.well.add(node);
+  };
+  const startPrevious = (node: string): void => {
+    fleet.well.add(node);
+    if (node !== 'c') return;
+    if (crashAfterMs === 0) fleet.well.delete('a');
+    else fleet.clock.after(crashAfterMs, () => fleet.well.delete('a'));
+  };
+  const error = await fleet.restart({ noticeMs: 2000, onError() {} }, { start, startPrevious });
+  expect(error).toMatchObject({ rolledBack: ['c', 'a', 'b'], notRolledBack: [] });
+});
