@@ -1,0 +1,105 @@
+import type { ConnectionOptions } from 'node:tls';
+import { expect, vi } from 'vitest';
+import { VirtualClock } from 'quorate/testing';
+import { checkServerOptions } from '../../../src/io/client/settings.js';
+import { Bucket } from '../../../src/services/coordination/nats/bucket.js';
+import { dial } from '../../../src/services/coordination/nats/dial.js';
+import { MAX_PAGE_BYTES } from '../../../src/services/stream/engine.js';
+import { clusterOf } from '../../../src/services/stream/kafka/cluster.js';
+import { EARLIEST, LATEST, Leaders } from '../../../src/services/stream/kafka/leaders.js';
+import { Server } from '../../../src/services/stream/nats/server.js';
+import { drive } from '../../services/jobs/drive.js';
+import { FakeKafka } from '../../services/stream/kafka/fake-kafka.js';
+import type { Rows } from '../parts.js';
+
+function kafkaReader() {
+  const clock = new VirtualClock();
+  const { cluster, topics } = new FakeKafka(clock);
+  const messages = ['0', '1', '2'].map((offset) => ({ offset, timestamp: '0', key: null, value: null }));
+  topics.set(
+    't',
+    [0, 1, 2].map(() => ({ start: 0, end: 3, messages })),
+  );
+  return { clock, cluster, leaders: new Leaders(cluster, clock) };
+}
+
+/** A link to NATS that runs each action on a mock of JetStream. */
+const linkTo = (jetStream: object) => ({
+  run: (_signal: unknown, _outcome: unknown, action: (jetStream: object) => unknown) => action(jetStream),
+});
+
+export default {
+  'stream/kafka': {
+    async 'a Kafka fetch request has no duplicate partitions, and uses a size limit and read-committed mode'() {
+      const { clock, cluster, leaders } = kafkaReader();
+      await drive(clock, Promise.all([0, 1, 2, 1].map((from) => leaders.fetch('t', 2, from, undefined))));
+      expect(cluster.fetches).toMatchObject(
+        ['0', '1', '2'].map((fetchOffset) => ({
+          isolationLevel: 1,
+          topics: [{ topic: 't', partitions: [{ partition: 2, fetchOffset, maxBytes: MAX_PAGE_BYTES }] }],
+        })),
+      );
+    },
+
+    async 'Kafka `listOffsets` requests use the read-uncommitted isolation level, like the admin client'() {
+      const { cluster, leaders } = kafkaReader();
+      const broker = await cluster.findBroker({ nodeId: '1' });
+      const sent: unknown[] = [];
+      cluster.findBroker = async () => ({
+        ...broker,
+        listOffsets: (request) => (sent.push(request), broker.listOffsets(request)),
+      });
+      for (const time of [EARLIEST, LATEST]) await leaders.offsetAt('t', 2, time, undefined);
+      expect(sent).toEqual(
+        [-2, -1].map((timestamp) => ({
+          isolationLevel: 0,
+          topics: [{ topic: 't', partitions: [{ partition: 2, timestamp }] }],
+        })),
+      );
+    },
+
+    'the direct reader never lets a Kafka broker create a missing topic'() {
+      const consumer = vi.fn();
+      clusterOf({ consumer } as never);
+      expect(consumer.mock.calls).toMatchObject([[{ allowAutoTopicCreation: false }]]);
+    },
+  },
+
+  'stream/nats': {
+    async 'a NATS page read states its durations in nanoseconds'() {
+      const [clock, publish] = [new VirtualClock(), vi.fn<(subject: string, request: string) => void>()];
+      const add = vi.fn(async (_stream: string, _config: { inactive_threshold: number }) => ({
+        name: 'c',
+        num_pending: 9,
+      }));
+      const link = linkTo({
+        connection: { subscribe: () => ({ unsubscribe() {} }), publish },
+        manager: { consumers: { add, async delete() {} }, getOptions: () => ({}) },
+      });
+      const server = new Server({ link, createInbox: () => 'inbox' } as never, { clock, callTimeoutMs: 5000 } as never);
+      await drive(clock, server.pull(undefined, 's', { from: 1, count: 3 }), 500);
+      const { expires } = JSON.parse(publish.mock.lastCall![1]) as { expires: number };
+      expect([expires, add.mock.lastCall![1].inactive_threshold]).toEqual([1e9, 4e9]);
+    },
+  },
+
+  'coordination/nats': {
+    async 'the certificate of a NATS server at an IPv6 address is checked against the address without brackets'() {
+      const connect = vi.fn(async (_options: { tls: ConnectionOptions }) => ({}));
+      await dial({ connect } as never, ['nats://[fd00::1]:4222'], {}, checkServerOptions({ tls: true }));
+      const check = connect.mock.lastCall![0].tls.checkServerIdentity!;
+      const isAccepted = (ip: string) => !check('localhost', { subjectaltname: `IP Address:${ip}` } as never);
+      expect(['FD00:0:0:0:0:0:0:1', 'FD00:0:0:0:0:0:0:2'].map(isAccepted)).toEqual([true, false]);
+    },
+
+    async 'a new NATS bucket refuses writes when it is full, is read only on its leader, and has `max_age` in nanoseconds'() {
+      const add = vi.fn(async (config: object) => ({ config: { retention: 'limits', ...config }, state: {} }));
+      const info = () => Promise.reject(Object.assign(new Error('stream not found'), { code: 10_059 }));
+      const link = linkTo({ manager: { streams: { info, add } } });
+      await new Bucket(link as never, { name: 'b', replicas: () => 3, maxAgeMs: 2000 }).open(
+        new AbortController().signal,
+      );
+      expect(add.mock.calls).toMatchObject([[{ discard: 'new', allow_direct: false, max_age: 2e9, num_replicas: 3 }]]);
+    },
+  },
+} satisfies Rows;
