@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util';
 import { installNext, installRelease } from './lib/install.mjs';
 import { openPart, writePart } from './lib/parts.mjs';
 import { CHECKOUT, copyFor, IS_THOROUGH, RELEASED, temporaryFolder, exitWithUsageError } from './lib/environment.mjs';
-import { partsOf, programsOf, releasePath, RELEASES } from './lib/releases.mjs';
+import { LATEST, partsOf, programsOf, releasePath, RELEASES } from './lib/releases.mjs';
 import { runChecks } from './lib/run.mjs';
 
 const USAGE = `usage: node check.mjs [TARBALL.tgz] [--keep FOLDER] [TEXT ...]
@@ -36,7 +36,7 @@ function* checksWithBothVersions(options, release) {
   const { mixed = [], mixedIfThorough = [] } = options;
   for (const kind of IS_THOROUGH ? [...mixed, ...mixedIfThorough] : mixed)
     yield [`mixed/${kind}`, (node) => node(here(`mixed-${kind}.mjs`), old, next)];
-  if (!options.allowsRollback) return;
+  if (!options.allowsRollback || (release !== LATEST && !IS_THOROUGH)) return;
   for (const part of partsOf(release))
     yield [`back/${part}`, async (node) => openPart(node, old, part, await writePart(node, next, part))];
 }

@@ -45,7 +45,12 @@ async function verifyTrace(trace, added) {
 
 async function restartAll(cluster, engine) {
   const trace = join(temporaryFolder(), 'trace');
-  const settings = { url: await urlOf(engine), trace, canContinueAsNew: isAtLeast(cluster.oldVersion, '0.4.0') };
+  const settings = {
+    url: await urlOf(engine),
+    trace,
+    canContinueAsNew: isAtLeast(cluster.oldVersion, '0.4.0'),
+    canSelect: isAtLeast(cluster.oldVersion, '1.0.0'),
+  };
   const processes = {};
   const start = async (id, version) => (processes[id] = await cluster.run('restarts-app', id, version, settings));
   await Promise.all(IDS.map((id) => start(id, 'old')));

@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 // Tests that two versions interoperate over loopback sockets, in both roles: RPC, gossip, CRDTs, atomic commitment, a
 // shared cache, causal broadcast, registers, the cookie of a proxy, and an agent that takes over the programs of
-// another. From 0.2.0 on also gRPC and shards, and from 0.4.0 on exact services, stored idempotency keys and the
-// replies of registers.
+// another. From 0.2.0 on also gRPC and shards, from 0.4.0 on exact services, stored idempotency keys and the replies
+// and patches of registers, and from 1.0.0 on the outcomes of commits.
 //   node mixed-services.mjs OLD NEW [CHECK ...]
 // OLD and NEW: folders in which the two versions are installed. Exit codes: 0 success; 1 a check failed; 2 usage error.
 import assert from 'node:assert/strict';
@@ -19,6 +19,7 @@ import { sleep, until } from './lib/processes.mjs';
 const [oldFolder, newFolder, ...names] = process.argv.slice(2);
 if (newFolder === undefined) exitWithUsageError('usage: node mixed-services.mjs OLD NEW [CHECK ...]');
 const isFirstVersion = versionIn(oldFolder) === '0.1.0';
+const isOldAtLeast = (version) => isAtLeast(versionIn(oldFolder), version);
 const load = (folder) =>
   import(pathToFileURL(join(copyFor(folder, 'mixed'), isFirstVersion ? 'version.js' : 'version-0.2.js')));
 const old = await load(oldFolder);
@@ -153,11 +154,12 @@ const CHECKS = {
 
   async parsedOutputs(one, other) {
     const outputs = { date: z.coerce.date(), euros: z.number().transform((cents) => cents / 100) };
-    for (const exact of [true, false]) {
+    const modes = [{ exact: true }, { exact: false }, ...(isOldAtLeast('1.0.0') ? [{ parseOutput: 'server' }] : [])];
+    for (const oldMode of modes) {
       const shopOf = (version) => {
         const { defineService, method } = version.rpc;
         const methods = { date: method({ output: outputs.date }), euros: method({ output: outputs.euros }) };
-        return defineService('shop', methods, version === next ? { parseOutput: 'server' } : { exact });
+        return defineService('shop', methods, version === next ? { parseOutput: 'server' } : oldMode);
       };
       const services = [one.rpc.implement(shopOf(one), { date: () => 5, euros: () => 250 })];
       const server = own(one.rpc.rpcServer({ services, log() {} }));
@@ -170,7 +172,8 @@ const CHECKS = {
       ]) {
         const call = (name) => client.service(shopOf(other))[name](undefined, { timeoutMs });
         assert.deepEqual(await call('date'), new Date(5));
-        assert.equal(await call('euros').catch(({ code }) => code), one === next ? 'invalid-output' : 2.5);
+        const wouldParseTwice = one === next && oldMode.parseOutput === undefined;
+        assert.equal(await call('euros').catch(({ code }) => code), wouldParseTwice ? 'invalid-output' : 2.5);
       }
     }
   },
@@ -287,12 +290,15 @@ const CHECKS = {
           }),
         );
       };
-      const [coordinator] = [await open(one, a), await open(other, b)];
+      const [coordinator, second] = [await open(one, a), await open(other, b)];
       assert.deepEqual(
         [await coordinator.commit('good', ['a', 'b']), await coordinator.commit('bad', ['a', 'b'])],
         ['committed', 'aborted'],
       );
       await until('both commit', () => ends.has('a commits good') && ends.has('b commits good'));
+      if (!isOldAtLeast('1.0.0')) continue;
+      assert.equal(await second.outcome('good'), 'committed');
+      assert.equal(await second.commit('good', ['a', 'b']), 'committed', 'a retry on another node');
     }
   },
 
@@ -341,6 +347,16 @@ const CHECKS = {
     for (const node of await openRegisters(one, other))
       for (const sum of [1, 2, 3])
         assert.equal(await node.change('k', 'add', null, { once: { client: `client-${sum}`, sequence: 1 } }), sum);
+  },
+
+  /** With this many clients, a node that supports patches sends only the changes to the table of clients. */
+  async registerPatches(one, other) {
+    const nodes = await openRegisters(one, other);
+    const add = (node, sum) => node.change('k', 'add', null, { once: { client: `client-${sum}`, sequence: 1 } });
+    for (const node of nodes) for (let sum = 1; sum <= 40; sum++) assert.equal(await add(node, sum), sum);
+    assert.equal(await nodes[1].read('k'), 40);
+    if (isOldAtLeast('1.0.0'))
+      for (const node of nodes) assert.equal(node.status().malformed, 0, 'all messages were understood');
   },
 
   async cookie(one, other) {
@@ -398,8 +414,9 @@ const CHECKS = {
   },
 };
 if (isFirstVersion) delete CHECKS.shards;
-if (!isAtLeast(versionIn(oldFolder), '0.4.0'))
-  for (const name of ['exact', 'parsedOutputs', 'storedKeys', 'registerReplies']) delete CHECKS[name];
+if (!isOldAtLeast('0.4.0'))
+  for (const name of ['exact', 'parsedOutputs', 'storedKeys', 'registerReplies', 'registerPatches'])
+    delete CHECKS[name];
 
 for (const name of names)
   if (!Object.hasOwn(CHECKS, name))

@@ -7,7 +7,8 @@ import { RELEASED } from './environment.mjs';
  *
  * - `hasEarlyData`: its data is checked by `early-data/`, and is not divided into parts.
  * - `hasExamples`: its package contains the examples of the API reference.
- * - `allowsRollback`: it must open the data that the new version writes.
+ * - `allowsRollback`: it must open the data that the new version writes. Only a thorough run checks that for a release
+ *   before the latest.
  * - `mixed`: the scripts `mixed-KIND.mjs` that always run with it. A thorough run adds `mixedIfThorough`.
  */
 export const RELEASES = {
@@ -22,6 +23,11 @@ export const RELEASES = {
     mixedIfThorough: ['restarts', 'logs', 'app', 'servers', 'services', 'state', 'store', 'jobs', 'streams'],
   },
   '15d18cda': {
+    hasExamples: true,
+    allowsRollback: true,
+    mixedIfThorough: ['restarts', 'logs', 'app', 'servers', 'services', 'state', 'ids', 'store', 'jobs', 'streams'],
+  },
+  '07e9253e': {
     hasExamples: true,
     allowsRollback: true,
     mixed: ['restarts', 'logs', 'app', 'servers', 'services', 'state', 'ids'],

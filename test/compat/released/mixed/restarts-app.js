@@ -9,7 +9,7 @@ import { saga } from 'quorate/transaction';
 import { until } from '../program-support/tools.js';
 import { answer, settings, timeoutMs } from './ipc.js';
 
-const { url, id, directory, trace, canContinueAsNew } = settings;
+const { url, id, directory, trace, canContinueAsNew, canSelect } = settings;
 const HOUR_MS = 3_600_000;
 const LEASE_MS = 5000;
 const ITEMS_PER_ROUND = 5;
@@ -22,7 +22,12 @@ const subscription = saga(
     typeof input === 'bigint' ? [Number(input), await step.event('paid')] : step.continueAsNew(BigInt(input)),
   { version: 2 },
 );
-const sagas = url.startsWith('redis:') ? [] : [order, ...(canContinueAsNew ? [subscription] : [])];
+const booking = saga('booking', async (step, round) => {
+  const { value } = await step.select({ events: ['paid', 'withdrawn'], untilAgeMs: HOUR_MS });
+  return [round, value, ...(await step.closeInbox())];
+});
+const supported = [order, ...(canContinueAsNew ? [subscription] : []), ...(canSelect ? [booking] : [])];
+const sagas = url.startsWith('redis:') ? [] : supported;
 const app = await openApp(url, {
   timeoutMs,
   ...(sagas.length > 0 && { sagas, coordinator: { leaseMs: LEASE_MS } }),
