@@ -18,8 +18,10 @@ export function startEmbedded() {
       this.url = `quorate://a=${app.member.transport.address}`;
       return app;
     },
-    async dump(folder) {
+    /** @param afterSnapshot - makes the changes that only the log will hold */
+    async dump(folder, afterSnapshot) {
       await app.member.node.snapshot();
+      await afterSnapshot?.();
       keep(directory, join(folder, 'a'));
     },
     load(folder) {
