@@ -3,6 +3,8 @@ import { beforeAll, beforeEach, expect } from 'vitest';
 import { seededRandom, streamOf } from '../../src/base/core/random.js';
 import { resetWarnings } from '../../src/base/core/report.js';
 import { budget, FIRST_SEED } from './budget.js';
+import { requireNoBusyLoop, watchEventLoop } from './busy-loops.js';
+import { cancelLeftoverTimers } from './leftover-timers.js';
 import { skipReasonOf } from './platforms.js';
 import { isGuideTest } from './suites.js';
 import { catchWarningsOfChildren } from './warnings.js';
@@ -14,6 +16,15 @@ beforeEach((context) => {
   const reason = skipReasonOf(`${context.task.file.name} > ${context.task.fullTestName}`);
   if (reason !== undefined) context.skip(reason);
 });
+
+beforeEach(({ task }) => {
+  watchEventLoop(`${task.file.name} > ${task.fullTestName}`, task.timeout);
+  return requireNoBusyLoop;
+});
+
+// This module runs before each test file is imported.
+cancelLeftoverTimers();
+watchEventLoop('', 0);
 
 // Seed `Math.random` per test, so that code without an injected `random` is also reproducible.
 beforeEach(({ task }) => {

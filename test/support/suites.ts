@@ -50,14 +50,11 @@ function collectsWarnings(file: URL): boolean {
 export const ISOLATED_GROUP = ', isolated';
 
 /**
- * The worker group of a test file. Each group has its own processes, isolated from timers that other files leave
- * running.
- *
- * @param project - the folder that contains `test`
+ * The worker group of a test file. Each group has its own processes, isolated from what other files leave running.
  */
-export function groupOf(file: string, project: URL = root): string {
-  // An object that an earlier file left open can warn at any time, and these tests would count that warning.
-  if (collectsWarnings(new URL(file, project))) return ISOLATED_GROUP;
+export function groupOf(file: string): string {
+  // A connection to a server that an earlier file left open can warn at any time, and these tests would count that.
+  if (suiteOfFile(file) !== 'quick' && collectsWarnings(new URL(file, root))) return ISOLATED_GROUP;
   // `openTestApp` takes over periodic timers. Leftover timers stop it from skipping idle time, so a one-second test
   // takes a minute.
   if (file.startsWith('test/tools/testing/app/')) return ', test apps';
@@ -65,5 +62,8 @@ export function groupOf(file: string, project: URL = root): string {
   if (/\/(fake-timers|lost-timers|gossip-identity-probes|platform-stream|transport\/silence\.system)\.test/.test(file))
     return `, ${basename(file, '.test.ts')}`;
   // Guide tests fail on any warning, even from another file's client that is still retrying a stopped server.
-  return isGuideTest(file) ? ', guides' : '';
+  if (isGuideTest(file)) return ', guides';
+  // A worker slows down as it loads more code, so each large family gets new ones.
+  const family = /^test\/(replication|services|traffic)\//.exec(file)?.[1];
+  return family === undefined || suiteOfFile(file) !== 'quick' ? '' : `, ${family}`;
 }

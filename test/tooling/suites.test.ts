@@ -13,9 +13,9 @@ describe('test suites', () => {
   });
 
   it.each([
-    ['itself', 'test/tools/supervisor/agent.test.ts'],
-    ['through a helper', 'test/conventions/rules.test.ts'],
-  ])('gives a new process to a file that collects warnings %s', (_how, file) => {
+    ['itself', 'test/conventions/servers.system.test.ts'],
+    ['through a helper', 'test/conventions/rules.system.test.ts'],
+  ])('gives a new process to a system file that collects warnings %s', (_how, file) => {
     expect(groupOf(file)).toBe(ISOLATED_GROUP);
   });
 

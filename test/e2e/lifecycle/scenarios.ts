@@ -3,6 +3,8 @@ import { budget } from '../../support/budget.js';
 import { INITIAL, World, type Deployment, type Instance } from './deployment.js';
 
 const HOUR_MS = 3_600_000;
+/** The quick runs stop after eight days, when retention periods of a week have passed. */
+const MONTH_DAYS = budget(8, 30);
 const [a, b, c] = INITIAL as [Instance, Instance, Instance];
 
 /** Does one unit of work per simulated second. */
@@ -65,7 +67,7 @@ const SCENARIOS = {
   },
 
   async 'a month of steady load'(deployment, world) {
-    while (world.clock.now() < 30 * 24 * HOUR_MS) {
+    while (world.clock.now() < MONTH_DAYS * 24 * HOUR_MS) {
       await runLoad(deployment, world, 24);
       deployment.verifyBounds();
     }
@@ -83,7 +85,7 @@ const SCENARIOS = {
 type Scenario = keyof typeof SCENARIOS;
 
 const SCALES: Partial<Record<Scenario, number>> = {
-  'a partition of six hours, with a restart on each side': budget(100, 1),
+  'a partition of six hours, with a restart on each side': budget(300, 1),
   'a month of steady load': budget(3600, 360),
 };
 

@@ -2,16 +2,14 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { Command } from 'commander';
 import { readReport, type Report } from '../../../scripts/test-report.js';
-import { groupBy } from '../../../src/base/collections/grouped.js';
 import { ACCEPTED, PUBLISHED, RELEASE } from '../../compat/previous/accepted.js';
 import { checkOut, restoreOldNames, swapVersions, wasEdited } from '../../compat/previous/checkout.js';
 import { findUnquoted } from '../../compat/previous/quotes.js';
 import { RENAMES } from '../../compat/previous/renames.js';
 import { unproven, verdictOn } from '../../compat/previous/verdict.js';
-import { groupOf, ISOLATED_GROUP, suiteOfFile } from '../suites.js';
+import { suiteOfFile } from '../suites.js';
 
 const program = new Command('npm run test:previous --')
   .description("Runs the last release's tests, unedited, against today's source.")
@@ -55,11 +53,11 @@ console.log(
 );
 if (files.length === 0) process.exit(0);
 
-function run(name: string | number, testFiles: readonly string[], flags: readonly string[] = []): Report {
+function run(name: string, testFiles: readonly string[]): Report {
   const output = resolve(`.reports/previous-${name}.json`);
   rmSync(output, { force: true });
   const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--reporter=json', `--outputFile=${output}`];
-  spawnSync(process.execPath, [...vitest, ...testFiles, ...flags], {
+  spawnSync(process.execPath, [...vitest, ...testFiles], {
     cwd: folder,
     stdio: ['ignore', 'ignore', 'inherit'],
     env: { ...process.env, TEST_SUITE: 'gate', TEST_BUDGET: undefined, TEST_SEED: undefined },
@@ -78,15 +76,7 @@ function checkProofs(): string[] {
   return unproven(run('proofs', proofFiles), join(folder, 'test'), proofs);
 }
 
-const groups = groupBy(files, (file) => groupOf(file, pathToFileURL(`${folder}/`)));
-const reports = Array.from(groups, ([group, groupFiles], index) =>
-  run(index, groupFiles, group === ISOLATED_GROUP ? ['--isolate'] : []),
-);
-const report = reports.reduce((total, one) => ({
-  numPassedTests: total.numPassedTests + one.numPassedTests,
-  numFailedTests: total.numFailedTests + one.numFailedTests,
-  testResults: [...total.testResults, ...one.testResults],
-}));
+const report = run('tests', files);
 const acceptedFailures = ACCEPTED.flatMap(({ tests }) => tests);
 const { accepted, broken, stale } = verdictOn(report, join(folder, 'test'), acceptedFailures);
 const finished = report.testResults.filter((file) => file.assertionResults.every(({ status }) => status !== 'pending'));
