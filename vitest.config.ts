@@ -11,6 +11,8 @@ const suites = suitesOf(process.env['TEST_SUITE']);
 const needsVite = !process.argv.includes('run') || process.argv.some((argument) => argument.startsWith('--coverage'));
 // Short tests spend a quarter of their time in V8's optimizer, on code that soon stops running. Only Node.js 20 has this flag.
 const lateOptimizing = process.version.startsWith('v20.') ? ['--interrupt-budget=1000000'] : [];
+// Workers allocate fast, and all cores are busy. A larger heap and no helper threads save a tenth of the CPU time.
+const lessCollecting = ['--min-semi-space-size=32', '--max-semi-space-size=64', '--initial-old-space-size=512', '--single-threaded-gc', '--no-flush-bytecode'];
 // Node.js reads these certificates at each start. Tests start many processes, and bring their own certificates.
 if (!suites.includes('long')) delete process.env['NODE_EXTRA_CA_CERTS'];
 
@@ -34,7 +36,7 @@ const projectOf = (suite: Suite, group: string): UserWorkspaceConfig => ({
     sequence: { setupFiles: 'list' },
     // Tests let many things fail to which nobody listens. Those that are about warnings catch them before Node.js prints them.
     // Node.js 26 warns of `module.register` (DEP0205), but Node.js 20 has nothing else.
-    execArgv: ['--disable-warning=QuorateWarning', '--disable-warning=DEP0205', ...lateOptimizing],
+    execArgv: ['--disable-warning=QuorateWarning', '--disable-warning=DEP0205', ...lateOptimizing, ...lessCollecting],
     // Far longer than any needs: on a busy machine what explores or simulates may take five times as long as on an idle one.
     testTimeout: budget(120_000, 300_000),
     // Hooks start servers and remove folders, which takes seconds while the disk is busy.

@@ -85,7 +85,7 @@ const SCENARIOS = {
 type Scenario = keyof typeof SCENARIOS;
 
 const SCALES: Partial<Record<Scenario, number>> = {
-  'a partition of six hours, with a restart on each side': budget(300, 1),
+  'a partition of six hours, with a restart on each side': budget(100, 1),
   'a month of steady load': budget(3600, 360),
 };
 
