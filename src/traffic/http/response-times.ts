@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/core/clock.js';
-import { observeLease, type Lease } from '../balancer/balancer.js';
+import { observeLease, type Lease, type RequestResult } from '../balancer/balancer.js';
 import type { Member } from '../balancer/members.js';
 
 /**
@@ -27,11 +27,18 @@ const SLOW_MARGIN_MS = 50;
  */
 const EXPIRY_FACTOR = 10;
 
+/**
+ * The result of a response with an error status that is not the server's failure, such as 404. Its duration is not
+ * compared, because a misconfigured server refuses requests very fast. Other balancers see an ordinary success.
+ */
+export const ERROR_RESPONSE: RequestResult = { failed: false, aborted: false };
+
 interface History {
   /** The durations of the last successful requests, oldest first. */
   readonly durationsMs: number[];
   lastMs?: number;
-  longestMs: number;
+  /** The duration that three quarters of those requests did not exceed. */
+  usualMs: number;
   /** The duration that at least `SLOW_SAMPLES` of those requests reached. */
   slowMs: number;
   /** When the server last succeeded or became busy. */
@@ -61,13 +68,13 @@ export class ResponseTimes {
     return this.#clock.now() - history.progressAt > limitMs;
   }
 
-  /** Whether several recent requests of `member` took far longer than any recent request of `other`. */
+  /** Whether several recent requests of `member` took far longer than most recent requests of `other`. */
   isFarSlower(member: Member, other: Member): boolean {
     const history = this.#histories.get(member);
     if (history === undefined || history.slowMs <= SLOW_MARGIN_MS) return false;
     const factor = Math.min(Math.max(member.weight / other.weight, SLOW_FACTOR.min), SLOW_FACTOR.max);
     return (
-      history.slowMs > factor * (this.#histories.get(other)?.longestMs ?? Infinity) + SLOW_MARGIN_MS &&
+      history.slowMs > factor * (this.#histories.get(other)?.usualMs ?? Infinity) + SLOW_MARGIN_MS &&
       !hasExpired(history, this.#clock.now())
     );
   }
@@ -76,24 +83,25 @@ export class ResponseTimes {
   watch(member: Member, lease: Lease): Lease {
     const startedAt = this.#clock.now();
     let history = this.#histories.get(member);
-    history ??= { durationsMs: [], longestMs: Infinity, slowMs: 0, progressAt: startedAt, pickedAt: startedAt };
+    history ??= { durationsMs: [], usualMs: Infinity, slowMs: 0, progressAt: startedAt, pickedAt: startedAt };
     this.#histories.set(member, history);
     if (hasExpired(history, startedAt)) Object.assign(history, { durationsMs: [], slowMs: 0 });
     history.pickedAt = startedAt;
     if (member.inFlight === 1) history.progressAt = startedAt; // idle time does not count
     return observeLease(lease, (result) => {
-      if (result?.failed !== true && result?.aborted !== true) this.#recordSuccess(history, startedAt);
+      if (result?.failed === true || result?.aborted === true) return;
+      history.progressAt = this.#clock.now();
+      this.#lastMs = history.lastMs = history.progressAt - startedAt;
+      if (result !== ERROR_RESPONSE) addDuration(history, this.#lastMs);
     });
   }
+}
 
-  #recordSuccess(history: History, startedAt: number): void {
-    history.progressAt = this.#clock.now();
-    this.#lastMs = history.lastMs = history.progressAt - startedAt;
-    if (history.durationsMs.push(this.#lastMs) > WINDOW) history.durationsMs.shift();
-    const longestFirst = [...history.durationsMs].sort((a, b) => b - a);
-    history.longestMs = longestFirst[0]!;
-    history.slowMs = longestFirst[SLOW_SAMPLES - 1] ?? 0;
-  }
+function addDuration(history: History, ms: number): void {
+  if (history.durationsMs.push(ms) > WINDOW) history.durationsMs.shift();
+  const longestFirst = [...history.durationsMs].sort((a, b) => b - a);
+  history.usualMs = longestFirst[Math.floor(longestFirst.length / 4)]!;
+  history.slowMs = longestFirst[SLOW_SAMPLES - 1] ?? 0;
 }
 
 function hasExpired({ slowMs, pickedAt }: History, now: number): boolean {

@@ -5,6 +5,7 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { Deadlines, linkAbort, holdRequest } from '../../base/waiting/index.js';
 import { isErrorOf } from '../../base/core/realms.js';
+import type { RequestResult } from '../balancer/balancer.js';
 import { ABORTED, ANSWERED, resultOf } from '../balancer/layers/attempts.js';
 import type { QueueTime } from '../balancer/layers/queue-time.js';
 import type { ServerLease } from './server.js';
@@ -35,6 +36,8 @@ export class FetchAttempt {
   readonly controller = new AbortController();
   /** Whether the caller has started reading the body. */
   isRead = false;
+  /** The result for the balancer, if the response has an error status. */
+  errorResult: RequestResult | undefined;
   /** Whether the server is known to have answered with a redirect. */
   isRedirected = false;
   /** Whether there was just one redirect, and it repeated the same request at another URL, as 307 does. */
@@ -76,7 +79,11 @@ export class FetchAttempt {
   end(failure?: { readonly error: unknown }): void {
     this.unlinkSignal();
     this.lease.done(
-      failure === undefined ? ANSWERED : this.isCutShortByQueue ? ABORTED : resultOf(failure.error, this.#signal, true),
+      failure === undefined
+        ? (this.errorResult ?? ANSWERED)
+        : this.isCutShortByQueue
+          ? ABORTED
+          : resultOf(failure.error, this.#signal, true),
     );
   }
 }
@@ -136,7 +143,7 @@ export class ResponseWatcher {
   #expire(attempt: FetchAttempt): void {
     this.stopUnreadTimer(attempt);
     if (!attempt.isRead) attempt.unlinkSignal();
-    attempt.lease.done();
+    attempt.lease.done(attempt.errorResult);
   }
 
   /** Stops waiting for unread bodies. */

@@ -1,9 +1,11 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/core/random.js';
+import { balancedFetch } from '../../../src/entries/http.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { ResponseTimes } from '../../../src/traffic/http/response-times.js';
 import { WeightedLeastBusy } from '../../../src/traffic/http/weighted-least-busy.js';
 import { DefaultTcpBalancer } from '../../../src/traffic/tcp/node/default-balancer.js';
+import { drive } from '../../services/jobs/drive.js';
 
 type Weights = Record<string, number>;
 
@@ -83,4 +85,37 @@ it.each([2, 16])('a canary keeps its share among %i callers if a twentieth of al
   const random = seededRandom(1);
   const { shareIn } = load({ a: 5, b: 95 }, callers, () => (random() < 0.05 ? 2000 : 10));
   expect(shareIn(600_000 / callers)).toBeLessThan(6);
+});
+
+it('a server loses its share if it is slow, although a twentieth of the requests is slow on every server', () => {
+  const random = seededRandom(1);
+  const { shareIn } = load({ a: 4, b: 1, c: 1 }, 16, (node) => (node === 'a' ? 2000 : random() < 0.05 ? 1000 : 20));
+  shareIn(5000);
+  expect(shareIn(60_000)).toBeLessThan(10);
+});
+
+it.each([
+  ['read', 'no such page'],
+  ['absent', null],
+])('a canary keeps its share if it answers 404 at once, with a body that is %s', async (_, body) => {
+  const clock = new VirtualClock();
+  let [sent, refused] = [0, 0];
+  const fetch = (url: unknown): Promise<Response> => {
+    const [ms, status] = String(url).includes('canary') ? [2, 404] : [200, 200];
+    return new Promise((resolve) => clock.after(ms, () => resolve(new Response(body, { status }))));
+  };
+  const servers = [
+    { url: 'main.test', weight: 95 },
+    { url: 'canary.test', weight: 5 },
+  ];
+  await using api = balancedFetch({ servers, fetch, clock });
+  const call = async (): Promise<void> => {
+    while (sent++ < 200) {
+      const response = await api.fetch('/');
+      await response.text();
+      refused += Number(!response.ok);
+    }
+  };
+  await drive(clock, Promise.all([call(), call(), call(), call()]));
+  expect(refused).toBe(10);
 });

@@ -19,7 +19,7 @@ const SUCCESSES_TO_RETURN = 5;
 export interface OutlierEjectionOptions extends OutlierDetectorOptions {
   /**
    * Whether a request that has no other server left gets an ejected server. With `false` the pick fails with `no-node`,
-   * so that you can fall back on something else, such as a cached response.
+   * or a client's call with `no-server`, so that you can fall back on a cached response. The last server is never ejected.
    *
    * @defaultValue true
    */

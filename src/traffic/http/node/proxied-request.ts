@@ -3,6 +3,7 @@ import { TimeoutError } from '../../../base/core/errors.js';
 import { isResourceExhausted } from '../../../base/core/reason.js';
 import type { RequestResult } from '../../balancer/balancer.js';
 import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.js';
+import { ERROR_RESPONSE } from '../response-times.js';
 import type { CookiePick } from '../../balancer/layers/sessions/cookie-sessions.js';
 import { HttpAttempts, isRepeatable, type RetryableRequest } from '../attempts.js';
 import { ERROR_FIELD, isFailure } from '../failed-calls.js';
@@ -188,7 +189,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
     const { status, fields } = head;
     const index = fields.findIndex((name, i) => i % 2 === 0 && name.toLowerCase() === ERROR_FIELD);
     const errorField = index === -1 ? undefined : fields[index + 1];
-    const result = isFailure(status, errorField) ? FAILED : ANSWERED;
+    const result = isFailure(status, errorField) ? FAILED : ERROR_RESPONSE;
     const next = this.attempts.afterAnswer(lease, status, errorField);
     if (next === undefined) {
       this.result = result;
