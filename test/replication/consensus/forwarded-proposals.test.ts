@@ -179,6 +179,22 @@ describe('a forwarded proposal', () => {
     expect(await cluster.settled(node.propose(line('x')))).toBe('2: x');
   });
 
+  it.each([
+    [1500, 'x', '1: x'],
+    [Infinity, 'x', 'timeout'],
+    [Infinity, 'none', '1: x'],
+  ])(
+    'after its commit, a partition of %d ms that withholds entry %s ends it with %s',
+    async (cutMs, withheld, outcome) => {
+      const { cluster, leader, id, node, notebook } = await start(raft, { callTimeoutMs: 300 });
+      const cutAt = cluster.clock.now() + (withheld === 'x' ? 0 : 100);
+      const isCut = (to: string) => to === id && cluster.clock.now() >= cutAt && cluster.clock.now() < cutAt + cutMs;
+      intercept(leader.transport, 'log', (to, _message, send) => (isCut(to) ? null : send()));
+      notebook.beforeApply = () => new Promise((resolve) => cluster.clock.after(3000, resolve));
+      expect(await cluster.settled(node.propose(line('x')).catch(({ code }) => code))).toBe(outcome);
+    },
+  );
+
   it('rejects with `closed` while it waits for the local state machine', async () => {
     const { cluster, node, notebook } = await start(raft, { callTimeoutMs: 300 });
     notebook.beforeApply = () => deferred().promise;

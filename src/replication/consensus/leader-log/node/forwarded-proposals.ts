@@ -1,7 +1,7 @@
 import { copyBytes } from '../../../../base/core/bytes.js';
-import type { Clock } from '../../../../base/core/clock.js';
+import type { Cancel, Clock } from '../../../../base/core/clock.js';
 import { crc32 } from '../../../../base/core/crc32.js';
-import { OverloadedError } from '../../../../base/core/errors.js';
+import { OverloadedError, TimeoutError } from '../../../../base/core/errors.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { deferred, unlessAborted, type Deferred } from '../../../../base/waiting/index.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
@@ -11,11 +11,24 @@ import type { Entry } from '../entry.js';
 import { unpackResult } from '../forwarded-result.js';
 import { PositionedBody } from '../forwarding-channel.js';
 import { MAX_FORWARDED, type Forwarding } from '../forwarding.js';
+import type { LeaderLogState } from '../state.js';
 import type { Host } from './host.js';
 import type { ResolvedNodeOptions } from './options.js';
 
 /** A fingerprint is a hash of this many bytes at the start of a command; see {@link fingerprintOf}. */
 const FINGERPRINT_BYTES = 256;
+
+/**
+ * After this many call timeouts without a leader, a follower stops waiting for committed entries that it lacks. That
+ * outlasts elections and short partitions.
+ */
+const CUT_OFF_TIMEOUTS = 6;
+
+/** Tells whether this node can still receive entries. */
+interface Reception {
+  readonly removal: { readonly isRemoved: boolean };
+  readonly state: Pick<LeaderLogState, 'role' | 'leaderContact' | 'commitIndex'>;
+}
 
 interface Proposal<Result> extends OpenCall<Result> {
   readonly term: number;
@@ -33,13 +46,15 @@ interface AppliedEntry<Result> {
  * machine. The leader's reply has the log position of the entry. That reply may arrive after the follower has applied
  * the entry, so results are cached while a reply is outstanding.
  *
- * The reply proves that the command is committed, so no timeout applies after it: a caller would repeat the command.
+ * The reply proves that the command is committed, so `callTimeoutMs` does not apply after it: a caller would
+ * repeat the command.
  */
 export class ForwardedProposals<Result> {
   readonly #clock: Clock;
   readonly #forwarding: Forwarding;
   readonly #log: Host<Result>['log'];
-  readonly #isRemoved: () => boolean;
+  readonly #reception: Reception | undefined;
+  readonly #timeoutMs: number;
   /** The requests without a reply, oldest first, each with the index that was applied when it was sent. */
   readonly #unansweredRequests = new Set<{ readonly appliedIndex: number }>();
   /** How many pending commands have each fingerprint. */
@@ -52,15 +67,16 @@ export class ForwardedProposals<Result> {
   /** Set by `finish`, and resolved when the last pending proposal settles. */
   #allSettled: Deferred | null = null;
   #closeReason: Error | null = null;
+  #cancelCheck: Cancel | undefined;
 
-  /** @param isRemoved - whether this node was removed from the cluster, and so receives no further entries */
   constructor(
     options: ResolvedNodeOptions<Result>,
     forwarding: Forwarding,
     log: Host<Result>['log'],
-    isRemoved = () => false,
+    reception?: Reception,
   ) {
-    this.#isRemoved = isRemoved;
+    this.#reception = reception;
+    this.#timeoutMs = options.callTimeoutMs;
     this.#clock = options.clock;
     this.#forwarding = forwarding;
     this.#log = log;
@@ -108,10 +124,25 @@ export class ForwardedProposals<Result> {
     const proposal = { term, leaderResult: body, ...call };
     const entry = this.#results.get(index);
     if (entry?.term === term) this.#results.delete(index);
-    if (index <= this.#log.index || this.#isRemoved()) return settle(proposal, entry);
+    if (index <= this.#log.index || this.#reception?.removal.isRemoved === true) return settle(proposal, entry);
     // A forced primary-backup failover can reuse an index. An earlier proposal that waits for this index is then lost.
     this.#awaitingApply.get(index)?.reject(proposalLostError());
     this.#awaitingApply.set(index, proposal);
+    this.#scheduleCutOffCheck();
+  }
+
+  #scheduleCutOffCheck(): void {
+    const state = this.#reception?.state;
+    if (state === undefined || this.#awaitingApply.size === 0) return;
+    this.#cancelCheck ??= this.#clock.after(this.#timeoutMs, () => {
+      this.#cancelCheck = undefined;
+      const limitMs = CUT_OFF_TIMEOUTS * this.#timeoutMs;
+      if (state.role !== 'leader' && this.#clock.now() - state.leaderContact >= limitMs)
+        for (const [index, proposal] of this.#awaitingApply)
+          if (index > state.commitIndex && this.#awaitingApply.delete(index))
+            proposal.reject(new TimeoutError('the wait for a leader to send the committed proposal', limitMs));
+      this.#scheduleCutOffCheck();
+    });
   }
 
   #handleApplied(entries: readonly Entry[], results: readonly Result[]): void {
@@ -151,6 +182,7 @@ export class ForwardedProposals<Result> {
   /** Rejects the answered proposals. Closing the {@link Forwarding} rejects the others. */
   close(reason: Error): void {
     this.#closeReason = reason;
+    this.#cancelCheck?.();
     for (const proposal of this.#awaitingApply.values()) proposal.reject(reason);
     this.#awaitingApply.clear();
   }

@@ -129,9 +129,9 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       this.#forwarding?.close();
       throw error;
     }
-    const isRemoved = (): boolean => this.#removalWatch.isRemoved;
+    const reception = { removal: this.#removalWatch, state };
     this.#forwardedProposals =
-      this.#forwarding && new ForwardedProposals(options, this.#forwarding, this.#host.log, isRemoved);
+      this.#forwarding && new ForwardedProposals(options, this.#forwarding, this.#host.log, reception);
     void runFailback(this, this.#host, options);
   }
 

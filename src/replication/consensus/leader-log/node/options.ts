@@ -23,9 +23,9 @@ export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<R
    * Whether followers forward proposals to the leader. Must be the same on all members. Without forwarding, a follower
    * refuses a proposal at once and names the leader. With forwarding, more proposals end with outcome `unknown`. A
    * forwarded proposal resolves once the follower has applied it, with the result from its own state machine. Once the
-   * leader has confirmed the commit, only the call's `signal` limits that wait. If the follower receives the command
-   * inside a snapshot, or is removed, the call resolves with the leader's result. That needs plain data of up to 1 KiB;
-   * otherwise the call rejects with `proposal-lost`.
+   * leader has confirmed the commit, the call times out only if the follower has no leader for six times
+   * `callTimeoutMs`. If the follower receives the command inside a snapshot, or is removed, the call resolves with the
+   * leader's result. That needs plain data of up to 1 KiB; otherwise the call rejects with `proposal-lost`.
    * @defaultValue `false`: callers learn the leader and then call it directly
    */
   readonly forwardProposals?: boolean;
