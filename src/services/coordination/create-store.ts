@@ -19,6 +19,7 @@ import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions } f
 import { drainStore, holdersOf, needsDrain } from './drain.js';
 import type { StoreEngine } from './engine.js';
 import type { Entry } from './entry.js';
+import { runFiniteWait } from './recipes/holders.js';
 import {
   checkTtl,
   RenewingSession,
@@ -271,17 +272,16 @@ class EngineStore implements CoordinationStore {
     const callerSignal = this.#checkCall(checkOptionKeys('untilGone', options, 'signal', logOptionsOf(this)));
     if (engine.untilGone !== undefined) {
       const report = createStoreReporter(this, {}, WATCH_FAILED);
-      const drain = new AbortController();
-      return withAnySignal([callerSignal, drain.signal, this.#shutdown.signal], (signal) =>
+      return withAnySignal([callerSignal, this.#shutdown.signal], (signal) =>
         retryWatch(this, signal, report, () => engine.untilGone!(key, signal)),
-      )
-        .finally(holdersOf(this).registerWatch(drain))
-        .finally(this.#holdProcess());
+      ).finally(this.#holdProcess());
     }
-    for await (const event of this.watch(key, { signal: callerSignal })) {
-      if (event.type === 'delete' && event.key === key) return;
-      if (event.type === 'resync' && !event.entries.some((entry) => entry.key === key)) return;
-    }
+    await runFiniteWait(async () => {
+      for await (const event of this.watch(key, { signal: callerSignal })) {
+        if (event.type === 'delete' && event.key === key) return;
+        if (event.type === 'resync' && !event.entries.some((entry) => entry.key === key)) return;
+      }
+    });
   }
 
   /** Checks that a call may start, and returns its signal. @throws the signal's reason; ClosedError */
@@ -291,8 +291,10 @@ class EngineStore implements CoordinationStore {
   }
 
   close(): Promise<void> {
-    holdersOf(this).exemptCaller();
-    return closeAfterDrain(null, () => (this.#closing ??= this.#close()));
+    const holders = holdersOf(this);
+    holders.exemptCaller();
+    const closing = closeAfterDrain(null, () => (this.#closing ??= this.#close()));
+    return this.#isClosed ? closing : holders.unblockHandler(this.clock, closing);
   }
 
   async #close(): Promise<void> {

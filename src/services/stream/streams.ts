@@ -63,8 +63,9 @@ export interface StreamOptions<Schema extends StandardSchema = StandardSchema> {
   readonly format?: 'json' | 'bytes';
   /**
    * Whether this handle drops a record whose id, key and data were already appended within seven days; it is not stored.
-   * Set it to `false` if you append equal records with the same id on purpose. An id is then remembered for only two
-   * minutes, so a job that is retried later can append its record twice.
+   * Set it to `false` if you append equal records with the same id on purpose. A job that is retried later can then
+   * append its record twice. A repeated id is still dropped for at least two minutes: on Redis for up to four, and on SQL
+   * for as long as its record is stored.
    *
    * @defaultValue true
    */

@@ -1,5 +1,13 @@
-import { expect, it, vi } from 'vitest';
-import { Election, memoryStore, Mutex, Semaphore, Settings, Tasks } from '../../../src/entries/coordination.js';
+import { describe, expect, it, vi } from 'vitest';
+import {
+  Barrier,
+  Election,
+  memoryStore,
+  Mutex,
+  Semaphore,
+  Settings,
+  Tasks,
+} from '../../../src/entries/coordination.js';
 import { openSchedule } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { createStore, engineOf } from '../../../src/services/coordination/create-store.js';
@@ -87,49 +95,68 @@ async function consume(events: AsyncIterable<unknown>): Promise<void> {
 it.each<[string, (store: Store) => Promise<unknown>]>([
   ['a watch', (store) => consume(store.watch('orders/'))],
   ['settings', (store) => consume(new Settings(store, 's', { initial: 1 }).watch())],
-  ['`untilGone`', (store) => store.put('k', '').then(() => store.untilGone('k'))],
+  ['an election', (store) => consume(new Election(store, 'a').observe())],
   ['a watch inside a second lock', (store) => new Mutex(store, 'b').run(() => consume(store.watch('orders/')))],
-])('a store closes at once if a leader waits for %s', async (_, wait) => {
+])('a store closes after 750 ms if a leader follows %s', async (_, wait) => {
   const { clock, store, closed } = setup();
   const ended = vi.fn();
   new Election(store, 'a').run(() => wait(store).catch(ended)).catch(() => {});
   await clock.run(1000);
   void store.close().then(closed);
-  await clock.run(1);
+  await clock.run(749);
+  expect(ended).not.toHaveBeenCalled();
+  await clock.run(2);
   expect([ended.mock.calls, closed.mock.calls.length]).toMatchObject([[[{ code: 'closed' }]], 1]);
 });
 
 it('a closing store keeps the watches that are outside a lock, or that a lock holder opens to clean up', async () => {
   const { clock, store } = setup();
   const ended = vi.fn();
-  consume(store.watch('orders/')).catch(ended);
-  await store.put('k', '');
-  const cleanup = new Mutex(store, 'a').run(
-    ({ signal }) => new Promise((resolve) => signal.addEventListener('abort', () => resolve(store.untilGone('k')))),
+  const watch = () => consume(store.watch('orders/')).catch(ended);
+  void watch();
+  void new Mutex(store, 'a').run(
+    ({ signal }) => new Promise((resolve) => signal.addEventListener('abort', () => resolve(watch()))),
   );
   await clock.run(1);
   void store.close();
-  await clock.run(2000);
+  await clock.run(7000);
   expect(ended).not.toHaveBeenCalled();
-  await Promise.all([store.delete('k'), clock.run(1)]);
-  await expect(cleanup).resolves.toBeUndefined();
 });
 
-it.each<[string, (store: Store) => Promise<{ release(): Promise<unknown> }>]>([
-  ['a lock', (store) => new Mutex(store, 'b').lock()],
-  ['a permit', (store) => new Semaphore(store, 'b', 1).acquire()],
-])('a lock holder that waits for %s when its store closes still gets it', async (_, take) => {
+/** Each row prepares another process, and returns a holder's wait and the other process's action that ends it. */
+it.each<[string, (store: Store, other: Store) => Promise<[() => Promise<unknown>, () => Promise<unknown>]>]>([
+  [
+    'for a lock',
+    (store, other) =>
+      new Mutex(other, 'b').lock().then((held) => [() => new Mutex(store, 'b').lock(), () => held.release()]),
+  ],
+  [
+    'for a permit',
+    (store, other) =>
+      new Semaphore(other, 'b', 1)
+        .acquire()
+        .then((held) => [() => new Semaphore(store, 'b', 1).acquire(), () => held.release()]),
+  ],
+  [
+    'in `untilGone`',
+    (store, other) => other.put('k', '').then(() => [() => store.untilGone('k'), () => other.delete('k')]),
+  ],
+  [
+    'at a barrier',
+    async (store, other) => [() => new Barrier(store, 'b', 2).wait(), () => new Barrier(other, 'b', 2).wait()],
+  ],
+])('a lock holder that waits %s when its store closes can finish', async (_, prepare) => {
   const { clock, store } = setup();
-  const [other] = await Promise.all([take(createStore(engineOf(store)!)), clock.run(1)]);
-  const inside = new Mutex(store, 'a').run(() => take(store));
+  const [[wait, release]] = await Promise.all([prepare(store, createStore(engineOf(store)!)), clock.run(1)]);
+  const inside = new Mutex(store, 'a').run(() => wait().then(() => 'finished'));
   await clock.run(1000);
   void store.close();
-  await clock.run(1000);
-  await Promise.all([other.release(), clock.run(1000)]);
-  expect(await inside).toHaveProperty('token');
+  await clock.run(3000);
+  await Promise.all([release(), clock.run(1000)]);
+  expect(await inside).toBe('finished');
 });
 
-it.each<[string, (store: Store, work: () => Promise<void>) => Promise<unknown> | unknown]>([
+describe.each<[string, (store: Store, work: () => Promise<void>) => unknown]>([
   [
     'task',
     (store, work) => {
@@ -139,9 +166,34 @@ it.each<[string, (store: Store, work: () => Promise<void>) => Promise<unknown> |
     },
   ],
   ['schedule', (store, work) => openSchedule(store, 'a', { everyMs: 1000 }, work)],
-])('a %s that closes its store does not wait for itself', async (_, start) => {
-  const { clock, store, closed } = setup();
-  void start(store, () => store.close().then(closed));
-  await clock.run(1500);
-  expect(closed).toHaveBeenCalled();
+])('a %s that closes its own store', (_, start) => {
+  it('can await the call', async () => {
+    const { clock, store, closed } = setup();
+    void start(store, () => store.close().then(closed));
+    await clock.run(1800);
+    expect(closed).toHaveBeenCalledOnce();
+    await expect(store.get('k')).rejects.toMatchObject({ code: 'closed' });
+  });
+
+  it('can still use the store if it does not await the call', async () => {
+    const { clock, store } = setup();
+    const wrote = vi.fn();
+    void start(store, async () => {
+      void store.close();
+      await new Promise<void>((resolve) => clock.after(3000, resolve));
+      wrote(await store.put('result', 'done'));
+    });
+    await clock.run(5000);
+    expect(wrote).toHaveBeenCalledOnce();
+  });
+
+  it('sees the call resolve only after other work has ended, if it returns at once', async () => {
+    const { clock, store, closed } = setup();
+    void new Mutex(store, 'b').run(() => new Promise<void>((resolve) => clock.after(5000, resolve)));
+    void start(store, async () => void store.close().then(closed));
+    await clock.run(4900);
+    expect(closed).not.toHaveBeenCalled();
+    await clock.run(200);
+    expect(closed).toHaveBeenCalledOnce();
+  });
 });

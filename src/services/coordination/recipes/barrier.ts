@@ -6,6 +6,7 @@ import { checkName } from '../checks.js';
 import { SessionLostError } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, withLockOptions, type LockOptions } from '../waits.js';
+import { runFiniteWait } from './holders.js';
 import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from './queue.js';
 
 const REVISION_PATTERN = /^\d{1,24}$/;
@@ -90,7 +91,8 @@ export class Barrier {
       const arrivals = entries.filter((entry) => entry !== gate && entry.revision > gateRevision);
       const lastArrival = arrivals.map(({ revision }) => revision).sort((a, b) => (a < b ? -1 : 1))[this.#parties - 1];
       const knownRevision = gate?.revision ?? 0n;
-      if (lastArrival === undefined) await untilChanged(store, this.#gateKey, knownRevision, { signal });
+      if (lastArrival === undefined)
+        await runFiniteWait(() => untilChanged(store, this.#gateKey, knownRevision, { signal }));
       else await this.#openGate(lastArrival, knownRevision, signal);
     }
     void ticket.release();

@@ -7,6 +7,7 @@ import { onAbort, sleep, sleepInBackground, withAnySignal } from '../../../base/
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { createStoreReporter, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
+import { holdersOf } from '../drain.js';
 import type { CoordinationStore, WatchOptions } from '../store.js';
 import { retryWatch, signalOf, type LockOptions } from '../waits.js';
 import { runSupervised, type Grant, type LockTicket } from './grant.js';
@@ -143,9 +144,16 @@ export class Election {
       if (last === undefined || leader?.token !== last?.token) yield leader;
       last = leader;
       if (leader === null) await untilAnyKeyExists(store, prefix, { signal, onError: this.#report });
-      else await store.untilGone(leader.key, { signal });
+      else await untilLeaderIsGone(store, leader.key, signal);
     }
   }
+}
+
+/** Like `untilGone`, but part of an endless watch, which a closing store may end early. */
+function untilLeaderIsGone(store: CoordinationStore, key: string, callerSignal?: AbortSignal): Promise<void> {
+  const watch = new AbortController();
+  const gone = withAnySignal([callerSignal, watch.signal], (signal) => store.untilGone(key, { signal }));
+  return gone.finally(holdersOf(store).registerWatch(watch));
 }
 
 /** Waits until there is a key with this prefix. */

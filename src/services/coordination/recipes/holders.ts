@@ -1,22 +1,32 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError } from '../../../base/core/errors.js';
 import { createAsyncStorage } from '../../../base/core/system.js';
-import { deferred, waitAtMost } from '../../../base/waiting/timeout.js';
+import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/timeout.js';
 import { CLOSE_MS } from '../../../base/waiting/work.js';
+
+/**
+ * A closing store and a callback can wait for each other: the callback may follow a watch, or await `close`. Such a
+ * callback gets this long to end by itself, before the store assumes that.
+ */
+const GRACE_MS = 750;
 
 /** The part of a held lock that a shutdown uses. */
 interface HeldLock {
   interrupt(reason: Error): void;
 }
 
-/** A running callback of the user, which a closing store waits for. */
+/** A user's function that runs under a lock. */
+interface Holder {
+  readonly lock: HeldLock;
+  /** Resolved when the store need not wait for the function any longer. */
+  readonly ended: Deferred;
+  /** The open watches that the function has started. */
+  readonly watches: Set<AbortController>;
+}
+
+/** A running callback of the user. Without a `holder`, it is the handler of a task or a schedule. */
 interface Callback {
-  /** `undefined` for a handler of background work, such as a task. */
-  readonly lock?: HeldLock;
-  /** Ends the store's wait for this callback. */
-  readonly release: () => void;
-  /** The open watches that the callback has started. */
-  readonly watches?: Set<AbortController>;
+  readonly holder?: Holder;
 }
 
 /**
@@ -28,10 +38,10 @@ const enclosingCallbacks = /* @__PURE__ */ createAsyncStorage<readonly Callback[
 const running = /* @__PURE__ */ new Map<Callback, LockHolders>();
 
 /**
- * Runs the wait for a lock or a permit. Its watches do not belong to the enclosing callback, which may still take locks
- * while the store closes.
+ * Runs a wait that has an end of its own, such as that for a permit or at a barrier. A closing store does not end its
+ * watches early, so that the enclosing function can finish its work.
  */
-export function waitForGrant<Result>(wait: () => Result): Result {
+export function runFiniteWait<Result>(wait: () => Result): Result {
   return enclosingCallbacks?.getStore() === undefined ? wait() : enclosingCallbacks.run([], wait);
 }
 
@@ -40,8 +50,7 @@ export function waitForGrant<Result>(wait: () => Result): Result {
  * sessions. It also knows which callback or handler is calling the store.
  */
 export class LockHolders {
-  /** Resolves when the store need not wait for a lock's callback any longer. */
-  readonly #holders = new Map<Callback, Promise<void>>();
+  readonly #holders = new Set<Holder>();
   #isDraining = false;
 
   get isIdle(): boolean {
@@ -57,7 +66,7 @@ export class LockHolders {
    * because the store waits only for those callbacks.
    */
   get refusesCaller(): boolean {
-    return this.#isDraining && !this.#callers().some(({ lock }) => lock !== undefined);
+    return this.#isDraining && this.#callingHolders().length === 0;
   }
 
   /**
@@ -67,20 +76,19 @@ export class LockHolders {
    */
   async run<Result>(lock: HeldLock, action: () => Result | Promise<Result>): Promise<Result> {
     if (this.refusesCaller) throw new ClosedError('the store');
-    const ended = deferred();
-    const callback = { lock, release: () => ended.resolve(), watches: new Set<AbortController>() };
-    this.#holders.set(callback, ended.promise);
+    const holder = { lock, ended: deferred(), watches: new Set<AbortController>() };
+    this.#holders.add(holder);
     try {
-      return await this.#track(callback, action);
+      return await this.#track({ holder }, action);
     } finally {
-      this.#holders.delete(callback);
-      ended.resolve();
+      this.#holders.delete(holder);
+      holder.ended.resolve();
     }
   }
 
-  /** Runs a handler of background work. Calls `release` if the handler closes the store, and so cannot be awaited. */
-  runHandler<Result>(handler: () => Result | Promise<Result>, release: () => void): Promise<Result> {
-    return this.#track({ release }, handler);
+  /** Runs the handler of a task or a schedule; see {@link unblockHandler}. */
+  runHandler<Result>(handler: () => Result | Promise<Result>): Promise<Result> {
+    return this.#track({}, handler);
   }
 
   async #track<Result>(callback: Callback, action: () => Result | Promise<Result>): Promise<Result> {
@@ -94,41 +102,56 @@ export class LockHolders {
     }
   }
 
-  /** Lets `drain` end a watch together with the lock callbacks that enclose the caller, until it is unregistered. */
+  /** Lets `drain` end a watch on which the calling lock callbacks may be waiting, until it is unregistered. */
   registerWatch(watch: AbortController): Cancel {
-    const callers = this.#callers();
-    for (const { watches } of callers) watches?.add(watch);
-    return () => callers.forEach(({ watches }) => watches?.delete(watch));
+    const holders = this.#callingHolders();
+    for (const { watches } of holders) watches.add(watch);
+    return () => holders.forEach(({ watches }) => watches.delete(watch));
   }
 
   /**
-   * Stops the store from waiting for the callbacks that call this method. If such a callback is itself closing the
+   * Stops `drain` from waiting for the lock callback that calls this method. If that callback is itself closing the
    * store, each would wait for the other.
    */
   exemptCaller(): void {
-    for (const { release } of this.#callers()) release();
+    for (const { ended } of this.#callingHolders()) ended.resolve();
   }
 
   /**
-   * Waits for the lock callbacks until the deadline, and then for another `CLOSE_MS`. Before each wait it aborts their
-   * signals and their watches, because a callback that waits for either to end would otherwise never return.
+   * Returns the promise that a caller of `close` gets. The store waits for a calling handler, so that its result is
+   * stored. If that handler is still running after `GRACE_MS`, it may be awaiting this promise, which then resolves.
+   */
+  unblockHandler(clock: Clock, closing: Promise<void>): Promise<void> {
+    const handlers = this.#callers().filter(({ holder }) => holder === undefined);
+    if (handlers.length === 0) return closing;
+    return waitAtMost({ clock, timeoutMs: GRACE_MS }, closing).then(() =>
+      handlers.some((handler) => running.has(handler)) ? undefined : closing,
+    );
+  }
+
+  /**
+   * Waits for the lock callbacks until the deadline, and then for another `CLOSE_MS`. Before each wait it aborts the
+   * signals of their locks, because a callback that runs until its signal aborts would otherwise never end. The same
+   * holds for the watches that are open at that time.
    */
   async drain(clock: Clock, deadline: number): Promise<void> {
     this.#isDraining = true;
     if (this.isIdle) return;
-    const ended = Promise.all(this.#holders.values());
+    const ended = Promise.all(Array.from(this.#holders, (holder) => holder.ended.promise));
     for (const timeoutMs of [Math.max(deadline - clock.now(), 0), CLOSE_MS]) {
-      for (const { lock, watches = [] } of this.#holders.keys()) {
-        const [reason, openWatches] = [new ClosedError('the store'), [...watches]];
-        lock?.interrupt(reason);
-        for (const watch of openWatches) watch.abort(reason);
-      }
-      await waitAtMost({ clock, timeoutMs }, ended);
+      const watches = [...this.#holders].flatMap((holder) => [...holder.watches]);
+      for (const { lock } of this.#holders) lock.interrupt(new ClosedError('the store'));
+      const cancel = clock.after(GRACE_MS, () => watches.forEach((watch) => watch.abort(new ClosedError('the store'))));
+      await waitAtMost({ clock, timeoutMs }, ended).finally(cancel);
     }
   }
 
   /** Returns the running callbacks of this store that enclose the calling code. */
   #callers(): readonly Callback[] {
     return enclosingCallbacks?.getStore()?.filter((callback) => running.get(callback) === this) ?? [];
+  }
+
+  #callingHolders(): readonly Holder[] {
+    return this.#callers().flatMap(({ holder }) => holder ?? []);
   }
 }

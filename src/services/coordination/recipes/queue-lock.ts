@@ -10,7 +10,6 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Entry } from '../entry.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
-import { waitForGrant } from './holders.js';
 import { runSupervised, unlessClosing, type Grant } from './grant.js';
 import { readTicketRevision, type QueueTicket } from './queue-ticket.js';
 import type { TicketKind, Queue, QueuePosition } from './queue.js';
@@ -147,7 +146,7 @@ export class QueueLock {
     for (let blocker = first; blocker !== null; blocker = await retryCall(store, signal, findBlocker)) {
       const cancel = after(store.clock, NESTED_READ_WARNING_MS, () => void this.#warnOfOwnReader(position));
       try {
-        await waitForGrant(() => store.untilGone(blocker.key, { signal }));
+        await store.untilGone(blocker.key, { signal });
       } finally {
         cancel();
       }

@@ -4,7 +4,7 @@ import { checkName } from '../checks.js';
 import { SessionLostError } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, retryWhenLost, signalOf, withLockOptions, type LockOptions } from '../waits.js';
-import { waitForGrant } from './holders.js';
+import { runFiniteWait } from './holders.js';
 import { runSupervised, unlessClosing, type Grant } from './grant.js';
 import { PermitWaiters } from './permit-waiters.js';
 import { lockInternals, QueueLock } from './queue-lock.js';
@@ -152,7 +152,7 @@ export class Semaphore {
       await Promise.all(writes);
       if (await grantFree()) return true;
       if (!waits) return false;
-      return await waitForGrant(async () => {
+      return await runFiniteWait(async () => {
         for await (const event of this.#store.watch(this.#permits.prefix, { signal })) {
           if (event.type !== 'put' && (await grantFree())) return true;
         }

@@ -1,7 +1,7 @@
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, pickOptions } from '../../../base/core/options.js';
 import { createWarnOnce, type Report } from '../../../base/core/report.js';
-import { deferred, retryForever, withAnySignal, type Deferred } from '../../../base/waiting/index.js';
+import { retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { Attempt, checkMaxStuck, drain, Runner } from '../../../base/waiting/runner.js';
 import { addWork } from '../../../base/waiting/work.js';
 import { nullOnError } from '../../../io/client/errors.js';
@@ -90,8 +90,7 @@ export class SlotRuns {
   readonly #drainMs: number;
   readonly #reportStore: Report;
   readonly #reportRun: Report<[{ readonly slot: number }]>;
-  /** Each resolves when its run has ended, or is itself closing the store. */
-  readonly #pendingSlots = new Map<number, Deferred>();
+  readonly #pendingSlots = new Map<number, Promise<void>>();
   /** The three stages of `close`, in order: start no more runs, abort the handlers, abandon pending writes. */
   readonly #draining = new AbortController();
   readonly #stopping = new AbortController();
@@ -129,9 +128,8 @@ export class SlotRuns {
   runOpenSlots({ definition, open }: ScheduleRecord): void {
     for (const [slot] of definition.overlap === 'allow' ? open : open.slice(0, 1)) {
       if (this.#pendingSlots.has(slot) || this.#draining.signal.aborted) continue;
-      const pending = deferred();
+      const pending = this.#lockAndRun(slot).finally(() => this.#pendingSlots.delete(slot));
       this.#pendingSlots.set(slot, pending);
-      void this.#lockAndRun(slot).finally(() => (this.#pendingSlots.delete(slot), pending.resolve()));
     }
   }
 
@@ -143,8 +141,7 @@ export class SlotRuns {
     const { clock } = this.#store;
     const closed = new ClosedError('the schedule', { outcome: 'unknown' });
     this.#draining.abort(closed);
-    const ended = Promise.all(Array.from(this.#pendingSlots.values(), ({ promise }) => promise));
-    await drain(clock, this.#drainMs, ended, () => this.#stopping.abort(closed));
+    await drain(clock, this.#drainMs, Promise.all(this.#pendingSlots.values()), () => this.#stopping.abort(closed));
     this.#ended.abort(closed);
     this.#release();
   }
@@ -200,8 +197,7 @@ export class SlotRuns {
     };
     const run = new Attempt();
     const slotRun = run.addSignalTo({ slot, input, attempt, token: grant.token });
-    const handle = (): Promise<unknown> =>
-      holdersOf(this.#store).runHandler(() => this.#handler(slotRun), this.#pendingSlots.get(slot)!.resolve);
+    const handle = (): Promise<unknown> => holdersOf(this.#store).runHandler(() => this.#handler(slotRun));
     grant.requireHeld();
     if (this.#draining.signal.aborted) return false;
     try {

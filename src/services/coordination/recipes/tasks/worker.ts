@@ -7,7 +7,6 @@ import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import type { Report, WarnOnce } from '../../../../base/core/report.js';
 import {
   backOffMs,
-  deferred,
   onAbort,
   sleepInBackground,
   retryForever,
@@ -276,9 +275,7 @@ export class TaskWorker {
       if (claimed.status === 'rejected' || claimed.value === null) continue;
       this.#freeSlots--;
       this.#idleReads = 0;
-      const awaited = deferred();
-      void this.#track(awaited.promise);
-      void this.#run(claimed.value, ready[index]!.reminder, identity, awaited.resolve).finally(awaited.resolve);
+      void this.#track(this.#run(claimed.value, ready[index]!.reminder, identity));
     }
     for (const claimed of claims) if (claimed.status === 'rejected') throw claimed.reason;
   }
@@ -288,8 +285,7 @@ export class TaskWorker {
     this.#slotFreed.wake();
   }
 
-  /** @param release - ends a drain's wait for this task */
-  async #run(claimed: StoredTask, reminder: Reminder, identity: WorkerIdentity, release: () => void): Promise<void> {
+  async #run(claimed: StoredTask, reminder: Reminder, identity: WorkerIdentity): Promise<void> {
     const { table, rules, stop, report } = this.#options;
     const { ended: workerEnded } = identity;
     const postponedReminder = table
@@ -298,7 +294,7 @@ export class TaskWorker {
     const task = new RunningTask(table, rules, claimed, identity, stop);
     let handlerSucceeded = false;
     try {
-      const result = (await this.#runHandler(task, release)) ?? null;
+      const result = (await this.#runHandler(task)) ?? null;
       handlerSucceeded = true;
       toJson('the result', result, table.owner);
       const stored = await task.flushCheckpoints();
@@ -332,10 +328,10 @@ export class TaskWorker {
    * Runs the handler. Only a timeout fails the attempt. If the task's signal aborts for another reason, the store
    * decides whether the result counts.
    */
-  #runHandler(task: RunningTask, release: () => void): Promise<unknown> {
+  #runHandler(task: RunningTask): Promise<unknown> {
     return this.#runner.run({ what: `the task ${task.id}`, stuckWaitMs: 0 }, ({ signal }) => {
       onAbort(signal, () => task.abort(signal.reason));
-      return holdersOf(this.#options.table.store).runHandler(() => this.#options.handler(task), release);
+      return holdersOf(this.#options.table.store).runHandler(() => this.#options.handler(task));
     });
   }
 
