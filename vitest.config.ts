@@ -12,7 +12,13 @@ const needsVite = !process.argv.includes('run') || process.argv.some((argument) 
 // Short tests spend a quarter of their time in V8's optimizer, on code that soon stops running. Only Node.js 20 has this flag.
 const lateOptimizing = process.version.startsWith('v20.') ? ['--interrupt-budget=1000000'] : [];
 // Workers allocate fast, and all cores are busy. A larger heap and no helper threads save a tenth of the CPU time.
-const lessCollecting = ['--min-semi-space-size=32', '--max-semi-space-size=64', '--initial-old-space-size=512', '--single-threaded-gc', '--no-flush-bytecode'];
+const lessCollecting = [
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=64',
+  '--initial-old-space-size=512',
+  '--single-threaded-gc',
+  '--no-flush-bytecode',
+];
 // Node.js reads these certificates at each start. Tests start many processes, and bring their own certificates.
 if (!suites.includes('long')) delete process.env['NODE_EXTRA_CA_CERTS'];
 

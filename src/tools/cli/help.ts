@@ -17,7 +17,7 @@ const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member 
       --max-keys NUMBER       with --group streams: the key limit across all versioned streams; default 1000000
       --http-port PORT        serves the status page, /livez, /readyz and /metrics, on loopback
       --http-host ADDRESS     serves them on this address, such as 0.0.0.0; needs --token-file
-      --payloads dead|none    limits the inputs and results on the page to those of dead work, or shows none
+      --payloads WHOSE        whose inputs and results the page shows: all (the default with a token), dead or none
       --etcd-port PORT        also serves etcd clients, over gRPC and JSON, on loopback
       --etcd-host ADDRESS     serves them on this address, such as 0.0.0.0; needs --token-file or --etcd-ca-file
       --etcd-url URL          the URL that this member advertises to etcd clients, such as https://a.example:2379

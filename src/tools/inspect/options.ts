@@ -28,7 +28,7 @@ export interface InspectOptions extends ReportOptions {
   /**
    * Whose payloads the page and its JSON routes show: the inputs and results of jobs, sagas and their steps, and the data
    * and headers of records. `'dead'` shows only those of dead jobs and dead letters. `'all'` needs a `token`. Ids, keys,
-   * progress and error messages are always shown.
+   * progress and errors are always shown.
    *
    * @defaultValue `'all'` with a `token`, otherwise `'dead'`
    */

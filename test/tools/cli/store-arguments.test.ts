@@ -67,7 +67,8 @@ it.each([
   [`${START} --allow-host x`, 'need --http-port or --etcd-port'],
   [`${START} --http-host x`, '--http-host needs --http-port'],
   [`${START} --payloads none`, '--payloads needs --http-port'],
-  [`${START} --http-port 80 --payloads some`, 'must be dead or none'],
+  [`${START} --http-port 80 --payloads some`, 'must be all, dead or none'],
+  [`${START} --http-port 80 --payloads all`, 'needs --token-file'],
 ])('quorate %s is a usage error', (line, message) => {
   expect(() => parseStoreCommand(line.split(' '), { QUORATE_MEMBERS: 'a=a:1' })).toThrow(message);
 });

@@ -3,6 +3,7 @@ import type { StatefulSetOptions } from '../../../replication/state/node/statefu
 import { GROUP as APP } from '../../../services/app/embedded/state.js';
 import { GROUP as JOBS } from '../../../services/jobs/embedded/replica.js';
 import { GROUP as STREAMS, MAX_KEYS_LIMIT } from '../../../services/stream/embedded/replica.js';
+import type { ShownPayloads } from '../../inspect/options.js';
 import { parseJournalKeys, KEY_OPTIONS, type JournalKeys } from '../journal-keys.js';
 import { parseNumberOption, parseOptions, quoteArg, usageError } from '../shell.js';
 import { parseMember, STORE_OPTIONS, resolveStoreChoice, type StoreChoice } from './choice.js';
@@ -65,7 +66,7 @@ export interface StartCommand {
   readonly etcdPort: number | null;
   readonly etcd: EtcdAccess;
   /** The address for the status page, health probes and metrics. */
-  readonly http: { readonly port: number; readonly host: string; readonly payloads?: 'dead' | 'none' } | null;
+  readonly http: { readonly port: number; readonly host: string; readonly payloads?: ShownPayloads } | null;
   /** The host names that clients may use for the status page and the etcd gateway. */
   readonly hosts: readonly string[];
   readonly tokenFile: string | null;
@@ -235,8 +236,9 @@ function parseHttpOptions({
     if ((host ?? payloads) === undefined) return null;
     throw usageError(`${host === undefined ? '--payloads' : '--http-host'} needs --http-port`);
   }
-  if (payloads !== undefined && payloads !== 'dead' && payloads !== 'none')
-    throw usageError(`--payloads is ${quoteArg(payloads)}; it must be dead or none`);
+  if (payloads !== undefined && payloads !== 'all' && payloads !== 'dead' && payloads !== 'none')
+    throw usageError(`--payloads is ${quoteArg(payloads)}; it must be all, dead or none`);
+  if (payloads === 'all' && tokenFile === undefined) throw usageError('--payloads all needs --token-file');
   if (host !== undefined && tokenFile === undefined)
     throw usageError(
       '--http-host needs --token-file, with 16 or more random characters, since other machines may reach the page',
