@@ -5,6 +5,7 @@ import { INITIAL, World, type Deployment, type Instance } from './deployment.js'
 const HOUR_MS = 3_600_000;
 /** The quick runs stop after eight days, when retention periods of a week have passed. */
 const MONTH_DAYS = budget(8, 30);
+const PARTITION_HOURS = budget(2, 6);
 const [a, b, c] = INITIAL as [Instance, Instance, Instance];
 
 /** Does one unit of work per simulated second. */
@@ -58,7 +59,7 @@ const SCENARIOS = {
     world.isolated.add(a.id);
     for (const instance of [a, b]) {
       await runLoad(deployment, world, 30);
-      await world.clock.run(3 * HOUR_MS);
+      await world.clock.run((PARTITION_HOURS / 2) * HOUR_MS);
       await deployment.crash(instance.id);
       await deployment.start(instance);
     }
