@@ -13,11 +13,14 @@ const SHARED = [
   'test/support/loader/hooks.js',
 ];
 
-const IMPORT = /^(?:import|export) (?!type )(?:[^';]*? from )?'([^']+)'|\bimport\('([^']+)'\)/gm;
+const IMPORT = /^(?:import|export) (?!type )(?:([^';]*?) from )?'([^']+)'|\bimport\('([^']+)'\)/gm;
 
 /** Test code that reads files, starts processes or computes an import can depend on files that it does not import. */
 const HIDDEN_INPUT =
   /\b(readFile|readdir|glob|createRequire)(Sync)?\(|'(node:(child_process|worker_threads|cluster)|esbuild|typescript)'|\bimport\([^']/;
+
+/** Marks a dependency on a file, but not on all that the file imports. */
+const ONLY_ITSELF = '#itself';
 
 const sources = new Map(entries.map(({ name, source }) => [name, source]));
 
@@ -26,12 +29,25 @@ export type ReadFile = (path: string) => string | undefined;
 
 const readProjectFile: ReadFile = (path) => (existsSync(path) ? readFileSync(path, 'utf8') : undefined);
 
-/** The files that a module imports. `x.js` stands for `x.ts` too, and the file may have been deleted. */
-function importsOf(file: string, text: string): string[] {
-  return Array.from(text.matchAll(IMPORT), (match) => (match[1] ?? match[2])!).flatMap((specifier) => {
-    if (!specifier.startsWith('.')) return sources.get(specifier) ?? [];
-    const path = posix.join(posix.dirname(file), specifier);
-    return [path, path.replace(/\.js$/, '.ts')];
+/** The names in the braces of an import or export, on one side of each `as`. `undefined` stands for all names. */
+function namesIn(clause: string | undefined, side: 0 | -1): string[] | undefined {
+  const list = /^\{([^]*)\}$/.exec(clause ?? '')?.[1];
+  return list?.split(',').map((item) => item.trim().split(' as ').at(side)!);
+}
+
+/**
+ * The files that a module imports. `x.js` stands for `x.ts` too, and the file may have been deleted.
+ *
+ * @param wanted - set for a file of `src/entries`, which only re-exports: the names that its importer uses
+ */
+function importsOf(file: string, read: ReadFile, wanted?: readonly string[]): string[] {
+  return Array.from((read(file) ?? '').matchAll(IMPORT)).flatMap(([, clause, specifier = '', dynamic = specifier]) => {
+    if (wanted !== undefined && namesIn(clause, -1)?.some((name) => wanted.includes(name)) === false) return [];
+    const path = dynamic.startsWith('.') ? posix.join(posix.dirname(file), dynamic) : sources.get(dynamic);
+    if (path === undefined) return [];
+    const [source, names] = [path.replace(/\.js$/, '.ts'), namesIn(clause, 0)];
+    if (names === undefined || !source.startsWith('src/entries/')) return [path, source];
+    return [`${source}${ONLY_ITSELF}`, ...importsOf(source, read, names)];
   });
 }
 
@@ -41,16 +57,18 @@ export function affectedTests(tests: readonly string[], changed: readonly string
   const importers = new Map<string, string[]>([...SHARED, ...tests].map((file) => [file, []]));
   const withHiddenInput: string[] = [];
   for (const file of importers.keys()) {
-    const text = read(file) ?? '';
-    if (!file.startsWith('src/') && HIDDEN_INPUT.test(text)) withHiddenInput.push(file);
-    for (const path of importsOf(file, text)) importers.set(path, [...(importers.get(path) ?? []), file]);
+    if (!file.startsWith('src/') && HIDDEN_INPUT.test(read(file) ?? '')) withHiddenInput.push(file);
+    for (const path of importsOf(file, read)) importers.set(path, [...(importers.get(path) ?? []), file]);
   }
   const withImporters = (files: readonly string[]): Set<string> => {
     const found = new Set(files);
     for (const file of found) for (const importer of importers.get(file) ?? []) found.add(importer);
     return found;
   };
-  const [affected, unknown] = [withImporters(changed), withImporters(withHiddenInput)];
+  const [affected, unknown] = [
+    withImporters(changed.flatMap((file) => [file, file + ONLY_ITSELF])),
+    withImporters(withHiddenInput),
+  ];
   if (SHARED.some((file) => affected.has(file))) return [...tests];
   return tests.filter((test) => affected.has(test) || unknown.has(test));
 }

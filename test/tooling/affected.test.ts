@@ -2,11 +2,12 @@ import { expect, it } from 'vitest';
 import { affectedTests } from '../support/affected.js';
 
 const FILES: Record<string, string> = {
-  'src/entries/raft.ts': "export { Node } from '../raft/node.js';\nexport type { Options } from '../raft/options.js';",
+  'src/entries/raft.ts':
+    "export { Node } from '../raft/node.js';\nexport { Other } from '../raft/other.js';\nexport type { Options } from '../raft/options.js';",
   'src/raft/node.ts': "import {\n  a,\n  type B,\n} from './log.js';\nconst late = () => import('./late.js');",
   'src/raft/log.ts': "import './node.js';\nreadFileSync(path);",
   'test/support/setup.ts': "import { seed } from '../../src/random.js';\nreadFileSync(path);",
-  'test/raft.test.ts': "import { Node } from 'quorate/raft';",
+  'test/raft.test.ts': "import { Node as RaftNode } from 'quorate/raft';",
   'test/ring.test.ts': "import { Ring } from '../src/ring.js';",
   'test/cli.test.ts': "import { run } from './run.js';",
   'test/run.ts': "import { spawn } from 'node:child_process';",
@@ -19,6 +20,8 @@ it.each([
   ['a deleted source', ['src/ring.ts'], 'ring cli'],
   ['a test file', ['test/ring.test.ts'], 'ring cli'],
   ['a source of which only types are imported', ['src/raft/options.ts'], 'cli'],
+  ['an entry point', ['src/entries/raft.ts'], 'raft cli'],
+  ['an export of an entry point that no test imports', ['src/raft/other.ts'], 'cli'],
   ['a guide', ['docs/guide/raft.md'], 'cli'],
   ['a source that the setup imports', ['src/random.ts'], 'raft ring cli'],
   ['the lockfile', ['package-lock.json'], 'raft ring cli'],
