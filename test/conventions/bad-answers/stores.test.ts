@@ -333,3 +333,17 @@ describe.each(Object.entries(STORE_FAILURES))('during %s that affects only reads
     expect([codes, (await writer.list('services/')).entries.length]).toEqual([['not-found'], 1]);
   });
 });
+
+it('a Consul session is lost if a proxy answers its renewals with an empty 200', async () => {
+  const time = new VirtualTime();
+  const fetch = async (url: string) =>
+    url.includes('/renew/')
+      ? new Response('')
+      : url.includes('/kv/')
+        ? consulReply(url, 0)
+        : Response.json({ ID: 's' });
+  await using store = await connectConsul({ endpoints: 'a.invalid', fetch, clock: time.clock, onError() {} });
+  const { signal } = await store.openSession({ ttlMs: 10_000 });
+  await time.until(() => signal.aborted || time.clock.now() > 20_000);
+  expect(signal.reason).toMatchObject({ code: 'session-lost' });
+});

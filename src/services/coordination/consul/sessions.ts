@@ -63,7 +63,11 @@ export class ConsulSessions {
       (await nullOnError('unauthorized', this.#createOnNode(create, signal))) ?? (await this.#createOnAgent(create));
     this.cluster = (await nullOnError('unauthorized', this.#readCluster(signal))) ?? undefined;
     const renew = (renewSignal: AbortSignal): Promise<boolean> => {
-      const decode = (_: unknown, { status }: Response): boolean => status === 200;
+      const decode = (answer: unknown, { status }: Response): boolean => {
+        // An empty 200 from a proxy must not count as a renewal: the session would expire unnoticed.
+        if (status === 200 && answer === null) throw new TypeError('the response is empty');
+        return status === 200;
+      };
       return client.request({
         path: `session/renew/${id}`,
         body: {},
