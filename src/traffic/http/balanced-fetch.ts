@@ -12,7 +12,7 @@ import { Deadlines, holdProcess, unlessAborted, withTimeout } from '../../base/w
 import { cookieKey, headerKey, type HttpRequest } from '../balancer/keys/http-request.js';
 import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.js';
 import type { HealthCheck } from '../health/health-checks.js';
-import { ERROR_RESPONSE } from './response-times.js';
+import { isRefusal, REFUSAL } from './response-times.js';
 import { ResponseWatcher, discard, FetchAttempt } from './response-watcher.js';
 import { HttpAttempts, isRepeatable } from './attempts.js';
 import { callTimeouts, ERROR_FIELD, isFailure } from './failed-calls.js';
@@ -147,9 +147,9 @@ export class BalancedFetch implements AsyncDisposable {
         const remainingMs = attempts?.remainingMs ?? pool.initialTimeLeft(deadline, timeoutMs);
         const response = await this.#send(attempt, request, remainingMs);
         if (response.redirected && !attempt.isRedirected) this.#warnOfRedirect(request);
+        if (response.redirected || isRefusal(response.status)) attempt.refusal = REFUSAL;
         if (response.status < 400) return this.#responses.watch(response, attempt);
         const errorField = response.headers.get(ERROR_FIELD);
-        attempt.errorResult = ERROR_RESPONSE;
         // Release the server now, because callers often leave error bodies unread.
         if (isFailure(response.status, errorField)) attempt.lease.done(FAILED);
         attempts ??= new HttpAttempts(pool, request, deadline, attempt.lease);

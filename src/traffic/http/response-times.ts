@@ -28,15 +28,26 @@ const SLOW_MARGIN_MS = 50;
 const EXPIRY_FACTOR = 10;
 
 /**
- * The result of a response with an error status that is not the server's failure, such as 404. Its duration is not
- * compared, because a misconfigured server refuses requests very fast. Other balancers see an ordinary success.
+ * The result of a response that is neither the server's failure nor the requested content, such as a 404 or a redirect.
+ * Other balancers see an ordinary success.
  */
-export const ERROR_RESPONSE: RequestResult = { failed: false, aborted: false };
+export const REFUSAL: RequestResult = { failed: false, aborted: false };
+
+/** Whether a status that is not a failure counts as a {@link REFUSAL}. */
+export const isRefusal = (status: number): boolean => status >= 300 && status !== 304;
+
+/**
+ * A misconfigured server refuses requests very fast. So it does not count as faster than another server if its share of
+ * refusals is this much higher.
+ */
+const REFUSAL_MARGIN = 0.25;
 
 interface History {
   /** The durations of the last successful requests, oldest first. */
   readonly durationsMs: number[];
   lastMs?: number;
+  /** A moving average of the share of responses that are refusals. */
+  refusals?: number;
   /** The duration that three quarters of those requests did not exceed. */
   usualMs: number;
   /** The duration that at least `SLOW_SAMPLES` of those requests reached. */
@@ -72,11 +83,10 @@ export class ResponseTimes {
   isFarSlower(member: Member, other: Member): boolean {
     const history = this.#histories.get(member);
     if (history === undefined || history.slowMs <= SLOW_MARGIN_MS) return false;
+    const faster = this.#histories.get(other);
+    if (faster === undefined || (faster.refusals ?? 0) > (history.refusals ?? 0) + REFUSAL_MARGIN) return false;
     const factor = Math.min(Math.max(member.weight / other.weight, SLOW_FACTOR.min), SLOW_FACTOR.max);
-    return (
-      history.slowMs > factor * (this.#histories.get(other)?.usualMs ?? Infinity) + SLOW_MARGIN_MS &&
-      !hasExpired(history, this.#clock.now())
-    );
+    return history.slowMs > factor * faster.usualMs + SLOW_MARGIN_MS && !hasExpired(history, this.#clock.now());
   }
 
   /** Wraps the lease of a new request, to record its duration if it succeeds. */
@@ -92,7 +102,9 @@ export class ResponseTimes {
       if (result?.failed === true || result?.aborted === true) return;
       history.progressAt = this.#clock.now();
       this.#lastMs = history.lastMs = history.progressAt - startedAt;
-      if (result !== ERROR_RESPONSE) addDuration(history, this.#lastMs);
+      const refusal = Number(result === REFUSAL);
+      history.refusals = (refusal + (WINDOW - 1) * (history.refusals ?? refusal)) / WINDOW;
+      addDuration(history, this.#lastMs);
     });
   }
 }

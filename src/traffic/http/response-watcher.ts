@@ -36,8 +36,8 @@ export class FetchAttempt {
   readonly controller = new AbortController();
   /** Whether the caller has started reading the body. */
   isRead = false;
-  /** The result for the balancer, if the response has an error status. */
-  errorResult: RequestResult | undefined;
+  /** The result for the balancer, if the response is a refusal. */
+  refusal: RequestResult | undefined;
   /** Whether the server is known to have answered with a redirect. */
   isRedirected = false;
   /** Whether there was just one redirect, and it repeated the same request at another URL, as 307 does. */
@@ -80,7 +80,7 @@ export class FetchAttempt {
     this.unlinkSignal();
     this.lease.done(
       failure === undefined
-        ? (this.errorResult ?? ANSWERED)
+        ? (this.refusal ?? ANSWERED)
         : this.isCutShortByQueue
           ? ABORTED
           : resultOf(failure.error, this.#signal, true),
@@ -143,7 +143,7 @@ export class ResponseWatcher {
   #expire(attempt: FetchAttempt): void {
     this.stopUnreadTimer(attempt);
     if (!attempt.isRead) attempt.unlinkSignal();
-    attempt.lease.done(attempt.errorResult);
+    attempt.lease.done(attempt.refusal);
   }
 
   /** Stops waiting for unread bodies. */

@@ -94,15 +94,14 @@ it('a server loses its share if it is slow, although a twentieth of the requests
   expect(shareIn(60_000)).toBeLessThan(10);
 });
 
-it.each([
-  ['read', 'no such page'],
-  ['absent', null],
-])('a canary keeps its share if it answers 404 at once, with a body that is %s', async (_, body) => {
+/** Four callers send 400 requests to a main server of weight 95 and a canary of weight 5. Returns the canary's count. */
+async function countAtCanary(respond: (isCanary: boolean, count: number) => [ms: number, response: Response]) {
   const clock = new VirtualClock();
-  let [sent, refused] = [0, 0];
+  let [sent, count] = [0, 0];
   const fetch = (url: unknown): Promise<Response> => {
-    const [ms, status] = String(url).includes('canary') ? [2, 404] : [200, 200];
-    return new Promise((resolve) => clock.after(ms, () => resolve(new Response(body, { status }))));
+    const isCanary = String(url).includes('canary');
+    const [ms, response] = respond(isCanary, isCanary ? ++count : count);
+    return new Promise((resolve) => clock.after(ms, () => resolve(response)));
   };
   const servers = [
     { url: 'main.test', weight: 95 },
@@ -110,12 +109,31 @@ it.each([
   ];
   await using api = balancedFetch({ servers, fetch, clock });
   const call = async (): Promise<void> => {
-    while (sent++ < 200) {
-      const response = await api.fetch('/');
-      await response.text();
-      refused += Number(!response.ok);
-    }
+    while (sent++ < 400) await (await api.fetch('/', { redirect: 'manual' })).text();
   };
   await drive(clock, Promise.all([call(), call(), call(), call()]));
-  expect(refused).toBe(10);
+  return count;
+}
+
+it.each<[string, (count: number) => Response]>([
+  ['a 404', () => new Response('no such page', { status: 404 })],
+  ['a 404 without a body', () => new Response(null, { status: 404 })],
+  ['a redirect', () => new Response(null, { status: 302 })],
+  ['a 401 for all but a public route', (count) => new Response('', { status: count % 7 === 0 ? 200 : 401 })],
+])('a canary keeps its share if it answers at once with %s', async (_, refuse) => {
+  expect(await countAtCanary((isCanary, count) => (isCanary ? [2, refuse(count)] : [200, new Response('ok')]))).toBe(
+    20,
+  );
+});
+
+it.each([
+  [429, 200],
+  [404, 404],
+  [200, 304],
+])('a slow server that answers %i loses its share to a fast server that answers %i', async (slow, fast) => {
+  const count = await countAtCanary((isCanary) => [
+    isCanary ? 20 : 2000,
+    new Response(null, { status: isCanary ? fast : slow }),
+  ]);
+  expect(count).toBeGreaterThan(200);
 });

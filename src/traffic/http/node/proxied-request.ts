@@ -3,7 +3,7 @@ import { TimeoutError } from '../../../base/core/errors.js';
 import { isResourceExhausted } from '../../../base/core/reason.js';
 import type { RequestResult } from '../../balancer/balancer.js';
 import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.js';
-import { ERROR_RESPONSE } from '../response-times.js';
+import { isRefusal, REFUSAL } from '../response-times.js';
 import type { CookiePick } from '../../balancer/layers/sessions/cookie-sessions.js';
 import { HttpAttempts, isRepeatable, type RetryableRequest } from '../attempts.js';
 import { ERROR_FIELD, isFailure } from '../failed-calls.js';
@@ -184,12 +184,13 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
 
   /** Classifies a response, and retries on another server if appropriate. Returns whether it retried. */
   protected retryIfNeeded(head: ResponseHead): boolean {
+    this.result = isRefusal(head.status) ? REFUSAL : ANSWERED;
     if (head.status < 400) return false;
     const lease = this.lease!;
     const { status, fields } = head;
     const index = fields.findIndex((name, i) => i % 2 === 0 && name.toLowerCase() === ERROR_FIELD);
     const errorField = index === -1 ? undefined : fields[index + 1];
-    const result = isFailure(status, errorField) ? FAILED : ERROR_RESPONSE;
+    const result = isFailure(status, errorField) ? FAILED : REFUSAL;
     const next = this.attempts.afterAnswer(lease, status, errorField);
     if (next === undefined) {
       this.result = result;
