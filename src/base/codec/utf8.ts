@@ -14,8 +14,8 @@ export const MIN_NATIVE_BYTES = 24;
  * strings.
  */
 const MAX_SURROGATE_CHARS = 50;
-/** The maximum encoded size of a string whose lone surrogates are preserved. */
-const MAX_SURROGATE_BYTES = 3 * MAX_SURROGATE_CHARS;
+/** The maximum encoded size of a string whose lone surrogates are preserved: three bytes for each character. */
+const MAX_SURROGATE_BYTES = 150;
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 

@@ -14,7 +14,7 @@ const FALLBACK_JUMP = 1e12;
 const EPOCH_MS = 1_577_836_800_000;
 
 /** The year 2162. A later time is treated as a clock error, since it would exhaust the safe integers. */
-const MAX_MICROSECONDS = 2 ** 52;
+const MAX_MICROSECONDS = 0x10_0000_0000_0000;
 
 /**
  * The index at which a restored log continues. It is derived from the wall clock, so it also exceeds all indexes used
