@@ -62,8 +62,8 @@ export function groupOf(file: string): string {
   if (/\/(fake-timers|lost-timers|gossip-identity-probes|platform-stream|transport\/silence\.system)\.test/.test(file))
     return `, ${basename(file, '.test.ts')}`;
   // Guide tests fail on any warning, even from another file's client that is still retrying a stopped server.
-  if (isGuideTest(file)) return ', guides';
+  if (suiteOfFile(file) !== 'quick') return isGuideTest(file) ? ', guides' : '';
   // A worker slows down as it loads more code, so each large family gets new ones.
   const family = /^test\/(replication|services|traffic)\//.exec(file)?.[1];
-  return family === undefined || suiteOfFile(file) !== 'quick' ? '' : `, ${family}`;
+  return family === undefined ? '' : `, ${family}`;
 }
