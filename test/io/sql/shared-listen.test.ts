@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events';
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { listenerOf } from '../../../src/io/sql/listen.js';
+import { SharedListener, type Listen } from '../../../src/io/sql/shared-listen.js';
 
 /** A mock pool of `pg`, and a function that listens on it as a separate part would. */
 function setUp() {
@@ -72,4 +73,40 @@ it('a connection is replaced if it does not answer a new listener', async () => 
   const [reason] = await Promise.all([listen('b').catch((error: unknown) => error), clock.run(31_000)]);
   await listen('b');
   expect([reason, heard, clients.length]).toMatchObject([{ code: 'timeout' }, ['a ended'], 2]);
+});
+
+it('a late failure to listen on a lost connection does not close the next connection', async () => {
+  const { clock, clients, heard, listen } = setUp();
+  await listen('a');
+  clients[0]!.query = () => new Promise(() => {});
+  const late = listen('b').catch((error: unknown) => error);
+  clients[0]!.emit('error');
+  await listen('c');
+  await clock.run(31_000);
+  expect([await late, heard]).toMatchObject([{ code: 'timeout' }, ['a ended', 'b ended']]);
+  expect(clients[1]!.end).not.toHaveBeenCalled();
+});
+
+it('the last listener stops without an error if its connection fails to close', async () => {
+  const { clients, listen } = setUp();
+  const stop = await listen('a');
+  clients[0]!.end.mockRejectedValue(new Error('gone'));
+  await expect(stop()).resolves.toBeUndefined();
+});
+
+it('a connection of `pg` runs one statement at a time', async () => {
+  const { clock, clients, listen } = setUp();
+  await listen('a');
+  const sentAt: number[] = [];
+  clients[0]!.query = () => (sentAt.push(clock.now()), new Promise<void>((resolve) => clock.after(10, resolve)));
+  await Promise.all([listen('b'), listen('c'), listen('d'), clock.run(100)]);
+  expect(sentAt).toEqual([0, 10, 20]);
+});
+
+it('a connection that the driver has restored stays open, and tells its listener of the gap', async () => {
+  const connection = { listen: vi.fn<Listen>(async () => async () => {}), close: vi.fn(async () => {}) };
+  const onEnd = vi.fn();
+  await new SharedListener(() => connection, new VirtualClock()).listen('a', () => {}, onEnd);
+  connection.listen.mock.lastCall![2](true);
+  expect([onEnd.mock.calls, connection.close.mock.calls]).toEqual([[[true]], []]);
 });

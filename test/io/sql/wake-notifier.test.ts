@@ -97,3 +97,16 @@ it('watchers are woken once and keep listening when the driver reconnects by its
   sender.announce('b');
   expect(await wokenIn(2000)).toBe('b');
 });
+
+it('a wake notifier reports its LISTEN connection as broken after a lost probe, but not when it closes', async () => {
+  const { sender, wokenIn, cancels, listen } = setUp();
+  for (const cancel of cancels) cancel();
+  await wokenIn(100);
+  const stop = vi.fn(async (_isBroken?: boolean) => {});
+  listen.mockResolvedValueOnce(stop).mockResolvedValueOnce(stop);
+  sender.watch('a', () => {});
+  await wokenIn(7000);
+  await sender.close();
+  await wokenIn(100);
+  expect(stop.mock.calls).toEqual([[true], [false]]);
+});

@@ -2,10 +2,13 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/base/core/errors.js';
+import type { CallOptions } from '../../../src/io/requests/call-options.js';
+import { packResult, unpackResult } from '../../../src/replication/consensus/leader-log/forwarded-result.js';
 import { PositionedBody } from '../../../src/replication/consensus/leader-log/forwarding-channel.js';
 import { MAX_FORWARDED } from '../../../src/replication/consensus/leader-log/forwarding.js';
 import { ForwardedProposals } from '../../../src/replication/consensus/leader-log/node/forwarded-proposals.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { CountingClock } from '../../io/driver/counting-clock.js';
 
 const nextTask = () => new Promise(setImmediate);
 
@@ -14,13 +17,22 @@ function follower(...commands: number[]) {
   const replies: ((reply: unknown) => void)[] = [];
   const outcomes: unknown[] = [];
   const log = { index: 0, checkCommand() {}, onResults(_entries: unknown[], _results: unknown[]) {} };
-  const forwarding = { propose: () => new Promise((resolve) => replies.push(resolve)), awaitDrained() {} };
-  const options = { clock: new VirtualClock(), callTimeoutMs: 1000 };
-  const proposals = new ForwardedProposals<unknown>(options as never, forwarding as never, log as never);
-  function propose(command: number): void {
+  const forwarding = { propose: () => new Promise((resolve) => replies.push(resolve)), awaitDrained: vi.fn() };
+  const clock = new VirtualClock();
+  const timers = new CountingClock(clock);
+  const options = { clock: timers, callTimeoutMs: 1000 };
+  const state = { role: 'follower', leaderContact: 0, commitIndex: 0 };
+  const reception = { removal: { isRemoved: false }, state };
+  const proposals = new ForwardedProposals<unknown>(
+    options as never,
+    forwarding as never,
+    log as never,
+    reception as never,
+  );
+  function propose(command: number, callOptions?: CallOptions): void {
     const request = outcomes.push('pending') - 1;
     void proposals
-      .propose('a', 1, Uint8Array.of(command))
+      .propose('a', 1, Uint8Array.of(command), callOptions)
       .catch(({ code }: QuorateError) => code)
       .then((outcome) => (outcomes[request] = outcome));
   }
@@ -43,8 +55,8 @@ function follower(...commands: number[]) {
     void apply([command], [result]);
     return new WeakRef(result);
   }
-  commands.forEach(propose);
-  return { log, proposals, outcomes, propose, reply, apply, applyTracked };
+  for (const command of commands) propose(command);
+  return { clock, timers, state, forwarding, log, proposals, outcomes, propose, reply, apply, applyTracked };
 }
 
 async function isReleased(result: WeakRef<object>): Promise<boolean> {
@@ -127,7 +139,7 @@ it('a follower keeps only the last `MAX_FORWARDED` results while replies are out
 });
 
 it('a follower refuses a proposal while `MAX_FORWARDED` are unanswered or wait to be applied', async () => {
-  const { outcomes, propose, reply, apply } = follower();
+  const { forwarding, outcomes, propose, reply, apply } = follower();
   for (let request = 0; request < MAX_FORWARDED; request++) propose(1);
   await reply(0, 1);
   propose(2);
@@ -135,4 +147,76 @@ it('a follower refuses a proposal while `MAX_FORWARDED` are unanswered or wait t
   propose(3);
   await nextTask();
   expect(outcomes.slice(MAX_FORWARDED)).toEqual(['overloaded', 'pending']);
+  expect(forwarding.awaitDrained.mock.calls).toEqual([['a']]);
+});
+
+it('a committed proposal is lost if a later reply names the same index', async () => {
+  const { apply, reply, outcomes } = follower(1, 2);
+  await reply(0, 1, 1);
+  await reply(1, 1, 2);
+  await apply([2], ['x'], 2);
+  expect(outcomes).toEqual(['proposal-lost', 'x']);
+});
+
+it('a committed proposal rejects if its signal aborts before it is applied', async () => {
+  const { propose, reply, outcomes } = follower();
+  const controller = new AbortController();
+  propose(1, { signal: controller.signal });
+  await reply(0, 1);
+  controller.abort(new QuorateError('closed', 'the caller has left'));
+  await nextTask();
+  expect(outcomes).toEqual(['closed']);
+});
+
+it('a committed proposal times out six call timeouts after the last contact with a leader', async () => {
+  const { clock, state, reply, outcomes } = follower(1);
+  await reply(0, 1);
+  state.leaderContact = 20_000;
+  await clock.run(25_999);
+  expect(outcomes).toEqual(['pending']);
+  await clock.run(2);
+  expect(outcomes).toEqual(['timeout']);
+});
+
+it('a committed proposal does not time out if its node has become the leader', async () => {
+  const { clock, state, apply, reply, outcomes } = follower(1);
+  await reply(0, 1);
+  state.role = 'leader';
+  await clock.run(20_000);
+  await apply([1], ['x']);
+  expect(outcomes).toEqual(['x']);
+});
+
+it.each(['applied', 'in a snapshot', 'closed'])(
+  'committed proposals share one timer, which ends when they are %s',
+  async (end) => {
+    const { clock, timers, proposals, apply, reply } = follower(1, 2, 3);
+    for (const request of [0, 1, 2]) await reply(request, request + 1);
+    expect(timers.armed).toBe(1);
+    if (end === 'closed') proposals.close(new QuorateError('closed', 'closed'));
+    else {
+      if (end === 'applied') await apply([1, 2, 3], ['x', 'y', 'z']);
+      else proposals.overtaken(3);
+      await clock.run(1000);
+    }
+    expect(timers.armed).toBe(0);
+  },
+);
+
+it("the leader's result is left out of a reply if it could exceed the transport's message size", () => {
+  const result = 'x'.repeat(500);
+  expect([packResult(result, 8 * 505), packResult(result, 8 * 504)]).toEqual([{ result }, null]);
+});
+
+it("the leader's result is left out of a reply if it has a getter that throws, or is a very long string", () => {
+  const unreadable = {
+    get total(): number {
+      throw new Error('not loaded');
+    },
+  };
+  expect([unreadable, 'x'.repeat(100_000)].map((result) => packResult(result, Infinity))).toEqual([null, null]);
+});
+
+it("the leader's result is ignored if its bytes are malformed", () => {
+  expect(unpackResult({ result: '*', base64: [['result']] })).toBeUndefined();
 });

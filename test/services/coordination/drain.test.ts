@@ -11,6 +11,8 @@ import {
 import { openSchedule } from '../../../src/entries/jobs.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { createStore, engineOf } from '../../../src/services/coordination/create-store.js';
+import { needsDrain } from '../../../src/services/coordination/drain.js';
+import { CountingClock } from '../../io/driver/counting-clock.js';
 import { World } from '../shards/world.js';
 
 type Store = ReturnType<typeof memoryStore>;
@@ -196,4 +198,104 @@ describe.each<[string, (store: Store, work: () => Promise<void>) => unknown]>([
     await clock.run(200);
     expect(closed).toHaveBeenCalledOnce();
   });
+});
+
+const pause = (clock: VirtualClock, ms: number) => new Promise<void>((resolve) => clock.after(ms, resolve));
+
+it.each<[string, (store: Store, other: Store, take: () => Promise<void>) => unknown]>([
+  ['holds a lock of another store', (_, other, take) => new Mutex(other, 'b').run(take)],
+  ['has outlived its lock', (store, _, take) => new Mutex(store, 'b').run(() => void take())],
+])('a closing store refuses a lock to a caller that %s', async (_, start) => {
+  const { clock, store } = setup();
+  const refused = vi.fn();
+  void new Mutex(store, 'a').run(() => pause(clock, 3000));
+  void start(store, memoryStore({ clock }), async () => {
+    await pause(clock, 1000);
+    await new Mutex(store, 'c').lock().catch(refused);
+  });
+  await clock.run(100);
+  void store.close();
+  await clock.run(4000);
+  expect(refused.mock.calls).toMatchObject([[{ code: 'closed' }]]);
+});
+
+it('a closing store grants a lock to a lock holder after another holder has ended', async () => {
+  const { clock, store } = setup();
+  void new Mutex(store, 'a').run(() => pause(clock, 500));
+  const inside = new Mutex(store, 'b').run(() => pause(clock, 1000).then(() => new Mutex(store, 'c').lock()));
+  await clock.run(100);
+  void store.close();
+  const [grant] = await Promise.all([inside, clock.run(2000)]);
+  expect(grant).toHaveProperty('token');
+});
+
+it('a store closes at once if it is closed inside two of its locks', async () => {
+  const { clock, store, closed } = setup();
+  new Mutex(store, 'a').run(() => new Mutex(store, 'b').run(() => store.close().then(closed))).catch(() => {});
+  await clock.run(100);
+  expect(closed).toHaveBeenCalledOnce();
+});
+
+it('a lock holder that closes its store waits until the other holders have ended', async () => {
+  const { clock, store, closed } = setup();
+  void new Mutex(store, 'a').run(() => pause(clock, 3000));
+  void new Mutex(store, 'b').run(() => pause(clock, 100).then(() => store.close().then(closed)));
+  await clock.run(2900);
+  expect(closed).not.toHaveBeenCalled();
+  await clock.run(200);
+  expect(closed).toHaveBeenCalledOnce();
+});
+
+it('a store closes after 750 ms if several lock holders follow watches', async () => {
+  const { clock, store, closed } = setup();
+  for (const name of 'abc') new Mutex(store, name).run(() => consume(store.watch('orders/'))).catch(() => {});
+  await clock.run(100);
+  void store.close().then(closed);
+  await clock.run(751);
+  expect(closed).toHaveBeenCalledOnce();
+});
+
+it('a closed store leaves no timer if its lock holder has ended early', async () => {
+  const [clock, closed] = [new VirtualClock(), vi.fn()];
+  const timers = new CountingClock(clock);
+  const store = memoryStore({ clock: timers });
+  void new Mutex(store, 'a').run(() => pause(clock, 200));
+  await clock.run(100);
+  void store.close().then(closed);
+  await clock.run(200);
+  expect([closed.mock.calls.length, timers.armed]).toEqual([1, 0]);
+});
+
+it('a store forgets a lock holder that has ended', async () => {
+  const { store } = setup();
+  await new Mutex(store, 'a').run(() => {});
+  expect(needsDrain(store)).toBe(false);
+  await store.close();
+});
+
+it('a store forgets the finished watches of a lock holder that is still running', async () => {
+  const { clock, store } = setup();
+  const list = vi.spyOn(engineOf(store)!, 'list');
+  void new Mutex(store, 'a').run(async () => {
+    for await (const _ of store.watch('finished/')) break;
+    await consume(store.watch('open/')).catch(() => {});
+  });
+  await clock.run(100);
+  void store.close();
+  await clock.run(1000);
+  const wasAborted = (prefix: string) => list.mock.calls.find(([listed]) => listed === prefix)![1]!.aborted;
+  expect([wasAborted('finished/'), wasAborted('open/')]).toEqual([false, true]);
+});
+
+it('`observe` rejects if its signal aborts while there is a leader', async () => {
+  const { clock, store } = setup();
+  const [controller, ended] = [new AbortController(), vi.fn()];
+  const election = new Election(store, 'a');
+  void election.run(() => pause(clock, 1000));
+  await clock.run(100);
+  consume(election.observe({ signal: controller.signal })).catch(ended);
+  await clock.run(100);
+  controller.abort('stop');
+  await clock.run(100);
+  expect(ended).toHaveBeenCalledWith('stop');
 });

@@ -155,7 +155,11 @@ describe('`clear` while another process has claimed a job', () => {
   });
 });
 
-it.each([null, 'own'])('an engine without `keepsRunAt` runs prefetched jobs in order (key: %s)', async (key) => {
+it.each([
+  [null, false],
+  ['own', false],
+  [null, undefined],
+])('an engine without `keepsRunAt` runs prefetched jobs in order (key: %s, flag: %s)', async (key, keepsRunAt) => {
   const world = new World();
   const { engine } = memoryJobs({ clock: world.clock });
   const withoutExchange = new Proxy(engine, {
@@ -164,7 +168,7 @@ it.each([null, 'own'])('an engine without `keepsRunAt` runs prefetched jobs in o
   Object.assign(world, { engine: withoutExchange });
   const claimSizes: number[] = [];
   const jobs = world.open({
-    caps: { ...engine.caps, keepsRunAt: false },
+    caps: { ...engine.caps, keepsRunAt: keepsRunAt as boolean },
     settle: (queue, settlements) =>
       engine.settle(
         queue,

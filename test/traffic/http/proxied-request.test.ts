@@ -126,3 +126,25 @@ it.each([
   onTestFinished(() => host.close());
   expect(host.clientOf({ socket } as never)).toEqual({ address, proto, isTrusted: false });
 });
+
+it('a canary keeps its share if it answers 404 at once, while the main server is busy and slower', async () => {
+  const clock = new VirtualClock();
+  const held = deferred<() => void>();
+  const main = await SmallServer.http((request, response) => {
+    if (request.url === '/held') return held.resolve(() => response.end());
+    clock.advance(300);
+    response.end();
+  });
+  const canary = await serveRaw('HTTP/1.1 404 No\r\nContent-Length: 0\r\n\r\n');
+  const servers = [
+    { url: main.node, weight: 4 },
+    { url: canary.node, weight: 1 },
+  ];
+  const bench = await ProxyFixture.start([], { servers, clock });
+  const heldAnswer = bench.ask({ path: '/held' });
+  const release = await held.promise;
+  let refused = 0;
+  for (let request = 0; request < 15; request++) refused += Number((await bench.ask()).status === 404);
+  release();
+  expect([refused, (await heldAnswer).status]).toEqual([3, 200]);
+});

@@ -35,3 +35,39 @@ it.each([
   send().done(result);
   expect(hasStalled()).toBe(expected);
 });
+
+/** A server with the given weight, and a server of weight 2 whose requests take 20 ms. */
+function besideFastServer(weight: number) {
+  const clock = new VirtualClock();
+  const times = new ResponseTimes(clock);
+  const member = Object.assign(new SmoothMember('a', 0), { weight });
+  const other = Object.assign(new SmoothMember('b', 1), { weight: 2 });
+  const answer = (server: SmoothMember, ms: number, count: number): void => {
+    for (let request = 0; request < count; request++) {
+      const lease = times.watch(server, server.lease());
+      clock.advance(ms);
+      lease.done();
+    }
+  };
+  answer(other, 20, 16);
+  return (ms: number, count: number) => (answer(member, ms, count), times.isFarSlower(member, other));
+}
+
+it.each([
+  [4, 110],
+  [12, 170],
+  [100, 250],
+])('a server of weight %i is far slower than one of weight 2 that takes 20 ms if it takes over %i ms', (weight, ms) => {
+  const isSlowAfter = besideFastServer(weight);
+  expect([isSlowAfter(ms, 16), isSlowAfter(ms + 1, 16)]).toEqual([false, true]);
+});
+
+it('a server is far slower only while five of its last 16 requests were slow', () => {
+  const isSlowAfter = besideFastServer(4);
+  const verdicts = [isSlowAfter(2000, 4), isSlowAfter(2000, 1), isSlowAfter(20, 11), isSlowAfter(20, 1)];
+  expect(verdicts).toEqual([false, true, true, false]);
+});
+
+it('a server has not stalled if none of its requests was measured', () => {
+  expect(new ResponseTimes(new VirtualClock(5000)).hasStalled(new SmoothMember('a', 0))).toBe(false);
+});

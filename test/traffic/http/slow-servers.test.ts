@@ -34,6 +34,7 @@ it.each<[string, Weights, number]>([
   ['HTTP', { a: 2, b: 1, c: 1 }, 2000],
   ['HTTP', { a: 4, b: 1, c: 1 }, 200],
   ['HTTP', { a: 95, b: 5 }, 2000],
+  ['HTTP', { a: 400, b: 100, c: 100 }, 200],
   ['TCP', { a: 4, b: 1, c: 1 }, 2000],
 ])('over %s with the weights %j, a server loses its share while it takes %i ms', (protocol, weights, slowMs) => {
   let durationMs = 20;
@@ -118,4 +119,20 @@ it.each([
   };
   await drive(clock, Promise.all([call(), call(), call(), call()]));
   expect(refused).toBe(10);
+});
+
+it('a server keeps its share if callers have left the bodies of its 404 responses unread', async () => {
+  const clock = new VirtualClock();
+  const fetch = async (url: unknown) =>
+    String(url).includes('main') ? new Response('no such page', { status: 404 }) : new Response(null);
+  const servers = [
+    { url: 'main.test', weight: 4 },
+    { url: 'small.test', weight: 1 },
+  ];
+  await using api = balancedFetch({ servers, fetch, clock });
+  for (let burst = 0; burst < 2; burst++) {
+    const responses = await drive(clock, Promise.all(Array.from({ length: 10 }, () => api.fetch('/'))));
+    expect(responses.filter(({ ok }) => !ok)).toHaveLength(8);
+    await clock.run(11_000);
+  }
 });
