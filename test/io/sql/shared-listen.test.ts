@@ -110,3 +110,10 @@ it('a connection that the driver has restored stays open, and tells its listener
   connection.listen.mock.lastCall![2](true);
   expect([onEnd.mock.calls, connection.close.mock.calls]).toEqual([[[true]], []]);
 });
+
+it('a connection keeps listening on a channel while one of its listeners remains', async () => {
+  const { clients, listen } = setUp();
+  const [stop] = await Promise.all([listen('jobs', 'a'), listen('jobs', 'b'), listen('sagas', 'c')]);
+  await stop();
+  expect(clients[0]!.statements).not.toContain('UNLISTEN "jobs"');
+});
