@@ -195,6 +195,16 @@ describe('a forwarded proposal', () => {
     },
   );
 
+  it('outlasts a short partition after its commit, even if its node forgets the leader', async () => {
+    const { cluster, leader, id, node } = await start(raft, { callTimeoutMs: 300 });
+    const healsAt = cluster.clock.now() + 1500;
+    intercept(leader.transport, 'log', (to, _message, send) =>
+      to === id && cluster.clock.now() < healsAt ? null : send(),
+    );
+    cluster.clock.after(50, () => node.forgetLeader());
+    expect(await cluster.settled(node.propose(line('x')))).toBe('1: x');
+  });
+
   it('rejects with `closed` while it waits for the local state machine', async () => {
     const { cluster, node, notebook } = await start(raft, { callTimeoutMs: 300 });
     notebook.beforeApply = () => deferred().promise;

@@ -68,6 +68,8 @@ export class ForwardedProposals<Result> {
   #allSettled: Deferred | null = null;
   #closeReason: Error | null = null;
   #cancelCheck: Cancel | undefined;
+  /** The latest known contact with a leader. The state's own record is erased by `forgetLeader`. */
+  #contactAt = -Infinity;
 
   constructor(
     options: ResolvedNodeOptions<Result>,
@@ -128,6 +130,7 @@ export class ForwardedProposals<Result> {
     // A forced primary-backup failover can reuse an index. An earlier proposal that waits for this index is then lost.
     this.#awaitingApply.get(index)?.reject(proposalLostError());
     this.#awaitingApply.set(index, proposal);
+    this.#contactAt = this.#clock.now();
     this.#scheduleCutOffCheck();
   }
 
@@ -137,7 +140,8 @@ export class ForwardedProposals<Result> {
     this.#cancelCheck ??= this.#clock.after(this.#timeoutMs, () => {
       this.#cancelCheck = undefined;
       const limitMs = CUT_OFF_TIMEOUTS * this.#timeoutMs;
-      if (state.role !== 'leader' && this.#clock.now() - state.leaderContact >= limitMs)
+      this.#contactAt = Math.max(this.#contactAt, state.leaderContact);
+      if (state.role !== 'leader' && this.#clock.now() - this.#contactAt >= limitMs)
         for (const [index, proposal] of this.#awaitingApply)
           if (index > state.commitIndex && this.#awaitingApply.delete(index))
             proposal.reject(new TimeoutError('the wait for a leader to send the committed proposal', limitMs));
