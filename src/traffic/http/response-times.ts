@@ -102,6 +102,8 @@ export class ResponseTimes {
       if (result?.failed === true || result?.aborted === true) return;
       history.progressAt = this.#clock.now();
       this.#lastMs = history.lastMs = history.progressAt - startedAt;
+      // A response that was never read ends without a result. Its duration is that of a timer, not of the server.
+      if (result === undefined) return;
       const refusal = Number(result === REFUSAL);
       history.refusals = (refusal + (WINDOW - 1) * (history.refusals ?? refusal)) / WINDOW;
       addDuration(history, this.#lastMs);

@@ -143,7 +143,7 @@ export class ResponseWatcher {
   #expire(attempt: FetchAttempt): void {
     this.stopUnreadTimer(attempt);
     if (!attempt.isRead) attempt.unlinkSignal();
-    attempt.lease.done(attempt.refusal);
+    attempt.lease.done();
   }
 
   /** Stops waiting for unread bodies. */

@@ -46,7 +46,7 @@ function besideFastServer(weight: number) {
     for (let request = 0; request < count; request++) {
       const lease = times.watch(server, server.lease());
       clock.advance(ms);
-      lease.done();
+      lease.done({ failed: false });
     }
   };
   answer(other, 20, 16);

@@ -19,7 +19,7 @@ function load(weights: Weights, callers: number, durationOf: (node: string) => n
   const send = (): void => {
     const { node, done } = balancer.pick();
     picks.push(node);
-    clock.after(durationOf(node), () => (done(), send()));
+    clock.after(durationOf(node), () => (done({ failed: false }), send()));
   };
   for (let caller = 0; caller < callers; caller++) clock.after(0, send);
   const shareIn = (ms: number): number => {
