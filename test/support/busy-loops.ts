@@ -52,6 +52,7 @@ const WATCHDOG = `
 
 if (url() === undefined) {
   new Worker(WATCHDOG, { eval: true, execArgv: [], workerData: { state, name } }).unref();
+  // eslint-disable-next-line no-restricted-globals -- a heartbeat, for which no test waits
   setInterval(() => Atomics.add(state, 0, 1), 500).unref();
 }
 
