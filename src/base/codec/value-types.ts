@@ -76,11 +76,26 @@ export function packTypes(message: object, isJson = false): object & TypePaths {
   return packed === undefined ? message : { ...packed, ...paths };
 }
 
+/** Like {@link packTypes} for a message of plain data, in which only buffers can lose their type. */
+export function packBuffers(message: object): object & TypePaths {
+  const paths: TypePaths = {};
+  mapInstances(message, (value, path) => {
+    if (bufferClass()?.isBuffer(value)) (paths.buffers ??= []).push([...path]);
+    return value;
+  });
+  return { ...message, ...paths };
+}
+
 /** Restores the dates and bytes of a received message, in place. @throws MalformedError */
 export function unpackTypes(message: object): void {
-  const buffers = bufferClass();
   restore(message, 'dates', (time) => dateAt(Number(time)));
   restore(message, 'base64', (text) => (typeof text === 'string' ? decodeBase64(text) : text));
+  unpackBuffers(message);
+}
+
+/** Restores the buffers of a received message, in place. @throws MalformedError */
+export function unpackBuffers(message: object): void {
+  const buffers = bufferClass();
   restore(message, 'buffers', (bytes) =>
     isBytes(bytes) && buffers?.isBuffer(bytes) === false ? buffers.from(bytes) : bytes,
   );

@@ -217,6 +217,6 @@ it("the leader's result is left out of a reply if it has a getter that throws, o
   expect([unreadable, 'x'.repeat(100_000)].map((result) => packResult(result, Infinity))).toEqual([null, null]);
 });
 
-it("the leader's result is ignored if its bytes are malformed", () => {
-  expect(unpackResult({ result: '*', base64: [['result']] })).toBeUndefined();
+it("the leader's result is ignored if it lists a buffer that it lacks", () => {
+  expect(unpackResult({ result: {}, buffers: [['result', 'id']] })).toBeUndefined();
 });

@@ -3,7 +3,7 @@
  * copy only if it never applies the entry itself, as when the entry arrives inside a snapshot.
  */
 import { sizeOf } from '../../../base/codec/plain-size.js';
-import { packTypes, unpackTypes, type TypePaths } from '../../../base/codec/value-types.js';
+import { packBuffers, unpackBuffers, type TypePaths } from '../../../base/codec/value-types.js';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 
 /** The copy is rarely used, so a larger result is not worth its bandwidth. */
@@ -21,11 +21,11 @@ export function packResult(result: unknown, maxMessageBytes: number): PackedResu
   if (result === undefined) return {};
   const limit = Math.min(MAX_RESULT_BYTES, maxMessageBytes / CODEC_FACTOR);
   // A getter of the result may throw.
-  return tryOrUndefined(() => (sizeOf(result, 0, limit) <= limit ? packTypes({ result }) : null)) ?? null;
+  return tryOrUndefined(() => (sizeOf(result, 0, limit) <= limit ? packBuffers({ result }) : null)) ?? null;
 }
 
 /** Returns `undefined` if the reply has no valid result, as from a leader of release 1.0. */
 export function unpackResult(body: unknown): PackedResult | undefined {
   if (typeof body !== 'object' || body === null) return undefined;
-  return tryOrUndefined(() => (unpackTypes(body), body));
+  return tryOrUndefined(() => (unpackBuffers(body), body));
 }
