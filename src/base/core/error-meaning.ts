@@ -4,46 +4,12 @@
  * `not-taken` means that no server accepted the call.
  */
 import { ERRORS, OTHER, type ErrorCode, type ErrorMeaning } from './error-table.js';
-import { hasBrand, isQuorateError, QuorateError } from './errors.js';
+import { hasBrand, isQuorateError, type QuorateError } from './errors.js';
+import { CONNECTION_LOST, refersToServer, type PlatformError } from './network-errors.js';
+import { hasUnknownMark, isDefiniteRefusal, provesNotSent } from './outcome.js';
 import { causesOf, isResourceExhausted } from './reason.js';
 
-/** The fields that Node.js, `undici` and database drivers add to their errors. */
-interface PlatformError extends Error {
-  readonly code?: unknown;
-  readonly syscall?: unknown;
-  readonly errors?: unknown;
-  readonly hostname?: unknown;
-  readonly address?: unknown;
-  readonly port?: unknown;
-}
-
-/** Codes of a failed connection attempt. Reads and writes on an open connection can also fail with some of them. */
-const NOT_CONNECTED =
-  /^(ECONNREFUSED|ConnectionRefused|ENOTFOUND|EAI_\w+|E(HOST|NET)(UNREACH|DOWN)|(UND_ERR_)?CONNECT_TIMEOUT)$/;
-
-/** Codes for a peer certificate that failed verification. OpenSSL's names have no common prefix. */
-const BAD_CERTIFICATE = [
-  /^((ERROR_IN_|ERR_TLS_)?(CERT|CRL)_|UNABLE_TO_(GET|DECRYPT|DECODE|VERIFY)_)/,
-  /^((DEPTH_ZERO_)?SELF_SIGNED_CERT|(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH)$)/,
-];
-
-/**
- * Codes and messages that occur only during a TLS handshake. "Bad record" errors are excluded: they can occur after the
- * request was sent.
- */
-const BAD_HANDSHAKE = [
-  /handshake|certificate|unknown.ca|unrecognized.name|version|packet.length/i,
-  /(unsupported|no|application).protocol|no.(shared.)?cipher|key.too.small|dh.param|insufficient.security/i,
-];
-
-const matches = (patterns: readonly RegExp[], text: string): boolean => patterns.some((pattern) => pattern.test(text));
-
-/** Codes of a connection that broke or timed out. */
-const CONNECTION_LOST =
-  /^(ECONN(RESET|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|UND_ERR_(SOCKET|\w+_TIMEOUT))$/;
-
-/** Limits the recursion, since an error may contain itself. */
-const MAX_DEPTH = 4;
+export { withUnknownOutcome } from './outcome.js';
 
 /**
  * Classifies an error. The first `QuorateError` in the chain of causes decides the result, including its `outcome`.
@@ -51,21 +17,19 @@ const MAX_DEPTH = 4;
  * which is neither temporary nor final.
  */
 export function meaningOf(error: unknown): ErrorMeaning {
+  const meaning = classify(error);
+  return hasUnknownMark(error) ? { ...meaning, outcome: 'unknown' } : meaning;
+}
+
+function classify(error: unknown): ErrorMeaning {
   const causes: PlatformError[] = causesOf(error);
   const quorateError = causes.find((cause) => isQuorateError(cause));
   if (quorateError !== undefined) return classifyQuorateError(quorateError);
   if (isResourceExhausted(error)) return { ...ERRORS.overloaded, outcome: 'unknown', fault: 'caller' };
-  if (wasNotSent(error)) return ERRORS.unreachable;
+  if (provesNotSent(error)) return ERRORS.unreachable;
   if (causes.some(({ name }) => name === 'TimeoutError')) return ERRORS.timeout;
   if (causes.some(({ name }) => name === 'AbortError')) return ERRORS.cancelled;
   return causes.some(({ code }) => CONNECTION_LOST.test(String(code))) ? ERRORS['connection-lost'] : ERRORS.failed;
-}
-
-/** Whether a platform error means that a request failed to connect, lost its connection, timed out or was aborted. */
-export function isInterruption(error: PlatformError): boolean {
-  return (
-    /^(Timeout|Abort)Error$/.test(error.name) || CONNECTION_LOST.test(String(error.code)) || failedBeforeSending(error)
-  );
 }
 
 function classifyQuorateError(error: QuorateError & { readonly details?: unknown }): ErrorMeaning {
@@ -99,11 +63,11 @@ export function isFinal(error: unknown): boolean {
 
 /**
  * The HTTP status with which an RPC server answers an error. A code without an assigned status gets 422 if the call
- * had no effect, and 500 otherwise. Errors that are not from this library get 500.
+ * was refused, and 500 otherwise. Errors that are not from this library get 500.
  */
 export function httpStatusOf(error: unknown): number {
   if (!isQuorateError(error)) return 500;
-  return meaningOf(error).http ?? (error.outcome === 'failed' ? 422 : 500);
+  return meaningOf(error).http ?? (isDefiniteRefusal(error) ? 422 : 500);
 }
 
 /**
@@ -114,7 +78,7 @@ export function httpStatusOf(error: unknown): number {
  * nothing.
  */
 export function wasNotSent(error: unknown, url?: string): boolean {
-  return provesNotSent(error, (cause) => url === undefined || refersToServer(cause, url) !== false, MAX_DEPTH);
+  return isProvenUnsent(error, (cause) => url === undefined || refersToServer(cause, url) !== false);
 }
 
 /**
@@ -125,53 +89,11 @@ export function wasNotSent(error: unknown, url?: string): boolean {
  */
 export function wasNotSentTo(error: unknown, server: string): boolean {
   const url = server.includes('://') ? server : `http://${server}`;
-  return URL.canParse(url) && provesNotSent(error, (cause) => refersToServer(cause, url) === true, MAX_DEPTH);
+  return URL.canParse(url) && isProvenUnsent(error, (cause) => refersToServer(cause, url) === true);
 }
 
-function provesNotSent(error: unknown, isRelevant: (cause: PlatformError) => boolean, depth: number): boolean {
-  for (const cause of causesOf(error) as PlatformError[]) {
-    const { errors } = cause;
-    if (isQuorateError(cause)) {
-      // An earlier attempt may have been sent; the cause describes only the last attempt.
-      if (cause.outcome === 'unknown') return false;
-      if (classifyQuorateError(cause).kind === 'not-taken') return true;
-    } else if (Array.isArray(errors) && errors.length > 0) {
-      return depth > 0 && errors.every((inner) => provesNotSent(inner, isRelevant, depth - 1));
-    } else if (failedBeforeSending(cause)) return isRelevant(cause);
-  }
-  return false;
-}
-
-function failedBeforeSending({ code: rawCode, syscall, message }: PlatformError): boolean {
-  const code = String(rawCode);
-  if (syscall === 'connect' || syscall === 'getaddrinfo' || matches(BAD_CERTIFICATE, code)) return true;
-  if (/^ERR_(SSL|TLS)_/.test(code)) return matches(BAD_HANDSHAKE, code);
-  if (code === 'EPROTO') return matches(BAD_HANDSHAKE, message);
-  if (code === 'ECONNRESET') return message.includes('before secure TLS connection');
-  return syscall === undefined && NOT_CONNECTED.test(code);
-}
-
-/** True if an error names this server, false if it names another server, and undefined if that is unclear. */
-function refersToServer(error: PlatformError, server: string): boolean | undefined {
-  const url = new URL(server);
-  const host = url.hostname.replace(/^\[|\]$/g, '');
-  const port = Number(url.port) || (url.protocol === 'https:' ? 443 : 80);
-  if (Number(error.port ?? port) !== port) return false;
-  const isIp = /^[\d.]+$|:/.test(host);
-  const namedHost = (isIp ? error.address : undefined) ?? error.hostname;
-  if (namedHost !== undefined) return namedHost === host;
-  if (host === 'localhost' && (error.address === '127.0.0.1' || error.address === '::1')) return true;
-  // The connect timeout error of `fetch` has the address only in its message.
-  const attempted = /attempted address: (\S+),/.exec(error.message)?.[1];
-  return attempted === `${host}:${port}` ? true : undefined;
-}
-
-/**
- * Changes an error's outcome to `unknown`, because an earlier attempt or step may have taken effect.
- *
- * @param suffix - appended to the message
- */
-export function withUnknownOutcome(error: unknown, suffix = ''): unknown {
-  if (!isQuorateError(error) || error.outcome === 'unknown') return error;
-  return new QuorateError(error.code, error.message + suffix, { cause: error, outcome: 'unknown' });
+function isProvenUnsent(error: unknown, isRelevant: (cause: PlatformError) => boolean): boolean {
+  const isProof = (cause: PlatformError): boolean =>
+    isQuorateError(cause) ? classifyQuorateError(cause).kind === 'not-taken' : isRelevant(cause);
+  return !hasUnknownMark(error) && provesNotSent(error, isProof);
 }

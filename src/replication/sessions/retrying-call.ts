@@ -250,7 +250,8 @@ export class RetryingCall<Call, Result> implements RetriedCall {
 
   #retryOrFail(error: unknown): void {
     const { repeat, warnOnce } = this.#owner.rules;
-    if (!repeat(error)) return this.#fail(this.#mayBeApplied ? withUnknownOutcome(error, MAYBE_APPLIED) : error);
+    if (!repeat(error))
+      return this.#fail(this.#mayBeApplied ? withUnknownOutcome(error, { suffix: MAYBE_APPLIED }) : error);
     const isRedirect = this.#retrySignal === undefined && error instanceof NotLeaderError && error.leader !== null;
     if (isRedirect && ++this.#redirects === WARN_AFTER_REDIRECTS)
       warnOnce(FOLLOWER_WARNING, 'not-leader', () => FOLLOWER_WARNING);

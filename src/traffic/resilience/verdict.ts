@@ -2,9 +2,10 @@
  * Classifies errors for the resilience policies: whether the caller or the server is at fault, and whether a retry
  * could help.
  */
-import { isInterruption } from '../../base/core/error-meaning.js';
 import { CUSTOM_CODE, hasBrand, isQuorateError, type QuorateError } from '../../base/core/errors.js';
+import { isInterruption } from '../../base/core/network-errors.js';
 import { parseKeys } from '../../base/core/options.js';
+import { isDefiniteRefusal } from '../../base/core/outcome.js';
 import { causesOf, isResourceExhausted } from '../../base/core/reason.js';
 import { ReturnedFailure, statusOf } from './http-answers.js';
 
@@ -65,11 +66,11 @@ export function isBadArgument(error: unknown): boolean {
 
 /**
  * Whether the call is invalid, so that every server would reject it. This is the case if `meaningOf` classifies the
- * error as `wrong-call` with the outcome `failed`, and always for `invalid-option` and `not-encodable`.
+ * error as `wrong-call` and it is a definite refusal, and always for `invalid-option` and `not-encodable`.
  */
 export function isSameEverywhere(error: unknown): boolean {
   const quorateError = quorateCauseOf(error);
-  return (quorateError?.outcome === 'failed' && isWrongCall(quorateError)) || isBadArgument(error);
+  return (isDefiniteRefusal(quorateError) && isWrongCall(quorateError!)) || isBadArgument(error);
 }
 
 /** Whether the error says nothing about the server: the call is wrong, or this process is at one of its limits. */
@@ -95,7 +96,7 @@ export function isOutOfTime(signal: AbortSignal | undefined): boolean {
 export function isCallersMistake(error: unknown): boolean {
   const quorateError = quorateCauseOf(error);
   if (quorateError !== undefined)
-    return isSameEverywhere(error) || (quorateError.outcome === 'failed' && CUSTOM_CODE in quorateError);
+    return isSameEverywhere(error) || (isDefiniteRefusal(quorateError) && CUSTOM_CODE in quorateError);
   return (
     BAD_INPUT_STATUSES.includes(statusOf(error)) && !isResourceExhausted(error) && !causesOf(error).some(isInterruption)
   );

@@ -1,8 +1,9 @@
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { isDefiniteRefusal } from '../../../base/core/outcome.js';
 import { ignoreRejection, isPromise } from '../../../base/core/callback-results.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { isSameEverywhere } from '../verdict.js';
+import { isSameEverywhere, quorateCauseOf } from '../verdict.js';
 
 /** Computes the result to return in place of an error. */
 export type FallbackTask<T> = (error: unknown, signal: AbortSignal | undefined) => T | Promise<T>;
@@ -75,8 +76,8 @@ export class Fallback<Result> implements Policy {
     } catch (error) {
       if (signal?.aborted === true || this.#inFlight >= this.#maxConcurrent || !ignoreRejection(this.#applies(error)))
         throw error;
-      const { fault, duration, outcome } = meaningOf(error);
-      const isRefused = fault === 'caller' && duration === 'temporary' && outcome === 'failed';
+      const { fault, duration } = meaningOf(error);
+      const isRefused = fault === 'caller' && duration === 'temporary' && isDefiniteRefusal(quorateCauseOf(error));
       this.#inFlight++;
       try {
         // The cast is unchecked: a policy runs tasks of any type, so only the user knows that the types match.
