@@ -5,11 +5,14 @@
  */
 import { ERRORS, OTHER, type ErrorCode, type ErrorMeaning } from './error-table.js';
 import { hasBrand, isQuorateError, type QuorateError } from './errors.js';
-import { CONNECTION_LOST, refersToServer, type PlatformError } from './network-errors.js';
-import { hasUnknownMark, isDefiniteRefusal, provesNotSent } from './outcome.js';
+import { CONNECTION_LOST, failedBeforeSending, refersToServer, type PlatformError } from './network-errors.js';
+import { hasUnknownMark, isDefiniteRefusal } from './outcome.js';
 import { causesOf, isResourceExhausted } from './reason.js';
 
 export { withUnknownOutcome } from './outcome.js';
+
+/** Limits the recursion, since an error may contain itself. */
+const MAX_DEPTH = 4;
 
 /**
  * Classifies an error. The first `QuorateError` in the chain of causes decides the result, including its `outcome`.
@@ -26,7 +29,7 @@ function classify(error: unknown): ErrorMeaning {
   const quorateError = causes.find((cause) => isQuorateError(cause));
   if (quorateError !== undefined) return classifyQuorateError(quorateError);
   if (isResourceExhausted(error)) return { ...ERRORS.overloaded, outcome: 'unknown', fault: 'caller' };
-  if (provesNotSent(error)) return ERRORS.unreachable;
+  if (provesNotSent(error, () => true)) return ERRORS.unreachable;
   if (causes.some(({ name }) => name === 'TimeoutError')) return ERRORS.timeout;
   if (causes.some(({ name }) => name === 'AbortError')) return ERRORS.cancelled;
   return causes.some(({ code }) => CONNECTION_LOST.test(String(code))) ? ERRORS['connection-lost'] : ERRORS.failed;
@@ -78,7 +81,9 @@ export function httpStatusOf(error: unknown): number {
  * nothing.
  */
 export function wasNotSent(error: unknown, url?: string): boolean {
-  return isProvenUnsent(error, (cause) => url === undefined || refersToServer(cause, url) !== false);
+  return (
+    !hasUnknownMark(error) && provesNotSent(error, (cause) => url === undefined || refersToServer(cause, url) !== false)
+  );
 }
 
 /**
@@ -89,11 +94,23 @@ export function wasNotSent(error: unknown, url?: string): boolean {
  */
 export function wasNotSentTo(error: unknown, server: string): boolean {
   const url = server.includes('://') ? server : `http://${server}`;
-  return URL.canParse(url) && isProvenUnsent(error, (cause) => refersToServer(cause, url) === true);
+  return (
+    URL.canParse(url) && !hasUnknownMark(error) && provesNotSent(error, (cause) => refersToServer(cause, url) === true)
+  );
 }
 
-function isProvenUnsent(error: unknown, isRelevant: (cause: PlatformError) => boolean): boolean {
-  const isProof = (cause: PlatformError): boolean =>
-    isQuorateError(cause) ? classifyQuorateError(cause).kind === 'not-taken' : isRelevant(cause);
-  return !hasUnknownMark(error) && provesNotSent(error, isProof);
+function provesNotSent(error: unknown, isRelevant: (cause: PlatformError) => boolean, depth = MAX_DEPTH): boolean {
+  for (const cause of causesOf(error) as PlatformError[]) {
+    const { errors } = cause;
+    if (isQuorateError(cause)) {
+      // An earlier attempt may have been sent; the cause describes only the last attempt.
+      if (cause.outcome === 'unknown') return false;
+      if (classifyQuorateError(cause).kind === 'not-taken') return true;
+    } else if (Array.isArray(errors) && errors.length > 0) {
+      return (
+        depth > 0 && errors.every((inner) => !hasUnknownMark(inner) && provesNotSent(inner, isRelevant, depth - 1))
+      );
+    } else if (failedBeforeSending(cause)) return isRelevant(cause);
+  }
+  return false;
 }

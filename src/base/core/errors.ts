@@ -75,8 +75,9 @@ export class QuorateError extends Error {
  * @param code - when given, the error must have this code too
  */
 export function isQuorateError(error: unknown, code?: ErrorCode | (string & {})): error is QuorateError {
-  if (!(error instanceof Error) || !(BRAND in error)) return false;
-  return code === undefined || ('code' in error && error.code === code);
+  return (
+    error instanceof Error && BRAND in error && (code === undefined || (error as Partial<QuorateError>).code === code)
+  );
 }
 
 /**
@@ -103,6 +104,9 @@ export function hasBrand(error: QuorateError, name: BrandedClass): boolean {
  * table.
  */
 export const CUSTOM_CODE = /* @__PURE__ */ Symbol.for('quorate.custom-code');
+
+/** Marks a `RetryLaterError`, in every copy of the package. */
+export const RETRY_LATER = /* @__PURE__ */ Symbol.for('quorate.retry-later');
 
 /** An option is invalid. Code `invalid-option`. The message names the option, the value and what is allowed. */
 export class InvalidOptionError extends QuorateError {

@@ -48,7 +48,7 @@ export function failedBeforeSending({ code: rawCode, syscall, message }: Platfor
   if (/^ERR_(SSL|TLS)_/.test(code)) return matches(BAD_HANDSHAKE, code);
   if (code === 'EPROTO') return matches(BAD_HANDSHAKE, message);
   if (code === 'ECONNRESET') return message.includes('before secure TLS connection');
-  if (syscall !== undefined || /(read|write) E/.test(message)) return false;
+  if (syscall || /(read|write) E/.test(message)) return false;
   // HTTP clients copy the code and the message, but not `syscall`. An open connection can lose its route too.
   return NOT_CONNECTED.test(code) || /connect E(HOST|NET)/.test(message);
 }

@@ -3,15 +3,14 @@
  * cannot know that, so each call with several attempts or steps corrects it here. This file does not import the error
  * table, which would add 6 kB to the bundle of each policy.
  */
-import { isQuorateError, type QuorateError } from './errors.js';
-import { failedBeforeSending, type PlatformError } from './network-errors.js';
+import { hasBrand, isQuorateError, RETRY_LATER, type QuorateError } from './errors.js';
+import { failedBeforeSending } from './network-errors.js';
 import { causesOf, isError } from './reason.js';
 
 /** Marks an error whose outcome was corrected to `unknown`. The value says whether it is still a definite refusal. */
 const CORRECTED = /* @__PURE__ */ Symbol.for('quorate.corrected-outcome');
 
-/** Limits the recursion, since an error may contain itself. */
-const MAX_DEPTH = 4;
+const CALL_RESULT = /* @__PURE__ */ Symbol.for('quorate.call-result');
 
 /** Options of {@link withUnknownOutcome}. */
 interface UnknownOutcomeOptions {
@@ -32,23 +31,30 @@ export function withUnknownOutcome<Thrown>(
   error: Thrown,
   { staysRefusal = false, suffix = '' }: UnknownOutcomeOptions = {},
 ): Thrown {
+  const corrected = correct(error, staysRefusal);
+  if (corrected !== error) Reflect.set(corrected as Error, 'message', (error as Error).message + suffix);
+  return corrected;
+}
+
+/** The error of a call's last attempt or step, corrected if an earlier one may have had an effect. */
+export function afterEffects<Thrown>(mayHaveHadEffect: boolean, error: Thrown): Thrown {
+  return mayHaveHadEffect ? correct(error, true) : error;
+}
+
+function correct<Thrown>(error: Thrown, staysRefusal: boolean): Thrown {
+  const mark = { value: staysRefusal };
   if (!isQuorateError(error)) {
-    if (isError(error)) Reflect.defineProperty(error, CORRECTED, { value: false });
+    if (isError(error)) Reflect.defineProperty(error, CORRECTED, mark);
     return error;
   }
-  if (staysRefusal ? error.outcome === 'unknown' : !isDefiniteRefusal(error)) return error;
-  const blank = Object.setPrototypeOf(
-    new Error('', { cause: error }),
-    Object.getPrototypeOf(error) as object,
-  ) as Thrown;
-  const copy = Object.defineProperties(blank, {
+  if (error.outcome === 'unknown') return error;
+  const copy = Object.defineProperties(new Error('', { cause: error }), {
     ...Object.getOwnPropertyDescriptors(error),
-    ...Object.getOwnPropertyDescriptors({ outcome: 'unknown' }),
-    [CORRECTED]: { value: staysRefusal },
+    stack: { value: error.stack, writable: true }, // V8 ties the original property to its object
+    outcome: { value: 'unknown', enumerable: true },
+    [CORRECTED]: mark,
   });
-  Reflect.set(copy as object, 'message', error.message + suffix);
-  Reflect.set(copy as object, 'stack', error.stack); // V8 ties the property to the original object
-  return copy;
+  return Object.setPrototypeOf(copy, Object.getPrototypeOf(error) as object) as Thrown;
 }
 
 /** Whether the last request of a call was refused. Earlier steps of the call may still have had an effect. */
@@ -56,33 +62,25 @@ export function isDefiniteRefusal(error: (QuorateError & { readonly [CORRECTED]?
   return error?.outcome === 'failed' || error?.[CORRECTED] === true;
 }
 
+/** The first cause that has an outcome of its own: a `QuorateError`, or another error with the mark. */
+function decisiveCauseOf(error: unknown): Error | undefined {
+  return causesOf(error).find((cause) => isQuorateError(cause) || CORRECTED in cause);
+}
+
 /** Whether {@link withUnknownOutcome} has marked the error, or a cause above its first `QuorateError`. */
 export function hasUnknownMark(error: unknown): boolean {
-  return CORRECTED in (causesOf(error).find((cause) => isQuorateError(cause) || CORRECTED in cause) ?? {});
+  return CORRECTED in (decisiveCauseOf(error) ?? {});
 }
 
-/** Whether the outcome of any thrown value is `failed`, as `meaningOf` would say. */
+/** Whether the error or one of its causes is a `QuorateError` that describes the whole call as `failed`. */
+export function saysFailed(error: unknown): boolean {
+  const cause = decisiveCauseOf(error);
+  return isQuorateError(cause) && cause.outcome === 'failed';
+}
+
+/** Whether any thrown value shows that the call had no effect. A failed connection attempt does. */
 export function hadNoEffect(error: unknown): boolean {
-  return !hasUnknownMark(error) && provesNotSent(error);
-}
-
-/** Whether a cause that `isProof` accepts is a failed connection attempt, or a `QuorateError` with no effect. */
-export function provesNotSent(
-  error: unknown,
-  isProof: (cause: PlatformError) => boolean = () => true,
-  depth = MAX_DEPTH,
-): boolean {
-  for (const cause of causesOf(error) as PlatformError[]) {
-    const { errors } = cause;
-    if (isQuorateError(cause)) {
-      // An earlier attempt may have been sent; the cause describes only the last attempt.
-      if (cause.outcome === 'unknown') return false;
-      if (isProof(cause)) return true;
-    } else if (Array.isArray(errors) && errors.length > 0) {
-      return depth > 0 && errors.every((inner) => !hasUnknownMark(inner) && provesNotSent(inner, isProof, depth - 1));
-    } else if (failedBeforeSending(cause)) return isProof(cause);
-  }
-  return false;
+  return decisiveCauseOf(error) ? saysFailed(error) : causesOf(error).some(failedBeforeSending);
 }
 
 /** Records a write of {@link asOneCall}, and returns its result. */
@@ -106,6 +104,41 @@ export async function asOneCall<Result>(
       });
     });
   } catch (error) {
-    throw possibleEffects > 0 && error !== signal?.reason ? withUnknownOutcome(error, { staysRefusal: true }) : error;
+    throw afterEffects(possibleEffects > 0 && error !== signal?.reason, error);
   }
+}
+
+/** Restores the mark of a definite refusal on an error with the outcome `unknown` that was sent or stored. */
+export function markRefusal<Received extends QuorateError>(error: Received, isRefusal: unknown): Received {
+  return isRefusal === true ? Object.defineProperty(error, CORRECTED, { value: true }) : error;
+}
+
+/** The optional field that carries that mark. Older versions ignore it. */
+export function refusalField(error: QuorateError): { readonly refused?: true } {
+  return error.outcome === 'unknown' && isDefiniteRefusal(error) ? { refused: true } : {};
+}
+
+/** Marks an error with which this library ended a call, and which could be mistaken for a user's own. */
+export function markCallResult<Result extends QuorateError>(error: Result): Result {
+  Reflect.defineProperty(error, CALL_RESULT, { value: true });
+  return error;
+}
+
+/** Whether {@link markCallResult} has marked the error. */
+export function isCallResult(error: QuorateError): boolean {
+  return CALL_RESULT in error;
+}
+
+/**
+ * Whether user code created the error to describe its own work. Any other error has only passed through that code,
+ * and says nothing about the earlier steps.
+ */
+export function isUsersOwn(error: unknown): boolean {
+  if (!isQuorateError(error) || isCallResult(error)) return false;
+  return hasBrand(error, 'RequestError') || error.code === 'final' || RETRY_LATER in error;
+}
+
+/** Corrects the outcome of an error from a user's function that may have several steps. */
+export function afterUserCode<Thrown>(error: Thrown): Thrown {
+  return afterEffects(!isUsersOwn(error), error);
 }

@@ -4,6 +4,12 @@ import { isServerFailure, isUnavailable } from './http-status.js';
 const AMBIGUOUS_STATUSES: readonly number[] = [400, 404, 409, 410, 412, 422];
 
 /**
+ * Retries, circuit breakers and limiters: only transient errors are failures. Any other status would recur on a retry,
+ * even with a healthy server. Exported so that their bundles do not need the whole table.
+ */
+export const isPolicyFailure = (status: number): boolean => isUnavailable(status) && status !== 505;
+
+/**
  * For each component, which HTTP statuses count as a failure when a user's callback returns a `Response` that is not
  * `ok` (`fetch` does not reject on error statuses). The guides recommend that callbacks throw instead.
  *
@@ -19,11 +25,7 @@ export const IS_FAILURE_STATUS = {
    * Read repair and hinted handoff: every error status is a failure, unless it can be a correct response to the write.
    */
   repair: (status: number): boolean => status >= 400 && !AMBIGUOUS_STATUSES.includes(status),
-  /**
-   * Retries, circuit breakers and limiters: only transient errors are failures. Any other status would recur on a
-   * retry, even with a healthy server.
-   */
-  policy: (status: number): boolean => isUnavailable(status) && status !== 505,
+  policy: isPolicyFailure,
   /** Health checks: only server errors are failures. A server that answers 404 or 429 is alive. */
   healthCheck: isServerFailure,
   /** Saga steps, transaction branches and messages: every status that is not `ok` is a failure. */

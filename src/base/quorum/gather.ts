@@ -12,6 +12,7 @@ import { ignoreRejection, isPromise } from '../core/callback-results.js';
 import { checkClock } from '../core/system.js';
 import { checkSignal, deferred, holdProcess, linkAbortToBody, onAbort, onDeadline } from '../waiting/index.js';
 import { checkResponse } from '../core/check-response.js';
+import { isErrorStatus, isServerFailure, responseStatusOf } from '../core/http-status.js';
 import { hasReached } from './reached.js';
 import { checkSystem, formatSystem, isSystem, type Part, type QuorumSystem } from './system.js';
 
@@ -359,7 +360,13 @@ function isVacuous(part: Part): boolean {
   return part.weights.reduce((sum, weight, i) => sum + (isVacuous(part.parts[i]!) ? weight : 0), 0) >= part.threshold;
 }
 
-/** Whether an error proves that the request had no effect. */
+/** Whether an answer is an HTTP response with a 5xx status, which a server or gateway can send after the work. */
+function isServerError(answer: unknown): boolean {
+  const status = responseStatusOf(answer);
+  return isErrorStatus(status) && isServerFailure(status);
+}
+
+/** Whether an error proves that the request had no effect. A network error does not, since `request` may send several. */
 function hadNoEffect(error: unknown): boolean {
   return isQuorateError(error) && error.outcome === 'failed';
 }
@@ -411,7 +418,8 @@ export class QuorumNotReachedError extends QuorateError implements Gathered<unkn
     const { yes, no, unknown, pending } = gathered;
     const summary = `${yes.size} agreed, ${no.size} refused or could not be reached, ${unknown.size} unknown, ${pending.length} pending`;
     const reasons = Array.from(unknown, ([id, error]) => `; ${id}: ${reasonOf(error)}`).slice(0, MAX_REASONS);
-    const outcome = yes.size + unknown.size + pending.length > 0 ? 'unknown' : 'failed';
+    const mayBeDone = yes.size + unknown.size + pending.length > 0 || [...no.values()].some(isServerError);
+    const outcome = mayBeDone ? 'unknown' : 'failed';
     const message = lacksMembers(system)
       ? 'a quorum without members cannot agree to anything; wait until the list of members is filled'
       : `${describeQuorum(system)} must agree: ${summary}${reasons.join('')}`;

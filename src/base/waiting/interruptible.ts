@@ -6,6 +6,10 @@ export class Interruptible {
   #interruption: { readonly reason: unknown } | null = null;
   #reject: (reason: unknown) => void = () => {};
 
+  get isEnded(): boolean {
+    return this.#interruption !== null;
+  }
+
   /** Starts an operation and waits for its result. Only one wait may be open at a time. */
   wait<T>(begin: () => T | PromiseLike<T>): Promise<T> {
     return new Promise<T>((resolve, reject) => {

@@ -2,7 +2,13 @@
  * Decides whether and when a failed handler is retried, and defines the errors with which a handler controls that
  * decision.
  */
-import { InvalidOptionError, isQuorateError, QuorateError, type QuorateErrorOptions } from '../core/errors.js';
+import {
+  InvalidOptionError,
+  isQuorateError,
+  QuorateError,
+  type QuorateErrorOptions,
+  RETRY_LATER,
+} from '../core/errors.js';
 import { checkNumber, checkOptions } from '../core/options.js';
 import { causesOf, retryAfterOf } from '../core/reason.js';
 import { backOffMs, type BackOff } from './back-off.js';
@@ -35,8 +41,6 @@ export const LIKELY_TIMESTAMP_MS = 1e12;
 
 /** The backoff after an attempt that a process shutdown interrupted. */
 const SHUTDOWN_BACKOFF_MS = 1000;
-
-const RETRY_LATER = /* @__PURE__ */ Symbol.for('quorate.retry-later');
 
 /**
  * Throw this from the handler of a job to run the job again after `delayMs` milliseconds, for example after an HTTP 429

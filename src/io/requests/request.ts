@@ -6,20 +6,11 @@ import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stac
 import { NumberMap } from '../../base/collections/number-map.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { sharedSymbol } from '../../base/core/copies.js';
-import { ERRORS } from '../../base/core/error-table.js';
-import {
-  brand,
-  CUSTOM_CODE,
-  ClosedError,
-  OverloadedError,
-  QuorateError,
-  TimeoutError,
-  type QuorateErrorOptions,
-} from '../../base/core/errors.js';
+import { ClosedError, OverloadedError, QuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { isCount } from '../../base/core/parsing.js';
-import { reporter, createWarnOnce, warnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
+import { reporter, createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { trySend, type Channel, type DropReason } from '../../base/core/transport.js';
 import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
@@ -33,8 +24,11 @@ import {
   type Envelope,
   type ServedCluster,
 } from './request-envelope.js';
+import { errorOfEnvelope } from './request-error.js';
 import { RequestServer, type RequestContext, type RequestHandler, type ServerOptions } from './serve.js';
 import { trace, traced, type TracedRequest } from './traced.js';
+
+export { RequestError, UNSTATED_OUTCOME } from './request-error.js';
 
 /** Options of {@link openRequests}. */
 export interface RequestsOptions extends LogOptions {
@@ -46,6 +40,13 @@ export interface RequestsOptions extends LogOptions {
    * @defaultValue none: requests fail at once with `not-served`, until {@link Requests.serve} sets a handler
    */
   readonly handler?: RequestHandler;
+  /**
+   * Set this if the handler has more than one effect. An error that it only passes on then reaches the requester with
+   * the outcome `unknown`. A `RequestError` that the handler creates keeps its outcome.
+   *
+   * @defaultValue false: an error keeps its outcome, which describes only the handler's last call
+   */
+  readonly multiStep?: boolean;
   /**
    * Called for each bug in a handler, such as throwing an error that is not a `QuorateError`. The requester gets the
    * code `internal`, without the error's message.
@@ -83,7 +84,7 @@ export interface RequestsOptions extends LogOptions {
   readonly random?: () => number;
 }
 
-const KEYS = 'clock handler onError log timeoutMs maxPending maxServing maxServingPerPeer random';
+const KEYS = 'clock handler multiStep onError log timeoutMs maxPending maxServing maxServingPerPeer random';
 
 /** Options of one request. */
 export interface RequestOptions {
@@ -114,56 +115,6 @@ export interface RequestsStatus {
   /** Messages that were not a valid request or answer. */
   readonly malformed: number;
 }
-
-/**
- * Error codes that usually mean that a call may have taken effect. A `RequestError` with such a code should state its
- * `outcome`, or callers may retry unsafely.
- */
-const UNCERTAIN_CODES = /^(?:timeout|connection-lost|reply-dropped|invalid-output|dependency-failed|internal)$/;
-
-function warnMissingOutcome(code: string): void {
-  const problem = `a RequestError with the code ${code} names no outcome, so callers may repeat the call`;
-  warnOnce(problem, 'invalid-option', () => `${problem}; pass outcome: 'unknown', or 'failed' if it had no effect`);
-}
-
-/**
- * A peer's answer that a request failed, with the peer's `code`, message and outcome. Throw it in a handler to answer
- * with your own code. Its default outcome is `failed`, so pass `outcome` if the handler may have had an effect.
- */
-export class RequestError extends QuorateError {
-  static override get name(): string {
-    return 'RequestError';
-  }
-
-  /** @internal */
-  override ofQuorate?(): void {}
-
-  /** Plain data that the peer attached, such as a hint where the leader is. It is untrusted: validate it. */
-  readonly details: unknown;
-  /** How long to wait before a retry may succeed, in milliseconds, if the peer knows. */
-  readonly retryAfterMs?: number | undefined;
-
-  constructor(
-    code: string,
-    message: string,
-    options: QuorateErrorOptions & { readonly details?: unknown; readonly retryAfterMs?: number | undefined } = {},
-  ) {
-    super(code, message, options);
-    const isCustom = !Object.hasOwn(ERRORS, code);
-    if (isCustom) Object.defineProperty(this, CUSTOM_CODE, { value: true });
-    // Compatibility: a subclass that uses a built-in code but states no `outcome` is not branded as a `RequestError`.
-    // Otherwise callers would assume that the call had no effect, and retry it.
-    if (new.target === RequestError || options.outcome !== undefined || isCustom) brand(this, 'RequestError');
-    if (new.target !== RequestError && options.outcome === undefined)
-      Object.defineProperty(this, UNSTATED_OUTCOME, { value: true });
-    if (options.outcome === undefined && UNCERTAIN_CODES.test(code)) warnMissingOutcome(code);
-    this.details = options.details;
-    this.retryAfterMs = options.retryAfterMs;
-  }
-}
-
-/** Marks an instance of a subclass of `RequestError` that was given no `outcome`. */
-export const UNSTATED_OUTCOME = /* @__PURE__ */ Symbol.for('quorate.unstated-outcome');
 
 /** Requests and answers over one channel, in both directions. Made by {@link openRequests}. */
 export interface Requests extends AsyncDisposable {
@@ -282,6 +233,7 @@ export class ChannelRequests implements Requests {
     this.#server = new RequestServer(handler && checkHandler(handler), {
       channel: channel.name,
       maxServing,
+      multiStep: options.multiStep,
       onOverloaded,
       onError: reporter(options, 'a request handler failed', logFields),
       maxServingPerPeer,
@@ -415,7 +367,7 @@ export class ChannelRequests implements Requests {
         if (envelope.run === this.#incarnation) this.#late.reply(from, envelope.id, envelope.body);
         return this.#take(from, envelope)?.waiter.resolve(envelope.body);
       case 'error':
-        return this.#take(from, envelope)?.waiter.reject(new RequestError(envelope.code, envelope.message, envelope));
+        return this.#take(from, envelope)?.waiter.reject(errorOfEnvelope(envelope));
     }
   }
 

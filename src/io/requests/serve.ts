@@ -9,6 +9,7 @@ import { retryAfterOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import type { DropReason } from '../../base/core/transport.js';
 import { isPromise } from '../../base/core/callback-results.js';
+import { afterUserCode, refusalField } from '../../base/core/outcome.js';
 import type { Envelope, ErrorEnvelope, RequestEnvelope } from './request-envelope.js';
 import { ServedRequests, type Requester } from './served-requests.js';
 import { trace, traced, type TracedService } from './traced.js';
@@ -47,6 +48,7 @@ export interface ServerOptions {
   readonly channel: string;
   readonly maxServing: number;
   readonly maxServingPerPeer: number;
+  readonly multiStep?: boolean | undefined;
   readonly onError: Report<[request: RequestContext]>;
   /** Called with each request that is refused as `overloaded`. */
   readonly onOverloaded?: ((body: unknown, from: NodeId, message: string) => void) | undefined;
@@ -191,7 +193,7 @@ export class RequestServer {
 
   #sendError(request: IncomingRequest, error: unknown): void {
     const { from, run, id } = request;
-    const envelope = toErrorEnvelope(error, run, id);
+    const envelope = toErrorEnvelope(this.#options.multiStep === true ? afterUserCode(error) : error, run, id);
     const isCancelled = request.aborted && meaningOf(error).kind === 'stopped'; // the handler honored its abort signal
     if (envelope.code === 'internal' && !isCancelled) this.#options.onError(error, request);
     if (request.aborted) return;
@@ -271,5 +273,5 @@ function toErrorEnvelope(error: unknown, run: number, id: number): ErrorEnvelope
   const details = (error as QuorateError & { readonly details?: unknown }).details;
   const retryAfterMs = retryAfterOf(error);
   const extras = { ...(details !== undefined && { details }), ...(retryAfterMs !== undefined && { retryAfterMs }) };
-  return { type: 'error', run, id, code, message, outcome, ...extras };
+  return { type: 'error', run, id, code, message, outcome, ...extras, ...refusalField(error) };
 }

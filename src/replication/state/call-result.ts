@@ -4,6 +4,7 @@
  */
 import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
 import { tryOrUndefined } from '../../base/core/callback-results.js';
+import { markCallResult } from '../../base/core/outcome.js';
 import { RequestError } from '../../io/requests/request.js';
 import type { SessionAnswer } from '../sessions/answer.js';
 import { seal } from './seal.js';
@@ -57,7 +58,7 @@ function isFrozenError(thrown: unknown, message: string): boolean {
  * @param outcome - `failed` for a function that threw, since its changes were rolled back
  */
 export function toError({ code, message, details }: Refusal, outcome: Outcome = 'failed'): RequestError {
-  return new RequestError(code, message, { outcome, details });
+  return markCallResult(new RequestError(code, message, { outcome, details }));
 }
 
 /** Unwraps the value of a call. @throws RequestError when the function threw */

@@ -2,7 +2,7 @@ import { holdProcessUntil } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.js';
 import { runWithGrant, type Grant } from '../coordination/recipes/grant.js';
-import { signalOf, type LockOptions } from '../coordination/waits.js';
+import { signalOf, lockAndRun, type LockOptions, type LockRunOptions } from '../coordination/waits.js';
 import { Contender } from './contender.js';
 import type { LeaseHolder } from './lease.js';
 import { checkLeaseOptions, type LeaseOptions } from './options.js';
@@ -54,8 +54,13 @@ export class LeaseMutex {
    * Waits for the lock, runs `action`, and releases the lock. The lock can be lost meanwhile, so watch the grant's
    * signal.
    */
-  async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
-    return runWithGrant(this.#remote.settings.clock, await this.lock(options), action);
+  run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockRunOptions): Promise<Result> {
+    const { clock } = this.#remote.settings;
+    return lockAndRun(
+      options,
+      (limits) => this.lock(limits),
+      (grant) => runWithGrant(clock, grant, action),
+    );
   }
 
   /**

@@ -1,13 +1,14 @@
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { withUnknownOutcome } from '../../base/core/outcome.js';
 import type { Transport } from '../../base/core/transport.js';
 import { backOffMs, withAnySignal, withTimeout } from '../../base/waiting/index.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import { decodeOutput, decodeValue, encodeOutput, encodeValue } from '../../traffic/rpc/codecs.js';
 import type { CheckedOutputOf, InputOf, Methods, ServiceDefinition } from '../../traffic/rpc/contract.js';
 import { Endpoint } from '../../traffic/rpc/endpoint.js';
-import { withUnknownOutcome, markCallError } from '../../traffic/rpc/errors.js';
+import { markCallError } from '../../traffic/rpc/errors.js';
 import type { Middleware } from '../../traffic/rpc/middleware.js';
 import type { CallOptions, OutgoingCall } from '../../traffic/rpc/outgoing-call.js';
 import { serviceClient, type ClientSettings } from '../../traffic/rpc/service-client.js';

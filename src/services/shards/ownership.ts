@@ -1,9 +1,9 @@
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
+import { withUnknownOutcome } from '../../base/core/outcome.js';
 import type { Report } from '../../base/core/report.js';
 import { deferred, onAbort, unlessAborted, waitAtMost, WakeablePause } from '../../base/waiting/index.js';
 import { RequestError } from '../../io/requests/request.js';
-import { withUnknownOutcome } from '../../traffic/rpc/errors.js';
 import type { Session } from '../coordination/session.js';
 import type { Guard } from '../coordination/store.js';
 

@@ -3,6 +3,7 @@ import { sharedSymbol } from '../../base/core/copies.js';
 import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { checkHandler } from '../../base/core/callback-results.js';
+import { markCallResult } from '../../base/core/outcome.js';
 import type { ReportOptions } from '../../base/core/report.js';
 import { systemRandomId } from '../../base/core/system.js';
 import {
@@ -245,7 +246,7 @@ export class Shards implements AsyncDisposable {
     const ownership = this.#openOwnership(shard);
     if (ownership !== undefined) return ownership.call(work);
     const message = `${this.id} does not own shard ${shard} of ${this.#settings.name}; look up its owner again`;
-    throw new RequestError('not-owner', message);
+    throw markCallResult(new RequestError('not-owner', message));
   }
 
   /** Returns the members and owners, according to the last update from the store. */

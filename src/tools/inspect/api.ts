@@ -8,6 +8,7 @@ import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { tryOrUndefined } from '../../base/core/callback-results.js';
+import { isDefiniteRefusal } from '../../base/core/outcome.js';
 import { withTimeout } from '../../base/waiting/index.js';
 import type { Tokens } from '../../traffic/http/tokens.js';
 import { buildClusterView, type ClusterView } from './cluster.js';
@@ -261,5 +262,5 @@ function parseBody(text: string): unknown {
  */
 function httpStatusOf(error: unknown): number {
   if (!isQuorateError(error)) return 500;
-  return meaningOf(error).inspection ?? (error.outcome === 'failed' ? 502 : 504);
+  return meaningOf(error).inspection ?? (isDefiniteRefusal(error) ? 502 : 504);
 }

@@ -6,7 +6,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { isErrorStatus, responseStatusOf } from '../../base/core/http-status.js';
 import { causesOf, retryAfterOf } from '../../base/core/reason.js';
 import { warnOnce } from '../../base/core/report.js';
-import { isFailedResponse } from '../../base/core/response.js';
+import { isErrorResponse, isPolicyFailure } from '../../base/core/response.js';
 import { parseRetryAfter } from '../../base/core/system.js';
 
 /** The fields used from a `Response`, including responses from `undici` and `node-fetch`. */
@@ -36,7 +36,9 @@ export class ReturnedFailure extends Error {
 
 /** Returns a {@link ReturnedFailure} if the result is a failed `Response`, otherwise `undefined`. */
 export function responseFailureOf(result: unknown): ReturnedFailure | undefined {
-  return isFailedResponse(result, 'policy') ? new ReturnedFailure(result.status, result) : undefined;
+  return isErrorResponse(result) && isPolicyFailure(result.status)
+    ? new ReturnedFailure(result.status, result)
+    : undefined;
 }
 
 /**
@@ -48,7 +50,7 @@ export function tryClassify<T>(judge: () => T): T | undefined {
   try {
     return judge();
   } catch {
-    const remedy = 'let it accept an error that has only status and response';
+    const remedy = 'let it accept errors with only status and response';
     warnOnce(remedy, 'invalid-option', () => `a function that judges errors threw for a returned Response; ${remedy}`);
     return undefined;
   }

@@ -18,21 +18,21 @@ const BAD_INPUT_STATUSES: readonly (number | undefined)[] = [400, 413, 414, 415,
 // The error codes that mean the call itself is invalid. They are copied from the error table, because importing it
 // would add 6 kB to the bundles of policies. A test checks the copy.
 const WRONG_CALL_CODES = `already-served already-split async-function channel-in-use cross-site does-not-rest
-  duplicate-key foreign-position foreign-token id-reused invalid-change invalid-config invalid-input invalid-key
-  invalid-middleware invalid-option key-reused layer-order layout-differs malformed method-not-allowed
-  missing-package no-fleet no-secret no-such-key not-encodable not-json not-plain-data not-symmetric policy-order
-  quorums-disjoint read-only relay-conflict server-not-owned session-in-use too-deep too-large too-many-channels
-  transaction-over unknown-option unsupported-type wrong-host wrong-method`;
+duplicate-key foreign-position foreign-token id-reused invalid-change invalid-config invalid-input invalid-key
+invalid-middleware invalid-option key-reused layer-order layout-differs malformed method-not-allowed
+missing-package no-fleet no-secret no-such-key not-encodable not-json not-plain-data not-symmetric policy-order
+quorums-disjoint read-only relay-conflict server-not-owned session-in-use too-deep too-large too-many-channels
+transaction-over unknown-option unsupported-type wrong-host wrong-method`;
 /** The error codes that mean a valid call was permanently refused. They are copied from the error table too. */
 const PERMANENT_CODES = `aborted-by-operator already-answered already-exists branch-committed branch-ended
-  branch-lost branch-prepared change-rejected checked-too-early command-unavailable decided empty ended erased
-  exhausted failed-precondition final in-fleet job-failed journal-backup leadership-open lease-exists lock-timeout
-  migration-failed missing-table no-batches no-fencing no-permission no-rollout no-strategy no-such-version
-  no-versions not-conformant not-found not-in-doubt not-prepared not-raft not-supported out-of-range overflow
-  permission-denied prepare-disabled quorums-too-complex quorums-too-many result-not-kept row-changed settled
-  simulation-failed task-failed token-too-large too-many-registers too-many-watches transaction-aborted trimmed
-  unattainable-quality undecided undo-refused unknown-command unknown-function unknown-request unknown-transaction
-  unsupported-platform version-differs wrong-cluster`;
+branch-lost branch-prepared change-rejected checked-too-early command-unavailable decided empty ended erased
+exhausted failed-precondition final in-fleet job-failed journal-backup leadership-open lease-exists lock-timeout
+migration-failed missing-table no-batches no-fencing no-permission no-rollout no-strategy no-such-version
+no-versions not-conformant not-found not-in-doubt not-prepared not-raft not-supported out-of-range overflow
+permission-denied prepare-disabled quorums-too-complex quorums-too-many result-not-kept row-changed settled
+simulation-failed task-failed token-too-large too-many-registers too-many-watches transaction-aborted trimmed
+unattainable-quality undecided undo-refused unknown-command unknown-function unknown-request unknown-transaction
+unsupported-platform version-differs wrong-cluster`;
 
 /** The first `QuorateError` in the chain of causes, which decides what an error means. */
 export function quorateCauseOf(error: unknown): QuorateError | undefined {

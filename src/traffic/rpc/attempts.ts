@@ -7,6 +7,7 @@ import type { Clock } from '../../base/core/clock.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
+import { withUnknownOutcome } from '../../base/core/outcome.js';
 import { retryAfterOf } from '../../base/core/reason.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import type { Waiter } from '../../io/requests/request.js';
@@ -17,7 +18,7 @@ import { QueueTime } from '../balancer/layers/queue-time.js';
 import { isApplicationError, mayRepeatCall } from '../http/failed-calls.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
 import { isCallersMistake } from '../resilience/verdict.js';
-import { withUnknownOutcome, markCallError } from './errors.js';
+import { markCallError } from './errors.js';
 import type { OutgoingCall } from './outgoing-call.js';
 
 /**
@@ -97,8 +98,8 @@ export class Attempts implements Waiter {
   #lease: Lease | undefined;
   #queueTime: QueueTime | undefined;
   #settle!: (output: unknown) => void;
-  /** How many attempts may have taken effect. Once the call is hedged or retried, this includes attempts in flight. */
-  #uncertainAttempts = 0;
+  /** Created when the call is hedged or retried. */
+  #tracker: AttemptTracker<unknown> | undefined;
   /** The earliest time for a retry, from the servers' retry-after hints. */
   #notBefore = 0;
 
@@ -163,7 +164,6 @@ export class Attempts implements Waiter {
       if (this.#lease !== undefined) {
         tracker.recordAttempt(this.#lease.node);
         tracker.recordFailure(this.#lease, error);
-        this.#uncertainAttempts++;
         this.#recordFailure(this.#lease.node, error);
       }
       return this.#withOutcome(tracker.run(this.#retryPlan(), { error }));
@@ -213,12 +213,11 @@ export class Attempts implements Waiter {
       const error = lastError instanceof NoNodeError && lastError.nodes === 0 ? noServersError(call) : lastError;
       markCallError(error);
       if (isOwnTimeout(error, call.signal)) withCallerStack(error);
-      throw this.#uncertainAttempts > 0 && error !== call.signal?.reason ? withUnknownOutcome(error) : error;
+      throw this.#tracker!.mayBeDone && error !== call.signal?.reason ? withUnknownOutcome(error) : error;
     }
   }
 
   async #attempt(to: NodeId, signal: AbortSignal | undefined): Promise<unknown> {
-    this.#uncertainAttempts++;
     try {
       const output = await this.#options.sender.request(this.#attemptOn(to, signal, this.#remainingMs));
       this.#options.health?.succeeded(to);
@@ -231,7 +230,6 @@ export class Attempts implements Waiter {
 
   #recordFailure(server: NodeId, error: unknown): void {
     if (isServerFault(error)) this.#options.health?.failed(server);
-    if (isQuorateError(error) && error.outcome === 'failed') this.#uncertainAttempts--;
     this.#notBefore = Math.max(this.#notBefore, this.#options.clock.now() + (retryAfterOf(error) ?? 0));
   }
 
@@ -253,7 +251,7 @@ export class Attempts implements Waiter {
       isAnswer: isApplicationError,
       wasNeverStarted: (error: unknown) => wasNotAccepted(error) || sender.isQueueFull?.(error) === true,
     };
-    return new AttemptTracker<unknown>(balancer, key, rules);
+    return (this.#tracker = new AttemptTracker<unknown>(balancer, key, rules));
   }
 
   get #remainingMs(): number {

@@ -10,7 +10,7 @@ import { isPromise } from '../../base/core/callback-results.js';
 import { after, onAbort } from '../../base/waiting/index.js';
 import { encodeMessage, type MethodCodecs } from './codecs.js';
 import type { StreamKind } from './contract.js';
-import { cancelledError, isCallError } from './errors.js';
+import { cancelledError, isCallError, markIncomingError } from './errors.js';
 import { parseMetadata, type AnswerMetadata, type Metadata } from './metadata.js';
 import type { Call, CallEndListener, ObservableCall } from './middleware.js';
 import type { OpenCalls } from './open-calls.js';
@@ -281,12 +281,12 @@ export class ServedCall implements CallContext, ObservableCall {
     this.#onCallerGone(this.#timeoutError());
   }
 
-  #timeoutError(cause?: unknown): TimeoutError {
-    return new TimeoutError(`${this.service}/${this.method}`, this.#call.timeoutMs, { cause });
+  #timeoutError(): TimeoutError {
+    return markIncomingError(new TimeoutError(`${this.service}/${this.method}`, this.#call.timeoutMs));
   }
 
   abort(reason: unknown): void {
-    this.#controller?.abort(reason);
+    this.#controller?.abort(markIncomingError(reason));
   }
 
   /**
@@ -295,11 +295,11 @@ export class ServedCall implements CallContext, ObservableCall {
    * whichever timer fires first.
    */
   causeOf(error: unknown): unknown {
-    if (isCallError(error, 'timeout') && this.timeLeftMs < TIMER_SLACK_MS) return this.#timeoutError(error);
+    if (isCallError(error, 'timeout') && this.timeLeftMs < TIMER_SLACK_MS) return this.#timeoutError();
     const signal = this.#controller?.signal;
     const { name, cause } = Object(error) as Partial<Error>;
     if (name !== 'AbortError') return error;
-    if (signal?.aborted !== true) return isQuorateError(cause, 'closed') ? cause : error;
+    if (signal?.aborted !== true) return isQuorateError(cause, 'closed') ? markIncomingError(cause) : error;
     if (isQuorateError(signal.reason)) return signal.reason;
     return this.abandonedError();
   }

@@ -17,6 +17,7 @@ import {
 import { isPromise } from '../../base/core/callback-results.js';
 import { RequestError } from '../../io/requests/request.js';
 import type { CallCodec } from './codecs.js';
+import { markIncomingError } from './errors.js';
 
 /** A schema of any input and output type, such as one from zod or from `type`. */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- no narrower type accepts every schema
@@ -261,7 +262,11 @@ export async function* checkedItems(
   schema: AnySchema,
   side: Side = 'input',
 ): AsyncGenerator<unknown, void, undefined> {
-  for await (const item of items) yield isUnchecked(schema) ? item : await checkValue(schema, item, side, 'unknown');
+  try {
+    for await (const item of items) yield isUnchecked(schema) ? item : await checkValue(schema, item, side, 'unknown');
+  } catch (error) {
+    throw side === 'input' ? markIncomingError(error) : error;
+  }
 }
 
 function valueOf(result: SchemaResult<unknown>, side: Side, outcome: Outcome): unknown {

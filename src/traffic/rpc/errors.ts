@@ -2,42 +2,80 @@
  * Converts the errors of RPC handlers into the errors that callers receive. An error's `outcome` is `failed` if the
  * call certainly had no effect, and otherwise `unknown`.
  */
-import { sharedWeakSet } from '../../base/core/copies.js';
+import { sharedSymbol } from '../../base/core/copies.js';
+import { meaningOf } from '../../base/core/error-meaning.js';
+import { ERRORS } from '../../base/core/error-table.js';
 import { hasBrand, isQuorateError, type QuorateError } from '../../base/core/errors.js';
+import {
+  afterUserCode,
+  isCallResult,
+  isUsersOwn,
+  markCallResult,
+  markRefusal,
+  refusalField,
+  withUnknownOutcome,
+} from '../../base/core/outcome.js';
 import { reasonOf, retryAfterOf } from '../../base/core/reason.js';
 import { RequestError } from '../../io/requests/request.js';
 
-/** The errors with which this process's outgoing calls have failed. */
-const callErrors = /* @__PURE__ */ sharedWeakSet<object>('callErrors');
+/** Marks the errors of outgoing calls. Both marks are properties, so that `withUnknownOutcome` copies them. */
+const OUTGOING = /* @__PURE__ */ sharedSymbol('outgoingCallError');
+/** Marks the errors with which the server ends an incoming call or its streams. */
+const INCOMING = /* @__PURE__ */ sharedSymbol('incomingCallError');
 
 /** Marks an error as coming from an outgoing call, to distinguish it from errors that a handler creates itself. */
 export function markCallError(error: unknown): void {
-  if (typeof error === 'object' && error !== null) callErrors.add(error);
+  if (isQuorateError(error)) Reflect.defineProperty(markCallResult(error), OUTGOING, { value: true });
+}
+
+/** Marks an error as concerning the incoming call itself, such as its timeout, and not a dependency of its handler. */
+export function markIncomingError<Thrown>(error: Thrown): Thrown {
+  if (isQuorateError(error)) Reflect.defineProperty(error, INCOMING, { value: true });
+  return error;
 }
 
 /** Whether the error came from an outgoing call and has the given code. */
 export function isCallError(error: unknown, code: string): boolean {
-  return isQuorateError(error, code) && callErrors.has(error);
+  return isQuorateError(error, code) && OUTGOING in error;
 }
 
 /**
- * Converts a handler's error for the caller. Only a `RequestError` that the handler created keeps its outcome. A nested
- * call's error becomes `dependency-failed` with outcome `unknown`, because the handler may have had other effects.
- * Callers do not retry it, since the nested call was already retried: three layers with three attempts each would make
- * 27 calls.
+ * Whether a handler or middleware has only passed on the error of another part, such as a store. The server reports
+ * such an error, and does not send its message, which may name internal addresses.
  */
-function errorOfHandler(error: unknown): unknown {
-  if (!isQuorateError(error)) return error; // later converted to `internal`
-  if (callErrors.has(error)) {
-    // Preserve the original error code through any number of services.
-    const { code: inner } = Object((error as RequestError).details) as { readonly code?: unknown };
-    const isPropagated = error.code === 'dependency-failed' && typeof inner === 'string';
-    const message = isPropagated ? error.message : `a nested call failed (${error.code}): ${error.message}`;
-    const details = { code: isPropagated ? inner : error.code };
-    const retryAfterMs = retryAfterOf(error);
-    return new RequestError('dependency-failed', message, { outcome: 'unknown', cause: error, details, retryAfterMs });
+export function isDependencyError(error: unknown, hasBegun: boolean): boolean {
+  if (!isQuorateError(error) || INCOMING in error || isWrongOwner(error)) return false;
+  if (isCallResult(error)) return true;
+  if (isUsersOwn(error) || error instanceof RequestError || !Object.hasOwn(ERRORS, error.code)) return false;
+  // Before the handler, limits and breakers refuse calls on purpose.
+  const { fault, kind } = meaningOf(error);
+  return hasBegun || fault === 'server' || kind === 'stopped';
+}
+
+/** A handler refuses a call for another process's shard by passing on the error of `runOwned`. */
+function isWrongOwner(error: QuorateError): boolean {
+  return error.code === 'not-owner' && error.outcome === 'failed' && !(OUTGOING in error);
+}
+
+/**
+ * Converts a handler's error for the caller. Only a `RequestError` that the handler created keeps its outcome, because
+ * the handler may have had other effects. A nested RPC call's error becomes `dependency-failed`. Callers do not retry
+ * it, since the nested call was already retried: three layers with three attempts each would make 27 calls.
+ */
+function errorOfHandler(error: QuorateError): QuorateError {
+  if (OUTGOING in error) {
+    const code = originalCodeOf(error);
+    const options = { outcome: 'unknown', cause: error, details: { code }, retryAfterMs: retryAfterOf(error) } as const;
+    return new RequestError('dependency-failed', `a nested call failed (${code})`, options);
   }
-  return hasBrand(error, 'RequestError') ? error : withUnknownOutcome(error);
+  if (!hasBrand(error, 'RequestError')) return withUnknownOutcome(error);
+  return isWrongOwner(error) ? error : afterUserCode(error);
+}
+
+/** The code of the first error, through any number of services. */
+function originalCodeOf(error: QuorateError): string {
+  const { code } = Object((error as RequestError).details) as { readonly code?: unknown };
+  return error.code === 'dependency-failed' && typeof code === 'string' ? code : error.code;
 }
 
 /**
@@ -46,20 +84,20 @@ function errorOfHandler(error: unknown): unknown {
  * @param hasBegun - whether the handler was called
  */
 export function errorForCaller(error: unknown, hasBegun: boolean): QuorateError {
-  const converted = hasBegun ? errorOfHandler(error) : error;
-  if (isQuorateError(converted) && converted.code !== 'internal') return converted;
-  const message = 'the call failed on the server; the option onError of rpcServer gets the reason';
-  return new RequestError('internal', message, { outcome: hasBegun ? 'unknown' : 'failed' });
-}
-
-/** Changes an error's outcome from `failed` to `unknown`, for a call that may already have taken effect. */
-export function withUnknownOutcome(error: unknown): unknown {
-  if (!isQuorateError(error) || error.outcome === 'unknown') return error;
-  const { code, message, details } = error as RequestError;
-  const retryAfterMs = retryAfterOf(error);
-  const converted = new RequestError(code, message, { outcome: 'unknown', cause: error, details, retryAfterMs });
-  if (callErrors.has(error)) callErrors.add(converted);
-  return converted;
+  const converted = hasBegun && isQuorateError(error) ? errorOfHandler(error) : error;
+  const remedy = 'the option onError of rpcServer gets the reason';
+  if (!isQuorateError(converted) || converted.code === 'internal') {
+    const outcome = hasBegun ? 'unknown' : 'failed';
+    return new RequestError('internal', `the call failed on the server; ${remedy}`, { outcome });
+  }
+  if (!isDependencyError(error, hasBegun)) return converted;
+  const { code, outcome, details } = converted as RequestError;
+  const message = `a nested call failed (${originalCodeOf(converted)}); ${remedy}`;
+  const options = { outcome, cause: error, details, retryAfterMs: retryAfterOf(converted) };
+  return markRefusal(
+    new RequestError(code, message, options),
+    hasBrand(converted, 'RequestError') && refusalField(converted).refused,
+  );
 }
 
 /** The error that logs, metrics and spans record for a cancelled call. */

@@ -1,5 +1,6 @@
 import { crc32 } from '../../base/core/crc32.js';
 import { TimeoutError, type QuorateError } from '../../base/core/errors.js';
+import { withUnknownOutcome } from '../../base/core/outcome.js';
 import { redirectWarnings, type Report } from '../../base/core/report.js';
 import { Interruptible } from '../../base/waiting/index.js';
 import { RequestError } from '../../io/requests/request.js';
@@ -7,7 +8,7 @@ import { SMALL_BYTES } from './budget.js';
 import type { ArrivedCall, Deliver, ServedStreams } from './call-context.js';
 import { decodeValue, encodeMessage, type MethodCodecs } from './codecs.js';
 import { streamsOutput, type StreamKind } from './contract.js';
-import { withUnknownOutcome, notEncodable } from './errors.js';
+import { notEncodable } from './errors.js';
 import { buffersFullError, InputQuota, type MessageMemory } from './memory.js';
 import type { MessageReader } from './message-reader.js';
 import { warnOfDropped, type AnswerMetadata, type Metadata } from './metadata.js';

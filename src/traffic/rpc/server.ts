@@ -31,7 +31,7 @@ import {
 } from './codecs.js';
 import { streamsOutput } from './contract.js';
 import { Endpoint, LEAVING } from './endpoint.js';
-import { errorForCaller } from './errors.js';
+import { errorForCaller, isDependencyError, markIncomingError } from './errors.js';
 import { compose, isRecorder, type Middleware } from './middleware.js';
 import { OpenCalls } from './open-calls.js';
 import { buildRoutes, type Implementation, type Route } from './routes.js';
@@ -47,7 +47,8 @@ export interface RpcServerOptions extends LogOptions {
   /** Codecs to support besides JSON and MessagePack, such as `protobufCodec(root)`. @defaultValue none */
   readonly codecs?: Iterable<CallCodec>;
   /**
-   * Called with each error that is hidden from callers behind the code `internal` or `unauthenticated`.
+   * Called with each error whose message callers do not get: errors behind the codes `internal` and
+   * `unauthenticated`, and errors of nested calls that a handler passes on.
    *
    * @defaultValue none: the errors go to `log`. If neither `log` nor the `logging` middleware is used, they are emitted
    * as process warnings
@@ -333,17 +334,24 @@ export class RpcServer implements AsyncDisposable {
 
   #handlerFailed(context: ServedCall, error: unknown): never {
     const cause = context.hasBegun ? context.causeOf(error) : error;
-    return this.#fail(context, error, errorForCaller(cause, context.hasBegun));
+    return this.#fail(
+      context,
+      error,
+      errorForCaller(cause, context.hasBegun),
+      isDependencyError(cause, context.hasBegun),
+    );
   }
 
   /**
    * Ends a failed call, reports the error if it is unexpected, and throws `callerError`.
    *
    * @param callerError - the error to send to the caller
+   * @param isHidden - whether `callerError` has only the code of `error`, without its message
    */
-  #fail(context: ServedCall, error: unknown, callerError: QuorateError): never {
+  #fail(context: ServedCall, error: unknown, callerError: QuorateError, isHidden = false): never {
     this.#end(context, (context.isAbandoned ? context.abandonedError() : callerError).code, error ?? null);
-    if (callerError.code === 'internal' && !(this.#reportsAsWarning && context.isLogged)) this.#report(error, context);
+    if ((isHidden || callerError.code === 'internal') && !(this.#reportsAsWarning && context.isLogged))
+      this.#report(error, context);
     if (context.streams !== undefined && error instanceof MalformedError) this.#warnOfRefusal(context, error);
     throw callerError;
   }
@@ -376,7 +384,7 @@ export class RpcServer implements AsyncDisposable {
     const firstRound = await Promise.all(this.#notifyPeers()); // calls are still served during this round
     this.#state = 'closed';
     this.#idle = deferred();
-    this.#stopping.abort(new ClosedError('the RPC server', { outcome: 'unknown' }));
+    this.#stopping.abort(markIncomingError(new ClosedError('the RPC server', { outcome: 'unknown' })));
     for (const call of this.#callsWithSignals) call.onServerClose();
     if (this.#running > 0) await waitAtMost({ clock: this.clock, timeoutMs }, this.#idle.promise);
     this.#callsWithSignals.close((call) => call.abort(new ClosedError('the RPC server', { outcome: 'unknown' })));

@@ -5,6 +5,7 @@ import type { QuorateError } from '../../base/core/errors.js';
 import { wellFormed } from '../../base/core/key.js';
 import { parseWaitMs, retryAfterOf } from '../../base/core/reason.js';
 import { tryOrUndefined } from '../../base/core/callback-results.js';
+import { isDefiniteRefusal, markRefusal, refusalField } from '../../base/core/outcome.js';
 import { decoder } from '../../base/core/utf8.js';
 import { RequestError } from '../../io/requests/request.js';
 import { json } from './json.js';
@@ -100,6 +101,7 @@ export function statusOf(error: QuorateError, path: string, maxDetailBytes = Inf
     code,
     outcome,
     method: path.slice(0, MAX_PATH_LENGTH),
+    ...(refusalField(error).refused && { refused: 'true' }),
     ...(text !== undefined && { details: text }),
   };
   const metadata = Object.entries(fields).map(([key, value]) => ({ key, value }));
@@ -115,12 +117,12 @@ export function statusOf(error: QuorateError, path: string, maxDetailBytes = Inf
 }
 
 /**
- * The gRPC status code for an error. A custom code with outcome `failed` maps to FAILED_PRECONDITION, like 422 over
+ * The gRPC status code for an error. A refusal with a custom code maps to FAILED_PRECONDITION, like 422 over
  * HTTP.
  */
 function grpcCodeOf(error: QuorateError): number {
   const number = CONVENTIONAL_STATUSES.get(error.code) ?? meaningOf(error).grpc;
-  return number === UNKNOWN && error.outcome === 'failed' ? FAILED_PRECONDITION : number;
+  return number === UNKNOWN && isDefiniteRefusal(error) ? FAILED_PRECONDITION : number;
 }
 
 interface WrittenDetails {
@@ -157,13 +159,14 @@ export function errorOfStatus({ code: number, message, details: all }: GrpcStatu
   const text = quorateInfo?.get('details');
   const details = text === undefined ? undefined : tryOrUndefined((): unknown => JSON.parse(text));
   const [name, defaultCode] = STATUSES[number > 0 && number < STATUSES.length ? number : UNKNOWN]!;
-  const hadNoEffect = quorateInfo?.get('outcome') === 'failed' && quorateInfo.get('method') === path;
+  const ownInfo = quorateInfo?.get('method') === path ? quorateInfo : undefined;
   const errorCode = quorateInfo?.get('code') ?? defaultCode;
-  return new RequestError(errorCode, message || `the server answered ${name.toUpperCase()}`, {
-    outcome: hadNoEffect ? 'failed' : 'unknown',
+  const error = new RequestError(errorCode, message || `the server answered ${name.toUpperCase()}`, {
+    outcome: ownInfo?.get('outcome') === 'failed' ? 'failed' : 'unknown',
     details: details ?? (protobuf.length > 0 ? { protobuf } : undefined),
     retryAfterMs,
   });
+  return markRefusal(error, ownInfo?.get('refused') === 'true');
 }
 
 function quorateInfoOf({ type, value }: StatusDetail): ReadonlyMap<string | undefined, string | undefined> | undefined {

@@ -204,7 +204,7 @@ export const clientSessionMutants: readonly Mutant[] = [
     name: 'reports a definite failure although an earlier attempt may have been applied',
     suite: client,
     file: 'replication/sessions/retrying-call.ts',
-    find: 'this.#mayBeApplied ? withUnknownOutcome(error, MAYBE_APPLIED) : error',
+    find: 'this.#mayBeApplied ? withUnknownOutcome(error, { suffix: MAYBE_APPLIED }) : error',
     replace: 'error',
   },
   {

@@ -9,7 +9,7 @@ import { after } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Entry } from '../entry.js';
 import type { CoordinationStore } from '../store.js';
-import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
+import { retryCall, signalOf, withLockOptions, lockAndRun, type LockOptions, type LockRunOptions } from '../waits.js';
 import { runSupervised, unlessClosing, type Grant } from './grant.js';
 import { readTicketRevision, type QueueTicket } from './queue-ticket.js';
 import type { TicketKind, Queue, QueuePosition } from './queue.js';
@@ -112,8 +112,12 @@ export class QueueLock {
    * Waits for the lock, runs `action`, and releases the lock. The lock can be lost meanwhile, so watch the grant's
    * signal. Work that `action` does not await, such as a returned list of promises, continues without the lock.
    */
-  async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
-    return runSupervised(this.store, await this.lock(options), action);
+  run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockRunOptions): Promise<Result> {
+    return lockAndRun(
+      options,
+      (limits) => this.lock(limits),
+      (grant) => runSupervised(this.store, grant, action),
+    );
   }
 
   #wait(signal: AbortSignal | undefined): Promise<Grant> {

@@ -3,7 +3,15 @@ import type { CallOptions } from '../../../io/requests/call-options.js';
 import { checkName } from '../checks.js';
 import { SessionLostError } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
-import { retryCall, retryWhenLost, signalOf, withLockOptions, type LockOptions } from '../waits.js';
+import {
+  retryCall,
+  retryWhenLost,
+  signalOf,
+  withLockOptions,
+  lockAndRun,
+  type LockOptions,
+  type LockRunOptions,
+} from '../waits.js';
 import { runFiniteWait } from './holders.js';
 import { runSupervised, unlessClosing, type Grant } from './grant.js';
 import { PermitWaiters } from './permit-waiters.js';
@@ -103,8 +111,12 @@ export class Semaphore {
   }
 
   /** Waits for a permit, runs `action`, and releases the permit. */
-  async run<Result>(action: (permit: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
-    return runSupervised(this.#store, await this.acquire(options), action);
+  run<Result>(action: (permit: Grant) => Result | Promise<Result>, options?: LockRunOptions): Promise<Result> {
+    return lockAndRun(
+      options,
+      (limits) => this.acquire(limits),
+      (permit) => runSupervised(this.#store, permit, action),
+    );
   }
 
   /** Takes permits for a batch of this process's waiters. Queues at the turnstile unless there are permits to spare. */

@@ -7,6 +7,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { sharedWeakMap, sharedWeakSet } from '../../../base/core/copies.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
+import { isDefiniteRefusal } from '../../../base/core/outcome.js';
 import { causesOf, isError, reasonOf } from '../../../base/core/reason.js';
 import type { WarningOwner } from '../../../base/core/report.js';
 import { isFailedResponse } from '../../../base/core/response.js';
@@ -73,9 +74,13 @@ export function isNonRetryable(error: unknown): boolean {
   const refusal =
     quorateError.code === 'not-supported' && isQuorateError(quorateError.cause) ? quorateError.cause : quorateError;
   if (ROLLOUT_CODES.includes(refusal.code) || CAPACITY_CODES.includes(refusal.code)) return false;
-  const { kind, duration, outcome } = meaningOf(quorateError);
+  const { kind, duration } = meaningOf(quorateError);
   if (duration !== 'unsure') return duration === 'final';
-  return hasBrand(quorateError, 'RequestError') && outcome === 'failed' && (kind === 'other' || kind === 'outdated');
+  return (
+    hasBrand(quorateError, 'RequestError') &&
+    isDefiniteRefusal(quorateError) &&
+    (kind === 'other' || kind === 'outdated')
+  );
 }
 
 /** The errors created for HTTP 4xx responses. */
@@ -91,6 +96,7 @@ export function effectOfError(error: unknown, isRefusal: boolean): Effect {
   if (isQuorateError(error) && error.outcome === 'failed') return 'none';
   const { kind, outcome } = meaningOf(error);
   if (outcome === 'failed' || httpRefusals.has(error as object)) return 'refused';
+  if (isRefusal && isDefiniteRefusal(causesOf(error).find((cause) => isQuorateError(cause)))) return 'refused';
   if (kind === 'no-answer' || kind === 'stopped' || isQuorateError(error, 'commit-unknown')) return 'unanswered';
   return isRefusal && !causesOf(error).some((cause) => isQuorateError(cause)) ? 'refused' : 'possible';
 }

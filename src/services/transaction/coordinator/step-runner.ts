@@ -4,10 +4,11 @@
  * count from the transaction's creation.
  */
 import { isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { afterEffects, isUsersOwn } from '../../../base/core/outcome.js';
 import { runObserved, sleepInBackground, withAnySignal, withTimeout } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
-import { alwaysCancelled, firstCalls, type JointWork } from '../branch.js';
+import { alwaysCancelled, firstCalls, kindOf, type JointWork } from '../branch.js';
 import { BEGIN } from '../records.js';
 import { isUninitialized } from './compat.js';
 import { checkResponse, effectOfError, isNonRetryable } from './errors.js';
@@ -129,14 +130,15 @@ export class StepRunner {
         if (error instanceof ClaimLostError || error instanceof NotCommittedError) throw error;
         if (host.signal.aborted) return; // the abort may be the only cause of the error
         const isRefusal = isNonRetryable(error) || step.options.isFinal?.(error) === true;
-        const effect = greaterEffect(effectOfError(error, isRefusal), leastEffectOf(step));
+        const effect = greaterEffect(effectOfError(error, isRefusal), leastEffectOf(step, error));
         // If the service rejected this attempt, it probably also rejected an earlier attempt whose response was lost.
         // That is not certain enough for a step that cannot be undone, so the effect is only lowered to `possible`.
         step.effect = greaterEffect(isRefusal && previousEffect === 'unanswered' ? 'possible' : previousEffect, effect);
         if (!isRefusal && this.#remainingMs(step) <= 0) return this.#timeOut(step);
         step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
         if (this.#postponeIfStarting(step, error, isRefusal)) return;
-        if (++step.attempts >= maxAttempts || isRefusal) return host.onStepFailed(step, error);
+        if (++step.attempts >= maxAttempts || isRefusal)
+          return host.onStepFailed(step, afterEffects(isPassedOn(step, error), error));
         await ledger.ensureCreated(); // store the transaction, so that retries resume after a crash
         const retryAfterMs = requestedDelayMs(error);
         const delayMs = Math.min(Math.max(this.#backoffMs(step.attempts), retryAfterMs), this.#remainingMs(step));
@@ -348,7 +350,15 @@ export class StepRunner {
 }
 
 /** The least effect that a failed attempt is assumed to have had. */
-function leastEffectOf({ branch }: ExecutedStep): Effect {
-  const { cancel } = branch as { readonly cancel?: object };
-  return cancel !== undefined && alwaysCancelled.has(cancel) ? 'refused' : 'none';
+function leastEffectOf(step: ExecutedStep, error: unknown): Effect {
+  const { cancel } = step.branch as { readonly cancel?: object };
+  return isPassedOn(step, error) || (cancel !== undefined && alwaysCancelled.has(cancel)) ? 'refused' : 'none';
+}
+
+/**
+ * Whether the error describes only the last call of a user's step, which may have made others. Built-in branches are
+ * atomic. After `id-reused`, a compensation would undo the work of another transaction.
+ */
+function isPassedOn({ branch }: ExecutedStep, error: unknown): boolean {
+  return kindOf(branch) === undefined && !isUsersOwn(error) && !isQuorateError(error, 'id-reused');
 }

@@ -7,6 +7,7 @@ import { sharedWeakMap } from '../../../base/core/copies.js';
 import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber } from '../../../base/core/options.js';
+import { afterEffects, hadNoEffect } from '../../../base/core/outcome.js';
 import { checkClock } from '../../../base/core/system.js';
 import { backOffMs, checkSignal, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.js';
 import { RetryBudget } from '../../resilience/retry-budget.js';
@@ -79,6 +80,7 @@ export function beginAttempts<Context>(
   send: Send<unknown>,
   options: Partial<AttemptRules>,
   defaultAttempts: number,
+  mayBeDone?: AttemptRules['mayBeDone'],
 ): AttemptTracker<Context> {
   const clock = checkClock(options.clock);
   const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? defaultAttempts, { min: 1 });
@@ -87,7 +89,7 @@ export function beginAttempts<Context>(
   const budget = resolveBudget(balancer, clock, options.budget);
   const signal = checkSignal(options.signal);
   budget.deposit();
-  const rules = { budget, maxAttempts, clock, signal, defaults: defaultLimits(options) };
+  const rules = { budget, maxAttempts, clock, signal, mayBeDone, defaults: defaultLimits(options) };
   return new AttemptTracker(balancer as Balancer<Context>, context, rules);
 }
 
@@ -140,6 +142,8 @@ export interface AttemptRules {
    * @defaultValue always false
    */
   readonly wasNeverStarted?: (error: unknown) => boolean;
+  /** Whether an attempt may have had an effect. @defaultValue true unless the outcome of its error is `failed` */
+  readonly mayBeDone?: ((error: unknown) => boolean) | undefined;
 }
 
 /** How {@link AttemptTracker.run} sends and retries a request. */
@@ -182,6 +186,8 @@ export class AttemptTracker<Context> {
   /** The number of attempts that count towards `maxAttempts`. */
   #countedAttempts = 0;
   #backoffCount = 0;
+  /** The attempts that are in flight or may have had an effect. */
+  #uncertainAttempts = 0;
 
   constructor(balancer: Balancer<Context>, context: Context, rules: AttemptRules) {
     this.#balancer = balancer;
@@ -194,6 +200,16 @@ export class AttemptTracker<Context> {
   /** How much time is left for further attempts. */
   get remainingMs(): number {
     return Math.max(0, (this.rules.deadline ?? Infinity) - this.rules.clock.now());
+  }
+
+  /** Whether the request must end with the outcome `unknown`, whatever its last error says. */
+  get mayBeDone(): boolean {
+    return this.#uncertainAttempts > 0;
+  }
+
+  /** Rethrows the request's last error, with an outcome that covers all attempts. */
+  rethrow(error: unknown): never {
+    throw afterEffects(this.mayBeDone && error !== this.rules.signal?.reason, error);
   }
 
   /**
@@ -274,12 +290,14 @@ export class AttemptTracker<Context> {
     this.#triedNodes.add((this.#lastNode = node));
     this.#attemptCount++;
     this.#countedAttempts++;
+    this.#uncertainAttempts++;
   }
 
   /** Tells the balancer that an attempt ended with an error. */
   recordFailure(lease: Lease, error: unknown, isFirst = this.#attemptCount === 1): void {
     const { signal, isAnswer, wasNeverStarted } = this.rules;
     if (wasNeverStarted?.(error) === true) this.#countedAttempts--;
+    if (!(this.rules.mayBeDone?.(error) ?? !hadNoEffect(error))) this.#uncertainAttempts--;
     if (wasNotSent(error)) {
       this.unreachable.add(lease.node);
       this.#mayBeOtherHost ||= !wasNotSentTo(error, lease.node);

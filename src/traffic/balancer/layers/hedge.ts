@@ -84,7 +84,8 @@ export async function hedged<Context, T>(
   const delayMs = checkNumber('delayMs', options.delayMs, { min: 0, integer: false });
   const tracker = beginAttempts(balancer, context, send, options, 2);
   const maxAttempts = readFlag(options.idempotent ?? true) ? Infinity : 1; // the tracker enforces `options.maxAttempts`
-  return new Hedge(tracker, { send, delayMs, maxAttempts, mayRetry: (error) => !isSameEverywhere(error) }).run();
+  const hedge = new Hedge(tracker, { send, delayMs, maxAttempts, mayRetry: (error) => !isSameEverywhere(error) });
+  return hedge.run().catch((error: unknown) => tracker.rethrow(error));
 }
 
 /** Options of a {@link Hedge}. */

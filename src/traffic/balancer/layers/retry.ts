@@ -5,7 +5,7 @@ import { warnOnce } from '../../../base/core/report.js';
 import { ignoreRejection, numberSource } from '../../../base/core/callback-results.js';
 import { systemRandom } from '../../../base/core/system.js';
 import { holdProcessUntil } from '../../../base/waiting/index.js';
-import { canRepeat, isSafeToRepeat, type RepeatRules } from '../../resilience/calls/repeating.js';
+import { canRepeat, isSafeToRepeat, mayHaveBeenDone, type RepeatRules } from '../../resilience/calls/repeating.js';
 import type { RetryBudget } from '../../resilience/retry-budget.js';
 import type { Balancer } from '../balancer.js';
 import type { HttpRequest } from '../keys/http-request.js';
@@ -101,7 +101,7 @@ export async function retrying<Context, T>(
   const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 0, { min: 0, integer: false });
   const maxBackoffMs = options.maxBackoffMs ?? Math.max(1000, backoffMs);
   checkNumber('maxBackoffMs', maxBackoffMs, { min: 0, integer: false });
-  const tracker = beginAttempts(balancer, context, send, options, 3);
+  const tracker = beginAttempts(balancer, context, send, options, 3, (error) => mayHaveBeenDone(error, options));
   const { clock, signal } = tracker.rules;
   const result = tracker.run({
     send: (lease, attempt) => send(lease.node, createAttempt(lease, attempt, signal ?? new AbortController().signal)),
@@ -111,7 +111,7 @@ export async function retrying<Context, T>(
     random,
     onRetry,
   });
-  return holdProcessUntil(clock, result);
+  return holdProcessUntil(clock, result).catch((error: unknown) => tracker.rethrow(error));
 }
 
 function mayRetry(error: unknown, rules: RetryOptions): boolean {

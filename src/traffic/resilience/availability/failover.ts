@@ -2,6 +2,7 @@ import { callListeners } from '../../../base/core/call-listener.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { readFlag } from '../../../base/core/callback-results.js';
+import { afterEffects } from '../../../base/core/outcome.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import {
   CircuitBreaker,
@@ -10,7 +11,7 @@ import {
   type ExtendWindow,
 } from '../breaker/circuit-breaker.js';
 import { ExtendedWindow } from '../breaker/outcome-window.js';
-import { canRepeat, isWorthRepeating, type RepeatRules } from '../calls/repeating.js';
+import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from '../calls/repeating.js';
 import { discard, responseFailureOf, tryClassify } from '../http-answers.js';
 import type { CallOptions } from '../policy.js';
 
@@ -95,6 +96,7 @@ export class Failover {
   ): Promise<T> {
     let lastFailure: { readonly error: unknown } | undefined;
     let response: T | undefined;
+    let mayBeDone = false;
     try {
       for (const index of this.#order()) {
         const attempt = { hasStarted: false };
@@ -107,16 +109,18 @@ export class Failover {
           if (failure === undefined || tryClassify(() => this.#shouldFailOver(failure)) !== true) return result;
           discard(response);
           response = result;
+          mayBeDone ||= mayHaveBeenDone(failure, this.#options);
         } catch (error) {
           checkSignal(options.signal);
-          if (attempt.hasStarted && !this.#shouldFailOver(error)) throw error;
+          if (attempt.hasStarted && !this.#shouldFailOver(error)) throw afterEffects(mayBeDone, error);
+          mayBeDone ||= mayHaveBeenDone(error, this.#options);
           // A target's own error is more informative than `circuit-open`.
           if (attempt.hasStarted || lastFailure === undefined) lastFailure = { error };
         } finally {
           if (this.#isStandby) this.#selectTarget();
         }
       }
-      if (response === undefined) throw lastFailure!.error;
+      if (response === undefined) throw afterEffects(mayBeDone, lastFailure!.error);
       const lastResponse = response;
       response = undefined;
       return lastResponse;

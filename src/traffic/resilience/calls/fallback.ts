@@ -1,6 +1,6 @@
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { isDefiniteRefusal } from '../../../base/core/outcome.js';
+import { afterEffects, hadNoEffect, isDefiniteRefusal } from '../../../base/core/outcome.js';
 import { ignoreRejection, isPromise } from '../../../base/core/callback-results.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isSameEverywhere, quorateCauseOf } from '../verdict.js';
@@ -67,7 +67,7 @@ export class Fallback<Result> implements Policy {
    * Runs a task. If the task fails, returns the result of the fallback instead.
    *
    * @throws the task's error if the fallback is not used for that error
-   * @throws any error that the fallback throws
+   * @throws any error that the fallback throws, with the outcome `unknown` if the task may have had an effect
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);
@@ -85,6 +85,8 @@ export class Fallback<Result> implements Policy {
         const result = isPromise(returned) ? await returned : returned; // a synchronous result frees its slot at once
         this.#used++;
         return result;
+      } catch (fallbackError) {
+        throw afterEffects(!hadNoEffect(error) && fallbackError !== signal?.reason, fallbackError);
       } finally {
         this.#inFlight--;
       }

@@ -5,9 +5,10 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import { ignoreRejection, readFlag } from '../../../base/core/callback-results.js';
+import { hadNoEffect, saysFailed } from '../../../base/core/outcome.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { checkSignal, sleep } from '../../../base/waiting/index.js';
-import { isBadArgument, isCallersMistake, isFinalError, isSameEverywhere, quorateCauseOf } from '../verdict.js';
+import { isBadArgument, isCallersMistake, isFinalError, isSameEverywhere } from '../verdict.js';
 
 /** The options that decide whether a request may be sent again. */
 export interface RepeatRules {
@@ -29,7 +30,7 @@ export interface RepeatRules {
 
 /** Whether a request that failed with this error may be sent again. */
 export function isSafeToRepeat(error: unknown, rules: RepeatRules): boolean {
-  return canRepeat(error, rules) && (!isSameEverywhere(error) || hadNoEffect(rules, error));
+  return canRepeat(error, rules) && (!isSameEverywhere(error) || wasNotDone(rules, error));
 }
 
 /** Whether a retry is possible and safe. If so, the user's `isRetryable` makes the final decision. */
@@ -37,7 +38,12 @@ export function canRepeat(error: unknown, rules: RepeatRules): boolean {
   if (isBadArgument(error)) return false;
   // Retry only if the task is idempotent or is known to have had no effect. ECONNREFUSED does not prove that: the task
   // may have sent other requests before the one that failed.
-  return readFlag(rules.idempotent) || quorateCauseOf(error)?.outcome === 'failed' || hadNoEffect(rules, error);
+  return readFlag(rules.idempotent) || saysFailed(error) || wasNotDone(rules, error);
+}
+
+/** Whether an attempt that is repeated may have had an effect. Only an idempotent request is repeated in that case. */
+export function mayHaveBeenDone(error: unknown, rules: RepeatRules): boolean {
+  return readFlag(rules.idempotent) && !hadNoEffect(error) && !wasNotDone(rules, error);
 }
 
 /** Whether a retry might succeed. This is the default rule of `Retry` and `Failover`. */
@@ -45,14 +51,14 @@ export function isWorthRepeating(error: unknown, rules: RepeatRules): boolean {
   // The task rethrew a permanent error as the cause of its own error.
   const wrapsFinalError = !isQuorateError(error) && isFinalError(error);
   const isFinal = isCallersMistake(error) || (wrapsFinalError && !readFlag(rules.idempotent));
-  return !isFinal || hadNoEffect(rules, error);
+  return !isFinal || wasNotDone(rules, error);
 }
 
 /**
  * Calls the user's `wasNotDone` option. If it is not a function, returns false, so that a TypeError does not hide the
  * request's own error.
  */
-function hadNoEffect(rules: RepeatRules, error: unknown): boolean {
+function wasNotDone(rules: RepeatRules, error: unknown): boolean {
   return typeof rules.wasNotDone === 'function' && ignoreRejection(rules.wasNotDone(error)) === true;
 }
 

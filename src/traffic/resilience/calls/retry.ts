@@ -4,12 +4,14 @@ import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '.
 import { causesOf } from '../../../base/core/reason.js';
 import { warnOnce } from '../../../base/core/report.js';
 import { ignoreRejection, numberSource } from '../../../base/core/callback-results.js';
+import { hasBrand, isQuorateError } from '../../../base/core/errors.js';
+import { afterEffects } from '../../../base/core/outcome.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { backOffMs, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.js';
 import { requestedWaitOf, discard, responseFailureOf, ReturnedFailure, tryClassify } from '../http-answers.js';
-import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RetryBudget } from '../retry-budget.js';
-import { canRepeat, isWorthRepeating, type RepeatRules } from './repeating.js';
+import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from './repeating.js';
 
 /** Options of {@link Retry}. */
 export interface RetryOptions extends RepeatRules {
@@ -112,18 +114,19 @@ export class Retry implements Policy {
    * Runs a task, and retries it on failure. If the last attempt returns a `Response`, resolves with it whatever its
    * status.
    *
-   * @throws the error of the last attempt
+   * @throws the error of the last attempt, with the outcome `unknown` if an earlier attempt may have had an effect
    * @throws the signal's reason if the signal aborts
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);
     this.#budget.deposit();
-    for (let attempt = 1; ; attempt++) {
+    for (let attempt = 1, mayBeDone = false; ; attempt++) {
       let ms: number | undefined;
+      let failure: unknown;
       try {
         const result = await task(signal);
-        const failure = responseFailureOf(result);
-        ms = failure && tryClassify(() => this.#nextDelay(failure, attempt, signal));
+        failure = responseFailureOf(result);
+        ms = failure ? tryClassify(() => this.#nextDelay(failure, attempt, signal)) : undefined;
         if (ms === undefined) {
           recordLastError(signal);
           return result;
@@ -131,9 +134,10 @@ export class Retry implements Policy {
         discard(result);
       } catch (error) {
         signal?.throwIfAborted();
-        ms = this.#nextDelay(error, attempt, signal);
-        if (ms === undefined) throw error;
+        ms = this.#nextDelay((failure = error), attempt, signal);
+        if (ms === undefined) throw afterEffects(mayBeDone, error);
       }
+      mayBeDone ||= mayHaveBeenDone(failure, this.#rules);
       if (ms > 0) await sleep(this.#clock, ms, signal);
     }
   }
@@ -171,5 +175,8 @@ export class Retry implements Policy {
  * which the caller can handle itself.
  */
 function mustHonorDelay(error: unknown): boolean {
-  return error instanceof ReturnedFailure || causesOf(error).some((cause) => cause instanceof RefusedError);
+  return (
+    error instanceof ReturnedFailure ||
+    causesOf(error).some((cause) => isQuorateError(cause) && hasBrand(cause, 'RefusedError'))
+  );
 }

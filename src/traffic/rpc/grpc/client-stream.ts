@@ -3,13 +3,13 @@ import { constants, type ClientHttp2Session, type ClientHttp2Stream, type Incomi
 import { callListeners } from '../../../base/core/call-listener.js';
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { isNativePromise } from '../../../base/core/realms.js';
 import { systemClock } from '../../../base/core/system.js';
 import { deferred, holdProcess, onAbort } from '../../../base/waiting/index.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { MIN_TIMEOUT_MS, type Attempt } from '../attempts.js';
 import { decodeOutput, type MethodCodecs } from '../codecs.js';
-import { withUnknownOutcome } from '../errors.js';
 import { metadataOf } from '../header-metadata.js';
 import type { OpenCalls } from '../open-calls.js';
 import { errorOfStatus, type GrpcStatus } from '../status.js';

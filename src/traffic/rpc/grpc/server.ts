@@ -11,6 +11,7 @@ import { listen } from '../../../io/transport/tcp/address.js';
 import { fetchListener } from '../../http/node/fetch-listener.js';
 import { GracefulServer } from '../../http/node/graceful-server.js';
 import { PROTOBUF_TYPE } from '../codecs.js';
+import { markIncomingError } from '../errors.js';
 import { RpcServer } from '../server.js';
 import { GrpcServerCalls } from './calls.js';
 import { Health } from './health.js';
@@ -85,7 +86,7 @@ export class GrpcServer implements AsyncDisposable {
     this.#graceful = new GracefulServer(this.#listener, { ...closing, ...reporting, clock });
     this.checks = this.#graceful.checks;
     onAbort(this.#graceful.signal, () => {
-      this.#stopped.abort(new ClosedError('the gRPC server', { outcome: 'unknown' }));
+      this.#stopped.abort(markIncomingError(new ClosedError('the gRPC server', { outcome: 'unknown' })));
       this.#health.close();
       sessions.drain();
     });

@@ -3,6 +3,7 @@ import { isOwnTimeout, withCallerStack } from '../../../base/core/caller-stack.j
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { checkClock } from '../../../base/core/system.js';
 import {
   deferred,
@@ -24,7 +25,7 @@ import {
   type MethodCodecs,
 } from '../codecs.js';
 import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
-import { withUnknownOutcome, markCallError } from '../errors.js';
+import { markCallError } from '../errors.js';
 import { json, mappingOf, type JsonMapping } from '../json.js';
 import { formatMetadata } from '../metadata.js';
 import type { Middleware } from '../middleware.js';

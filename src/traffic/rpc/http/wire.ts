@@ -5,13 +5,13 @@ import type { Codec } from '../../../base/core/codec.js';
 import { httpStatusOf, wasNotSent } from '../../../base/core/error-meaning.js';
 import { isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
 import { wellFormed } from '../../../base/core/key.js';
+import { markRefusal, refusalField, withUnknownOutcome } from '../../../base/core/outcome.js';
 import { causesOf, parseWaitMs, reasonOf, retryAfterOf } from '../../../base/core/reason.js';
 import { warnOnce } from '../../../base/core/report.js';
 import { parseRetryAfter } from '../../../base/core/system.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { ERROR_FIELD, parseErrorField } from '../../http/failed-calls.js';
 import { COMMON_CODECS, JSON_TYPE } from '../codecs.js';
-import { withUnknownOutcome } from '../errors.js';
 
 /** The body of an error response. */
 export interface ErrorBody {
@@ -20,13 +20,15 @@ export interface ErrorBody {
   readonly outcome: string;
   readonly details?: unknown;
   readonly retryAfterMs: number | undefined;
+  /** Set if the outcome is `unknown` although the call was refused. */
+  readonly refused?: true;
 }
 
 /** Encodes an error. Omits the details if they cannot be encoded. */
 export function writeError<T>(error: QuorateError, write: (body: ErrorBody) => T): T {
   const { code, outcome, details } = error as RequestError;
   const message = wellFormed(error.message); // a message that quotes truncated input may contain a lone surrogate
-  const body = { code, message, outcome, retryAfterMs: retryAfterOf(error) };
+  const body = { code, message, outcome, retryAfterMs: retryAfterOf(error), ...refusalField(error) };
   try {
     return write({ ...body, details });
   } catch (cause) {
@@ -37,10 +39,13 @@ export function writeError<T>(error: QuorateError, write: (body: ErrorBody) => T
 
 /** Parses an {@link ErrorBody}. Returns `undefined` if the value is not one. */
 export function readError(value: unknown): RequestError | undefined {
-  const { code, message, outcome, details, retryAfterMs } = Object(value) as Readonly<Record<string, unknown>>;
+  const { code, message, outcome, details, retryAfterMs, refused } = Object(value) as Readonly<Record<string, unknown>>;
   if (typeof code !== 'string' || typeof message !== 'string') return undefined;
   if (outcome !== 'failed' && outcome !== 'unknown') return undefined;
-  return new RequestError(code, message, { outcome, details, retryAfterMs: parseWaitMs(retryAfterMs) });
+  return markRefusal(
+    new RequestError(code, message, { outcome, details, retryAfterMs: parseWaitMs(retryAfterMs) }),
+    refused,
+  );
 }
 
 /**
@@ -55,7 +60,7 @@ export async function readErrorResponse(response: Response, clock: Clock): Promi
   const headerError = parseErrorField(headers.get(ERROR_FIELD));
   if (headerError === undefined && status >= 500 && status !== httpStatusOf(error)) return notRpcError(response, clock);
   const isOutcomeReliable =
-    headerError === undefined ? status !== 502 && status !== 504 : headerError.outcome === 'failed';
+    headerError === undefined ? status !== 502 && status !== 504 : headerError.outcome === error.outcome;
   return isOutcomeReliable && !redirected ? error : withUnknownOutcome(error);
 }
 

@@ -7,6 +7,7 @@ import { packTypes, unpackTypes } from '../../../base/codec/value-types.js';
 import { isBytes } from '../../../base/core/bytes.js';
 import { isDate } from '../../../base/core/date.js';
 import type { Outcome, QuorateError } from '../../../base/core/errors.js';
+import { markRefusal, refusalField } from '../../../base/core/outcome.js';
 import { dateAt } from '../../../base/core/system.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { typeOf } from '../json.js';
@@ -19,6 +20,7 @@ export type StoredResponse =
       readonly message: string;
       readonly outcome: Outcome;
       readonly details: unknown;
+      readonly refused?: true;
       readonly parsed?: StoredOutput;
     };
 
@@ -47,13 +49,9 @@ export function storedOutput(output: unknown, isParsed = false): StoredResponse 
 }
 
 /** Converts a handler's error for storage. @throws NotEncodableError */
-export function storedError({
-  code,
-  message,
-  outcome,
-  details,
-}: QuorateError & { readonly details?: unknown }): StoredResponse {
-  return { code, message, outcome, details: pack(details) };
+export function storedError(error: QuorateError & { readonly details?: unknown }): StoredResponse {
+  const { code, message, outcome, details } = error;
+  return { code, message, outcome, details: pack(details), ...refusalField(error) };
 }
 
 function restoreOutput({ output, buffers }: StoredOutput): unknown {
@@ -66,8 +64,8 @@ function restoreOutput({ output, buffers }: StoredOutput): unknown {
 export function replay(response: StoredResponse, parse?: (output: unknown) => unknown): unknown {
   if ('output' in response) return parse ? parse(restoreOutput(response)) : restoreOutput(response);
   if (parse && response.parsed) return restoreOutput(response.parsed);
-  const { code, message, outcome, details } = response;
-  throw new RequestError(code, message, { outcome, details: unpack(details) });
+  const { code, message, outcome, details, refused } = response;
+  throw markRefusal(new RequestError(code, message, { outcome, details: unpack(details) }), refused);
 }
 
 /** Converts a value for MessagePack. Containers and unsupported types become tagged arrays: `[kind, ...parts]`. */

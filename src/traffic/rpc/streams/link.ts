@@ -7,11 +7,11 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { Codec } from '../../../base/core/codec.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
+import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { isCount } from '../../../base/core/parsing.js';
 import { trySend, type Channel } from '../../../base/core/transport.js';
 import { Interruptible, sleepInBackground } from '../../../base/waiting/index.js';
 import type { ServedStreams } from '../call-context.js';
-import { withUnknownOutcome } from '../errors.js';
 import { sendEach } from './send-each.js';
 
 /**

@@ -1,5 +1,6 @@
 import { reporter, type Report } from '../../../base/core/report.js';
 import type { Interruptible } from '../../../base/waiting/index.js';
+import { markIncomingError } from '../errors.js';
 
 /** Whether a value is an object that `for await` can read. */
 export function isAnyIterable(value: unknown): value is AsyncIterable<unknown> | Iterable<unknown> {
@@ -9,7 +10,7 @@ export function isAnyIterable(value: unknown): value is AsyncIterable<unknown> |
 /**
  * Sends a source's items in order. Stops waiting for the next item as soon as `sending` ends.
  *
- * @param report - called if the source throws while it is closed early; defaults to a process warning
+ * @param report - set by a server. Called if the source throws while it is closed early; defaults to a process warning
  */
 export async function sendEach(
   items: AsyncIterable<unknown> | Iterable<unknown>,
@@ -18,11 +19,14 @@ export async function sendEach(
   report?: Report,
 ): Promise<void> {
   const iterator = Symbol.asyncIterator in items ? items[Symbol.asyncIterator]() : items[Symbol.iterator]();
+  let isSending = false;
   try {
     for (;;) {
       const { done, value } = await sending.wait<IteratorResult<unknown, unknown>>(() => iterator.next());
       if (done === true) return;
+      isSending = true;
       await send(value);
+      isSending = false;
     }
   } catch (error) {
     // Close the source without waiting: if a generator is blocked in an `await`, `return` does not settle until it
@@ -30,7 +34,7 @@ export async function sendEach(
     new Promise((resolve) => resolve(iterator.return?.())).catch(
       report ?? reporter({}, 'the source of a stream threw an error while closing'),
     );
-    throw error;
+    throw report !== undefined && (isSending || sending.isEnded) ? markIncomingError(error) : error;
   }
 }
 
