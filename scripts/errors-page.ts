@@ -42,11 +42,46 @@ Before you retry a call, ask two questions:
 | Function from \`quorate/core\` | What it returns |
 | --- | --- |
 | \`meaningOf(error)\` | \`kind\`, \`outcome\`, \`duration\`, \`fault\` and the \`grpc\` status |
-| \`httpStatusOf(error)\` | the HTTP status that an RPC server responds with; for custom codes, 422 if the outcome is \`failed\`, and 500 otherwise |
+| \`httpStatusOf(error)\` | the HTTP status that an RPC server responds with; for custom codes, 422 if the call was refused, and 500 otherwise |
 | \`wasNotSent(error)\` | whether the error proves that the request was never sent: a refused connection, a failed DNS lookup or a failed TLS handshake |
 | \`reasonOf(error)\` | the message of any thrown value, including all messages of an \`AggregateError\` |
 
 \`meaningOf\`, \`isTemporary\`, \`isFinal\` and \`wasNotSent\` also read wrapped errors through \`cause\`, and recognise the network errors of Node.js and \`fetch\`. The type \`ErrorCode\` lists all codes.
+
+## The outcome describes the whole call
+
+An error has the outcome \`failed\` only if nothing that your call began had an effect. If an earlier attempt got no response, or an earlier step succeeded, the error keeps its class, code and details, but its outcome is \`unknown\`. For another package's error, ask \`meaningOf\`.
+
+quorate cannot see the steps inside your own function. So an error that your function only passes on is treated like this:
+
+| Your function | The error's outcome |
+| --- | --- |
+| an RPC handler, a saga step | \`unknown\`. A refusal keeps its HTTP status, does not open a circuit breaker, and still aborts a saga. |
+| the function of a lock's \`run\`, a handler of \`openRequests\` | \`unknown\` with the option \`multiStep\`. Otherwise it describes only the function's last call. |
+| any other, such as the task of a \`Retry\` | It describes only the function's last call. |
+
+A \`RequestError\` that your function creates keeps its outcome. Set \`multiStep\` whenever the function has more than one effect:
+
+\`\`\`ts
+import { memoryStore, Mutex } from 'quorate/coordination';
+import { meaningOf } from 'quorate/core';
+import { Retry } from 'quorate/resilience';
+
+await using store = memoryStore();
+await store.put('receipt', 'of another order');
+const mutex = new Mutex(store, 'order-7');
+
+async function pay(): Promise<void> {
+  console.log('charging the card'); // => charging the card
+  await store.put('receipt', 'paid', { ifRevision: 0n }); // refused, because the key exists
+}
+
+try {
+  await new Retry().run(() => mutex.run(pay, { multiStep: true, timeoutMs: 1000 })); // retries only a busy lock
+} catch (error) {
+  console.log(meaningOf(error).outcome); // => unknown
+}
+\`\`\`
 
 ## Kinds
 
@@ -55,7 +90,7 @@ Each code has a kind. Only errors that are the server's fault count against its 
 `;
 
 const OUTCOMES =
-  'The tables below give the usual outcome of each code. Always trust the `outcome` of the error itself: any call that follows an unanswered attempt can end as `unknown`.';
+  'The tables below give the usual outcome of each code. Always trust the `outcome` of the error itself, which [describes the whole call](#the-outcome-describes-the-whole-call).';
 
 function table(head: readonly string[], rows: readonly (readonly unknown[])[]): string {
   return [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');

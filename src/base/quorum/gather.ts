@@ -13,6 +13,7 @@ import { checkClock } from '../core/system.js';
 import { checkSignal, deferred, holdProcess, linkAbortToBody, onAbort, onDeadline } from '../waiting/index.js';
 import { checkResponse } from '../core/check-response.js';
 import { isErrorStatus, isServerFailure, responseStatusOf } from '../core/http-status.js';
+import { isUsersOwn } from '../core/outcome.js';
 import { hasReached } from './reached.js';
 import { checkSystem, formatSystem, isSystem, type Part, type QuorumSystem } from './system.js';
 
@@ -264,7 +265,9 @@ export class GatherCall<Answer> {
       states[index] = result === this.#yes ? YES : RULED_OUT;
       this.#advance();
     };
+    let hasAnswered = false;
     const onAnswer = (answer: Answer): void | PromiseLike<void> => {
+      hasAnswered = true;
       const count = (isYes: boolean): void => record(isYes ? this.#yes : this.#no, answer);
       const verdict = this.#accepts(answer, member);
       return isPromise(verdict) ? verdict.then(count) : count(verdict);
@@ -272,7 +275,11 @@ export class GatherCall<Answer> {
     const request = this.#request;
     new Promise<Answer>((answer) => answer(request(member, controller.signal)))
       .then(onAnswer)
-      .catch((error: unknown) => record(hadNoEffect(error) ? this.#no : this.#unknown, error));
+      .catch((error: unknown) => {
+        // An error that only passed through `accepts`, such as that of a decoder, says nothing about the request.
+        const isPassedOn = hasAnswered && this.#options.accepts !== undefined && !isUsersOwn(error);
+        record(hadNoEffect(error) && !isPassedOn ? this.#no : this.#unknown, error);
+      });
     return !this.#isDecided;
   }
 

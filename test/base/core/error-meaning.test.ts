@@ -132,14 +132,28 @@ describe('status codes of earlier releases', () => {
 
 describe('wasNotSent', () => {
   it.each(
-    words(`ECONNREFUSED ENOTFOUND EAI_AGAIN EHOSTUNREACH ENETUNREACH EHOSTDOWN UND_ERR_CONNECT_TIMEOUT CONNECT_TIMEOUT
+    words(`ECONNREFUSED ENOTFOUND EAI_AGAIN UND_ERR_CONNECT_TIMEOUT CONNECT_TIMEOUT
     CERT_HAS_EXPIRED CERT_NOT_YET_VALID DEPTH_ZERO_SELF_SIGNED_CERT SELF_SIGNED_CERT_IN_CHAIN INVALID_PURPOSE
     UNABLE_TO_VERIFY_LEAF_SIGNATURE UNABLE_TO_GET_ISSUER_CERT_LOCALLY ERR_TLS_CERT_ALTNAME_INVALID
     ERR_TLS_HANDSHAKE_TIMEOUT ERR_SSL_WRONG_VERSION_NUMBER ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION
     ERR_SSL_SSLV3_ALERT_HANDSHAKE_FAILURE ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED ERR_SSL_TLSV1_ALERT_UNKNOWN_CA`),
   )('returns true for %s', (code) => expect(wasNotSent(wrapped(systemError(code)))).toBe(true));
 
+  it.each(words('EHOSTUNREACH ENETUNREACH EHOSTDOWN ENETDOWN'))(
+    'needs evidence of a connection attempt for %s',
+    (code) => {
+      const copied = (message: string, cause?: Error) => Object.assign(new Error(message, { cause }), { code });
+      const errors = (syscall: string) => [
+        copied(`${syscall} ${code}`),
+        copied('failed', systemError(code, { syscall })),
+      ];
+      expect(errors('connect').map((error) => wasNotSent(error))).toEqual([true, true]);
+      expect([...errors('read'), copied('failed')].map((error) => wasNotSent(error))).toEqual([false, false, false]);
+    },
+  );
+
   it.each([
+    ['a copy of a read error', Object.assign(new Error('read ECONNREFUSED'), { code: 'ECONNREFUSED' })],
     ['a connection reset', systemError('ECONNRESET')],
     ['a response timeout', systemError('UND_ERR_HEADERS_TIMEOUT')],
     ['a route that was lost on an open connection', systemError('EHOSTUNREACH', { syscall: 'read' })],

@@ -1,0 +1,141 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { memoryStore } from '../../../src/entries/coordination.js';
+import { ClosedError, httpStatusOf, QuorateError } from '../../../src/entries/core.js';
+import { openRequests } from '../../../src/entries/host.js';
+import { RefusedError, Retry } from '../../../src/entries/resilience.js';
+import {
+  defineService,
+  idempotencyKeys,
+  implement,
+  method,
+  RequestError,
+  rpcServer,
+  type,
+  type RpcServer,
+  type RpcServerOptions,
+} from '../../../src/entries/rpc.js';
+import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { TRANSPORTS } from './promises/transports.js';
+
+const shop = defineService('shop', { buy: method(), list: method({ output: type<number>(), stream: 'server' }) });
+const SECRET = 'db.internal:5432';
+const outage = () => Promise.reject(new QuorateError('unavailable', `cannot connect to ${SECRET}`));
+const errorOf = (call: Promise<unknown>) =>
+  call.then(
+    () => expect.unreachable(),
+    (error: unknown) => error as RequestError,
+  );
+
+/** A nested request that its peer refuses. */
+async function refusedRequest(): Promise<never> {
+  const network = new MemoryNetwork();
+  const handler = () => Promise.reject(new RequestError('sold-out', SECRET, { details: { left: 0 } }));
+  await using _ = openRequests(network.transport('stock').channel('c'), { handler });
+  await using requests = openRequests(network.transport('shop').channel('c'));
+  return (await requests.request('stock', null)) as never;
+}
+
+async function connect(protocol: string, server: RpcServer) {
+  if (protocol !== 'gRPC') return (await TRANSPORTS[protocol]!.connect([server], {})).client;
+  const grpc = await openGrpcServer(server, { listen: { host: '127.0.0.1', port: 0 } });
+  const client = grpcClient({ servers: [`127.0.0.1:${grpc.port}`] });
+  onTestFinished(() => client.close().then(() => grpc.close()));
+  return client;
+}
+
+async function start(protocol: string, buy: () => Promise<never>, options: Partial<RpcServerOptions> = {}) {
+  const [onError, handler] = [vi.fn(), vi.fn(buy)];
+  async function* list() {
+    yield 1;
+    await buy();
+  }
+  const server = rpcServer({ services: [implement(shop, { buy: handler, list })], onError, ...options });
+  const reported = () => onError.mock.calls.map(([error]) => (error as Error).message);
+  return { ...(await connect(protocol, server)).service(shop), handler, reported };
+}
+
+describe.each(['TCP', 'fetch', 'gRPC'])('over %s', (protocol) => {
+  it('a passed-on refusal is unknown, keeps its details and status, and is not retried by a policy', async () => {
+    const { buy, handler, reported } = await start(protocol, refusedRequest);
+    const error = await errorOf(new Retry({ idempotent: true, backoffMs: 0 }).run(() => buy()));
+    expect(error).toMatchObject({ code: 'sold-out', outcome: 'unknown', details: { left: 0 } });
+    expect([httpStatusOf(error), handler.mock.calls.length, reported()]).toEqual([422, 1, [SECRET]]);
+    expect(error.message).not.toContain(SECRET);
+  });
+
+  it("another part's error keeps its code, and its message goes only to `onError`", async () => {
+    const { buy, list, reported } = await start(protocol, outage);
+    const read = async () => {
+      for await (const item of list()) void item;
+    };
+    for (const error of [await errorOf(buy()), await errorOf(read())]) {
+      expect(error).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+      expect(error.message).not.toContain(SECRET);
+    }
+    expect(reported()).toEqual(Array(2).fill(`cannot connect to ${SECRET}`));
+  });
+});
+
+describe('an RPC server', () => {
+  class NotFound extends RequestError {}
+
+  it.each([
+    [new RequestError('not-found', 'no such order'), 'failed'],
+    [new NotFound('not-found', 'no such order'), 'unknown'],
+    [new QuorateError('no-such-order', 'no such order'), 'unknown'],
+  ])('sends the message of an error that the handler created, and does not report it (%#)', async (thrown, outcome) => {
+    const { buy, reported } = await start('TCP', () => Promise.reject(thrown));
+    expect(await errorOf(buy())).toMatchObject({ code: thrown.code, message: 'no such order', outcome });
+    expect(reported()).toEqual([]);
+  });
+
+  it('answers with status 500 for a passed-on library error that has no status of its own', async () => {
+    const { buy } = await start('TCP', () => Promise.reject(new ClosedError('the store')));
+    expect(httpStatusOf(await errorOf(buy()))).toBe(500);
+  });
+
+  it.each([
+    ['hides and reports an outage', new QuorateError('unavailable', SECRET), [SECRET]],
+    ['hides and reports a closed store', new QuorateError('closed', SECRET), [SECRET]],
+    ['sends a refusal', new RefusedError('rate-limited', SECRET), []],
+  ])('%s in middleware, and keeps its outcome', async (_, thrown, reports) => {
+    const { buy, reported } = await start('fetch', outage, { middleware: [() => () => Promise.reject(thrown)] });
+    const error = await errorOf(buy());
+    expect(error).toMatchObject({ code: thrown.code, outcome: 'failed' });
+    expect([reported(), error.message.includes(SECRET)]).toEqual([reports, reports.length === 0]);
+  });
+
+  it.each([
+    ['in memory', () => ({})],
+    ['in a store', () => ({ store: memoryStore() })],
+  ])('keeps an idempotency key %s after a passed-on refusal, and replays the refusal', async (_, where) => {
+    const middleware = [idempotencyKeys({ ...where(), owner: () => 'ann' })];
+    const { buy, handler } = await start('TCP', refusedRequest, { middleware });
+    const call = () => errorOf(buy(undefined, { metadata: { 'idempotency-key': 'order-7' } }));
+    for (const error of [await call(), await call()]) {
+      expect([error.code, error.outcome, httpStatusOf(error)]).toEqual(['sold-out', 'unknown', 422]);
+      expect(error.message).not.toContain(SECRET);
+    }
+    expect(handler).toHaveBeenCalledOnce();
+  });
+});
+
+describe('a handler of `openRequests`', () => {
+  it.each([
+    ['keeps the outcome of a passed-on error by default', {}, refusedRequest, 'failed'],
+    ['makes a passed-on error unknown with `multiStep`', { multiStep: true }, refusedRequest, 'unknown'],
+    [
+      'keeps the outcome of its own error with `multiStep`',
+      { multiStep: true },
+      () => Promise.reject(new RequestError('sold-out', '')),
+      'failed',
+    ],
+  ])('%s', async (_, options, handler, outcome) => {
+    const network = new MemoryNetwork();
+    await using _server = openRequests(network.transport('a').channel('c'), { handler, ...options });
+    await using client = openRequests(network.transport('b').channel('c'));
+    const error = await errorOf(client.request('a', null));
+    expect([error.code, error.outcome, httpStatusOf(error)]).toEqual(['sold-out', outcome, 422]);
+  });
+});
