@@ -78,8 +78,11 @@ const views: Uint8Array[] = [];
  * @throws InvalidOptionError for an invalid key
  */
 export function hashKey32(key: KeyLike, seed = 0): number {
-  const bytes = bytesOf(key);
-  const bits = seed === 0 ? 0 : normalizeSeed(seed);
+  return hashBytes32(bytesOf(key), seed === 0 ? 0 : normalizeSeed(seed));
+}
+
+/** Like {@link hashKey32}, without the checks of a user's key and seed, which then stay out of bundles. @internal */
+export function hashBytes32(bytes: Uint8Array, bits = 0): number {
   const { inputValidation } = murmur;
   murmur.inputValidation = false; // validation would scan every byte; restored below for other users of the package
   const hash = murmur.x86.hash32(bytes, bits);

@@ -5,7 +5,7 @@
 import { ByteWriter } from '../../../base/codec/bytes.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';
-import { hashKey32 } from '../../../base/hashing/key.js';
+import { hashBytes32 } from '../../../base/hashing/key.js';
 import { Deadlines, onAbort, soon } from '../../../base/waiting/index.js';
 import type { ChangeVisitor } from '../change-log.js';
 import { decodeCall } from '../command.js';
@@ -131,7 +131,7 @@ export class WatchHub implements ChangeObserver {
     writer.begin();
     writeValue(writer, result);
     const bytes = writer.written();
-    return { digest: `${bytes.length}-${crc32(bytes)}-${hashKey32(bytes)}`, result };
+    return { digest: `${bytes.length}-${crc32(bytes)}-${hashBytes32(bytes)}`, result };
   }
 
   #trackReads(group: WatchGroup, reads: ReadSet): void {
