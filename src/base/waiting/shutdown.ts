@@ -11,6 +11,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../co
 import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.js';
 import { systemClock } from '../core/system.js';
 import { waitAtMost } from './timeout.js';
+import { onDeadline } from './timers.js';
 import { resumeWork, setStopping } from './work.js';
 
 /** Options of {@link stopOnSignals}. */
@@ -41,6 +42,8 @@ interface StopHook extends LogOptions {
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 const EXIT_AFTER_MS = 30_000;
 const RESUME_EVERY_MS = 1000;
+/** How long the same signal counts as a copy. `npm start` forwards the signal that its process group has also received. */
+const COPY_WITHIN_MS = 1000;
 const DURATION_RANGE = { min: 0, max: Infinity, integer: false };
 
 /** The registered stop functions, in order of registration. */
@@ -53,11 +56,13 @@ let stopped = Promise.resolve();
  * exit.
  */
 let mayBeRaisedAgain = false;
+/** The first signal, for `COPY_WITHIN_MS` after it arrived. */
+let recentSignal: NodeJS.Signals | undefined;
 
 /**
  * Calls `stop` on SIGINT and SIGTERM, to stop one part of your program. You can register any number of parts; they stop
  * one at a time, in reverse order. Then the process exits, even as PID 1 in a container. A second signal ends it at
- * once.
+ * once, unless it repeats the first within a second, as when `npm start` forwards it.
  *
  * With an app, call `stopOnSignals(() => app.close())`: the app drains all its work before it closes its engine.
  *
@@ -100,6 +105,8 @@ function onSignal(signal: NodeJS.Signals): void {
   const isOnlyHandler = process.listenerCount(signal) - countPassiveHandlers() <= 1;
   if (!isStopping) {
     isStopping = true;
+    recentSignal = signal;
+    onDeadline(systemClock, COPY_WITHIN_MS, () => (recentSignal = undefined));
     // Leave out `once` handlers, whose raw wrappers have a `listener` property.
     const persistent = process.rawListeners(signal).filter((handler) => !('listener' in handler));
     mayBeRaisedAgain = persistent.length - countPassiveHandlers() > 1;
@@ -113,7 +120,7 @@ function onSignal(signal: NodeJS.Signals): void {
     if (!isOnlyHandler && graceMs !== Infinity)
       void stopped.then(() => systemClock.after(graceMs, () => exitAfterGracePeriod(signal, logging)));
   } else if (isOnlyHandler) {
-    if (!mayBeRaisedAgain) exit(signal);
+    if (!mayBeRaisedAgain && signal !== recentSignal) exit(signal);
     mayBeRaisedAgain = false;
   }
   if (isOnlyHandler) void stopped.then(() => setImmediate(exit, signal)); // let pending warnings print first

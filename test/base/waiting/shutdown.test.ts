@@ -94,6 +94,19 @@ describe('a process without a signal handler of its own', () => {
     expect(await exitsWithin(1)).toBe(true);
   });
 
+  it.each([
+    ['SIGTERM', 999, false],
+    ['SIGTERM', 1001, true],
+    ['SIGINT', 1, true],
+  ])('on %s %d ms after SIGTERM, exits before its parts have stopped: %s', async (signal, ms, exits) => {
+    const { stopOnSignals, events, terminate, exitsWithin } = await mockProcess();
+    stopOnSignals(() => new Promise(() => {}));
+    terminate();
+    await exitsWithin(ms);
+    events.emit(signal, signal);
+    expect(await exitsWithin(0)).toBe(exits);
+  });
+
   it('`closeAfterDrain` waits for running work only when called from a `stopOnSignals` callback', async () => {
     const { stopOnSignals, terminate, exitsWithin, stopSlowly } = await mockProcess();
     const seen: string[] = [];
@@ -107,11 +120,11 @@ describe('a process without a signal handler of its own', () => {
   });
 
   it('exits immediately on a second signal', async () => {
-    const { stopOnSignals, terminate, exit, stopSlowly } = await mockProcess();
+    const { stopOnSignals, events, terminate, exit, stopSlowly } = await mockProcess();
     const cancel = stopOnSignals(stopSlowly);
     terminate();
     cancel(); // as a component does when it closes
-    terminate();
+    events.emit('SIGINT', 'SIGINT');
     expect(exit).toHaveBeenCalledOnce();
   });
 

@@ -91,8 +91,8 @@ describe('stopOnSignals', () => {
     const { child, said, ended } = await start(['hangs', ...flags]);
     child.kill('SIGTERM');
     await said('worker begins');
-    child.kill('SIGTERM');
-    expect(await ended).toMatchObject({ end: 'SIGTERM', lines: expect.not.arrayContaining(['store']) });
+    child.kill('SIGINT');
+    expect(await ended).toMatchObject({ end: 'SIGINT', lines: expect.not.arrayContaining(['store']) });
   });
 
   it('finishes the shutdown if a handler removes itself and re-raises the signal, as Nest does', async () => {
