@@ -55,7 +55,8 @@ export class Feed<Value> implements AsyncIterableIterator<Value> {
         this.#lastJson = json;
         return { done: false, value: value! };
       }
-      await (this.#nextChange ??= deferred()).promise;
+      // A source that starts in `newest` may have ended the feed there.
+      if (this.#state === 'open') await (this.#nextChange ??= deferred()).promise;
     }
     if (this.#state !== 'ended') throw this.#state.reason;
     return { done: true, value: undefined };

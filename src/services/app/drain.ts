@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { waitAtMost } from '../../base/waiting/timeout.js';
 import { closeAfterDrain, CLOSE_MS, DRAIN_MS, workOf } from '../../base/waiting/work.js';
-import { drainStore } from '../coordination/drain.js';
+import { beginDrain, drainStore } from '../coordination/drain.js';
 import type { CoordinationStore } from '../coordination/store.js';
 import { flushDeadlines } from '../engine-client/link.js';
 import type { Jobs } from '../jobs/jobs.js';
@@ -30,6 +30,7 @@ export function drainApp({ store, jobs, streams, sagas }: DrainTargets): Promise
     await drainStore(store, owners, deadline);
     await closeSagas(clock, sagas);
   };
+  beginDrain(store);
   return closeAfterDrain(null, drain, workOf(owners));
 }
 

@@ -1,5 +1,6 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { isInstance, sharedSymbol } from '../../base/core/copies.js';
+import { withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { Report } from '../../base/core/report.js';
@@ -16,7 +17,7 @@ import {
   type StoreOptions,
 } from './background.js';
 import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions } from './checks.js';
-import { drainStore, holdersOf, needsDrain } from './drain.js';
+import { beginDrain, closingOf, drainStore, holdersOf, needsDrain } from './drain.js';
 import type { StoreEngine } from './engine.js';
 import type { Entry } from './entry.js';
 import { runFiniteWait } from './recipes/holders.js';
@@ -86,7 +87,7 @@ class EngineStore implements CoordinationStore {
 
   readonly #engine: StoreEngine;
   readonly #sessions = new Set<Session>();
-  readonly #shutdown = new AbortController();
+  readonly #shutdown = closingOf(this).closed;
   #closing: Promise<void> | null = null;
   #isClosed = false;
 
@@ -211,7 +212,11 @@ class EngineStore implements CoordinationStore {
     const { session } = options;
     if (this.#engine.enqueue === undefined) {
       const revision = await this.put(prefix + name, value, { ...(session && { session }), signal, ifRevision: 0n });
-      return { revision, previous: await this.previous(prefix, revision, { signal }) };
+      // The key exists now, so the caller must not take a failed read for a refusal.
+      const previous = await this.previous(prefix, revision, { signal }).catch((error: unknown) => {
+        throw error === signal?.reason ? error : withUnknownOutcome(error);
+      });
+      return { revision, previous };
     }
     checkKey(this, prefix + name);
     checkValue(this, value);
@@ -293,6 +298,7 @@ class EngineStore implements CoordinationStore {
   close(): Promise<void> {
     const holders = holdersOf(this);
     holders.exemptCaller();
+    beginDrain(this);
     const closing = closeAfterDrain(null, () => (this.#closing ??= this.#close()));
     return this.#isClosed ? closing : holders.unblockHandler(this.clock, closing);
   }

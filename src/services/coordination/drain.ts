@@ -1,6 +1,8 @@
 /** Graceful shutdown of a store: the work that runs on it ends before its sessions do. */
 import { sharedWeakMap } from '../../base/core/copies.js';
-import { DRAIN_MS, drainTogether, workOf } from '../../base/waiting/work.js';
+import { ClosedError, TimeoutError } from '../../base/core/errors.js';
+import { CLOSE_MS, DRAIN_MS, drainTogether, workOf } from '../../base/waiting/work.js';
+import { createStoreReporter } from './background.js';
 import { LockHolders } from './recipes/holders.js';
 import type { CoordinationStore } from './store.js';
 
@@ -9,6 +11,27 @@ const holdersByStore = /* @__PURE__ */ sharedWeakMap<CoordinationStore, LockHold
 export function holdersOf(store: CoordinationStore): LockHolders {
   if (!holdersByStore.has(store)) holdersByStore.set(store, new LockHolders());
   return holdersByStore.get(store)!;
+}
+
+/** The two moments of a store's closing that the recipes on it follow. Both abort with a `ClosedError`. */
+interface ClosingSignals {
+  /** Aborts when the store or its app begins to close. */
+  readonly draining: AbortController;
+  /** Aborts when the store refuses calls. Everything that was opened on it must then end. */
+  readonly closed: AbortController;
+}
+
+const signalsByStore = /* @__PURE__ */ sharedWeakMap<CoordinationStore, ClosingSignals>('closingSignals');
+
+export function closingOf(store: CoordinationStore): ClosingSignals {
+  if (!signalsByStore.has(store))
+    signalsByStore.set(store, { draining: new AbortController(), closed: new AbortController() });
+  return signalsByStore.get(store)!;
+}
+
+/** Asks the leaders to stop now, so that they have the whole drain to do so, however long the other work takes. */
+export function beginDrain(store: CoordinationStore): void {
+  closingOf(store).draining.abort(new ClosedError('the store'));
 }
 
 /** Whether locks or background work are still active on the store, and no drain has started yet. */
@@ -24,5 +47,7 @@ export async function drainStore(
   deadline = store.clock.now() + DRAIN_MS,
 ): Promise<void> {
   await drainTogether(workOf(owners));
-  await holdersOf(store).drain(store.clock, deadline);
+  const report = createStoreReporter(store, {}, 'the store closes while a function still runs under its lock');
+  for (const key of await holdersOf(store).drain(store.clock, deadline))
+    report(new TimeoutError(`the request to stop the work under ${key}`, DRAIN_MS + CLOSE_MS));
 }

@@ -1,3 +1,4 @@
+import type { Clock } from '../../../base/core/clock.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import { checkFunction } from '../../../base/core/options.js';
@@ -7,7 +8,7 @@ import { onAbort, sleep, sleepInBackground, withAnySignal } from '../../../base/
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { createStoreReporter, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
-import { holdersOf } from '../drain.js';
+import { closingOf, holdersOf } from '../drain.js';
 import type { CoordinationStore, WatchOptions } from '../store.js';
 import { retryWatch, signalOf, type LockOptions } from '../waits.js';
 import { runSupervised, type Grant, type LockTicket } from './grant.js';
@@ -60,18 +61,24 @@ export class Election {
   async run(work: (grant: Grant) => unknown, options?: CallOptions): Promise<void> {
     checkFunction('work', work);
     const callerSignal = signalOf('run', options, this.#queue.logging);
-    for (;;) {
+    const { store } = this.#queue;
+    const { draining, closed } = closingOf(store);
+    // A task may still start an election while the store drains.
+    const drainBegan = draining.signal.aborted ? undefined : draining.signal;
+    while (drainBegan?.aborted !== true) {
       const { signal: resigned } = this.#resignation;
+      const stops = [callerSignal, resigned, drainBegan];
       try {
-        await (this.#term = withAnySignal([callerSignal, resigned], (signal) => this.#serveTerm(work, signal)));
+        await (this.#term = withAnySignal(stops, (signal) => this.#serveTerm(work, signal)));
       } catch (error) {
         callerSignal?.throwIfAborted();
         if (isTemporary(error)) this.#queue.report(error);
         else if (!isQuorateError(error, 'closed')) throw error;
-        else if (!resigned.aborted) return;
+        else if (!resigned.aborted && !drainBegan?.aborted) return;
       }
-      await sleep(this.#queue.store.clock, BETWEEN_TERMS_MS, callerSignal);
+      await pause(store.clock, BETWEEN_TERMS_MS, callerSignal, drainBegan);
     }
+    await pause(store.clock, Infinity, callerSignal, closed.signal);
   }
 
   /** Campaigns, runs the work, and releases the leadership once the work has stopped. */
@@ -147,6 +154,12 @@ export class Election {
       else await untilLeaderIsGone(store, leader.key, signal);
     }
   }
+}
+
+/** Sleeps until the time is up or `end` aborts. @throws the reason of `callerSignal` */
+async function pause(clock: Clock, ms: number, callerSignal?: AbortSignal, end?: AbortSignal): Promise<void> {
+  await withAnySignal([callerSignal, end], (signal) => sleep(clock, ms, signal)).catch(() => {});
+  callerSignal?.throwIfAborted();
 }
 
 /** Like `untilGone`, but part of an endless watch, which a closing store may end early. */

@@ -12,6 +12,7 @@ const GRACE_MS = 750;
 
 /** The part of a held lock that a shutdown uses. */
 interface HeldLock {
+  readonly key: string;
   interrupt(reason: Error): void;
 }
 
@@ -133,17 +134,21 @@ export class LockHolders {
    * Waits for the lock callbacks until the deadline, and then for another `CLOSE_MS`. Before each wait it aborts the
    * signals of their locks, because a callback that runs until its signal aborts would otherwise never end. The same
    * holds for the watches that are open at that time.
+   *
+   * @returns the keys of the locks whose callbacks are still running
    */
-  async drain(clock: Clock, deadline: number): Promise<void> {
+  async drain(clock: Clock, deadline: number): Promise<string[]> {
     this.#isDraining = true;
-    if (this.isIdle) return;
-    const ended = Promise.all(Array.from(this.#holders, (holder) => holder.ended.promise));
+    if (this.isIdle) return [];
+    const awaited = new Set(this.#holders);
+    const ended = Promise.all(Array.from(awaited, (holder) => holder.ended.promise.then(() => awaited.delete(holder))));
     for (const timeoutMs of [Math.max(deadline - clock.now(), 0), CLOSE_MS]) {
       const watches = [...this.#holders].flatMap((holder) => [...holder.watches]);
       for (const { lock } of this.#holders) lock.interrupt(new ClosedError('the store'));
       const cancel = clock.after(GRACE_MS, () => watches.forEach((watch) => watch.abort(new ClosedError('the store'))));
       await waitAtMost({ clock, timeoutMs }, ended).finally(cancel);
     }
+    return Array.from(awaited, ({ lock }) => lock.key);
   }
 
   /** Returns the running callbacks of this store that enclose the calling code. */

@@ -88,7 +88,7 @@ export async function takeTicket(
       return await store.enqueue(prefix, name, owner, { session, signal });
     } catch (error) {
       if (!mayBeInFlight || !isQuorateError(error, 'conflict')) {
-        mayBeInFlight = true;
+        mayBeInFlight ||= signal.aborted || !isRefusal(error);
         if (!signal.aborted) localQueue?.recordOutcome(error);
         throw error;
       }
@@ -107,9 +107,17 @@ export async function takeTicket(
     const TicketClass = options.abortsOnRelease ? LeadershipTicket : QueueTicket;
     return { ticket: new TicketClass(options, { key, token: revision }, cleanUp), previous };
   } catch (error) {
-    void deleteTicket(options, key).then(cleanUp);
+    if (mayBeInFlight) void deleteTicket(options, key).then(cleanUp); // a refused request has left no key
     throw error;
   }
+}
+
+/**
+ * Whether an error proves that its request has created no key. An outage does not, whatever its outcome, because a
+ * custom engine may leave that at its default.
+ */
+function isRefusal(error: unknown): boolean {
+  return isQuorateError(error) && error.outcome === 'failed' && (error.code === 'overloaded' || !isTemporary(error));
 }
 
 /** Reads a ticket's revision from the store. @throws SessionLostError if the ticket is gone */

@@ -14,6 +14,7 @@ import {
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { reportUnlessOutage } from '../background.js';
 import { checkValue } from '../checks.js';
+import { closingOf } from '../drain.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
 import { backgroundRetryOptions, retryCall, retryWhenLost } from '../waits.js';
@@ -133,14 +134,16 @@ export class Registration implements AsyncDisposable {
   /** Rewrites the instance whenever it changes or the session is lost. */
   async #syncLoop(): Promise<void> {
     const { signal } = this.#shutdown;
+    const unlink = linkAbort(this.#shutdown, [closingOf(this.#store).closed.signal]);
     const write = async (): Promise<void> => {
       await this.#waitForState({ isWritten: false }, signal);
       await this.#write();
     };
     try {
       for (;;) await retryForever(backgroundRetryOptions(this.#store, signal), write, this.#options.onError);
-    } catch {
-      // The instance has deregistered, or the store is closed.
+    } catch (error) {
+      this.#shutdown.abort(error); // the instance has deregistered, or the store is closed
+      unlink();
     }
   }
 

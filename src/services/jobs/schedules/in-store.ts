@@ -7,9 +7,10 @@ import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
 import { warn } from '../../../base/core/report.js';
 import { systemRandom } from '../../../base/core/system.js';
-import { checkSignal, withTimeout } from '../../../base/waiting/index.js';
+import { checkSignal, onAbort, withTimeout } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { logOf, randomOf, createStoreReporter } from '../../coordination/background.js';
+import { closingOf } from '../../coordination/drain.js';
 import type { CoordinationStore } from '../../coordination/store.js';
 import { retryCall, signalOf } from '../../coordination/waits.js';
 import { checkName } from '../../engine-client/strings.js';
@@ -93,8 +94,9 @@ export async function openSchedule<Input = undefined>(
     report: createStoreReporter(store, options, `the schedule ${name} needs attention`),
     read: (signal) => readSnapshot(store, key, runs, signal),
     onRecord: (record) => runs.runOpenSlots(record),
-    onEnd: () => void runs.close(),
+    onEnd: () => (unwatch(), void runs.close()),
   });
+  const unwatch = onAbort(closingOf(store).closed.signal, () => void loop.close());
   const close = async (): Promise<void> => void (await Promise.all([loop.close(), runs.close()]));
   return {
     name,
