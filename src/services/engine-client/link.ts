@@ -24,7 +24,7 @@ import {
   withAnySignal,
   withTimeout,
 } from '../../base/waiting/index.js';
-import { closeAfterDrain, CLOSE_MS } from '../../base/waiting/work.js';
+import { closeAfterDrain, CLOSE_MS, DRAIN_MS } from '../../base/waiting/work.js';
 import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.js';
 import { UnconfirmedError, throttleReports } from '../../io/client/errors.js';
 
@@ -39,7 +39,8 @@ interface LinkedEngine {
 export interface LinkOptions extends ReportOptions {
   /**
    * How long a call is retried while the engine does not answer, in milliseconds. The first attempt gets 10 s, and each
-   * timeout doubles that, so raise it for large requests on a slow link.
+   * timeout doubles that, so raise it for large requests on a slow link. Unless you set it, `close` gives up on a
+   * silent engine after 8 s, as an app does.
    *
    * @defaultValue 30000
    */
@@ -95,6 +96,8 @@ export class Link<Engine extends LinkedEngine> {
   readonly pollMs: number;
   /** Replaces the default of `maxAttempts` for queues and consumers. @internal */
   defaultAttempts: number | undefined;
+  /** How long `close` waits for a silent engine, without an app. */
+  readonly #flushMs: number;
   readonly #ownerName: string;
   readonly #parts = new Set<Part>();
   readonly #closed = new AbortController();
@@ -119,6 +122,8 @@ export class Link<Engine extends LinkedEngine> {
     this.reporting = pickOptions(options, 'onError log');
     this.warnOnce = createWarnOnce(options);
     this.timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false });
+    // A program that sets `timeoutMs` has said how long its pending writes may take.
+    this.#flushMs = options.timeoutMs === undefined ? DRAIN_MS : Infinity;
     this.pollMs = checkNumber('pollMs', pollMs, { min: 1, integer: false });
     this.#backgroundTimeout = new AdaptiveTimeout(this.clock, ATTEMPT_MS, Math.min(timeoutMs, MAX_ATTEMPT_MS));
     const randomDigits = (): string => Math.floor(this.random() * 2 ** 52).toString(36);
@@ -194,9 +199,13 @@ export class Link<Engine extends LinkedEngine> {
     if (timeoutMs === undefined) return this.#backgroundTimeout.measure((ms) => this.attempt(signal, request, ms));
     const { clock, engine } = this;
     const answer = withTimeout({ clock, signal, what: engine.name, timeoutMs, letsProcessExit: true }, request);
-    if (this.isClosing) answer.then(() => (this.#answeredAt = clock.now())).catch(() => {});
+    answer.then(this.#onAnswer, () => {});
     return answer;
   }
+
+  readonly #onAnswer = (): void => {
+    if (this.isClosing) this.#answeredAt = this.clock.now();
+  };
 
   /**
    * Makes a call that the user awaits, and retries it while the engine is unavailable. Once an attempt may have had an
@@ -236,18 +245,19 @@ export class Link<Engine extends LinkedEngine> {
 
   /** Closes the parts, waits for `flush`, ends all calls, and closes the engine. */
   close(flush: () => Promise<void>): Promise<void> {
-    return (this.#closing ??= closeAfterDrain(this.engine, () => this.#closeParts(flush)));
+    const deadline = this.clock.now() + this.#flushMs;
+    return (this.#closing ??= closeAfterDrain(this.engine, () => this.#closeParts(flush, deadline)));
   }
 
-  async #closeParts(flush: () => Promise<void>): Promise<void> {
+  async #closeParts(flush: () => Promise<void>, deadline: number): Promise<void> {
     await Promise.all(Array.from(this.#parts, (part) => part.close()));
-    await closeAfterDrain(this.engine, () => this.#closeEngine(flush)); // the last handlers may have caused more work
+    await closeAfterDrain(this.engine, () => this.#closeEngine(flush, deadline)); // the last handlers may have caused more work
   }
 
-  async #closeEngine(flush: () => Promise<void>): Promise<void> {
+  async #closeEngine(flush: () => Promise<void>, ownDeadline: number): Promise<void> {
     const { clock } = this;
     const hardDeadline = clock.now() + this.timeoutMs;
-    const deadline = Math.max(flushDeadlines.get(this.engine) ?? Infinity, clock.now() + CLOSE_MS);
+    const deadline = Math.max(flushDeadlines.get(this.engine) ?? ownDeadline, clock.now() + CLOSE_MS);
     const remainingMs = (): number =>
       Math.min(hardDeadline, Math.max(deadline, this.#answeredAt + ATTEMPT_MS)) - clock.now();
     const flushed = flush().then(() => true);

@@ -7,7 +7,8 @@ import type { Cancel } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { checkSignal, holdProcess, waitAtMost } from '../../../base/waiting/index.js';
+import { checkSignal, holdProcessUntil, unlessAborted } from '../../../base/waiting/index.js';
+import { StoreCalls } from '../../../base/waiting/store-calls.js';
 import { addWork, closeAfterDrain, drainBackground } from '../../../base/waiting/work.js';
 import { outsideTrace } from '../../../io/requests/traced.js';
 import { checkName } from '../../../io/sql/table.js';
@@ -37,7 +38,7 @@ import { initialHistory, requireSameRequest, type StartRequest } from './start-r
 import { checkStepName } from './step.js';
 import { reportLostLease, SagaLeaseRenewer } from './lease-renewer.js';
 import { ResultWaiters } from './waiters.js';
-import { Registrations, type Registration, type SagaWorker } from './workers.js';
+import { createWorker, Registrations, type Registration, type SagaWorker } from './workers.js';
 import type { CoordinatorStatus } from './status.js';
 import { traceStart } from './traced.js';
 
@@ -77,7 +78,8 @@ export class Coordinator implements AsyncDisposable {
   /** Slots reserved for transactions that are being created or claimed. */
   #reservedSlots = 0;
   readonly #waiters: ResultWaiters;
-  readonly #polling: Promise<void>;
+  /** The poll loop and the public calls, which `close` waits for. */
+  readonly #calls: StoreCalls;
   #isDraining = false;
   #isClosing = false;
   readonly #schedule: PollSchedule;
@@ -95,7 +97,9 @@ export class Coordinator implements AsyncDisposable {
 
   /** @throws InvalidOptionError */
   constructor(options: CoordinatorOptions) {
-    this.#options = checkCoordinatorOptions(options);
+    const settings = checkCoordinatorOptions(options);
+    this.#calls = new StoreCalls(settings.clock, 'the coordinator');
+    this.#options = { ...settings, abandoned: this.#calls.abandoned };
     const { store, transactions, maxWaiting, clock, random } = this.#options;
     this.#sender = new EventSender(this.#options);
     this.operator = new TransactionOperator(store, (id) => this.#runs.get(id)?.run.flushAndStopIfAborted());
@@ -109,7 +113,7 @@ export class Coordinator implements AsyncDisposable {
     if (transactions.length > 0) this.#listen();
     const isBusy = (): boolean => !this.#isClosing && this.#runs.size + this.#creations.size > 0;
     const release = addWork({ kind: 'background', owner: this, isBusy, drain: (ended) => this.#drain(ended) });
-    this.#polling = outsideTrace(() => this.#pollLoop()).finally(release);
+    holdProcessUntil(clock, this.#calls.track(outsideTrace(() => this.#pollLoop()))).then(release, release);
   }
 
   /**
@@ -125,20 +129,10 @@ export class Coordinator implements AsyncDisposable {
     this.#sagas.add(added);
     this.#listen();
     this.#schedule.pollAt(this.#options.clock.now());
-    let closing: Promise<void> | undefined;
-    const close = (): Promise<void> => (closing ??= this.#stopWorking(added));
-    return { close, [Symbol.asyncDispose]: close };
-  }
-
-  #stopWorking(sagas: readonly Registration[]): Promise<void> {
-    this.#sagas.remove(sagas);
-    const runs = [...this.#runs.values()].filter(({ saga }) => sagas.includes(saga));
-    const finish = async (): Promise<void> => void (await Promise.all(runs.map(({ ended }) => ended)));
-    const close = (): Promise<void> => {
-      for (const { run } of runs) run.stop();
-      return finish();
-    };
-    return drainBackground(this.#options.clock, undefined, { finish, close });
+    return createWorker(this.#options.clock, () => {
+      this.#sagas.remove(added);
+      return [...this.#runs.values()].filter(({ saga }) => added.some((one) => one === saga));
+    });
   }
 
   /**
@@ -171,7 +165,8 @@ export class Coordinator implements AsyncDisposable {
     this.#waiters.requireCapacity();
     const signal = checkSignal(checkOptionKeys(call, options, 'signal', this.#options)?.signal);
     this.#listen();
-    return waitAtMost({ clock: this.#options.clock, signal }, wait(signal)).catch(rethrowToCaller);
+    const ended = this.#calls.track(unlessAborted(wait(signal), signal));
+    return holdProcessUntil(this.#options.clock, ended).catch(rethrowToCaller);
   }
 
   async #run(definition: AnySaga, request: StartRequest, signal?: AbortSignal, trace?: string): Promise<unknown> {
@@ -200,10 +195,11 @@ export class Coordinator implements AsyncDisposable {
   start<Input>(definition: Saga<Input>, id: string, input: Input): Promise<void>;
   async start(definition: AnySaga, id: string, input?: unknown): Promise<void> {
     const request = this.#toStartRequest(definition, id, input);
-    await traceStart(definition.name, id, async (trace) => {
+    const started = traceStart(definition.name, id, async (trace) => {
       while (this.#creations.has(id)) await this.#creations.get(id);
       await this.#begin(definition, request, trace);
     });
+    await this.#calls.track(started);
   }
 
   #toStartRequest(definition: AnySaga, id: string, input: unknown): StartRequest {
@@ -308,8 +304,8 @@ export class Coordinator implements AsyncDisposable {
     const { id: eventId } = checkOptionKeys('send', checkOptions('options', options), 'id', this.#options);
     if (eventId !== undefined) checkName('id', eventId);
     const result = encodeEvent(name, value, this.#options);
-    await this.#creations.get(id);
-    const isStored = await this.#sender.send(id, name, { result, id: eventId });
+    const send = (): Promise<boolean> => this.#sender.send(id, name, { result, id: eventId });
+    const isStored = await this.#calls.track(Promise.resolve(this.#creations.get(id)).then(send));
     const running = this.#runs.get(id);
     running?.run.notify();
     // A run may be releasing the transaction right now, so poll after it ends.
@@ -325,7 +321,7 @@ export class Coordinator implements AsyncDisposable {
 
   /**
    * Aborts the signals of running steps, and leaves all transactions to other coordinators or to the next one in this
-   * process. Runs no compensations.
+   * process. Runs no compensations. If the store is silent for 9 s, pending calls reject with outcome `unknown`.
    */
   close(): Promise<void> {
     return closeAfterDrain(this, () => this.#close());
@@ -345,11 +341,13 @@ export class Coordinator implements AsyncDisposable {
     if (!this.#isClosing) {
       this.#isClosing = true;
       for (const { run } of this.#runs.values()) run.stop();
+      // Each run that ends shows that the store still answers.
+      for (const { ended } of this.#runs.values()) this.#calls.track(ended).catch(() => {});
       this.#waiters.close(new ClosedError('the coordinator', { outcome: 'unknown' }));
       this.#stopListening?.();
       this.#schedule.interrupt();
     }
-    await this.#polling;
+    await holdProcessUntil(this.#options.clock, this.#calls.close());
   }
 
   /** Closes the coordinator, for `await using`. */
@@ -360,8 +358,7 @@ export class Coordinator implements AsyncDisposable {
   async #pollLoop(): Promise<void> {
     const { clock } = this.#options;
     const leaseRenewer = new SagaLeaseRenewer(this.#options, this.#coordinatorId, this.#runs);
-    const releaseProcess = holdProcess(clock);
-    while (!this.#isClosing || this.#runs.size > 0) {
+    while (!this.#isClosing || (this.#runs.size > 0 && !this.#calls.abandoned.aborted)) {
       this.#schedule.beginPoll();
       try {
         await leaseRenewer.runPoll(() => this.#poll(), this.#onStoreError);
@@ -374,7 +371,6 @@ export class Coordinator implements AsyncDisposable {
       while (!this.#isClosing && !this.#schedule.isDue);
     }
     await flushWakes(this.#options.store, clock);
-    releaseProcess();
   }
 
   /**

@@ -31,12 +31,12 @@ export class SagaLeaseRenewer {
    * @param onError - gets the errors of renewals during the poll
    */
   async runPoll(poll: () => Promise<void>, onError: (error: unknown) => void): Promise<void> {
-    const { clock, pollMs } = this.#settings;
+    const { clock, pollMs, abandoned } = this.#settings;
     await this.#renewIfDue();
     const ended = poll()
       .finally(() => this.#checkEventsIfDue())
       .then(() => true);
-    while (!(await waitAtMost({ clock, timeoutMs: pollMs, letsProcessExit: true }, ended)))
+    while (!(await waitAtMost({ clock, timeoutMs: pollMs, letsProcessExit: true }, ended)) && !abandoned?.aborted)
       await this.#renewIfDue().catch(onError);
   }
 

@@ -293,10 +293,10 @@ export class SagaLedger {
 
   /** Retries a store call for up to one lease period. @throws ClaimLostError */
   #callStore<Result>(call: () => Promise<Result>): Promise<Result> {
-    const { clock, random, leaseMs } = this.#settings;
+    const { clock, random, leaseMs, abandoned: signal } = this.#settings;
     const deadline = clock.now() + leaseMs;
     const mayRetry = (error: unknown): boolean => !isNonRetryable(error) && clock.now() < deadline;
-    return retryTemporary({ clock, random, ...BACK_OFF }, call, mayRetry).catch((error: unknown) => {
+    return retryTemporary({ clock, random, signal, ...BACK_OFF }, call, mayRetry).catch((error: unknown) => {
       this.storeFailure = { error };
       throw new ClaimLostError('a call to the store failed', { cause: error });
     });

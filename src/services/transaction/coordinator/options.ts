@@ -57,6 +57,8 @@ type ReportProblem = (id: string | null, message: string, error: unknown) => voi
 
 /** {@link CoordinatorOptions}, validated and with defaults. */
 export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, 'onProblem' | keyof ReportOptions>> {
+  /** Aborts when a closing coordinator has given up on its store. */
+  readonly abandoned?: AbortSignal;
   /**
    * A reporter for each kind of problem: a store outage, a failed write, a stuck transaction, a missing saga
    * definition, no free slot, a lost claim, a changed saga function, unread events,

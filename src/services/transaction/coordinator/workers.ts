@@ -1,3 +1,5 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { drainBackground } from '../../../base/waiting/work.js';
 import { storedName } from '../records.js';
 import type { AnySaga } from './saga.js';
 
@@ -8,6 +10,28 @@ export interface SagaWorker extends AsyncDisposable {
    * and left to other workers; nothing is compensated. Closing twice is harmless.
    */
   close(): Promise<void>;
+}
+
+/** A transaction that is running in this process. */
+interface Running {
+  readonly run: { stop(): void };
+  readonly ended: Promise<void>;
+}
+
+/** @param withdraw - stops taking the worker's transactions, and returns the running ones */
+export function createWorker(clock: Clock, withdraw: () => readonly Running[]): SagaWorker {
+  let closing: Promise<void> | undefined;
+  const close = (): Promise<void> => (closing ??= drainRuns(clock, withdraw()));
+  return { close, [Symbol.asyncDispose]: close };
+}
+
+function drainRuns(clock: Clock, runs: readonly Running[]): Promise<void> {
+  const finish = async (): Promise<void> => void (await Promise.all(runs.map(({ ended }) => ended)));
+  const close = (): Promise<void> => {
+    for (const { run } of runs) run.stop();
+    return finish();
+  };
+  return drainBackground(clock, undefined, { finish, close });
 }
 
 /** A saga that this process works on. */

@@ -10,6 +10,7 @@ import { reporter, warn, createWarnOnce, type Report, type ReportOptions } from 
 import { backOffMs, holdProcess, sleepInBackground, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import { Batch } from '../../../base/waiting/batch.js';
 import { Attempt, checkMaxStuck, Runner } from '../../../base/waiting/runner.js';
+import { StoreCalls } from '../../../base/waiting/store-calls.js';
 import { addWork, drainBackground } from '../../../base/waiting/work.js';
 import { outsideTrace } from '../../../io/requests/traced.js';
 import { SendScheduler, type MessageGroup } from './send-scheduler.js';
@@ -122,6 +123,7 @@ export class Relay implements AsyncDisposable {
   #hasMore = true;
   readonly #wakeUp: WakeablePause;
   readonly #closing = new AbortController();
+  readonly #databaseCalls: StoreCalls;
   #idleWaiters: (() => void)[] = [];
   readonly #end: Promise<void>;
 
@@ -142,6 +144,7 @@ export class Relay implements AsyncDisposable {
     this.#report = reporter({ ...options, clock }, `the relay of ${table.name} cannot go on`);
     const createTimeoutError = (_: string, cause: unknown): Error => new TimeoutError('the call', timeoutMs, { cause });
     const name = `the relay of ${table.name}`;
+    this.#databaseCalls = new StoreCalls(clock, name);
     this.#runner = new Runner({
       name,
       warnOnce: createWarnOnce(options),
@@ -182,9 +185,13 @@ export class Relay implements AsyncDisposable {
     });
   }
 
-  /** Stops sending, waits for sends in progress, and lets other relays take over at once. */
+  /**
+   * Stops sending, waits for sends in progress, and lets other relays take over at once. Gives up on a database that
+   * is silent for 9 s.
+   */
   async close(): Promise<void> {
     this.#closing.abort();
+    void this.#databaseCalls.close();
     await this.#end;
   }
 
@@ -234,7 +241,7 @@ export class Relay implements AsyncDisposable {
    */
   async #awaitDatabase<Result>(call: Promise<Result>): Promise<Result> {
     const limit = { clock: this.#clock, timeoutMs: this.#ttlMs };
-    const answer = call.then((result) => ({ result }));
+    const answer = this.#databaseCalls.track(call).then((result) => ({ result }));
     for (;;) {
       const answered = await waitAtMost(limit, answer);
       if (answered !== undefined) return answered.result;
