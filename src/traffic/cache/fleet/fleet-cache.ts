@@ -133,6 +133,8 @@ export class FleetCache<Value> implements AsyncDisposable {
   /** The wait for the first member list. All deletes share it, so a discovery outage delays them only once. */
   #firstListWait: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
+  /** Whether `close` has finished waiting, so that no delete is sent or received. */
+  #hasLeft = false;
 
   /**
    * @throws InvalidOptionError
@@ -200,7 +202,9 @@ export class FleetCache<Value> implements AsyncDisposable {
    * key's owner; the signal's reason if it aborts
    */
   async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {
-    return this.#ownerOf(key) === this.#id ? this.#main.fetch(key, options) : this.#hot.fetch(key, options);
+    if (this.#hasLeft) this.#main.delete(key); // the deletes of other members no longer arrive
+    const isLocal = this.#hasLeft || this.#ownerOf(key) === this.#id;
+    return isLocal ? this.#main.fetch(key, options) : this.#hot.fetch(key, options);
   }
 
   /**
@@ -244,6 +248,10 @@ export class FleetCache<Value> implements AsyncDisposable {
 
   /** Runs `send` once the members are known, and makes `close` wait for it. */
   async #invalidate(keys: readonly string[] | null, send: () => Promise<void>): Promise<void> {
+    if (this.#hasLeft) {
+      const problem = 'the cache is closed, so other members keep their old values; close it after your servers';
+      return this.#report(new QuorateError('closed', problem));
+    }
     this.#invalidations++;
     try {
       if (!this.#members.isKnown) {
@@ -277,7 +285,8 @@ export class FleetCache<Value> implements AsyncDisposable {
 
   /**
    * Stops serving other members, which then load this member's keys themselves. First waits up to three seconds for
-   * unconfirmed deletes, and reports `unreachable` if any remain. Safe to call twice.
+   * unconfirmed deletes, and reports `unreachable` if any remain. Afterwards `fetch` always calls `load`, and `delete`
+   * and `clear` report `closed`. Safe to call twice.
    */
   async close(): Promise<void> {
     await (this.#closed ??= this.#close());
@@ -289,6 +298,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     const problem =
       'the cache closed with unconfirmed deletes, so members may serve old values; set ttlMs to limit that';
     if (hasWaited && !isConfirmed()) this.#report(new QuorateError('unreachable', problem));
+    this.#hasLeft = true;
     this.#waits.end();
     this.#invalidator.close();
     this.#members.close();
