@@ -3,18 +3,25 @@ import { callListeners } from '../../base/core/call-listener.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { isError } from '../../base/core/reason.js';
+import { reporter, type LogOptions } from '../../base/core/report.js';
 
 export { callListeners };
 
 /**
  * Emits the error that stopped a node. If there is no listener, `onError` gets the error. If there is no `onError`
- * either, the error becomes an uncaught exception.
+ * either, the error becomes an uncaught exception, unless it only says that something under the node was closed first.
  */
-export function emitFailure(error: unknown, emit: () => boolean, onError?: (error: unknown) => void): void {
+export function emitFailure(
+  error: unknown,
+  emit: () => boolean,
+  onError?: (error: unknown) => void,
+  logging: LogOptions = {},
+): void {
   callListeners(() => {
     if (emit()) return;
-    if (!onError) throw error;
-    onError(error);
+    if (onError) onError(error);
+    else if (isQuorateError(error, 'closed')) reporter(logging, 'the node has failed')(error);
+    else throw error;
   });
 }
 

@@ -1,5 +1,5 @@
 import { checkBytes, copyBytes } from '../../base/core/bytes.js';
-import { QuorateError } from '../../base/core/errors.js';
+import { QuorateError, isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
@@ -286,10 +286,11 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
 
   /**
    * Handles the error of a `failed` or `snapshotFailed` event that has no listener. A node failure is thrown if there
-   * is no `onError`. A snapshot failure is reported only if no caller of `snapshot` receives it.
+   * is no `onError`, unless the journal was merely closed first. A snapshot failure is reported only if no caller of
+   * `snapshot` receives it.
    */
   reportUnhandled(error: unknown): void {
-    if (this.driver.failed !== null && !this.#options.onError) throw error;
+    if (this.driver.failed !== null && !this.#options.onError && !isQuorateError(error, 'closed')) throw error;
     if (this.driver.failed !== null || this.#snapshotCalls === 0) this.#report(error);
   }
 

@@ -7,6 +7,7 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { Journal } from '../../base/core/journal.js';
 import type { Transport } from '../../base/core/transport.js';
 import { WakeablePause, holdProcessUntil, withTimeout } from '../../base/waiting/index.js';
+import { Lifetime } from '../../base/waiting/lifetime.js';
 import { closeAfterDrain } from '../../base/waiting/work.js';
 import { isPromise } from '../../base/core/callback-results.js';
 import type { ChannelRequests, Requests } from '../../io/requests/request.js';
@@ -90,6 +91,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly #watches: Watches;
   /** The request server of each transport on which clients are served. */
   readonly #servers: Requests[] = [];
+  readonly #lifetime = new Lifetime();
 
   constructor(settings: CheckedSettings, parts: ReplicaParts<Node>, { onWarning: warn, onRequest }: LogReplicaOptions) {
     const { clock, state: definition } = (this.#settings = settings);
@@ -299,11 +301,11 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   }
 
   stop(): Promise<void> {
-    return closeAfterDrain(null, () => this.#stop());
+    return closeAfterDrain(null, () => this.#lifetime.stop(() => this.#stop()));
   }
 
   close(): Promise<void> {
-    return closeAfterDrain(null, () => this.#close());
+    return closeAfterDrain(null, () => this.#lifetime.close(() => this.#close()));
   }
 
   async #stop(): Promise<void> {
@@ -328,6 +330,6 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
+    return this.#lifetime.dispose(this);
   }
 }

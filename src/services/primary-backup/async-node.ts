@@ -3,6 +3,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reporter, createWarnOnce } from '../../base/core/report.js';
 import { checkSignal, sleep, unlessAborted, waitAtMost } from '../../base/waiting/index.js';
+import { Lifetime } from '../../base/waiting/lifetime.js';
 import { pendingCheckpoint } from '../../io/driver/checkpoint.js';
 import { Emitter } from '../../io/driver/emitter.js';
 import { nodeFailedError, callListeners, emitFailure } from '../../io/driver/node-events.js';
@@ -69,6 +70,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   #rollbackCount = 0;
   #failure: Error | null = null;
   #isClosed = false;
+  readonly #lifetime = new Lifetime();
 
   /**
    * Opens a member, as `PrimaryBackupNode.open` does. Keeps a snapshot of the initial state machine, for rollbacks.
@@ -143,7 +145,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     } catch (error) {
       if (this.#isClosed) return;
       this.#failure = nodeFailedError(error);
-      emitFailure(error, () => this.emit('failed', error), onError);
+      emitFailure(error, () => this.emit('failed', error), onError, this.#settings);
     }
   }
 
@@ -265,10 +267,12 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   }
 
   /** Closes the node gracefully: a primary hands over first, so that nothing is lost. */
-  async stop(): Promise<void> {
-    await this.#rollback;
-    await this.#node.stop();
-    await this.close();
+  stop(): Promise<void> {
+    return this.#lifetime.stop(async () => {
+      await this.#rollback;
+      await this.#node.stop();
+      await this.close();
+    });
   }
 
   /** Closes the node at once. Closing twice is harmless. */
@@ -279,8 +283,8 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   }
 
   /** Closes the node, for `await using`. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#lifetime.dispose(this);
   }
 }
 

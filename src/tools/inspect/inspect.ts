@@ -1,6 +1,7 @@
 import { callListeners } from '../../base/core/call-listener.js';
 import { reporter } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
+import { Lifetime } from '../../base/waiting/lifetime.js';
 import { Api } from './api.js';
 import { createAppMetrics, expandApps, type Inspected } from './app.js';
 import { Commands } from './commands.js';
@@ -67,14 +68,15 @@ export function inspectParts(parts: PartsOrEngines, inspected: Inspected, option
   const api = new Api({ parts: namedParts, tokens, payloads, commands, events, clock, peers: () => peers });
   const probes = new Probes(namedParts, clock);
   const handler = new Handler({ settings, api, probes, events, streams });
-  const close = async (): Promise<void> => {
-    if (closed.signal.aborted) return;
-    closed.abort();
-    for (const part of namedParts.values()) part.close();
-    commands.close();
-    streams.close();
-    await peers?.close();
-  };
+  const lifetime = new Lifetime();
+  const close = (): Promise<void> =>
+    lifetime.close(async () => {
+      closed.abort();
+      for (const part of namedParts.values()) part.close();
+      commands.close();
+      streams.close();
+      await peers?.close();
+    });
   try {
     connectPeers(settings.transport);
     openParts(parts, namedParts, {

@@ -207,9 +207,9 @@ it('records a node failure as an event without swallowing the uncaught error', a
     for (const listener of uncaught) process.on('uncaughtException', listener);
   });
   const thrown = once(process, 'uncaughtException');
-  await journal.close();
+  journal.append = () => Promise.reject(new Error('the disk is full'));
   node.propose(Uint8Array.of(1)).catch(() => {});
-  expect(String((await thrown)[0])).toContain('closed');
+  expect(String((await thrown)[0])).toContain('the disk is full');
   const events = (await ask(inspection, '/events', { headers: bearer })).json as { name: string }[];
   expect(events.map(({ name }) => name)).toContain('failed');
   expect((await ask(inspection, '/livez')).status).toBe(503);

@@ -6,6 +6,7 @@ import { rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { ReplayItem } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
+import { Lifetime } from '../../../base/waiting/lifetime.js';
 import { manifestsIn } from '../../driver/record-files.js';
 import { openAttachedFiles, type SourceFile } from './attached.js';
 import { corruption, unusableDirectory } from './errors.js';
@@ -159,7 +160,8 @@ export async function openJournalBackup(directory: string): Promise<JournalBacku
   const path = checkDirectory('directory', directory);
   const { journal, files } = await openFrozenJournal(path);
   const { cluster, node, takenAt } = journal.metadata;
-  const close = (): Promise<void> => files.close();
+  const lifetime = new Lifetime();
+  const close = (): Promise<void> => lifetime.close(() => files.close());
   if (takenAt === undefined) {
     await close();
     throw unusableDirectory(

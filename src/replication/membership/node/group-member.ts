@@ -1,6 +1,7 @@
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { checkSignal } from '../../../base/waiting/index.js';
+import { Lifetime } from '../../../base/waiting/lifetime.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
 import type { GossipTransport } from '../../../io/transport/gossip/transport.js';
 import type { Secret } from '../../../io/transport/stream/prover.js';
@@ -28,7 +29,7 @@ export class GroupMember extends Membership {
   readonly #addresses: readonly string[];
   readonly #removeSignalHandlers: () => void;
   readonly #logging: LogOptions;
-  #stopping: Promise<void> | null = null;
+  readonly #lifetime = new Lifetime();
 
   /** @internal */
   constructor(
@@ -115,8 +116,7 @@ export class GroupMember extends Membership {
 
   /** Leaves the group, then closes this member and its transport. Takes about a second. */
   stop(): Promise<void> {
-    this.#stopping ??= this.leave().then(() => this.close());
-    return this.#stopping;
+    return this.#lifetime.stop(() => this.leave().then(() => this.close()));
   }
 
   /**
@@ -127,5 +127,10 @@ export class GroupMember extends Membership {
     this.#removeSignalHandlers();
     await super.close();
     await this.transport.close();
+  }
+
+  /** Closes the member, for `await using`. Waits for a `stop` that has begun. */
+  override [Symbol.asyncDispose](): Promise<void> {
+    return this.#lifetime.dispose(this);
   }
 }

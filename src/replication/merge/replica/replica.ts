@@ -193,7 +193,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
         this.#joinLeave.end();
         this.#members.close();
       },
-      failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError),
+      failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError, options),
     });
     this.#members = new MemberList({ id: transport.id, transport, onChange: (peers) => this.#setPeers(peers) });
     if (isMemberSource(options.peers)) this.#members.follow(options.peers, options);

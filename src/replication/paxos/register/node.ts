@@ -5,6 +5,7 @@ import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { systemSeed } from '../../../base/core/system.js';
 import type { Channel } from '../../../base/core/transport.js';
+import { Lifetime } from '../../../base/waiting/lifetime.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { resolveSizeOption, maxPayloadBytes } from '../../../io/driver/group.js';
@@ -171,7 +172,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   /** The pending calls, by command id. */
   readonly #calls: OpenCalls<number, OpenRegisterCall>;
   #lastCallId = 0;
-  #stopping = false;
+  readonly #lifetime = new Lifetime();
 
   /**
    * Recovers from the journal and starts the node. A node with an empty journal first fetches the data of all other
@@ -225,7 +226,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
       deliver: (output) => this.#deliver(output),
       peerChanged: () => this.#submitLimits(),
       ended: (reason) => this.#handleClosed(reason),
-      failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError),
+      failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError, options),
     });
     this.#submitLimits();
   }
@@ -310,10 +311,11 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   }
 
   /** Stops the node gracefully: refuses new calls and waits for pending ones, for at most `callTimeoutMs`. */
-  async stop(): Promise<void> {
-    this.#stopping = true;
-    if (this.#driver.over === null) await this.#calls.drained();
-    await this.close();
+  stop(): Promise<void> {
+    return this.#lifetime.stop(async () => {
+      if (this.#driver.over === null) await this.#calls.drained();
+      await this.close();
+    });
   }
 
   /**
@@ -325,13 +327,13 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
   }
 
   /** Closes the node, for `await using`. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#lifetime.dispose(this);
   }
 
   #call(command: WithoutId<RegisterCommand & { readonly type: CallType }>, options?: CallOptions): Promise<unknown> {
     this.#driver.requireOpen();
-    if (this.#stopping) throw new ClosedError('the node');
+    if (this.#lifetime.isStopping) throw new ClosedError('the node');
     if (!isRegisterKey(command.key)) throw new InvalidOptionError('key', command.key, KEY_RULE);
     const begin = (call: OpenCall<unknown>): void => {
       const id = ++this.#lastCallId;

@@ -185,7 +185,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
       },
       deliver: (output) => this.#deliver(output),
       ended: (reason) => this.#handleClosed(reason),
-      failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError),
+      failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError, options),
     });
   }
 
@@ -278,7 +278,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
 
   /** Closes the node, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
+    await (this.#stopping ?? this.close());
   }
 
   get #pendingCalls(): number {

@@ -4,6 +4,7 @@ import { checkOptionKeys } from '../../../base/core/options.js';
 import { reporter, warn, type Report } from '../../../base/core/report.js';
 import { systemSeed } from '../../../base/core/system.js';
 import { holdProcessUntil } from '../../../base/waiting/index.js';
+import { Lifetime } from '../../../base/waiting/lifetime.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { MemberListCheck } from '../../../io/driver/member-list-check.js';
@@ -77,7 +78,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * store most aborts.
    */
   readonly #commitResults: Outcomes = {};
-  #isStopping = false;
+  readonly #lifetime = new Lifetime();
 
   /**
    * Opens a node: recovers its state from the journal and the participant, and joins the group.
@@ -135,7 +136,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       store: (writes) => journal.append(writes),
       deliver: (output) => this.#deliver(output),
       ended: (reason) => this.#onEnded(reason),
-      failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError),
+      failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError, options),
     });
     try {
       this.#operatorRequests = serveOperators(this, options);
@@ -162,7 +163,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   async commit(transaction: string, participants: Iterable<NodeId>, options?: CallOptions): Promise<CommitDecision> {
     this.#driver.requireOpen();
     checkOptionKeys('commit', options, 'signal', this.#options);
-    if (this.#isStopping) throw new ClosedError('the node');
+    if (this.#lifetime.isStopping) throw new ClosedError('the node');
     const command = {
       type: 'commit',
       transaction: checkTransaction(transaction),
@@ -235,10 +236,11 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   }
 
   /** Closes the node gracefully: refuses new calls, and waits for pending calls, which end within `callTimeoutMs`. */
-  async stop(): Promise<void> {
-    this.#isStopping = true;
-    if (this.#driver.over === null) await holdProcessUntil(this.#options.clock, this.#calls.drained());
-    await this.close();
+  stop(): Promise<void> {
+    return this.#lifetime.stop(async () => {
+      if (this.#driver.over === null) await holdProcessUntil(this.#options.clock, this.#calls.drained());
+      await this.close();
+    });
   }
 
   /**
@@ -250,8 +252,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   }
 
   /** Closes the node, for `await using`. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#lifetime.dispose(this);
   }
 
   #deliver(output: CommitOutput | JournalLost): void {

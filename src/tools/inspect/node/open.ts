@@ -5,6 +5,7 @@ import { formatAddress, isLoopback } from '../../../base/core/address.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptions, checkOptionKeysStrict, pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
+import { Lifetime } from '../../../base/waiting/lifetime.js';
 import { fetchListener } from '../../../traffic/http/node/fetch-listener.js';
 import { expandApps, type Inspected } from '../app.js';
 import { inspectParts } from '../inspect.js';
@@ -78,13 +79,14 @@ export async function openInspection(
   try {
     const server = await listen(fetchListener(inspection, pickOptions(options, 'onError log')), host, port);
     const { port: boundPort } = server.address() as AddressInfo;
-    const close = async (): Promise<void> => {
-      await inspection.close();
-      if (!server.listening) return;
-      server.close();
-      server.closeAllConnections();
-      await once(server, 'close');
-    };
+    const lifetime = new Lifetime();
+    const close = (): Promise<void> =>
+      lifetime.close(async () => {
+        await inspection.close();
+        server.close();
+        server.closeAllConnections();
+        await once(server, 'close');
+      });
     return { url: `http://${formatAddress(host, boundPort)}/`, close, [Symbol.asyncDispose]: close };
   } catch (error) {
     await inspection.close();

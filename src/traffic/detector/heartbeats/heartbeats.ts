@@ -272,6 +272,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
 
   /** The same as `close`, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
+    if (this.#isStopping) await this.#stopAnnounced.promise;
     this.#end();
   }
 

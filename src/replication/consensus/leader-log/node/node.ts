@@ -402,7 +402,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
 
   /** Closes the node, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
+    await (this.#stopping ?? this.close());
   }
 
   #handleClosed(reason: Error): void {
