@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { closableNames } from './closing/rows.js';
 import { readExports, type Export } from './required-checks.js';
 import type { Row } from './table.js';
 import { loadTables } from './tables.js';
@@ -31,9 +32,10 @@ it('every export is listed in a conventions table', () => {
 it('every export is covered by each convention check that applies to its type', () => {
   const untried = exported.flatMap((one) => {
     const row = rowOf(one) ?? {};
+    const defined = [...definedChecksOf(row), ...(closableNames.includes(one.name) ? ['closes'] : [])];
     const isExcused = (duty: string): boolean => duty.startsWith('protects.') && typeof row.make === 'string';
     return one.duties
-      .filter((duty) => !definedChecksOf(row).includes(duty) && !isExcused(duty))
+      .filter((duty) => !defined.includes(duty) && !isExcused(duty))
       .map((duty) => `${one.name} of ${one.subpaths[0]!}: ${duty}`);
   });
   expect(untried).toEqual([]);

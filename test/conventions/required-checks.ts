@@ -7,7 +7,10 @@ export interface Export {
   readonly name: string;
   /** The subpaths that export the value under this name. */
   readonly subpaths: string[];
-  /** The checks that the export's table row must define: `make`, `fails`, `protects.OPTION` and `waits.METHOD`. */
+  /**
+   * The checks that the export's table row must define: `make`, `fails`, `protects.OPTION` and `waits.METHOD`.
+   * `closes` is defined in the folder `closing` instead.
+   */
   readonly duties: readonly string[];
 }
 
@@ -67,9 +70,11 @@ function requiredChecksOf(checker: ts.TypeChecker, type: ts.Type): string[] {
     .flatMap((result) => result.getProperties())
     .filter((member) => !member.name.startsWith('#'))
     .filter((member) => !member.getJsDocTags().some(({ name }) => name === 'internal'));
-  const isFactory = members.some(({ name }) => name === 'close') || (options.length > 0 && !factories.some(isWait));
+  const isClosable = members.some(({ name }) => name === 'close');
+  const isFactory = isClosable || (options.length > 0 && !factories.some(isWait));
   const duties = [
     ...(isFactory ? ['make'] : []),
+    ...(isClosable ? ['closes'] : []),
     ...(options.includes('onError') ? ['fails'] : []),
     ...SECURITY_OPTIONS.filter((name) => options.includes(name)).map((name) => `protects.${name}`),
     ...(factories.some(isWait) ? ['waits.call'] : []),

@@ -12,14 +12,21 @@ type Handle = { close(): unknown } & Partial<AsyncDisposable & Disposable>;
 
 export const isHandle = (value: unknown): value is Handle => typeof (Object(value) as Handle).close === 'function';
 
-export function createFixture(clock: Clock = systemClock): RowFixture {
+/** A fixture, and the handles that were passed to its `keep`. */
+interface Fixture extends RowFixture {
+  readonly kept: readonly Handle[];
+}
+
+export function createFixture(clock: Clock = systemClock): Fixture {
   const cleanups: (() => unknown)[] = [];
+  const kept: Handle[] = [];
   onTestFinished(async () => {
     for (const cleanup of cleanups.reverse()) await cleanup();
   });
   return {
     clock,
-    keep: (handle) => (cleanups.push(() => handle.close()), handle),
+    kept,
+    keep: (handle) => (kept.push(handle), cleanups.push(() => handle.close()), handle),
     folder() {
       const folder = mkdtempSync(join(tmpdir(), 'quorate-house-'));
       cleanups.push(() => rmSync(folder, { recursive: true, force: true }));

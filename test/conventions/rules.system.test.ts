@@ -1,4 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../src/entries/testing.js';
+import { nextTurn } from '../support/next-turn.js';
 import { catchWarnings } from '../support/warnings.js';
 import type { WaitCheck } from './table.js';
 import { createFixture, type ExportFactory, createWith, collectErrorSinks, allRows } from './rules-setup.js';
@@ -27,6 +29,34 @@ function testUnknownWaitOption({ prepare }: WaitCheck): void {
   });
 }
 
+/** Advances the clock until the promise settles. Real I/O gets many turns of the event loop for each second. */
+async function runUntilSettled<Result>(clock: VirtualClock, promise: Promise<Result>): Promise<Result> {
+  const settled = vi.fn();
+  promise.then(settled, settled);
+  for (let ms = 0; ms < 20_000 && settled.mock.calls.length === 0; ms += 10) await nextTurn().then(() => clock.run(10));
+  return promise;
+}
+
+function testClosingDuringWait({ prepare, outlivesClose }: WaitCheck): void {
+  if (outlivesClose !== undefined) return;
+  it('rejects with `closed` when its part closes, and when it is called afterwards', async () => {
+    const clock = new VirtualClock(0, Date.now());
+    const fixture = createFixture(clock);
+    const { call } = await prepare(fixture);
+    if (fixture.kept.length === 0) return;
+    const codeOfCall = async (): Promise<unknown> =>
+      call({}).then(
+        () => 'resolved',
+        ({ code }: { code: string }) => code,
+      );
+    const interrupted = codeOfCall();
+    await nextTurn();
+    for (const handle of [...fixture.kept].reverse()) await runUntilSettled(clock, Promise.resolve(handle.close()));
+    const codes = [await runUntilSettled(clock, interrupted), await runUntilSettled(clock, codeOfCall())];
+    expect(codes).toEqual(['closed', 'closed']);
+  });
+}
+
 for (const { title, make, waits = {}, fails } of allRows) {
   if (typeof make === 'function') describe(title, () => testUnknownOption(make));
   if (typeof fails === 'function')
@@ -37,6 +67,10 @@ for (const { title, make, waits = {}, fails } of allRows) {
         expect(await collectErrorSinks(fails, [])).toEqual(['warning']));
     });
   for (const [method, wait] of Object.entries(waits)) {
-    if (typeof wait === 'object') describe(`${title}: ${method}`, () => testUnknownWaitOption(wait));
+    if (typeof wait !== 'object') continue;
+    describe(`${title}: ${method}`, () => {
+      testUnknownWaitOption(wait);
+      testClosingDuringWait(wait);
+    });
   }
 }

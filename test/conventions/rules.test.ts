@@ -25,6 +25,15 @@ function testFactory(make: ExportFactory, securityOptions: readonly string[], re
     });
   }
 
+  it('has finished every overlapping closing when the first one resolves', async () => {
+    const handle = await createWith(make, {});
+    if (!isHandle(handle)) return;
+    const dispose: (() => unknown) | undefined = handle[Symbol.asyncDispose] ?? handle[Symbol.dispose];
+    const closings = [handle.close(), dispose!.call(handle), handle.close()];
+    await Promise.race(closings);
+    expect(await Promise.race([Promise.all(closings).then(() => 'closed'), nextTurn()])).toBe('closed');
+  });
+
   it('tolerates disposal and repeated `close`, and then lets the process exit', async () => {
     const holds = processHolds();
     const handle = await createWith(make, {});

@@ -22,6 +22,8 @@ export interface WaitCheck {
   readonly prepare: (fixture: RowFixture) => BlockedCall | Promise<BlockedCall>;
   /** The error code after `timeoutMs`. Omit it if the call has no such option. */
   readonly timesOut?: string;
+  /** Why the call does not reject with `closed` when the handles that `prepare` has kept are closed. */
+  readonly outlivesClose?: string;
 }
 
 /** A check, or a string that explains why the rule does not apply. */

@@ -38,7 +38,7 @@ export default {
     rows: {
       FleetCache: {
         make: fleet,
-        waits: { fetch: blockedFetch(fleet) },
+        waits: { fetch: { ...blockedFetch(fleet), outlivesClose: 'a read goes to the source' } },
         fails: (...args) => failRefresh(fleet, ...args),
       },
     },

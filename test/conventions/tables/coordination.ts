@@ -213,7 +213,10 @@ export default {
       Election: {
         make: (more, fixture) => new c.Election(inMemory(fixture), 'a', more),
         waits: {
-          run: unansweredShared((store, options) => new c.Election(store, 'a').run(() => {}, options)),
+          run: {
+            ...unansweredShared((store, options) => new c.Election(store, 'a').run(() => {}, options)),
+            outlivesClose: 'it resolves when the store has closed',
+          },
           campaign: blockedByGrant(
             (store) => new c.Election(store, 'a').campaign(),
             (store, options) => new c.Election(store, 'a').campaign(options),

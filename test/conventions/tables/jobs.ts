@@ -1,8 +1,8 @@
 import { memoryStore } from '../../../src/entries/coordination.js';
 import { Jobs, openSchedule, type Queue } from '../../../src/entries/jobs.js';
-import { Owners } from '../../services/coordination/owners.js';
 import { ModelEngine, overlay } from '../../services/jobs/model-engine.js';
 import { never } from '../../services/jobs/world.js';
+import { silentStore } from '../silent-store.js';
 import type { Tables, WaitCheck } from '../table.js';
 
 type Options = { readonly signal?: AbortSignal; readonly timeoutMs?: number };
@@ -69,7 +69,7 @@ export default {
         waits: {
           call: {
             prepare({ clock, keep }) {
-              const store = keep(new Owners().open({ clock, get: never }));
+              const store = keep(silentStore(clock));
               return { call: (options) => openSchedule(store, 's', DAILY, () => {}, options) };
             },
           },

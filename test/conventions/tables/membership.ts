@@ -41,6 +41,7 @@ export default {
             },
           },
           query: {
+            outlivesClose: 'it resolves with the answers so far',
             prepare({ keep }) {
               const a = keep(member());
               return { call: (options) => a.query('q', null, options) };
@@ -69,6 +70,7 @@ export default {
             },
           },
           rotateKey: {
+            outlivesClose: 'it resolves with `isDone: false`',
             async prepare({ keep }) {
               const a = keep(await open({ secret }));
               a.answer('quorate/key/add', () => undefined);

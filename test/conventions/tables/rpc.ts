@@ -1,4 +1,5 @@
 import protobuf from 'protobufjs';
+import { onTestFinished } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
 import { httpClient, httpHandler, openApiOf } from '../../../src/entries/rpc/http.js';
@@ -33,7 +34,7 @@ const blockedRpc = (
     const { promise, resolve } = deferred();
     const server = serverOf(() => promise, {});
     const { run } = connect(server, fixture).service(service);
-    fixture.keep({ close: resolve });
+    onTestFinished(() => resolve());
     return { call: (options) => run(undefined, options), answer: resolve };
   },
 });

@@ -1,9 +1,8 @@
-import { deferred } from '../../../src/base/waiting/index.js';
 import { memoryStore } from '../../../src/entries/coordination.js';
 import { defineService, method } from '../../../src/entries/rpc.js';
 import { openShards, shardClient, type Shards } from '../../../src/entries/shards.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { Owners } from '../../services/coordination/owners.js';
+import { silentStore } from '../silent-store.js';
 import type { RowFixture, Tables } from '../table.js';
 
 const LAYOUT = { name: 'rooms', count: 2 };
@@ -26,7 +25,7 @@ export default {
         waits: {
           call: {
             prepare({ clock, keep }) {
-              const store = keep(new Owners().open({ clock, get: () => deferred<null>().promise }));
+              const store = keep(silentStore(clock));
               return { call: (options) => openShards(store, { ...LAYOUT, ...options }) };
             },
           },

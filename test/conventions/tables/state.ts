@@ -95,7 +95,7 @@ export default {
           (await openPair(fixture, { ...options, onRequest })).client.ask(1).catch(() => {}),
         waits: {
           ...adminWaits,
-          ask: blockedAsk('replica'),
+          ask: { ...blockedAsk('replica'), outlivesClose: 'it waits only for onRequest of this process' },
           ready: {
             timesOut: 'not-ready',
             async prepare(fixture) {

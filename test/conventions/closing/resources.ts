@@ -1,0 +1,69 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { openApp } from '../../../src/entries/app.js';
+import { openEtcdServer } from '../../../src/entries/coordination/etcd-server.js';
+import { openStore } from '../../../src/entries/coordination/node.js';
+import { GracefulServer } from '../../../src/entries/http/node.js';
+import { openInspection } from '../../../src/entries/inspect/node.js';
+import { openJobs } from '../../../src/entries/jobs/node.js';
+import { openMembership } from '../../../src/entries/membership/node.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { rpcServer } from '../../../src/entries/rpc.js';
+import { openGrpcServer } from '../../../src/entries/rpc/grpc.js';
+import { defineState } from '../../../src/entries/state.js';
+import { openMember, openMemberOn } from '../../../src/entries/state/node.js';
+import { openFileJournal } from '../../../src/entries/storage/file.js';
+import { openStreams } from '../../../src/entries/stream/node.js';
+import { openAgent } from '../../../src/entries/supervisor.js';
+import { openGossipTransport } from '../../../src/entries/transport/gossip.js';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
+import { openUdpTransport } from '../../../src/entries/transport/udp.js';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
+import { openStoreReplica } from '../../../src/entries/coordination/embedded.js';
+import { memoryNodeOptions } from '../../replication/log/house-scenes.js';
+import type { RowFixture } from '../table.js';
+import type { Closable } from './scene.js';
+
+/** A directory and a port, which only one open part can have. */
+interface Place extends RowFixture {
+  readonly directory: string;
+  readonly listen: { readonly host: string; readonly port: number };
+}
+
+const state = defineState({}, {});
+const member = ({ directory, listen }: Place) => ({
+  id: 'a',
+  members: { a: `${listen.host}:${listen.port}` },
+  directory,
+});
+
+async function ready<Part extends { ready(): Promise<void> }>(opening: Promise<Part>): Promise<Part> {
+  const part = await opening;
+  return (await part.ready(), part);
+}
+
+/** The parts that own a real directory or port, by the name of their export. */
+export const resourceRows: Readonly<Record<string, (place: Place) => Promise<Closable>>> = {
+  openMember: (place) => ready(openMember({ ...member(place), state })),
+  openMemberOn: (place) => ready(openMemberOn({ ...member(place), state }, (parts) => MultiPaxosNode.open(parts))),
+  openStore: (place) => ready(openStore(member(place))),
+  openJobs: (place) => openJobs(member(place)),
+  openStreams: (place) => openStreams(member(place)),
+  openApp: (place) => ready(openApp(`quorate://a=${member(place).members.a}`, { id: 'a', directory: place.directory })),
+  openFileJournal: ({ directory }) => openFileJournal({ directory, cluster: 'test', node: 'a' }),
+  openAgent: ({ directory }) => openAgent({ directory }),
+  openMembership: ({ listen }) => openMembership({ name: 'a', listen }),
+  openTcpTransport: ({ listen }) => openTcpTransport({ id: 'a', cluster: 'test', listen }),
+  openUdpTransport: ({ listen }) => openUdpTransport({ id: 'a', cluster: 'test', listen }),
+  openGossipTransport: ({ listen }) => openGossipTransport({ id: 'a', cluster: 'test', listen }),
+  openWebSocketTransport: ({ listen }) => openWebSocketTransport({ id: 'a', cluster: 'test', listen }),
+  openInspection: ({ listen }) => openInspection({}, listen),
+  openGrpcServer: ({ listen }) => openGrpcServer(rpcServer({ services: [] }), { listen }),
+  openEtcdServer: async ({ listen, keep }) =>
+    openEtcdServer(keep(await openStoreReplica(memoryNodeOptions('a'))), { listen }),
+  async GracefulServer({ listen }) {
+    const server = createServer().listen(listen);
+    await once(server, 'listening');
+    return new GracefulServer(server);
+  },
+};

@@ -1,0 +1,14 @@
+import { unlessAborted } from '../../src/base/waiting/index.js';
+import type { CoordinationStore } from '../../src/entries/coordination.js';
+import { ClosedError, type Clock } from '../../src/entries/core.js';
+import { Owners } from '../services/coordination/owners.js';
+
+/** A store whose `get` has no answer until the store closes. */
+export function silentStore(clock: Clock): CoordinationStore {
+  const closed = new AbortController();
+  return new Owners().open({
+    clock,
+    get: () => unlessAborted(new Promise<never>(() => {}), closed.signal),
+    close: async () => closed.abort(new ClosedError('the engine')),
+  });
+}
