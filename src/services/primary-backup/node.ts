@@ -3,6 +3,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { checkBoolean, checkOptionKeys } from '../../base/core/options.js';
 import { isQuorum } from '../../base/quorum/decide.js';
 import { holdProcessUntil } from '../../base/waiting/index.js';
+import { Lifetime } from '../../base/waiting/lifetime.js';
 import { idsOf } from '../../io/driver/members.js';
 import { callListeners } from '../../io/driver/node-events.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
@@ -86,6 +87,7 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
   readonly #record: RecordAccess;
   readonly #position: AppliedPosition;
   readonly #hooks: AsyncNodeHooks | undefined;
+  readonly #lifetime = new Lifetime();
   #proposalsAsBackup = 0;
 
   /**
@@ -233,9 +235,16 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
    * hands over. If no backup is in sync yet, the primary first waits for one as {@link transferLeadership} does, and
    * takes commands meanwhile.
    */
-  override async stop(): Promise<void> {
-    if (this.#laggingSuccessors(this.status(), null).length > 0) await this.#awaitSuccessor(null);
-    return super.stop();
+  override stop(): Promise<void> {
+    return this.#lifetime.stop(async () => {
+      if (this.#laggingSuccessors(this.status(), null).length > 0) await this.#awaitSuccessor(null);
+      return super.stop();
+    });
+  }
+
+  /** Closes the node, for `await using`. Waits for a `stop` that has begun. */
+  override [Symbol.asyncDispose](): Promise<void> {
+    return this.#lifetime.dispose(this);
   }
 
   /**

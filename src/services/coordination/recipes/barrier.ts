@@ -62,7 +62,9 @@ export class Barrier {
     const abandoned = abandonedKeys.get(store) ?? new Set<string>();
     abandonedKeys.set(store, abandoned);
     for (const key of abandoned) {
-      await retryCall(store, signal, () => store.delete(key, { signal }));
+      // A key that is too long was never written, and must not fail every later wait.
+      const deletion = retryCall(store, signal, () => store.delete(key, { signal }));
+      await nullOnError('invalid-key', deletion);
       abandoned.delete(key);
     }
     let ownKey: string | undefined;

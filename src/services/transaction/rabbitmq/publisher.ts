@@ -114,6 +114,8 @@ class Publisher {
   #connectAttempts = 0;
   #relayCount = 0;
   #isClosed = false;
+  /** The sessions that are closing, which every call of `close` waits for. */
+  #disconnected: Promise<unknown> | undefined;
 
   constructor(connect: ConnectAmqp, clock: Clock, timeoutMs: number) {
     this.#connect = connect;
@@ -150,7 +152,8 @@ class Publisher {
     const current = this.#currentSession;
     this.#currentSession = undefined;
     current?.giveUp.abort(new ClosedError('the RabbitMQ target'));
-    await (await current?.opened.catch(() => undefined))?.session.close();
+    const closed = current?.opened.catch(() => undefined).then((channel) => channel?.session.close());
+    await (this.#disconnected = Promise.all([this.#disconnected, closed]).then(() => {}));
   }
 
   /** Returns a channel that is not known to be lost. Concurrent messages share one connection attempt and its error. */

@@ -16,6 +16,7 @@ import { Supervision, type Exit } from '../restarts/supervision.js';
 import type { ChangeMember } from '../rollout/changes.js';
 import { readProcessId } from '../run/processes.js';
 import { Assignments } from './assignments.js';
+import { catchErrors } from './catch-errors.js';
 import { agentCommands } from './commands.js';
 import { Downloads } from './downloads.js';
 import { changeText, exitText, rolloutText, type AgentEvent } from './events.js';
@@ -93,6 +94,7 @@ export class Agent implements AsyncDisposable {
   readonly #listeners = new Set<(event: AgentEvent) => void>();
   #cancelTick: Cancel = () => {};
   #isDetaching = false;
+  #unlocked: Promise<void> | undefined;
   /** Whether `close` was called. `#closing` is assigned too late for the first tick that `close` runs. */
   #isClosing = false;
   #problem: string | null = null;
@@ -317,6 +319,12 @@ export class Agent implements AsyncDisposable {
     else if (this.#listeners.size === 0) this.#warn(error);
   }
 
+  /** Returns whether the agent has closed or left, and then reports the call. The folder may have another agent. */
+  #reportIfEnded(): boolean {
+    if (this.#isDetaching) this.#report(new ClosedError('the agent'));
+    return this.#isDetaching;
+  }
+
   #emit(name: string, message: string): void {
     for (const listener of this.#listeners) callListeners(() => listener({ name, message }));
   }
@@ -398,7 +406,7 @@ export class Agent implements AsyncDisposable {
    * has no folder, or `rollout-running` if another upgrade has not yet reached its `watchMs` period
    */
   deploy(version: string): void {
-    this.#assignments.deploy(version, this.#rolloutMembers());
+    if (!this.#reportIfEnded()) this.#assignments.deploy(version, this.#rolloutMembers());
   }
 
   /**
@@ -407,11 +415,12 @@ export class Agent implements AsyncDisposable {
    * @throws QuorateError with code `no-rollout` if neither is in progress
    */
   abort(): void {
-    this.#assignments.abort();
+    if (!this.#reportIfEnded()) this.#assignments.abort();
   }
 
   /** Restarts a program now. @throws InvalidOptionError if no program has this name */
   restart(program: string): void {
+    if (this.#reportIfEnded()) return;
     const names = this.#assignments.desiredPrograms.map(({ name }) => name);
     if (!names.includes(program)) throw new InvalidOptionError('program', program, `one of ${names.join(', ')}`);
     this.#supervision.restart(program, this.#clock.now());
@@ -432,7 +441,7 @@ export class Agent implements AsyncDisposable {
   setPrograms(programs: Record<string, ProgramOptions>, versions: Record<string, string>, deployed?: string): void;
   setPrograms(programs: Record<string, ProgramOptions>, versions?: Record<string, string>, deployed?: string): void {
     const desiredPrograms = checkPrograms(programs);
-    if (this.#isClosing || this.#isDetaching) return;
+    if (this.#reportIfEnded() || this.#isClosing) return;
     if (versions === undefined) this.#assignments.set(desiredPrograms);
     else {
       writeJson(join(this.#directory, ASSIGNED_FILE), programs, PRIVATE_MODE);
@@ -449,13 +458,13 @@ export class Agent implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    if (this.#isDetaching) return;
+    if (this.#isDetaching) return this.leave();
     this.#isClosing = true;
     this.#setDesiredPrograms([]);
     this.#tick();
     while (this.#supervision.names.length > 0) {
       await sleep(this.#clock, TICK_MS / 4);
-      if (this.#isDetaching) return; // the programs are no longer tracked, and the folder belongs to the next agent
+      if (this.#isDetaching) return this.leave(); // the programs and the folder belong to the next agent
     }
     rmSync(join(this.#directory, SESSION_FILE), { force: true });
     this.#assignments.clear();
@@ -464,13 +473,12 @@ export class Agent implements AsyncDisposable {
 
   /** Stops the agent but leaves its programs running. The next agent on the same folder takes them over. */
   async leave(): Promise<void> {
-    if (this.#isDetaching) return;
+    if (this.#isDetaching) return this.#unlocked?.catch(() => {});
     this.#isDetaching = true;
     this.#cancelTick();
     this.#assignments.close();
     catchErrors(() => this.#publishShutdown()); // a full disk must not keep the folder locked
-    await this.downloads.close();
-    await this.#unlock();
+    await (this.#unlocked = this.downloads.close().then(this.#unlock));
     this.#releaseProcessHold();
   }
 
@@ -483,18 +491,5 @@ export class Agent implements AsyncDisposable {
   /** The same as `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-}
-
-/**
- * Runs an action and returns its error, if any, so that a failure such as a full disk does not block the agent's other
- * work.
- */
-function catchErrors(action: () => void): unknown[] {
-  try {
-    action();
-    return [];
-  } catch (error) {
-    return [error];
   }
 }
