@@ -133,8 +133,9 @@ export function handleAccepted(
   if (!hasQuorum(pc, tx, attempt.acceptors)) return;
   if (votes.includes('no')) rememberAbort(pc, transaction, tx.roles);
   learnDecision(pc, tx, votes.includes('no') ? 'aborted' : 'committed');
-  const done = tx.roles.participants.filter((_, i) => votes[i] === 'read-only');
-  announce(pc, tx, done);
+  // Read-only voters get the decision too. They keep a record until then, and could otherwise take over and abort a
+  // transaction that all others have committed and forgotten.
+  announce(pc, tx, []);
 }
 
 /** A participant has voted no: the transaction is aborted, whatever acceptors say. */
