@@ -5,6 +5,7 @@
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { withUnknownOutcome } from '../../base/core/outcome.js';
 import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { retryTemporary, soon, waitAtMost } from '../../base/waiting/index.js';
@@ -182,6 +183,8 @@ export class Database {
           statements = new Statements(connection, this.dialect, bounds, this.warnOnce);
           if (this.dialect === 'sqlite') this.#openTransaction = statements.run;
           return await completeTransaction(statements, connection.query, work, bounds);
+        } catch (error) {
+          throw statements?.isPartlyCommitted === true ? withUnknownOutcome(error, { staysRefusal: true }) : error;
         } finally {
           if (this.#openTransaction === statements?.run) this.#openTransaction = undefined;
           if (bounds.closes === true) connection.isBroken = true;
@@ -208,10 +211,12 @@ export class Database {
    * @param work - runs statements with `query`; calling `discard` closes the connection afterwards instead of reusing
    * it
    * @throws whatever `work` throws
-   * @throws QuorateError with code `database-unavailable` or `commit-unknown`, in the same cases as {@link transaction}
+   * @throws QuorateError with code `database-unavailable` or `commit-unknown`, in the same cases as {@link transaction}.
+   * The outcome is `unknown` once a statement that may write has been sent
    */
   connection<Result>(work: (query: Query, discard: () => void) => Promise<Result>): Promise<Result> {
     return this.#withConnection((connection) => {
+      connection.autocommitDialect = this.dialect;
       let isReleased = false;
       const run = async (rawQuery: Query): Promise<Result> => {
         const query: Query = (text, values) => (isReleased ? this.#runLate(text, values) : rawQuery(text, values));

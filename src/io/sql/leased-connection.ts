@@ -1,8 +1,13 @@
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { withUnknownOutcome } from '../../base/core/outcome.js';
 import { deferred } from '../../base/waiting/index.js';
-import type { SqlConnection } from './database.js';
-import { classifySqlError, fullReasonOf, isPermanent, isRefusedLogin } from './errors.js';
+import type { SqlConnection, SqlDialect } from './database.js';
+import { classifySqlError, fullReasonOf, hasCode, isPermanent, isRefusedLogin } from './errors.js';
 import { rowsOf, type Query } from './query.js';
+import { effectAfter, type StatementEffect } from './transaction-state.js';
+
+/** The codes with which a read-only server refuses a write. They also count as a lost connection. */
+const READ_ONLY_CODES = ['25006', 1290, 1792, 1836];
 
 /** A statement that was sent, and has no response yet. */
 export interface PendingStatement {
@@ -21,6 +26,9 @@ export class LeasedConnection {
   isForHandler = false;
   /** Whether the transaction's work has failed, so that only the rollback remains. */
   isAbandoned = false;
+  /** Set if statements commit on their own, so that the loss of the connection does not undo them. */
+  autocommitDialect: SqlDialect | undefined;
+  #effect: StatementEffect = 'none';
   readonly #pending = new Set<PendingStatement>();
   #signal: AbortSignal | undefined;
   #isRevoked = false;
@@ -58,7 +66,7 @@ export class LeasedConnection {
   /** Rejects all pending and later statements, and marks the connection as broken. */
   revoke(): void {
     this.isBroken = this.#isRevoked = true;
-    for (const { reject } of this.#pending) reject(abandonedError());
+    for (const { reject } of this.#pending) reject(lostConnectionError(abandonedError(), this.#effect));
   }
 
   readonly query: Query = async (text, values = []) =>
@@ -70,7 +78,9 @@ export class LeasedConnection {
    * @throws QuorateError with code `database-unavailable` if the connection has ended
    */
   async call<Result>(send: () => Result | PromiseLike<Result>, text: string): Promise<Result> {
-    if (this.#isRevoked) throw abandonedError();
+    if (this.#isRevoked) throw lostConnectionError(abandonedError(), this.#effect);
+    const effectBefore = this.#effect;
+    if (this.autocommitDialect) this.#effect = effectAfter(this.autocommitDialect, effectBefore, text);
     let statement: PendingStatement | undefined;
     try {
       if (!this.isWatched) return await send();
@@ -81,7 +91,10 @@ export class LeasedConnection {
     } catch (error) {
       if (classifySqlError(error) !== 'lost') throw error;
       this.isBroken = true;
-      throw databaseUnavailable(error);
+      throw lostConnectionError(
+        databaseUnavailable(error),
+        hasCode(error, ...READ_ONLY_CODES) ? effectBefore : this.#effect,
+      );
     } finally {
       if (statement) this.#pending.delete(statement);
     }
@@ -100,4 +113,8 @@ export function databaseUnavailable(cause: unknown, remedy?: string): QuorateErr
       : 'try again';
   const message = `the database cannot be reached: ${fullReasonOf(cause)}; ${remedy}`;
   return new QuorateError('database-unavailable', message, { cause });
+}
+
+function lostConnectionError(error: Error, effect: StatementEffect): Error {
+  return effect === 'possible' ? withUnknownOutcome(error, { staysRefusal: true }) : error;
 }

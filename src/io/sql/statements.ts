@@ -145,11 +145,11 @@ export class Statements {
       result = await call();
     } catch (error) {
       // If in doubt, assume that the transaction has ended.
-      await this.#afterFailure(text, error).catch(() => this.fail(error));
+      await this.#afterFailure(text, error).catch(() => this.#failUnchecked(text, error));
       throw error;
     }
     if (this.#state !== 'open' || mayEndTransaction(this.dialect, text)) {
-      await this.#afterSuccess(text).catch((error: unknown) => this.fail(error));
+      await this.#afterSuccess(text).catch((error: unknown) => this.#failUnchecked(text, error));
       this.#checkNotFailed();
     }
     return result;
@@ -165,7 +165,7 @@ export class Statements {
 
   async #afterFailure(text: string, error: unknown): Promise<void> {
     // Stop here: some drivers would reconnect and run later statements outside the transaction.
-    if (isQuorateError(error, 'database-unavailable')) return this.fail(error);
+    if (isQuorateError(error, 'database-unavailable')) return this.#failUnchecked(text, error);
     if (this.#state !== 'open' || hasCode(error, IN_FAILED_TRANSACTION)) return;
     const dialect = this.dialect;
     this.#failure = { error, isFinal: false };
@@ -174,6 +174,13 @@ export class Statements {
     if (!(isEnded ?? !(await isInTransaction(dialect, this.connection.query)))) return;
     if (dialect === 'mysql' && commitsImplicitly(text)) this.#markPartlyCommitted(text);
     else this.fail(error);
+  }
+
+  /** Ends the transaction when the server cannot be asked whether the statement has committed it. */
+  #failUnchecked(text: string, error: unknown): void {
+    this.isPartlyCommitted ||=
+      transactionControlOf(text) === 'commit' || (this.dialect === 'mysql' && commitsImplicitly(text));
+    this.fail(error);
   }
 
   #markPartlyCommitted(text: string): void {

@@ -83,3 +83,22 @@ async function failsWith(statement: Promise<unknown>, isExpected: (error: unknow
     throw error;
   }
 }
+
+/** What the statements of a connection have done so far. Changes in an open transaction end with the connection. */
+export type StatementEffect = 'none' | 'uncommitted' | 'possible';
+
+const SELECT = startsWith('SELECT');
+
+/** `INTO`, or a call of any function but the standard aggregates. A function may write. */
+const MAY_WRITE =
+  /\bINTO\b|\b(?!(?:count|sum|min|max|avg|coalesce|select|from|join|where|on|and|or|not|in|any|exists)\b)\w+["`]?\s*\(/i;
+
+/** The effect of a connection's statements after one more. It is `possible` unless the text rules that out. */
+export function effectAfter(dialect: SqlDialect, before: StatementEffect, text: string): StatementEffect {
+  if (before === 'possible' || /;\s*\S/.test(text)) return 'possible';
+  if (SELECT.test(text) && !MAY_WRITE.test(text)) return before;
+  const control = transactionControlOf(text);
+  if (control === 'rollback') return 'none';
+  if (before === 'none') return control === 'begin' ? 'uncommitted' : 'possible';
+  return mayEndTransaction(dialect, text) ? 'possible' : before;
+}
