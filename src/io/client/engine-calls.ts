@@ -2,6 +2,7 @@ import { withCallerStack } from '../../base/core/caller-stack.js';
 import type { Clock } from '../../base/core/clock.js';
 import { sharedWeakSet } from '../../base/core/copies.js';
 import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
+import { asInterruption } from '../../base/core/interruption.js';
 import { deferred, watchTimeout } from '../../base/waiting/index.js';
 
 /** Options of {@link EngineCalls}. */
@@ -83,7 +84,7 @@ export class EngineCalls {
   /** Rejects all calls. Closing twice is harmless. */
   close(): void {
     this.#isClosed = true;
-    const reason = this.#closedError();
+    const reason = asInterruption(this.#closedError());
     for (const giveUp of this.#inFlight) giveUp(reason);
   }
 

@@ -24,7 +24,7 @@ import { isLeaderPoll, LEADER_POLL_FEATURE, LeaderNotifier } from './leader-noti
 import { LeaderSearch, MEMBERS_TIMEOUT_MS } from './leader-search.js';
 import { callEndedError, type RetriedCall } from './attempts.js';
 import { MemberRequests } from './member-requests.js';
-import { leaderIn, shouldFailOver } from './route-errors.js';
+import { leaderIn, resultAfter, shouldFailOver } from './route-errors.js';
 import { RouteAddresses } from './route-addresses.js';
 
 /** The maximum number of remembered members, including former members. Far more than any cluster has. */
@@ -332,7 +332,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
       const isRedirect = error.code === 'not-leader' && mayRepeat && leaderIn(error) === this.#leader;
       if (!isRedirect || !mayRedirect) throw error;
       options.signal?.throwIfAborted();
-      return this.#ask(body, options, idempotent, call, false);
+      return resultAfter(error, this.#ask(body, options, idempotent, call, false), options.signal);
     });
   }
 

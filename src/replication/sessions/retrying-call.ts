@@ -6,6 +6,7 @@ import type { Cancel, Clock } from '../../base/core/clock.js';
 import { isTemporary, withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { isQuorateError, TimeoutError, type Outcome, type QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
+import { isDefiniteRefusal } from '../../base/core/outcome.js';
 import { causesOf } from '../../base/core/reason.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import { backOffMs, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
@@ -108,7 +109,7 @@ export function isWorthRepeating(error: unknown): boolean {
   const quorateError = causesOf(error).find((cause) => isQuorateError(cause));
   if (quorateError === undefined || quorateError.code === 'malformed' || isTooLarge(quorateError)) return false;
   return (
-    quorateError.outcome === 'unknown' ||
+    !isDefiniteRefusal(quorateError) ||
     isTemporary(quorateError) ||
     (quorateError.code === 'closed' && quorateError instanceof RequestError)
   );

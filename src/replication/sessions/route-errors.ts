@@ -1,6 +1,7 @@
 /** Classifies the errors of a client's requests, so that `LeaderRoute` can decide whether to try another member. */
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { QuorateError } from '../../base/core/errors.js';
+import { withUnknownOutcome } from '../../base/core/outcome.js';
 import { RequestError } from '../../io/requests/request.js';
 import { NotLeaderError } from '../log/log-errors.js';
 
@@ -32,4 +33,12 @@ export function leaderIn(error: unknown): unknown {
   if (error instanceof NotLeaderError) return error.leader;
   const { leader } = Object(error instanceof RequestError && error.details) as { readonly leader?: unknown };
   return leader;
+}
+
+/** The result of a request that is sent again. If the first one may have taken effect, an error says so. */
+export function resultAfter(first: QuorateError, repeat: Promise<unknown>, signal?: AbortSignal): Promise<unknown> {
+  if (first.outcome === 'failed') return repeat;
+  return repeat.catch((error: unknown) => {
+    throw error === signal?.reason ? error : withUnknownOutcome(error, { staysRefusal: true });
+  });
 }

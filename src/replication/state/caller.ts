@@ -3,6 +3,7 @@ import { withCallerStack } from '../../base/core/caller-stack.js';
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkOptions } from '../../base/core/options.js';
+import { isDefiniteRefusal } from '../../base/core/outcome.js';
 import { isError } from '../../base/core/reason.js';
 import type { ReportOptions } from '../../base/core/report.js';
 import {
@@ -347,5 +348,5 @@ export class Caller {
 
 /** Whether the previous attempt failed because the leader changed twice while the request was in flight. */
 function leaderChangedTwice(failure: QuorateError | undefined): boolean {
-  return failure?.code === 'not-leader' && failure.outcome === 'unknown';
+  return failure?.code === 'not-leader' && !isDefiniteRefusal(failure);
 }

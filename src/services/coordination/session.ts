@@ -1,6 +1,7 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { isInstance, sharedSymbol } from '../../base/core/copies.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
+import { asInterruption, throwIfInterrupted } from '../../base/core/interruption.js';
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report, ReportOptions } from '../../base/core/report.js';
@@ -41,7 +42,7 @@ export interface Session extends AsyncDisposable {
   readonly validUntil: number;
   /**
    * A signal that aborts with a {@link SessionLostError} when the session is lost, or with a `ClosedError` when it is
-   * closed.
+   * closed. The outcome of that reason is `unknown`, since calls in flight reject with it.
    */
   readonly signal: AbortSignal;
   /**
@@ -148,10 +149,10 @@ export class RenewingSession implements Session {
   }
 
   requireValid(): void {
-    this.#ended.signal.throwIfAborted();
+    throwIfInterrupted(this.#ended.signal);
     if (this.#clock.now() < this.#validUntil) return;
     this.#expire();
-    this.#ended.signal.throwIfAborted();
+    throwIfInterrupted(this.#ended.signal);
   }
 
   /**
@@ -206,16 +207,15 @@ export class RenewingSession implements Session {
 
   lose(why: string, cause?: unknown): void {
     if (this.#ended.signal.aborted) return;
-    const error = new SessionLostError(why, { cause });
-    this.#stop(error);
-    this.#report(error);
+    this.#stop(new SessionLostError(why, { cause }));
+    this.#report(this.#ended.signal.reason);
   }
 
   #stop(reason: unknown): void {
     this.#cancelRenewal();
     this.#cancelExpiry();
     this.#validUntil = Math.min(this.#validUntil, this.#clock.now());
-    this.#ended.abort(reason);
+    this.#ended.abort(asInterruption(reason));
   }
 
   /** Ends the session, with a bounded wait: an unresponsive engine will expire it anyway. */

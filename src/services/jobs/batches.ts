@@ -1,5 +1,6 @@
 /** Applies a change to any number of jobs, in batches that an engine accepts. */
 import { checkList } from '../../base/core/options.js';
+import { asOneCall } from '../../base/core/outcome.js';
 import { checkLabel } from '../engine-client/strings.js';
 import { MAX_BATCH } from './engine.js';
 
@@ -13,11 +14,14 @@ export function batchesOf(value: string | Iterable<string>): string[][] {
 }
 
 /** Changes jobs in batches, and counts those that the engine has changed. */
-export async function countChanged(
+export function countChanged(
   batches: readonly string[][],
+  signal: AbortSignal | undefined,
   change: (ids: readonly string[]) => Promise<readonly unknown[]>,
 ): Promise<number> {
-  let count = 0;
-  for (const ids of batches) count += (await change(ids)).filter(Boolean).length;
-  return count;
+  return asOneCall(signal, async (write) => {
+    let count = 0;
+    for (const ids of batches) count += (await write(change(ids))).filter(Boolean).length;
+    return count;
+  });
 }

@@ -2,6 +2,7 @@
  * Implements `Queue.clear`. Workers prefetch jobs: they claim a few before they can start them. Engines list a
  * prefetched job as running, but `clear` must treat it as waiting.
  */
+import { asOneCall } from '../../base/core/outcome.js';
 import { sleep } from '../../base/waiting/index.js';
 import { batchesOf, countChanged } from './batches.js';
 import type { JobState, StoredJob } from './engine.js';
@@ -29,22 +30,24 @@ export async function clearJobs(target: Target, state: JobState): Promise<number
   // to the queue. Poll these jobs until the deadline, and remove each job that is returned.
   const running = await mapById({ ...target, state: 'running' }, ({ attempts, runAt }) => ({ attempts, runAt }));
   const deadline = link.clock.now() + RETURN_TIMEOUT_MS;
-  let count = await clearListed();
-  for (let possiblyPrefetched = link.withoutStarted(queue, [...running.keys()]); possiblyPrefetched.length > 0;) {
-    const isLastCheck = link.clock.now() >= deadline;
-    const stillRunning = await filterByState('running', target, possiblyPrefetched);
-    if (stillRunning.length < possiblyPrefetched.length) {
-      const returned = await mapById({ ...target, state: 'waiting' }, (job) => wasReturned(job, running.get(job.id)));
-      count += await removeIfStillInState(
-        'waiting',
-        target,
-        possiblyPrefetched.filter((id) => returned.get(id)),
-      );
+  return asOneCall(signal, async (write) => {
+    let count = await write(clearListed());
+    for (let possiblyPrefetched = link.withoutStarted(queue, [...running.keys()]); possiblyPrefetched.length > 0;) {
+      const isLastCheck = link.clock.now() >= deadline;
+      const stillRunning = await filterByState('running', target, possiblyPrefetched);
+      if (stillRunning.length < possiblyPrefetched.length) {
+        const returned = await mapById({ ...target, state: 'waiting' }, (job) => wasReturned(job, running.get(job.id)));
+        count += await removeIfStillInState(
+          'waiting',
+          target,
+          possiblyPrefetched.filter((id) => returned.get(id)),
+        );
+      }
+      possiblyPrefetched = isLastCheck ? [] : link.withoutStarted(queue, stillRunning);
+      if (possiblyPrefetched.length > 0) await sleep(link.clock, MAX_PREFETCH_MS / 2, signal);
     }
-    possiblyPrefetched = isLastCheck ? [] : link.withoutStarted(queue, stillRunning);
-    if (possiblyPrefetched.length > 0) await sleep(link.clock, MAX_PREFETCH_MS / 2, signal);
-  }
-  return count;
+    return count;
+  });
 }
 
 /**
@@ -59,7 +62,7 @@ function wasReturned(job: StoredJob, before: Pick<StoredJob, 'attempts' | 'runAt
 
 /** Removes the batches in reverse, so that a removal does not unblock a job that is about to be removed. */
 function removeIfStillInState(state: JobState, target: Target, ids: readonly string[]): Promise<number> {
-  return countChanged(batchesOf(ids).reverse(), async (batch) => {
+  return countChanged(batchesOf(ids).reverse(), target.signal, async (batch) => {
     const unchanged = await filterByState(state, target, batch);
     return unchanged.length === 0 ? [] : removeJobs(target.link, target.queue, unchanged, target.signal);
   });

@@ -2,6 +2,7 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/cor
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { warn } from '../../base/core/report.js';
 import { checkHandler } from '../../base/core/callback-results.js';
+import { withUnknownOutcome } from '../../base/core/outcome.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import type { DriverQuery } from '../../io/sql/query.js';
@@ -171,7 +172,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
       for (const batch of batches) added.push(...(await this.#send(batch, options)));
       return added;
     } catch (error) {
-      if (added.length === 0 || !isQuorateError(error)) throw error;
+      if (added.length === 0 || error === options.signal?.reason) throw error;
+      if (!isQuorateError(error)) throw withUnknownOutcome(error);
       const message = `${error.message} (the first ${added.length} of ${drafts.length} jobs were added)`;
       throw new QuorateError(error.code, message, { cause: error, outcome: 'unknown' });
     }
@@ -296,7 +298,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    */
   async retry(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     checkCallOptions('retry', options, 'signal', this.#link.reporting);
-    return countChanged(batchesOf(ids), (batch) => retryJobs(this.#link, this.name, batch, options?.signal));
+    return countChanged(batchesOf(ids), options?.signal, (batch) =>
+      retryJobs(this.#link, this.name, batch, options?.signal),
+    );
   }
 
   /**
@@ -307,7 +311,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    */
   async runNow(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     this.#requireFeature('runNow');
-    return countChanged(batchesOf(ids), (batch) =>
+    return countChanged(batchesOf(ids), options?.signal, (batch) =>
       this.#call('runNow', options, (engine, signal) => engine.runNow!(this.name, batch, { signal })),
     );
   }
@@ -325,7 +329,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   async cancel(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     this.#requireFeature('cancel');
     // Cancel the batches in order, since dead jobs are retried in the order in which they died.
-    return countChanged(batchesOf(ids), async (batch) => {
+    return countChanged(batchesOf(ids), options?.signal, async (batch) => {
       const answers = await this.#call('cancel', options, (engine, signal) =>
         engine.cancel!(this.name, batch, 'dead', { signal }),
       );
@@ -344,7 +348,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    */
   async remove(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
     checkCallOptions('remove', options, 'signal', this.#link.reporting);
-    return countChanged(batchesOf(ids).reverse(), (batch) => removeJobs(this.#link, this.name, batch, options?.signal));
+    return countChanged(batchesOf(ids).reverse(), options?.signal, (batch) =>
+      removeJobs(this.#link, this.name, batch, options?.signal),
+    );
   }
 
   /**

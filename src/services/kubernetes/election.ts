@@ -1,6 +1,6 @@
 import { ClosedError, QuorateError } from '../../base/core/errors.js';
+import { isCausedByAbort } from '../../base/core/interruption.js';
 import { checkFunction } from '../../base/core/options.js';
-import { causesOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import {
   after,
@@ -191,8 +191,7 @@ export class LeaseElection implements AsyncDisposable {
     try {
       if (!signal.aborted) await work(grant);
     } catch (error) {
-      const isStop = signal.aborted && (error === signal.reason || causesOf(error).includes(signal.reason as Error));
-      return isStop ? undefined : report(error);
+      return isCausedByAbort(error, signal) ? undefined : report(error);
     } finally {
       unwatch();
     }

@@ -1,6 +1,7 @@
 import type { Cancel } from '../../base/core/clock.js';
 import { isTemporary } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
+import { asInterruption } from '../../base/core/interruption.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import { after, sleepInBackground, holdProcessUntil } from '../../base/waiting/index.js';
@@ -68,7 +69,7 @@ export class LeaseGrant implements Grant {
 
   /** Aborts the signal, but keeps renewing: the holder's work may need time to stop. */
   stopWork(reason: unknown): void {
-    this.#workController.abort(reason);
+    this.#workController.abort(asInterruption(reason));
   }
 
   release(): Promise<void> {
@@ -152,8 +153,9 @@ export class LeaseGrant implements Grant {
     const message = `the Lease ${this.key} is lost: ${why}; stop the work, and acquire it again`;
     const error = new SessionLostError(why, { cause, message });
     this.#stop(error);
-    this.stopWork(error);
-    this.#options.remote.settings.report(error);
+    const reason = asInterruption(error);
+    this.stopWork(reason);
+    this.#options.remote.settings.report(reason);
   }
 
   #stop(reason: unknown): void {

@@ -1,6 +1,7 @@
 import { InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkBoolean, checkOptionKeys } from '../../base/core/options.js';
+import { asOneCall } from '../../base/core/outcome.js';
 import { isQuorum } from '../../base/quorum/decide.js';
 import { holdProcessUntil } from '../../base/waiting/index.js';
 import { idsOf } from '../../io/driver/members.js';
@@ -175,13 +176,15 @@ export class PrimaryBackupNode<Result = unknown> extends LeaderLogNode<Result, P
     checkCallOptions('promote', options, 'signal force', this.#settings);
     const force = checkBoolean('force', options.force ?? false);
     const { signal } = options;
-    await holdProcessUntil(
-      this.#settings.clock,
-      this.#request((id) => ({ type: 'promote', id, force }), { signal }),
-    );
-    await this.read({ signal });
-    if (this.#state.role !== 'leader') throw notPromotedError('overtaken', this.#problemContext());
-    return this.#state.currentTerm;
+    return asOneCall(signal, async (write) => {
+      await holdProcessUntil(
+        this.#settings.clock,
+        write(this.#request((id) => ({ type: 'promote', id, force }), { signal })),
+      );
+      await this.read({ signal });
+      if (this.#state.role !== 'leader') throw notPromotedError('overtaken', this.#problemContext());
+      return this.#state.currentTerm;
+    });
   }
 
   #request(command: (id: number) => FailoverCommand, options?: CallOptions): Promise<void> {

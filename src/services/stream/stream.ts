@@ -2,6 +2,7 @@ import { isOwnTimeout, withCallerStack } from '../../base/core/caller-stack.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { checkHandler } from '../../base/core/callback-results.js';
+import { asOneCall } from '../../base/core/outcome.js';
 import type { StandardSchema } from '../../base/core/standard-schema.js';
 import { checkSignal } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
@@ -286,8 +287,10 @@ export class Stream<Input = unknown, Data = Input> {
         `the stream ${info.name} is versioned, so it cannot be trimmed; use erase to remove a key`,
       );
     });
-    for (const [partition, offset] of offsets)
-      await log.call(signal, (info, signal) => log.link.engine.trim(info, partition, offset, { signal }));
+    await asOneCall(signal, async (write) => {
+      for (const [partition, offset] of offsets)
+        await write(log.call(signal, (info, signal) => log.link.engine.trim(info, partition, offset, { signal })));
+    });
   }
 
   /**
@@ -314,8 +317,10 @@ export class Stream<Input = unknown, Data = Input> {
     if (await this.#log.isMissing(signal)) return;
     const groups = (await this.groups(options)).map((name) => this.group(name));
     for (const group of groups) await group.requireUnused(signal);
-    for (const group of groups) await group.delete(options);
-    await this.#log.call(signal, (info, signal) => this.#log.link.engine.delete(info, { signal }));
+    await asOneCall(signal, async (write) => {
+      for (const group of groups) await write(group.delete(options));
+      await this.#log.call(signal, (info, signal) => this.#log.link.engine.delete(info, { signal }));
+    });
     this.#log.forget();
   }
 

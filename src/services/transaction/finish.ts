@@ -4,6 +4,7 @@
  * transaction is gone.
  */
 import { QuorateError } from '../../base/core/errors.js';
+import { asOneCall } from '../../base/core/outcome.js';
 import { backOffMs, sleep } from '../../base/waiting/index.js';
 import { classifySqlError, isLockTimeout } from '../../io/sql/errors.js';
 import type { Query } from '../../io/sql/query.js';
@@ -92,18 +93,24 @@ export async function endBranch(
 ): Promise<void> {
   const { clock } = fence.database;
   const deadline = clock.now() + BUSY_TIMEOUT_MS;
-  for (let failures = 1; ; failures++) {
-    // A commit is complete here. A rollback must also be recorded in the fence table, or a delayed call could run the
-    // branch again.
-    if ((await end()) && decision === 'commit') return;
-    const hasEnded = await (decision === 'commit' ? wasCommitted(fence, context) : blockRerun(fence, context));
-    if (hasEnded) return;
-    context.signal.throwIfAborted();
-    if (clock.now() >= deadline) {
-      throw new QuorateError('branch-busy', `the work of ${nameOf(context)} still runs; try again later`);
+  await asOneCall(context.signal, async (write) => {
+    for (let failures = 1; ; failures++) {
+      // A commit is complete here. A rollback must also be recorded in the fence table, or a delayed call could run the
+      // branch again.
+      const ending = end();
+      if (await ending) {
+        if (decision === 'commit') return;
+        await write(ending);
+      }
+      const hasEnded = await (decision === 'commit' ? wasCommitted(fence, context) : blockRerun(fence, context));
+      if (hasEnded) return;
+      context.signal.throwIfAborted();
+      if (clock.now() >= deadline) {
+        throw new QuorateError('branch-busy', `the work of ${nameOf(context)} still runs; try again later`);
+      }
+      await sleep(clock, backOffMs(BACK_OFF, failures), context.signal);
     }
-    await sleep(clock, backOffMs(BACK_OFF, failures), context.signal);
-  }
+  });
 }
 
 /**

@@ -6,6 +6,7 @@ import { isBytes } from '../../../base/core/bytes.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { asOneCall } from '../../../base/core/outcome.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { Keyring } from '../../../io/transport/gossip/keyring.js';
 import type { Secret } from '../../../io/transport/stream/prover.js';
@@ -69,12 +70,14 @@ export async function rotateKey(
     [USE, id],
     [REMOVE, id],
   ];
-  for (const [name, value] of steps) {
-    const { answers, missing } = await membership.query(name, value, pickOptions(options, QUERY_KEYS));
-    const refused = Array.from(answers).flatMap(([member, answer]) => (answer === true ? [] : [member]));
-    if (missing.length + refused.length > 0) return { id, isDone: false, missing: [...missing, ...refused].sort() };
-  }
-  return { id, isDone: true, missing: [] };
+  return asOneCall(options.signal, async (write) => {
+    for (const [name, value] of steps) {
+      const { answers, missing } = await write(membership.query(name, value, pickOptions(options, QUERY_KEYS)));
+      const refused = Array.from(answers).flatMap(([member, answer]) => (answer === true ? [] : [member]));
+      if (missing.length + refused.length > 0) return { id, isDone: false, missing: [...missing, ...refused].sort() };
+    }
+    return { id, isDone: true, missing: [] };
+  });
 }
 
 /** The error for a key rotation on a member that has no secret. */

@@ -1,5 +1,6 @@
 import { sharedWeakMap } from '../../../base/core/copies.js';
 import { checkNumber } from '../../../base/core/options.js';
+import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { checkName } from '../checks.js';
@@ -72,8 +73,10 @@ export class Barrier {
         onKey: (key) => (ownKey = key),
       });
     } catch (error) {
-      if (ownKey !== undefined) abandoned.add(ownKey);
-      throw error;
+      if (ownKey === undefined) throw error;
+      abandoned.add(ownKey);
+      // The other parties may have counted this arrival, and passed.
+      throw error === signal?.reason ? error : withUnknownOutcome(error, { staysRefusal: true });
     }
   }
 

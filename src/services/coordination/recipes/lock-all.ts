@@ -1,5 +1,6 @@
 import { isInstance } from '../../../base/core/copies.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
+import { asRefusal } from '../../../base/core/interruption.js';
 import { checkList } from '../../../base/core/options.js';
 import { linkAbort, withAnySignal } from '../../../base/waiting/index.js';
 import { logOptionsOf } from '../background.js';
@@ -72,6 +73,8 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
       for (const grant of grants.values()) grant.requireHeld();
       heldLocks = new HeldLocks(requested.map((lock) => grants.get(lock)!));
       return heldLocks;
+    } catch (error) {
+      throw error === signal?.reason ? error : asRefusal(error); // the loss of an earlier lock may have ended the wait
     } finally {
       if (heldLocks === undefined) for (const grant of grants.values()) void grant.release();
     }

@@ -1,5 +1,7 @@
 import { OverloadedError } from '../../../base/core/errors.js';
+import { asRefusal } from '../../../base/core/interruption.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { asOneCall, type TrackWrite } from '../../../base/core/outcome.js';
 import { type LogOptions, type Report } from '../../../base/core/report.js';
 import { holdProcessUntil, withAnySignal } from '../../../base/waiting/index.js';
 import { nullOnError } from '../../../io/client/errors.js';
@@ -83,7 +85,9 @@ export class NodeNumbers {
       const session = await sharedSession(this.#store, this.#ttlMs, callerSignal);
       return withAnySignal([callerSignal, session.signal], (signal) => this.#acquireNumber(session, signal));
     });
-    return holdProcessUntil(this.#store.clock, taking);
+    return holdProcessUntil(this.#store.clock, taking).catch((error: unknown) => {
+      throw error === callerSignal?.reason ? error : asRefusal(error); // a number ends with its session
+    });
   }
 
   /**
@@ -142,12 +146,16 @@ export class NodeNumbers {
   async #create(key: string, value: string, session: Session, signal: AbortSignal): Promise<bigint | null> {
     const store = this.#store;
     try {
-      return await retryCall(store, signal, async () => {
-        const revision = await nullOnError('conflict', store.put(key, value, { ifRevision: 0n, session, signal }));
+      const attempt = async (write: TrackWrite): Promise<bigint | null> => {
+        const revision = await nullOnError(
+          'conflict',
+          write(store.put(key, value, { ifRevision: 0n, session, signal })),
+        );
         if (revision !== null) return revision;
         const entry = await store.get(key, { signal }); // perhaps an earlier attempt, whose answer was lost
         return entry?.text === value ? entry.revision : null;
-      });
+      };
+      return await asOneCall(signal, (write) => retryCall(store, signal, () => attempt(write)));
     } catch (error) {
       void this.#cleanUpAttempt(key, value, session);
       throw error;

@@ -1,4 +1,5 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { asRefusal } from '../../../base/core/interruption.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { holdProcess, withAnySignal } from '../../../base/waiting/index.js';
@@ -157,6 +158,9 @@ export class Queue {
     try {
       const session = await this.#openSession(waits, callerSignal);
       return await withAnySignal([callerSignal, session.signal], (signal) => action(signal, session));
+    } catch (error) {
+      // The ticket of an interrupted attempt is deleted, or ends with its session.
+      throw error === callerSignal?.reason ? error : asRefusal(error);
     } finally {
       release();
     }

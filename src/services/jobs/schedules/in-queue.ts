@@ -5,6 +5,7 @@
 import { evictOldest } from '../../../base/collections/evict.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { asOneCall } from '../../../base/core/outcome.js';
 import { reporter, warn } from '../../../base/core/report.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -88,10 +89,12 @@ export class QueueSchedules {
       throw new QuorateError('not-supported', message);
     }
     await createDraft(this.#link, this.#rules, definition.input, {}).check();
-    const now = await this.#store(name, definition, signal);
-    evictOldest(this.#shared.definedChecksums.set(name, checksumOf(definition)), MAX_POLLED);
-    const close = definition.runBy === 'workers' ? () => Promise.resolve() : this.#joinLoop(name, definition, now);
-    return { name, close, [Symbol.asyncDispose]: close };
+    return asOneCall(signal, async (write) => {
+      const now = await write(this.#store(name, definition, signal));
+      evictOldest(this.#shared.definedChecksums.set(name, checksumOf(definition)), MAX_POLLED);
+      const close = definition.runBy === 'workers' ? () => Promise.resolve() : this.#joinLoop(name, definition, now);
+      return { name, close, [Symbol.asyncDispose]: close };
+    });
   }
 
   /** See `Queue.schedules`. */

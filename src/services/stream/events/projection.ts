@@ -1,6 +1,7 @@
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
+import { asOneCall } from '../../../base/core/outcome.js';
 import { reporter } from '../../../base/core/report.js';
 import { checkSignal, retryForever, WakeablePause, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -278,8 +279,10 @@ export class Projection<Written = unknown, Event = Written> {
     const signal = signalOf('drop', options, this.#log.link.reporting);
     const group = this.#stream.group(this.#groupNameOf(version));
     await group.requireUnused(signal);
-    await this.#appendStatusChange({ mark: 'dropped', version }, signal);
-    await group.delete({ signal });
+    await asOneCall(signal, async (write) => {
+      await write(this.#appendStatusChange({ mark: 'dropped', version }, signal));
+      await group.delete({ signal });
+    });
   }
 
   /** Marks a version as ready once it catches up with the end of the stream within `maxLagMs`. */

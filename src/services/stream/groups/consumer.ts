@@ -1,4 +1,5 @@
 import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { asOneCall, type TrackWrite } from '../../../base/core/outcome.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, createWarnOnce, redirectWarnings, type Report } from '../../../base/core/report.js';
 import { holdProcess, linkAbort, sleepInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.js';
@@ -176,8 +177,10 @@ export class Consumer implements AsyncDisposable {
    * @throws QuorateError with code `conflict` if a group with `database` is paused after a seek to before a dead letter
    */
   async replayDead(options?: CallOptions): Promise<number> {
-    const signals = [signalOf('replayDead', options, this.#parts.appender.log.link.reporting), this.#draining.signal];
-    const replay = withAnySignal(signals, (signal) => this.#replay(signal));
+    const callerSignal = signalOf('replayDead', options, this.#parts.appender.log.link.reporting);
+    const replay = asOneCall(callerSignal, (write) =>
+      withAnySignal([callerSignal, this.#draining.signal], (signal) => this.#replay(signal, undefined, write)),
+    );
     this.#track(replay.catch(() => null)); // the caller gets the error
     return replay;
   }
@@ -260,7 +263,7 @@ export class Consumer implements AsyncDisposable {
     }
   }
 
-  async #replay(signal: AbortSignal, request?: ReplayRequest): Promise<number> {
+  async #replay(signal: AbortSignal, request?: ReplayRequest, write?: TrackWrite): Promise<number> {
     const { link, group, dead } = this.#processor.parts;
     const range = (await findDeadRange(dead.log, group, signal)) ?? { count: 0, from: 0, until: 0 };
     const until = request?.untilOffset ?? range.until;
@@ -275,6 +278,7 @@ export class Consumer implements AsyncDisposable {
       { ...source, ...(request && replayRulesOf(request)), skipsTrimmed: true, until },
       signal,
       (signal) => waitForOffsets({ log: dead.log, group }, new Map([[0, until]]), signal),
+      write,
     );
     if (link.engine.caps.administers)
       await dead.log.call(signal, (info, signal) => link.engine.trim(info, 0, until, { signal }));
@@ -289,6 +293,7 @@ export class Consumer implements AsyncDisposable {
     source: ConsumerSource,
     callerSignal: AbortSignal,
     wait: (signal: AbortSignal) => Promise<void>,
+    write: TrackWrite = (joining) => joining,
   ): Promise<void> {
     const { link, group, rules } = this.#processor.parts;
     const stop = new AbortController();
@@ -302,7 +307,9 @@ export class Consumer implements AsyncDisposable {
     const drainMs = rules.drainMs + GRACE_MS; // aborted handlers keep their partition while they clean up
     const onRequests = (requests: readonly GroupRequest[]): void => this.#handleRequests(requests);
     const member = { id, ttlMs, drainMs, starts: source.starts, report: this.#reportEngine, run, onRequests };
-    const membership = await link.engine.groups.join(source.opened.info, group, member, { signal: callerSignal });
+    const membership = await write(
+      link.engine.groups.join(source.opened.info, group, member, { signal: callerSignal }),
+    );
     const unlink = linkAbort(stop, [callerSignal]);
     try {
       await wait(stop.signal);

@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { asOneCall } from '../../../base/core/outcome.js';
 import { hashKey128 } from '../../../base/hashing/key.js';
 import { checkSignal, exponentialMs, sleep, withAnySignal, withTimeout } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -201,10 +202,12 @@ export class Group<Data = unknown> {
     const dead = await findDeadRange(this.#deadLog, this.name, callerSignal);
     if (dead === undefined || dead.count === 0) return 0;
     const { engine } = this.#deadLog.link;
-    await this.#deadLog.call(callerSignal, async (info, signal) => {
-      await this.#groups.seek(info, this.name, new Map([[0, dead.until]]), { signal });
-      if (engine.caps.administers) await engine.trim(info, 0, dead.until, { signal });
-    });
+    await asOneCall(callerSignal, (write) =>
+      this.#deadLog.call(callerSignal, async (info, signal) => {
+        await write(this.#groups.seek(info, this.name, new Map([[0, dead.until]]), { signal }));
+        if (engine.caps.administers) await engine.trim(info, 0, dead.until, { signal });
+      }),
+    );
     return dead.count;
   }
 
@@ -218,14 +221,16 @@ export class Group<Data = unknown> {
     const callerSignal = signalOf('delete', options, this.#log.link.reporting);
     if (await this.#log.isMissing(callerSignal)) return;
     await this.requireUnused(callerSignal);
-    if ((await findDeadRange(this.#deadLog, this.name, callerSignal)) !== undefined) {
-      await this.#deadLog.call(callerSignal, async (info, signal) => {
-        await this.#groups.remove(info, this.name, { signal });
-        await this.#deadLog.link.engine.delete(info, { signal });
-      });
-      this.#deadLog.forget();
-    }
-    await this.#log.call(callerSignal, (info, signal) => this.#groups.remove(info, this.name, { signal }));
+    await asOneCall(callerSignal, async (write) => {
+      if ((await findDeadRange(this.#deadLog, this.name, callerSignal)) !== undefined) {
+        await this.#deadLog.call(callerSignal, async (info, signal) => {
+          await write(this.#groups.remove(info, this.name, { signal }));
+          await this.#deadLog.link.engine.delete(info, { signal });
+        });
+        this.#deadLog.forget();
+      }
+      await this.#log.call(callerSignal, (info, signal) => this.#groups.remove(info, this.name, { signal }));
+    });
   }
 
   /** Throws if the group has members. @internal */

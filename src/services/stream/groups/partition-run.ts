@@ -1,6 +1,7 @@
 import { countWhile } from '../../../base/collections/search.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { asInterruption, asRefusal, throwIfInterrupted } from '../../../base/core/interruption.js';
 import type { Report } from '../../../base/core/report.js';
 import { linkAbort, sleepInBackground, WakeablePause, withAnySignal } from '../../../base/waiting/index.js';
 import type { Query } from '../../../io/sql/query.js';
@@ -134,7 +135,7 @@ export class PartitionRun {
     try {
       await work(this);
     } catch (error) {
-      if (error !== this.releasing.reason) throw error;
+      if (asRefusal(error) !== asRefusal(this.releasing.reason)) throw error;
     } finally {
       this.#cursor?.close();
       this.#releasePages(Infinity);
@@ -144,12 +145,13 @@ export class PartitionRun {
       await this.#saveMetadata();
       for (const end of unlink) end();
     }
-    if (!assignment.signal.aborted && this.signal.reason !== assignment.releasing.reason) this.signal.throwIfAborted();
+    if (!assignment.signal.aborted && this.signal.reason !== assignment.releasing.reason)
+      throwIfInterrupted(this.signal);
   }
 
   /** Ends the run with an error. Handlers are aborted. */
   fail(error: unknown): void {
-    this.#stopped.abort(error ?? new ClosedError('the partition'));
+    this.#stopped.abort(asInterruption(error ?? new ClosedError('the partition')));
   }
 
   /** Starts at a stored position, which follows the record `last`. */

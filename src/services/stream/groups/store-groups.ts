@@ -3,6 +3,8 @@
  * control record for pauses and seeks, and one position record per partition.
  */
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
+import { asInterruption } from '../../../base/core/interruption.js';
+import { asOneCall } from '../../../base/core/outcome.js';
 import { deferred, linkAbort, onAbort, retryForever, withTimeout } from '../../../base/waiting/index.js';
 import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -148,9 +150,11 @@ export function storeGroups(store: CoordinationStore): GroupEngine {
       const keys = keysOf(stream, group);
       const { members, owners } = await ShardView.read(store, keys.shards, options);
       if (members.size + owners.size > 0) throw groupInUse(stream, group);
-      for (const { key } of (await store.list(keys.positions, options)).entries) await store.delete(key, options);
-      await store.delete(`${prefixOf(keys.shards)}layout`, options);
-      await store.delete(keys.control, options);
+      const positions = (await store.list(keys.positions, options)).entries.map(({ key }) => key);
+      await asOneCall(options.signal, async (write) => {
+        for (const key of [...positions, `${prefixOf(keys.shards)}layout`, keys.control])
+          await write(store.delete(key, options));
+      });
     },
   };
 }
@@ -290,7 +294,8 @@ class GroupMembership {
     const store = this.#store;
     const partition = shard.shard;
     const releasing = new AbortController();
-    const release = (): void => releasing.abort(new ClosedError(`partition ${partition} of this consumer`));
+    const release = (): void =>
+      releasing.abort(asInterruption(new ClosedError(`partition ${partition} of this consumer`)));
     const summarize = ({ isPaused, seeks }: GroupControl): string => `${isPaused} ${seeks[partition]?.id}`;
     let [observed, applied]: (string | undefined)[] = [];
     const listener = (control: GroupControl): void => {

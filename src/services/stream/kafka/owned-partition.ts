@@ -3,6 +3,7 @@
  */
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
+import { asInterruption, throwIfInterrupted } from '../../../base/core/interruption.js';
 import { KeyedMutex, linkAbort, retryForever, retryTemporary, WakeablePause } from '../../../base/waiting/index.js';
 import type { RetryOptions } from '../../../base/waiting/index.js';
 import { unavailableError, throttleReports } from '../../../io/client/errors.js';
@@ -61,7 +62,7 @@ export class OwnedPartition {
 
   /** Asks the current run to drain, and resolves when it has ended. */
   release(): Promise<unknown> {
-    this.#releasing.abort(new ClosedError(`partition ${this.#partition} of this consumer`));
+    this.#releasing.abort(asInterruption(new ClosedError(`partition ${this.#partition} of this consumer`)));
     return this.#running;
   }
 
@@ -74,7 +75,7 @@ export class OwnedPartition {
   lose(reason: string): void {
     if (this.isLost) return;
     const problem = `partition ${this.#partition} of ${this.#owner.name} is no longer held`;
-    this.#lossController.abort(new QuorateError('not-held', `${problem}: ${reason}`));
+    this.#lossController.abort(asInterruption(new QuorateError('not-held', `${problem}: ${reason}`)));
     this.#owner.reader.forget(this.#partition);
   }
 
@@ -121,7 +122,7 @@ export class OwnedPartition {
 
   #requireValid(): void {
     this.#owner.checkSession();
-    this.#lossController.signal.throwIfAborted();
+    throwIfInterrupted(this.#lossController.signal);
   }
 
   /** Updates and commits the partition's state. A state without an offset stays local, since Kafka cannot store it. */

@@ -1,3 +1,4 @@
+import { asOneCall } from '../../../base/core/outcome.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import type { CommitJournal } from './journal.js';
 import type { CommitDecision, Ending, HeuristicOutcome, Participant, Vote } from './participant.js';
@@ -88,7 +89,8 @@ export class ResourceManager {
       this.#enqueue(transaction, async () => {
         const isNew = this.#journal.settlements.get(transaction) === undefined;
         const done = isNew ? this.#journal.addSettlement(settlement) : Promise.resolve();
-        await done.then(() => this.#call(transaction, settled)).then(() => resolve(), reject);
+        const settling = asOneCall(undefined, (write) => write(done).then(() => this.#call(transaction, settled)));
+        await settling.then(() => resolve(), reject);
       });
     });
   }

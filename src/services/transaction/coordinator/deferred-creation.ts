@@ -1,4 +1,5 @@
 import { isQuorateError } from '../../../base/core/errors.js';
+import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { deferred } from '../../../base/waiting/index.js';
 import type { Query } from '../../../io/sql/query.js';
 import type { LocalStore, NewTransaction, TransactionRecord } from '../store/store.js';
@@ -45,7 +46,9 @@ export class DeferredCreation {
     try {
       return this.#resolveOwnership(await this.#store.create(this.#transaction));
     } catch (error) {
-      this.#stored.reject(isQuorateError(cause, 'commit-unknown') ? cause : error);
+      // An earlier insert may have committed, together with the first step.
+const reason = this.#insertAttempts > 1 ? withUnknownOutcome(error, { staysRefusal: true }) : error;
+this.#stored.reject(isQuorateError(cause, 'commit-unknown') ? cause : reason);
       return (this.#isOurs ??= false);
     }
   }

@@ -3,6 +3,7 @@
  * into the first empty slot. See `events.ts`.
  */
 import { OverloadedError } from '../../../base/core/errors.js';
+import { asOneCall, type TrackWrite } from '../../../base/core/outcome.js';
 import { warn } from '../../../base/core/report.js';
 import { MARK } from '../records.js';
 import type { StepRecord, TransactionChange, TransactionHistory } from '../store/store.js';
@@ -66,7 +67,9 @@ export class EventSender {
     this.#queuedCalls.set(id, waiting);
     while (waiting.length > 0) {
       const batch = takeBatch(waiting);
-      await this.#sendBatch(id, batch).catch((error: unknown) => batch.forEach(({ reject }) => reject(error)));
+      await asOneCall(undefined, (write) => this.#sendBatch(id, batch, write)).catch((error: unknown) =>
+        batch.forEach(({ reject }) => reject(error)),
+      );
     }
     this.#queuedCalls.delete(id);
   }
@@ -75,13 +78,15 @@ export class EventSender {
    * Writes a batch and reads it back, until every call has an answer. The read is needed because another process may
    * fill the same slot first, and the write does not report that.
    */
-  async #sendBatch(id: string, batch: readonly PendingSend[]): Promise<void> {
+  async #sendBatch(id: string, batch: readonly PendingSend[], write: TrackWrite): Promise<void> {
     for (let sends = batch; sends.length > 0; sends = sends.filter(({ answer }) => answer === undefined)) {
-      await changeTransaction(this.#settings.store, id, (transaction) => {
-        const plan = new AppendPlan(transaction, this.#settings);
-        for (const send of sends) send.answer = plan.add(send);
-        return plan.change;
-      });
+      await write(
+        changeTransaction(this.#settings.store, id, (transaction) => {
+          const plan = new AppendPlan(transaction, this.#settings);
+          for (const send of sends) send.answer = plan.add(send);
+          return plan.change;
+        }),
+      );
       for (const { answer, resolve, reject } of sends)
         if (typeof answer === 'boolean') resolve(answer);
         else if (answer !== undefined) reject(answer);

@@ -1,5 +1,6 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
+import { asInterruption } from '../../../base/core/interruption.js';
 import { deferred, onDeadline, sleepInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import { StepRunner } from './step-runner.js';
@@ -162,9 +163,8 @@ export class Execution {
 
   /** Aborts the running steps, and waits up to `limitMs` for them to end. */
   async endSteps(limitMs: number): Promise<void> {
-    this.#controller.abort(
-      new QuorateError('interrupted', 'the coordinator has stopped waiting for this step; stop its work'),
-    );
+    const message = 'the coordinator has stopped waiting for this step; stop its work';
+    this.#controller.abort(asInterruption(new QuorateError('interrupted', message)));
     await waitAtMost({ clock: this.#settings.clock, timeoutMs: limitMs }, this.untilIdle());
   }
 

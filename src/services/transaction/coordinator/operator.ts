@@ -1,5 +1,6 @@
 import { sharedWeakMap } from '../../../base/core/copies.js';
 import { QuorateError } from '../../../base/core/errors.js';
+import { asOneCall } from '../../../base/core/outcome.js';
 import { ABORT, BEGIN, CONTINUES, finishedMark, parseStoredName, SUSPENSION, RETRY, RUN } from '../records.js';
 import {
   checkStore,
@@ -136,27 +137,32 @@ export class TransactionOperator {
     const error = storedError(new QuorateError('aborted-by-operator', reason));
     const output = JSON.stringify({ error } satisfies StoredResult);
     const request = [{ name: ABORT, value: JSON.stringify(reason) }];
-    const before = await changeTransaction(this.#store, id, ({ state, owner, steps, dueInMs }) => {
-      if (state === 'committing' && options?.orNextRun === true) return { steps: request };
-      if (state === 'committing' || state === 'committed')
-        throw new QuorateError(
-          'decided',
-          `transaction ${id} cannot be aborted, since the decision to commit is already made; retry it, or settle it by hand`,
-        );
-      if (state !== 'open') return null;
-      // A coordinator that is running the saga gets the rest of its lease to stop the steps. It then schedules the
-      // compensations itself.
-      const handOver = owner !== null && isSaga(steps) && { steps: request, dueInMs: Math.max(Math.ceil(dueInMs!), 0) };
-      return { state: 'aborting', output, attempts: 0, problem: null, dueInMs: 0, ...handOver };
+    await asOneCall(undefined, async (write) => {
+      const before = await write(
+        changeTransaction(this.#store, id, ({ state, owner, steps, dueInMs }) => {
+          if (state === 'committing' && options?.orNextRun === true) return { steps: request };
+          if (state === 'committing' || state === 'committed')
+            throw new QuorateError(
+              'decided',
+              `transaction ${id} cannot be aborted, since the decision to commit is already made; retry it, or settle it by hand`,
+            );
+          if (state !== 'open') return null;
+          // A coordinator that is running the saga gets the rest of its lease to stop the steps. It then schedules the
+          // compensations itself.
+          const handOver = owner !== null &&
+            isSaga(steps) && { steps: request, dueInMs: Math.max(Math.ceil(dueInMs!), 0) };
+          return { state: 'aborting', output, attempts: 0, problem: null, dueInMs: 0, ...handOver };
+        }),
+      );
+      // If the owner released the transaction concurrently, it will not schedule the compensations, so do that here.
+      if (before.state === 'open' && before.owner !== null)
+        await changeTransaction(this.#store, id, (current) => {
+          const hasOwnerLeft =
+            current.token === before.token && current.steps.some(({ name }) => name === SUSPENSION + before.token);
+          return hasOwnerLeft && isSuspended(current) ? { dueInMs: 0 } : null;
+        });
+      await this.#afterAbort?.(id);
     });
-    // If the owner released the transaction concurrently, it will not schedule the compensations, so do that here.
-    if (before.state === 'open' && before.owner !== null)
-      await changeTransaction(this.#store, id, (current) => {
-        const hasOwnerLeft =
-          current.token === before.token && current.steps.some(({ name }) => name === SUSPENSION + before.token);
-        return hasOwnerLeft && isSuspended(current) ? { dueInMs: 0 } : null;
-      });
-    await this.#afterAbort?.(id);
   }
 
   /**

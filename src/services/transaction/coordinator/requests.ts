@@ -5,6 +5,7 @@
  * does the same in the opposite order (`SagaLedger.releaseClaim`), so at least one of the two sees the other.
  */
 import { QuorateError } from '../../../base/core/errors.js';
+import { asOneCall } from '../../../base/core/outcome.js';
 import { SUSPENSION, RETRY } from '../records.js';
 import {
   hasEnded,
@@ -68,11 +69,15 @@ export async function changeTransaction(
 /** Skips a transaction's current backoff, or its next one if the transaction is running. */
 export async function requestRetry(store: TransactionStore, id: string): Promise<void> {
   const dueNow = { dueInMs: 0, attempts: 0 };
-  const before = await changeTransaction(store, id, ({ state, owner, token }) => {
-    if (hasEnded(state)) return null;
-    return owner === null ? dueNow : { steps: [{ name: `${RETRY}${token}`, value: '' }] };
+  await asOneCall(undefined, async (write) => {
+    const before = await write(
+      changeTransaction(store, id, ({ state, owner, token }) => {
+        if (hasEnded(state)) return null;
+        return owner === null ? dueNow : { steps: [{ name: `${RETRY}${token}`, value: '' }] };
+      }),
+    );
+    if (before.owner !== null) await changeTransaction(store, id, (current) => (isSuspended(current) ? dueNow : null));
   });
-  if (before.owner !== null) await changeTransaction(store, id, (current) => (isSuspended(current) ? dueNow : null));
 }
 
 export function isSuspended({ owner, dueInMs }: TransactionHistory): boolean {

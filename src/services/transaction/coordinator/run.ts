@@ -1,4 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
+import { asInterruption } from '../../../base/core/interruption.js';
 import { onDeadline, waitAtMost } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import { storableReason } from '../../../io/sql/table.js';
@@ -86,7 +87,7 @@ export class SagaRun {
 
   /** Aborts the running steps without compensating. The transaction resumes later, in any process. */
   stop(): void {
-    this.#stopped.abort(new QuorateError('interrupted', 'the coordinator is closing'));
+    this.#stopped.abort(asInterruption(new QuorateError('interrupted', 'the coordinator is closing')));
     this.#execution.interrupt({ type: 'stop' });
   }
 

@@ -8,6 +8,7 @@ import {
 } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
+import { asInterruption } from '../../../base/core/interruption.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, createWarnOnce, type LogOptions, type Report, type WarnOnce } from '../../../base/core/report.js';
 import { systemClock } from '../../../base/core/system.js';
@@ -256,7 +257,7 @@ class Subscription {
   async end(): Promise<void> {
     const { clock, drainMs } = this.#settings;
     this.#stopping.abort();
-    const stop = (): void => this.#drainTimedOut.abort(new ClosedError('the RabbitMQ subscription'));
+    const stop = (): void => this.#drainTimedOut.abort(asInterruption(new ClosedError('the RabbitMQ subscription')));
     await drain(clock, drainMs, Promise.all(this.#unfinished), stop);
     await this.#session.close();
     for (const unlink of this.#unlink) unlink();

@@ -1,5 +1,6 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { asOneCall } from '../../../base/core/outcome.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
@@ -226,13 +227,14 @@ export class XaBranches {
     const { clock } = this.#fence.database;
     const record = { decision, reason: storableReason(reason), at: clock.wall() };
     const operation = { transaction, branch: branch.branch, operation: MANUAL_SETTLEMENT };
-    const { result } = await this.#fence.run(operation, () => record);
+    const recording = this.#fence.run(operation, () => record);
+    const { result } = await recording;
     if (result!.decision !== decision)
       throw new QuorateError(
         'settled',
         `an operator has already decided to ${result!.decision} ${name}: ${result!.reason}`,
       );
-    await this.#end(branch, decision);
+    await asOneCall(undefined, (write) => write(recording).then(() => this.#end(branch, decision)));
   }
 
   /**
@@ -265,11 +267,13 @@ export class XaBranches {
     checkNumber('olderThanMs', olderThanMs, { min: 0 });
     checkNumber('orphanAfterMs', orphanAfterMs, { min: 0 });
     const recovered: RecoveredBranch[] = [];
-    for (const found of await this.prepared()) {
-      const isOurs = found.coordinator === this.#coordinator;
-      if (found.ageMs < (isOurs ? olderThanMs : orphanAfterMs)) continue;
-      recovered.push(isOurs ? await this.#recover(found, store) : { ...found, state: 'orphan' });
-    }
+    await asOneCall(undefined, async (write) => {
+      for (const found of await this.prepared()) {
+        const isOurs = found.coordinator === this.#coordinator;
+        if (found.ageMs < (isOurs ? olderThanMs : orphanAfterMs)) continue;
+        recovered.push(isOurs ? await write(this.#recover(found, store)) : { ...found, state: 'orphan' });
+      }
+    });
     return recovered;
   }
 

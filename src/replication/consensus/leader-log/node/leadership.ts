@@ -1,5 +1,6 @@
 import type { Clock } from '../../../../base/core/clock.js';
 import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
+import { asInterruption, asRefusal } from '../../../../base/core/interruption.js';
 import { checkSignal, withAnySignal } from '../../../../base/waiting/index.js';
 import { isExpectedError } from '../../../../io/driver/node-events.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
@@ -182,7 +183,7 @@ export class LeadershipManager<Result> {
   #end(tenure: Tenure, reason: unknown): void {
     if (this.#current !== tenure) return;
     this.#current = null;
-    tenure.controller.abort(reason);
+    tenure.controller.abort(asInterruption(reason));
     this.#wake();
   }
 
@@ -199,7 +200,7 @@ function endedError({ epoch }: Tenure, why: string, cause?: unknown): QuorateErr
 }
 
 function alreadyEndedError(tenure: Tenure): QuorateError {
-  const reason: unknown = tenure.controller.signal.reason;
+  const reason = asRefusal(tenure.controller.signal.reason);
   if (isQuorateError(reason, 'closed')) return endedError(tenure, 'the node was closed', reason);
   if (isQuorateError(reason, 'node-failed')) return endedError(tenure, 'the node has failed', reason);
   return isQuorateError(reason, 'leadership-ended') ? reason : endedError(tenure, 'an earlier update failed', reason);

@@ -4,6 +4,7 @@
  * `partsOver` counts the leading parts that have finished.
  */
 import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
+import { asOneCall } from '../../../../base/core/outcome.js';
 import { reasonOf } from '../../../../base/core/reason.js';
 import type { Report } from '../../../../base/core/report.js';
 import { decideRetry, type RetryDecision } from '../../../../base/waiting/retry-decision.js';
@@ -223,15 +224,15 @@ export class TaskRules {
     { afterMs, signal }: { readonly afterMs: number; readonly signal: AbortSignal },
   ): Promise<boolean> {
     const due = this.#table.now() + afterMs;
-    const waiting = await this.#table.schedule(
-      { ...record, state: 'waiting', worker: undefined, due },
-      ifRevision,
-      signal,
-    );
-    if (waiting === null) return false;
-    this.#table.wakeWorkers(due);
-    await this.#deleteOldReminder(reminder, waiting, signal);
-    return true;
+    return asOneCall(signal, async (write) => {
+      const waiting = await write(
+        this.#table.schedule({ ...record, state: 'waiting', worker: undefined, due }, ifRevision, signal),
+      );
+      if (waiting === null) return false;
+      this.#table.wakeWorkers(due);
+      await this.#deleteOldReminder(reminder, waiting, signal);
+      return true;
+    });
   }
 
   /**
@@ -306,13 +307,15 @@ export class TaskRules {
    * @param parentTask - if given, the task is removed only if it is a part of this task
    */
   async remove(id: string, signal: AbortSignal, parentTask?: TaskRecord): Promise<boolean> {
-    for (;;) {
-      const task = await this.#table.read(id, signal);
-      if (task === null || (parentTask !== undefined && !isPartOf(task.record, parentTask))) return false;
-      if (!(await this.#table.remove(task, signal))) continue;
-      await this.#removeParts(task.record, signal);
-      return true;
-    }
+    return asOneCall(signal, async (write) => {
+      for (;;) {
+        const task = await this.#table.read(id, signal);
+        if (task === null || (parentTask !== undefined && !isPartOf(task.record, parentTask))) return false;
+        if (!(await write(this.#table.remove(task, signal)))) continue;
+        await this.#removeParts(task.record, signal);
+        return true;
+      }
+    });
   }
 
   /**

@@ -6,6 +6,7 @@ import { wallForDueTimes } from '../../../../base/clock/due-time.js';
 import { isQuorateError } from '../../../../base/core/errors.js';
 import type { Report } from '../../../../base/core/report.js';
 import { tryOrUndefined } from '../../../../base/core/callback-results.js';
+import { asOneCall, type TrackWrite } from '../../../../base/core/outcome.js';
 import { nullOnError } from '../../../../io/client/errors.js';
 import { logOf, reportUnlessOutage } from '../../background.js';
 import { checkName, checkValue } from '../../checks.js';
@@ -209,9 +210,9 @@ export class TaskTable {
       }
     };
     let mayBeWritten = false;
-    return retryCall(this.store, signal, async () => {
+    const tryWrite = async (write: TrackWrite): Promise<StoredTask | null> => {
       try {
-        const revision = await attempt(put);
+        const revision = await attempt((guard) => write(put(guard)));
         return { record, revision };
       } catch (error) {
         if (!isQuorateError(error, 'conflict')) {
@@ -223,7 +224,8 @@ export class TaskTable {
       const text = JSON.stringify(record);
       const entry = await this.store.get(key, { signal }); // perhaps an earlier attempt, whose answer was lost
       return entry?.text === text ? { record, revision: entry.revision } : null;
-    });
+    };
+    return asOneCall(signal, (write) => retryCall(this.store, signal, () => tryWrite(write)));
   }
 
   /**
@@ -350,9 +352,11 @@ export class TaskTable {
    */
   async unmarkFailed(record: TaskRecord, signal: AbortSignal, action: () => Promise<boolean>): Promise<boolean> {
     const marker = await this.store.get(this.#failedKey(record), { signal });
-    const isChanged = await action();
-    if (isChanged && marker !== null) await this.#delete(marker.key, marker.revision);
-    return isChanged;
+    return asOneCall(signal, async (write) => {
+      const isChanged = await write(action());
+      if (isChanged && marker !== null) await this.#delete(marker.key, marker.revision);
+      return isChanged;
+    });
   }
 
   /** Lists the ids of tasks that have a failure marker. Some may not be in the `failed` state. */

@@ -1,5 +1,7 @@
 import { QuorateError } from '../../../../base/core/errors.js';
+import { asInterruption, asRefusal, throwIfInterrupted } from '../../../../base/core/interruption.js';
 import { checkList, checkNumber } from '../../../../base/core/options.js';
+import { asOneCall } from '../../../../base/core/outcome.js';
 import { linkAbort } from '../../../../base/waiting/index.js';
 import { notHeldError } from '../../errors.js';
 import type { Session } from '../../session.js';
@@ -141,7 +143,7 @@ export class RunningTask implements Task {
 
   async #write(checkpoint: unknown): Promise<void> {
     const { session, guard } = this.#worker;
-    this.#lossController.signal.throwIfAborted();
+    throwIfInterrupted(this.#lossController.signal);
     session.requireValid();
     const record = { ...this.#storedTask.record, checkpoint };
     const written = await this.#table.update(this.#storedTask, record, session.signal, guard);
@@ -151,8 +153,8 @@ export class RunningTask implements Task {
   }
 
   #throwLost(): never {
-    this.#lossController.abort(notHeldError({ key: `task ${this.id}`, token: this.token }));
-    throw this.#lossController.signal.reason;
+    this.#lossController.abort(asInterruption(notHeldError({ key: `task ${this.id}`, token: this.token })));
+    throw asRefusal(this.#lossController.signal.reason);
   }
 
   /**
@@ -180,16 +182,18 @@ export class RunningTask implements Task {
         `the task ${this.id} is already split; call gather() for the results of its parts`,
       );
     }
-    for (let first = 0; first < inputs.length; first += PART_BATCH_SIZE) {
-      const due = this.#table.now();
-      const parts = inputs
-        .slice(first, first + PART_BATCH_SIZE)
-        .map((input, index) => this.#partOf(input, first + index, due));
-      const found = await Promise.all(parts.map(({ id }) => this.#read(id)));
-      await this.#requireHeld();
-      await Promise.all(parts.map((part, index) => this.#addPart(part, found[index]!)));
-      this.#table.wakeWorkers(due);
-    }
+    await asOneCall(undefined, async (write) => {
+      for (let first = 0; first < inputs.length; first += PART_BATCH_SIZE) {
+        const due = this.#table.now();
+        const parts = inputs
+          .slice(first, first + PART_BATCH_SIZE)
+          .map((input, index) => this.#partOf(input, first + index, due));
+        const found = await Promise.all(parts.map(({ id }) => this.#read(id)));
+        await this.#requireHeld();
+        await Promise.all(parts.map((part, index) => write(this.#addPart(part, found[index]!))));
+        this.#table.wakeWorkers(due);
+      }
+    });
     this.parts = inputs.length;
   }
 
