@@ -6,6 +6,7 @@ import type { NodeId } from '../core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { checkSignal } from '../waiting/index.js';
 import { checkResponse } from '../core/check-response.js';
+import { asOneCall } from '../core/outcome.js';
 
 /** A value that is kept for its home, the member that should have stored it. Plain data. */
 export type Hint<Value> = readonly [home: NodeId, value: Value];
@@ -91,12 +92,15 @@ export class Hints<Value> {
     this.#handingOff.add(home);
     try {
       let delivered = 0;
-      for (; values.length > 0; delivered++) {
-        checkSignal(signal);
-        checkResponse('deliver', await deliver(values.first, signal));
-        values.removeFirst();
-        this.#count--;
-      }
+      await asOneCall(signal, async (write) => {
+        for (; values.length > 0; delivered++) {
+          checkSignal(signal);
+          const delivery = Promise.resolve(deliver(values.first, signal));
+          await write(delivery.then((answer) => checkResponse('deliver', answer)));
+          values.removeFirst();
+          this.#count--;
+        }
+      });
       this.#values.delete(home);
       return delivered;
     } finally {

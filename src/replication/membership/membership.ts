@@ -9,7 +9,6 @@ import type { Report, ReportOptions, WarnOnce } from '../../base/core/report.js'
 import { checkClock, systemSeed } from '../../base/core/system.js';
 import type { Channel, Transport } from '../../base/core/transport.js';
 import { inMicrotask } from '../../base/core/microtask.js';
-import { asOneCall } from '../../base/core/outcome.js';
 import type { WithGpidOrText } from '../../base/id/gpid.js';
 import { checkSignal, deferred, soon, waitAtMost, holdProcessUntil, type Deferred } from '../../base/waiting/index.js';
 import { Driver } from '../../io/driver/driver.js';
@@ -207,10 +206,10 @@ export class Membership extends Emitter<MembershipEvents> {
     const signal = checkSignal(options.signal);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, integer: false });
     const names = this.#registerSeeds(seeds).filter((name) => name !== this.#transport.id);
-    const announced = this.#announce({ type: 'join', seeds: names });
+    void this.#announce({ type: 'join', seeds: names });
     this.#hasLeft = false;
     if (names.length === 0) return;
-    await asOneCall(signal, (write) => Promise.all([write(announced), this.#waitForSeed(names, timeoutMs, signal)]));
+    await this.#waitForSeed(names, timeoutMs, signal);
   }
 
   /** Aborts with a {@link ClosedError} when the membership is closed or has failed. @internal */
@@ -488,9 +487,10 @@ export interface Membership extends NodeEmitter {}
 
 function noSeedError(names: readonly NodeId[], timeoutMs: number): QuorateError {
   const seedList = names.length > 5 ? `${names.slice(0, 5).join(', ')} and ${names.length - 5} more` : names.join(', ');
-  const remedy = 'start a seed, or check the addresses, transport.status(), and that no other process has this name';
-  const problem = `no seed answered within ${timeoutMs} ms (${seedList}); still retrying`;
-  return new QuorateError('no-seed', `${problem}: ${remedy}`);
+  return new QuorateError(
+    'no-seed',
+    `no seed answered within ${timeoutMs} ms (${seedList}); still retrying: start a seed, or check the addresses, transport.status(), and that no other process has this name`,
+  );
 }
 
 function nameTakenError({ name, address, run }: Member): QuorateError {

@@ -1,7 +1,7 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { isInstance, sharedSymbol } from '../../base/core/copies.js';
-import { withUnknownOutcome } from '../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
+import { asInterruption } from '../../base/core/interruption.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { Report } from '../../base/core/report.js';
 import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal } from '../../base/waiting/index.js';
@@ -214,7 +214,7 @@ class EngineStore implements CoordinationStore {
       const revision = await this.put(prefix + name, value, { ...(session && { session }), signal, ifRevision: 0n });
       // The key exists now, so the caller must not take a failed read for a refusal.
       const previous = await this.previous(prefix, revision, { signal }).catch((error: unknown) => {
-        throw error === signal?.reason ? error : withUnknownOutcome(error);
+        throw error === signal?.reason ? error : asInterruption(error);
       });
       return { revision, previous };
     }

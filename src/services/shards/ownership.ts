@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import { ClosedError, isQuorateError, TimeoutError } from '../../base/core/errors.js';
+import { asInterruption, isCausedByAbort, throwIfInterrupted } from '../../base/core/interruption.js';
 import { withUnknownOutcome } from '../../base/core/outcome.js';
 import type { Report } from '../../base/core/report.js';
 import { deferred, onAbort, unlessAborted, waitAtMost, WakeablePause } from '../../base/waiting/index.js';
@@ -62,7 +63,7 @@ export class ShardOwnership {
   constructor(guard: Guard & { readonly shard: number }, session: Session, options: OwnershipOptions) {
     const { signal } = this.#lossController;
     const requireValid = (): void => {
-      signal.throwIfAborted();
+      throwIfInterrupted(signal);
       session.requireValid();
     };
     this.owned = { ...guard, releasing: this.#releasing.signal, signal, requireValid };
@@ -101,7 +102,8 @@ export class ShardOwnership {
   }
 
   /** Aborts all work immediately, because another process may already own the shard. */
-  lose(reason: unknown): void {
+  lose(error: unknown): void {
+    const reason = asInterruption(error);
     this.#releasing.abort(reason);
     this.#lossController.abort(reason);
     this.#backoff.wake();
@@ -109,7 +111,7 @@ export class ShardOwnership {
 
   #stop(): void {
     if (!this.#releasing.signal.aborted)
-      this.#releasing.abort(new ClosedError(`shard ${this.owned.shard} of this process`));
+      this.#releasing.abort(asInterruption(new ClosedError(`shard ${this.owned.shard} of this process`)));
   }
 
   #isValid(): boolean {
@@ -151,8 +153,7 @@ export class ShardOwnership {
       if (this.isOpen) await run(this.owned);
       else this.#stop();
     } catch (error) {
-      const isCancellation = releasing.aborted && [error, (Object(error) as Error).cause].includes(releasing.reason);
-      if (!isCancellation && !isQuorateError(error, 'session-lost')) {
+      if (!isCausedByAbort(error, releasing) && !isQuorateError(error, 'session-lost')) {
         report(error);
         failed();
       }

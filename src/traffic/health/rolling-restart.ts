@@ -1,6 +1,7 @@
 /** Restarts a group of servers one at a time, without failing requests, and can roll back if a restart fails. */
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { withUnknownOutcome } from '../../base/core/outcome.js';
 import { reasonOf } from '../../base/core/reason.js';
 import { checkClock } from '../../base/core/system.js';
 import { checkSignal, holdProcessUntil } from '../../base/waiting/index.js';
@@ -135,5 +136,7 @@ async function rollBack(
     }
   }
   const stillRestarted = restarted.filter((node) => !rolledBack.includes(node));
-  return new RollingRestartError(failed, stillRestarted, rolledBack, notRolledBack, total);
+  const error = new RollingRestartError(failed, stillRestarted, rolledBack, notRolledBack, total);
+  const isUntouched = failed.step === 'check' && restarted.length === 0;
+  return isUntouched ? error : withUnknownOutcome(error, { staysRefusal: true });
 }

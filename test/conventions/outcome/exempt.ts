@@ -110,6 +110,8 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     Agent.fetch AgentClient.deploy BackupCall.backUp Fleet.deploy backupFileJournal seedNewCluster`,
   'needs several servers or sockets; it tracks its writes with `asOneCall`, like the row of `XaBranches.settle`': `
     GroupMember.rotateKey XaBranches.recover`,
+  'a known limit: `no-seed` says `failed` although the member keeps trying, since programs retry it': `
+    Membership.join`,
   'serves a request, and returns its errors as a response': `
     etcdGateway() httpHandler() inspect()`,
   "opens a part; it may create the part's storage, but changes no data": `

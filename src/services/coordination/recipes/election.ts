@@ -1,8 +1,8 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
+import { isCausedByAbort } from '../../../base/core/interruption.js';
 import { checkFunction } from '../../../base/core/options.js';
-import { causesOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 import { onAbort, sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -93,8 +93,7 @@ export class Election {
         await work(ticket);
         await sleepInBackground(store.clock, Infinity, signal);
       } catch (error) {
-        const isCausedByAbort = signal.aborted && [error, ...causesOf(error)].includes(signal.reason);
-        if (!isCausedByAbort) this.#reportWorkError(error);
+        if (!isCausedByAbort(error, signal)) this.#reportWorkError(error);
       } finally {
         unwatch();
       }

@@ -3,6 +3,7 @@ import { isInstance, sharedSymbol } from '../../../base/core/copies.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
+import { asInterruption, throwIfInterrupted } from '../../../base/core/interruption.js';
 import { holdProcess, linkAbort, runObserved, unlessAborted, holdProcessUntil } from '../../../base/waiting/index.js';
 import { throttleReports } from '../../../io/client/errors.js';
 import { holdersOf } from '../drain.js';
@@ -127,19 +128,21 @@ export class LockTicket implements Grant {
   requireHeld(): void {
     if (this.#release !== null) throw new ClosedError(`the lock ${this.key}`);
     this.#owner.session.requireValid();
-    this.#lossController?.signal.throwIfAborted();
+    throwIfInterrupted(this.#lossController?.signal);
   }
 
   /**
    * Asks the holder to stop by aborting `signal`, without releasing the lock. Does nothing if `signal` was never read.
    */
   interrupt(reason: Error): void {
-    this.#lossController?.abort(reason);
+    this.#lossController?.abort(asInterruption(reason));
   }
 
   #onDeleted(): void {
     const why = `the key ${this.key} was deleted`;
-    const error = new SessionLostError(why, { message: `${why}, so its lock may have another owner; take it again` });
+    const error = asInterruption(
+      new SessionLostError(why, { message: `${why}, so its lock may have another owner; take it again` }),
+    );
     this.#deletedAt = this.#owner.store.clock.now();
     this.#unlink?.();
     (this.#lossController ??= new AbortController()).abort(error);

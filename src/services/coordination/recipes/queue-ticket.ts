@@ -4,6 +4,7 @@
  */
 import { isTemporary, meaningOf } from '../../../base/core/error-meaning.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
+import { asInterruption, asRefusal } from '../../../base/core/interruption.js';
 import { backOffMs, linkAbort, sleepInBackground } from '../../../base/waiting/index.js';
 import { randomOf, reportUnlessOutage } from '../background.js';
 import type { Entry } from '../entry.js';
@@ -62,7 +63,7 @@ class LeadershipTicket extends QueueTicket {
   override release(): Promise<void> {
     const releasing = super.release();
     this.#unlink();
-    this.#ended.abort(new ClosedError(`the lock ${this.key}`));
+    this.#ended.abort(asInterruption(new ClosedError(`the lock ${this.key}`)));
     return releasing;
   }
 }
@@ -90,7 +91,7 @@ export async function takeTicket(
       if (!mayBeInFlight || !isQuorateError(error, 'conflict')) {
         mayBeInFlight ||= signal.aborted || !isRefusal(error);
         if (!signal.aborted) localQueue?.recordOutcome(error);
-        throw error;
+        throw asRefusal(error); // a ticket that was written is deleted below
       }
     }
     const revision = await readTicketRevision(store, key, signal); // an earlier attempt created the key

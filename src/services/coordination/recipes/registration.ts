@@ -1,4 +1,5 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { asInterruption, throwIfInterrupted } from '../../../base/core/interruption.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { LogOptions, Report } from '../../../base/core/report.js';
 import {
@@ -94,7 +95,7 @@ export class Registration implements AsyncDisposable {
    */
   async update(changes: Partial<RegisteredInstance>, options: CallOptions = {}): Promise<void> {
     const { signal } = checkOptionKeys('update', checkOptions('options', options), 'signal', this.#options);
-    this.#shutdown.signal.throwIfAborted();
+    throwIfInterrupted(this.#shutdown.signal);
     const instance = checkOwnInstance({ ...this.#instance, ...changes }, this.#options);
     checkValue(this.#store, JSON.stringify(instance));
     this.#instance = instance;
@@ -197,7 +198,7 @@ export class Registration implements AsyncDisposable {
   }
 
   async #close(): Promise<void> {
-    this.#shutdown.abort(new ClosedError('the registration'));
+    this.#shutdown.abort(asInterruption(new ClosedError('the registration')));
     const session = this.#session;
     if (session === null) return;
     if (this.isRegistered && !this.#instance.isDraining) await this.#markDraining(session);

@@ -5,6 +5,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
+import { asOneCall, type TrackWrite } from '../../../base/core/outcome.js';
 import { warn } from '../../../base/core/report.js';
 import { systemRandom } from '../../../base/core/system.js';
 import { checkSignal, onAbort, withTimeout } from '../../../base/waiting/index.js';
@@ -73,18 +74,23 @@ export async function openSchedule<Input = undefined>(
   if (checked.runBy !== undefined)
     throw new InvalidOptionError('runBy', checked.runBy, 'left out, since a store has no workers; use Queue.schedule');
   const runs = new SlotRuns(store, name, checkHandler('handler', handler) as SlotHandler, options);
-  const define = async (signal: AbortSignal): Promise<void> => {
+  const define = async (signal: AbortSignal, write: TrackWrite): Promise<void> => {
     for (;;) {
       const entry = await store.get(key, { signal });
       const { record, warning } = redefine(name, entry?.text ?? null, checked, Math.floor(clock.wall()));
       if (warning !== undefined) warn(logging, warning.code, warning.message);
-      if (record === undefined || (await putRecord(store, key, record, { ifRevision: entry?.revision ?? 0n, signal })))
+      if (
+        record === undefined ||
+        (await write(putRecord(store, key, record, { ifRevision: entry?.revision ?? 0n, signal })))
+      )
         return;
     }
   };
   const startedAt = Math.floor(clock.wall());
   const timeout = { clock, signal: checkSignal(options.signal), what: store.engine, timeoutMs: OPEN_TIMEOUT_MS };
-  await withTimeout(timeout, (signal) => retryCall(store, signal, () => define(signal)));
+  await asOneCall(timeout.signal, (write) =>
+    withTimeout(timeout, (signal) => retryCall(store, signal, () => define(signal, write))),
+  );
   const loop = new ScheduleLoop({
     name,
     definition: checked,

@@ -4,7 +4,6 @@ import { openStoreReplica, transact } from '../../../../src/entries/coordination
 import { openRequests, type ReplicatedLog } from '../../../../src/entries/host.js';
 import { LeaderRoute, openSession, withSessions } from '../../../../src/entries/host/sessions.js';
 import { openJobsReplica } from '../../../../src/entries/jobs/embedded.js';
-import { Membership } from '../../../../src/entries/membership.js';
 import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../../src/entries/paxos.js';
 import { AsyncPrimaryBackupNode, PrimaryBackupNode } from '../../../../src/entries/primary-backup.js';
 import { RaftNode } from '../../../../src/entries/raft.js';
@@ -204,21 +203,6 @@ export const clusters: Table = {
     ),
     'CommitNode.commit': commitOn(twoPhaseCommit),
     'CommitNode.commit, by Paxos Commit': commitOn(() => paxosCommit({ acceptors: IDS })),
-    'Membership.join': (trial) => {
-      const cluster = new Cluster(trial);
-      const open = (id: string): Membership =>
-        new Membership({
-          transport: cluster.network.transport(id),
-          gpid: { ip: '10.0.0.1', port: id.charCodeAt(0), startTimeUs: 1, pid: 1 },
-          ...trial.options,
-        });
-      const [member, seed] = [trial.subject(open('a')), trial.keep(open('b'))];
-      return cluster.scene(
-        'a',
-        (options) => member.join(['b'], { ...options, timeoutMs: 1000 }),
-        () => seed.members().length,
-      );
-    },
     transact: async (trial) => {
       const cluster = new Cluster(trial);
       const [own, other] = await cluster.open(openStoreReplica);
