@@ -28,7 +28,7 @@ import { resolve } from 'node:path';
 const FILE_BYTES = 20_000;
 
 /** How much unused code a merge may add to a user's bundle, as a share of the chunk's size with all that it imports. */
-const MAX_KEPT_SHARE = 0.002;
+const MAX_KEPT_SHARE = 0.001;
 
 /** @type {Plugin} */
 export const mergeChunks = {
