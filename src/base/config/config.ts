@@ -3,6 +3,7 @@
  * repeats this whenever a source changes. `ReloadScheduler` decides when those reloads run.
  */
 import type { Cancel, Clock } from '../core/clock.js';
+import { copyData } from '../core/copy-data.js';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../core/errors.js';
 import { Listeners } from '../core/listeners.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
@@ -134,7 +135,7 @@ export class Config<Value> implements AsyncDisposable {
 
   /** Returns the status of the settings, including why newer ones were rejected. */
   status(): ConfigStatus {
-    return this.#status;
+    return copyData(this.#status);
   }
 
   /**

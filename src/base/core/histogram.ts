@@ -47,7 +47,7 @@ export class Histogram {
   status(): HistogramStatus {
     let count = 0;
     const within = this.#limits.map((_, bucket) => (count += this.#counts[bucket]!));
-    return { limits: this.#limits, within, count: count + this.#counts.at(-1)!, sum: this.#sum };
+    return { limits: [...this.#limits], within, count: count + this.#counts.at(-1)!, sum: this.#sum };
   }
 }
 

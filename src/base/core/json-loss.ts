@@ -1,68 +1,97 @@
-/** Warnings for values that do not survive a round trip through JSON. */
-import { isMap, isSet } from './realms.js';
-import { warnerOf, type LogOptions } from './report.js';
+/** Encodes users' values as JSON, and warns of the parts that do not survive a round trip. */
+import { warnerOf, type WarningOwner } from './report.js';
+
+/** Where a value is stored, and how it is read. */
+export interface JsonTarget {
+  /** Names the value in the warning, which is logged once for each label. */
+  readonly label: string;
+  readonly owner: WarningOwner;
+  /**
+   * Whether the reader gets the writer's type. If the reader gets `unknown`, or a schema restores the value, then a
+   * conversion such as that of a `Date` contradicts no type, and only lost data causes a warning.
+   */
+  readonly isTyped: boolean;
+}
+
+/** A part of a value that comes back from JSON changed. */
+interface Change {
+  readonly problem: string;
+  readonly path: string;
+}
 
 /**
- * Warns if JSON has dropped the entries of a `Map` or a `Set`.
+ * Encodes a user's value for storage, and warns if it will come back changed.
  *
- * @param label - names the value in the warning. It must be constant, because warnings are deduplicated
- * @param text - the value as JSON
+ * @param stringify - writes the JSON, and throws for the values that the API refuses, including circular ones
  */
-export function warnOfJsonLoss(label: string, value: unknown, text: string, options: LogOptions = {}): void {
-  if (!text.includes('{}') || !hasCollection(value)) return;
-  reportLoss(options, `${label} has a Map or a Set, which is stored as {}; use an array or a plain object`);
+export function encodeJson<Text>(value: unknown, target: JsonTarget, stringify: (value: unknown) => Text): Text {
+  const text = stringify(value);
+  const change = findJsonChange(value, target.isTyped);
+  if (change === undefined) return text;
+  const { label, owner } = target;
+  const where = change.path === '' ? '' : ` (at ${change.path.replace(/^\./, '')})`;
+  warnerOf(owner)(label, 'not-encodable', () => `${label} has ${change.problem}${where}; convert it to plain data`);
+  return text;
 }
 
-function hasCollection(value: unknown): boolean {
-  let isFound = false;
-  JSON.stringify(value, (_, part: unknown) => {
-    isFound ||= (isMap(part) || isSet(part)) && part.size > 0;
-    return typeof part === 'bigint' ? undefined : part;
-  });
-  return isFound;
+/** Finds the first part that JSON changes. The value must not be circular. See {@link JsonTarget.isTyped}. */
+export function findJsonChange(value: unknown, isTyped: boolean): Change | undefined {
+  if (typeof value === 'number')
+    return Number.isFinite(value) ? undefined : changeOf(`${value}, which comes back as null`);
+  if (typeof value === 'function' || typeof value === 'symbol')
+    return isTyped ? changeOf(`a ${typeof value}, which is not stored`) : undefined;
+  if (typeof value !== 'object' || value === null) return undefined;
+  if (Array.isArray(value)) return findInArray(value, isTyped);
+  const fields = value as Readonly<Record<string, unknown>>;
+  const hasToJson = typeof fields['toJSON'] === 'function';
+  if (hasToJson || Object.getPrototypeOf(value) !== Object.prototype) {
+    const problem = (hasToJson ? undefined : lossOf(value)) ?? (isTyped ? conversionOf(value, hasToJson) : undefined);
+    if (problem !== undefined) return changeOf(problem);
+    if (hasToJson || ArrayBuffer.isView(value)) return undefined;
+  }
+  for (const key of Object.keys(fields)) {
+    const change = findJsonChange(fields[key], isTyped);
+    if (change !== undefined) return changeOf(change.problem, `.${key}${change.path}`);
+  }
+  return undefined;
 }
 
-/** How a JSON round trip changes built-in objects, by their `toString` tag. */
-const CHANGES: Readonly<Partial<Record<string, string>>> = {
-  '[object Date]': 'a Date, which comes back as a string',
-  '[object URL]': 'a URL, which comes back as a string',
-  '[object Error]': 'an Error, which loses its class and message',
-  '[object RegExp]': 'a RegExp, which comes back as {}',
-  '[object Promise]': 'a Promise, which comes back as {}',
-  '[object ArrayBuffer]': 'an ArrayBuffer, which comes back as {}',
-};
-
-/**
- * Warns if a part of a value comes back from JSON as another type.
- *
- * @param label - names the value in the warning. It must be constant, because warnings are deduplicated
- */
-export function warnOfJsonChange(label: string, value: unknown, options: LogOptions): void {
-  let change: string | undefined;
-  JSON.stringify(value, function (this: Record<string, unknown>, key, part: unknown) {
-    // Inspect the original value, since `toJSON` has already converted `part`.
-    change ??= changeOf(this[key], Array.isArray(this));
-    return change === undefined && typeof part !== 'bigint' ? part : undefined;
-  });
-  if (change !== undefined) reportLoss(options, `${label} has ${change}; convert it to plain data`);
+function findInArray(items: readonly unknown[], isTyped: boolean): Change | undefined {
+  for (let index = 0; index < items.length; index++) {
+    const isMissing = isTyped && items[index] === undefined;
+    const change = isMissing
+      ? changeOf('undefined in an array, which comes back as null')
+      : findJsonChange(items[index], isTyped);
+    if (change !== undefined) return changeOf(change.problem, `[${index}]${change.path}`);
+  }
+  return undefined;
 }
 
-/** Logs each warning once per `options` object. */
-function reportLoss(options: LogOptions, message: string): void {
-  const warnOnce = warnerOf(options);
-  warnOnce(message, 'not-encodable', () => message);
+const changeOf = (problem: string, path = ''): Change => ({ problem, path });
+
+/** Returns a value's built-in tag, such as `Map`. Works across realms. */
+export function typeOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }
 
-function changeOf(part: unknown, isInArray: boolean): string | undefined {
-  if (part === undefined && isInArray) return 'undefined in an array, which comes back as null';
-  if (typeof part === 'function' || typeof part === 'symbol') return `a ${typeof part}, which is not stored`;
-  if (typeof part === 'number' && !Number.isFinite(part)) return `${part}, which comes back as null`;
-  if (typeof part !== 'object') return undefined;
-  if (ArrayBuffer.isView(part)) return 'bytes, which come back as a plain object';
-  const tag = Object.prototype.toString.call(part);
-  return tag === '[object Object]' && inheritsMethods(part)
-    ? 'a class instance, which loses its methods'
-    : CHANGES[tag];
+/** Describes an object whose contents JSON drops. */
+function lossOf(value: object): string | undefined {
+  const type = typeOf(value);
+  if (type === 'Error') return 'an Error, which loses its class and message';
+  if (type === 'Map' || type === 'Set')
+    return (value as Set<unknown>).size > 0 ? 'a Map or a Set, which is stored as {}' : undefined;
+  if (type === 'ArrayBuffer') return 'an ArrayBuffer, which comes back as {}';
+  return type === 'RegExp' || type === 'Promise' ? `a ${type}, which comes back as {}` : undefined;
+}
+
+/** Describes an object whose contents come back with another type. */
+function conversionOf(value: object, hasToJson: boolean): string | undefined {
+  const type = typeOf(value);
+  if (type === 'Date' || type === 'URL') return `a ${type}, which comes back as a string`;
+  if (ArrayBuffer.isView(value)) return 'bytes, which come back as a plain object';
+  if (type === 'Map' || type === 'Set') return `a ${type}, which comes back as {}`;
+  if (type === 'Object' && inheritsMethods(value)) return 'a class instance, which loses its methods';
+  return hasToJson ? 'an object with toJSON, which comes back as the result of that method' : undefined;
 }
 
 /** Whether a value inherits methods or getters, apart from those of any realm's `Object.prototype`. */

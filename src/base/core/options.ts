@@ -71,16 +71,14 @@ export function checkOptions<Options extends object>(
 }
 
 /**
- * Checks that an option is a list, and returns its items. A string is rejected although it is iterable, since each of
+ * Checks that an option is a list, and returns a copy. A string is rejected although it is iterable, since each of
  * its letters would count as an item.
  *
  * @param items - a plural noun for the items, for the error message
  * @throws {@link InvalidOptionError}
  */
 export function checkList<Item>(name: string, value: Iterable<Item>, items: string): readonly Item[] {
-  if (Array.isArray(value)) return value as readonly Item[];
-  const isIterable = isObject(value) && Symbol.iterator in value;
-  if (isIterable) return Array.from(value);
+  if (isObject(value) && Symbol.iterator in value) return [...value];
   throw new InvalidOptionError(name, value, `a list of ${items}, such as an array`);
 }
 

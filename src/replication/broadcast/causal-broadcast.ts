@@ -1,11 +1,13 @@
+import { sizeOf } from '../../base/codec/plain-size.js';
 import { callListeners } from '../../base/core/call-listener.js';
 import type { Clock } from '../../base/core/clock.js';
+import type { Codec } from '../../base/core/codec.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkList, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { resolveOnError, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import { checkClock, systemClock } from '../../base/core/system.js';
-import type { Transport } from '../../base/core/transport.js';
+import type { Channel, Transport } from '../../base/core/transport.js';
 import { ChannelDriver } from '../../io/driver/channel-driver.js';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.js';
 import { emitFailure } from '../../io/driver/node-events.js';
@@ -76,6 +78,9 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   readonly #members: MemberList;
   readonly #waits: PeerWaits;
   readonly #clock: Clock;
+  readonly #id: NodeId;
+  /** The channels of this library have a codec, unless they pass objects. */
+  readonly #channel: Channel & { readonly codec?: Codec | null };
   /** The values that wait for the first member list. */
   readonly #unsent: unknown[] = [];
   readonly #maxUnsent: number;
@@ -101,13 +106,15 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     // restarted process never reuses a sequence number, unless it sent a million values a second.
     const state = initialState(transport.id, Math.max(0, Math.floor(checkedClock.wall() * 1000)));
     this.#clock = checkedClock;
+    this.#id = transport.id;
     this.#waits = new PeerWaits(checkedClock);
     this.#machine = new ChangingGroupMachine(options, state, () => this.#waits.wake());
     this.#maxUnsent = options.maxKept ?? DEFAULT_MAX_BUFFERED;
+    this.#channel = transport.channel(channelName);
     this.#driver = new ChannelDriver({
       machine: this.#machine,
       clock: checkedClock,
-      channel: transport.channel(channelName),
+      channel: this.#channel,
       parse: parseMessage,
       store: async () => {}, // the machine persists nothing
       deliver: (output) => this.#deliver(output),
@@ -138,6 +145,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
    * afterwards. Returns at once. A value that does not fit into a message is lost, and reported as `too-large`.
    *
    * @throws ClosedError once closed
+   * @throws NotEncodableError if the transport's codec refuses the value
    * @throws QuorateError with code `overloaded` if `members` is a source that has not yielded a list yet, and
    * `maxKept` values are already queued
    */
@@ -148,6 +156,9 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
         'overloaded',
         'members has yielded no list yet; check service discovery, or raise maxKept',
       );
+    // A value that fails to encode after it has its number would end the broadcast. Plain data needs no trial.
+    if (sizeOf(value) === Infinity)
+      this.#channel.codec?.encode({ type: 'value', sender: this.#id, number: 1, after: {}, value });
     this.#sentCount++;
     if (this.#members.isKnown) this.#driver.command({ type: 'send', value });
     else this.#unsent.push(value);

@@ -246,7 +246,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     const { size, time, rules, limits } = this.#table;
     let results = 0;
     for (const session of this.#table.sessions()) results += session.results.size;
-    const status = { sessions: size, results, logTimeMs: time.nowMs, limits };
+    const status = { sessions: size, results, logTimeMs: time.nowMs, limits: { ...limits } };
     return rules === FIRST_RULES ? status : { ...status, rules };
   }
 

@@ -1,5 +1,6 @@
 /** Sealing a value validates it as plain data, and makes a deep-frozen copy that a replicated state can store. */
 import { NotEncodableError } from '../../base/codec/encode-error.js';
+import { warnOnToString } from '../../base/codec/not-a-buffer.js';
 import { isBytes } from '../../base/core/bytes.js';
 import { shared } from '../../base/core/copies.js';
 import { isPlain } from '../../base/core/is-plain.js';
@@ -65,7 +66,7 @@ function sealPart(value: unknown, path: string, depthLeft: number): unknown {
       if (depthLeft === 0) throw new NotEncodableError(path, 'is nested too deep, or holds itself');
       if (!isBytes(value)) return Object.freeze(sealObject(value, path, depthLeft - 1));
       byteArrayCount++;
-      return new Uint8Array(value);
+      return warnOnToString(new Uint8Array(value));
     case 'undefined':
       throw new NotEncodableError(path, 'is undefined; store null, or delete the key');
     default:

@@ -1,5 +1,6 @@
 import type { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
 import { messagePackCodec } from '../../base/codec/messagepack.js';
+import { warnOnToString } from '../../base/codec/not-a-buffer.js';
 import { isBytes } from '../../base/core/bytes.js';
 import { MalformedError } from '../../base/core/errors.js';
 
@@ -40,7 +41,7 @@ export function readValue(reader: ByteReader): unknown {
     case TEXT:
       return reader.text();
     case BYTES:
-      return reader.block();
+      return warnOnToString(reader.block());
     case MESSAGE_PACK:
       return codec.decode(reader.block());
     default:

@@ -1,5 +1,5 @@
 /** Validates the arguments of store calls against the limits and capabilities (`caps`) of the store's engine. */
-import { checkBytes } from '../../base/core/bytes.js';
+import { checkBytes, copyBytes } from '../../base/core/bytes.js';
 import { describeValue, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { byteLength } from '../../base/core/utf8.js';
 import type { CoordinationStore, Guard, PutOptions, WriteOptions } from './store.js';
@@ -56,6 +56,11 @@ export function checkValue({ engine, caps }: Limits, value: string | Uint8Array)
     'too-large',
     `the value has ${bytes} bytes, but ${engine} allows ${caps.maxValueBytes}; ${remedy}`,
   );
+}
+
+/** Copies bytes for an engine, which may read them after the call has returned. */
+export function copyValue(value: string | Uint8Array): string | Uint8Array {
+  return typeof value === 'string' ? value : copyBytes(value);
 }
 
 /**

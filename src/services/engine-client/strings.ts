@@ -1,5 +1,6 @@
 import { isWellFormed } from '../../base/codec/utf8.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { encodeJson, type JsonTarget } from '../../base/core/json-loss.js';
 import { byteLength } from '../../base/core/utf8.js';
 import { toJsonText } from '../../traffic/rpc/json.js';
 
@@ -27,9 +28,14 @@ export function checkLabel(option: string, text: unknown): string {
   );
 }
 
-/** Encodes a value as JSON. @throws QuorateError with code `not-encodable` or `too-large` */
-export function encode(what: string, value: unknown, maxBytes: number): string {
-  const text = toJsonText(value);
+/**
+ * Encodes a value as JSON.
+ *
+ * @param target - needed if the reader gets the writer's type. Values that lose data are refused in any case
+ * @throws QuorateError with code `not-encodable` or `too-large`
+ */
+export function encode(what: string, value: unknown, maxBytes: number, target?: JsonTarget): string {
+  const text = target?.isTyped ? encodeJson(value, target, toJsonText) : toJsonText(value);
   if (3 * text.length <= maxBytes || byteLength(text) <= maxBytes) return text;
   const remedy = 'store it elsewhere, and pass a reference';
   throw new QuorateError('too-large', `${what} has ${byteLength(text)} bytes, but the limit is ${maxBytes}; ${remedy}`);

@@ -1,3 +1,4 @@
+import type { LogOptions } from '../../base/core/report.js';
 import { CANCELLED_OUTCOME, MAX_TEXT_BYTES } from './engine.js';
 import type { NextState } from './run.js';
 import { encode } from '../engine-client/strings.js';
@@ -24,9 +25,10 @@ export const CANCELLED_UNSTARTED: AttemptResult = { nextState: { ...CANCELLED.ne
  * Builds the result of a successful attempt. If the return value cannot be stored, the job is still marked as done, so
  * that it does not run again.
  */
-export function successResult(result: unknown): AttemptResult {
+export function successResult(result: unknown, queue: string, owner: LogOptions): AttemptResult {
+  const target = { label: `a job of the queue ${queue}`, owner, isTyped: true };
   try {
-    const outcome = result === undefined ? '{}' : encode('the result', { result }, MAX_TEXT_BYTES);
+    const outcome = result === undefined ? '{}' : encode('the result', { result }, MAX_TEXT_BYTES, target);
     return { nextState: { type: 'done', outcome } };
   } catch (thrown) {
     return { nextState: { type: 'done', outcome: serializeFailure(thrown) }, error: { thrown } };

@@ -68,7 +68,10 @@ export type WithIsoTime<Options> = Omit<Options, 'runAt'> & {
 /**
  * The services needed to create a job. They come from the process, or from the replicated command that adds the job.
  */
-type DraftContext = Pick<JobsLink, 'newId' | 'clock' | 'reporting'>;
+type DraftContext = Pick<JobsLink, 'newId' | 'clock' | 'reporting'> & {
+  /** Set if the queue is known only by its name, so that it may have a schema. */
+  readonly isUntyped?: boolean;
+};
 
 export const JOB_KEYS = 'id key priority delayMs runAt children';
 
@@ -122,12 +125,14 @@ export function createDraft(
   const { id, key, priority = 0, delayMs = 0 } = options;
   const children = options.children === undefined ? [] : checkChildren(options.children);
   if (id !== undefined) meta = { ...meta, hasOwnId: true };
+  const isTyped = rules.input === undefined && context.isUntyped !== true;
+  const target = { label: `an input of the queue ${rules.name}`, owner: context.reporting, isTyped };
   const job: NewJob = {
     queue: rules.name,
     id: id === undefined ? context.newId() : checkLabel('id', id),
     key: key === undefined ? null : checkLabel('key', key),
     priority: checkNumber('priority', priority, { min: -1000, max: 1000 }),
-    input: input === undefined ? '' : encode('the input', input, MAX_TEXT_BYTES),
+    input: input === undefined ? '' : encode('the input', input, MAX_TEXT_BYTES, target),
     meta: meta === undefined ? '' : JSON.stringify(meta),
     delayMs: Math.ceil(checkNumber('delayMs', delayMs, { min: 0, max: MAX_MS, integer: false })),
     runAt: runAtOf(options, context.clock),

@@ -401,7 +401,8 @@ export class Worker implements AsyncDisposable {
     run.hasStarted = true;
     this.#waitSeconds.add(Math.max(0, clock.wall() - run.stored.runAt!) / 1000);
     try {
-      return successResult(await traceAttempt(run, () => this.#handle(run)));
+      const result = await traceAttempt(run, () => this.#handle(run));
+      return successResult(result, run.stored.queue, this.#link.reporting);
     } catch (thrown) {
       if (run.cancelled === 'dead') return CANCELLED;
       return isQuorateError(run.reason, 'closed') ? REQUEUED : this.#resultOfFailure(run, thrown);

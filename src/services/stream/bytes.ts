@@ -103,8 +103,9 @@ export function withOriginals(headers: Headers, key: Value | null, originals: re
   return { ...headers, [ORIGINALS_HEADER]: JSON.stringify([key === null ? null : escapeValues([key]), ...originals]) };
 }
 
+/** Returns a copy, since an engine may keep the headers in memory. */
 export function withoutOriginals(headers: Headers): Headers {
-  if (headers[ORIGINALS_HEADER] === undefined) return headers;
+  if (headers[ORIGINALS_HEADER] === undefined) return { ...headers };
   return Object.fromEntries(Object.entries(headers).filter(([name]) => name !== ORIGINALS_HEADER));
 }
 

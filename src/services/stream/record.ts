@@ -1,6 +1,7 @@
 import { isWellFormed } from '../../base/codec/utf8.js';
 import { isBytes } from '../../base/core/bytes.js';
 import { InvalidOptionError, MalformedError, QuorateError } from '../../base/core/errors.js';
+import type { JsonTarget } from '../../base/core/json-loss.js';
 import { checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.js';
@@ -95,25 +96,30 @@ export interface Decoding {
   readonly format?: Format;
 }
 
-export const JSON_FORMAT: Format = {
-  isJson: true,
-  keyOf: (key) => checkLabel('key', key),
-  encode({ key = null, data, headers }, id) {
-    if (key === '') throw new InvalidOptionError('key', key, `a string that is not empty${COPY_HINT}`);
-    const record = {
-      id,
-      key: key === null ? null : checkLabel('key', key),
-      data: encode('the data of a record', data, MAX_RECORD_BYTES),
-      headers: headers === undefined ? NO_HEADERS : checkHeaders(headers),
-    };
-    return record.data === 'null' ? Object.assign(record, { [JSON_NULL]: true }) : record;
-  },
-  decode({ key, data, headers }) {
-    const json = textOfData(data);
-    const content = { key, data: JSON.parse(json) as unknown, headers: withoutOriginals(headers) };
-    return hasLongNumber(json) ? { ...content, json } : content;
-  },
-};
+export const JSON_FORMAT: Format = /* @__PURE__ */ createJsonFormat();
+
+/** @param target - where to warn of data that does not come back with the stream's type */
+export function createJsonFormat(target?: JsonTarget): Format {
+  return {
+    isJson: true,
+    keyOf: (key) => checkLabel('key', key),
+    encode({ key = null, data, headers }, id) {
+      if (key === '') throw new InvalidOptionError('key', key, `a string that is not empty${COPY_HINT}`);
+      const record = {
+        id,
+        key: key === null ? null : checkLabel('key', key),
+        data: encode('the data of a record', data, MAX_RECORD_BYTES, target),
+        headers: headers === undefined ? NO_HEADERS : checkHeaders(headers),
+      };
+      return record.data === 'null' ? Object.assign(record, { [JSON_NULL]: true }) : record;
+    },
+    decode({ key, data, headers }) {
+      const json = textOfData(data);
+      const content = { key, data: JSON.parse(json) as unknown, headers: withoutOriginals(headers) };
+      return hasLongNumber(json) ? { ...content, json } : content;
+    },
+  };
+}
 
 const COPY_HINT = "; to copy the records of other programs, open both streams with format: 'bytes'";
 const ROUNDING_WARNING =

@@ -1,5 +1,6 @@
 import { evictOldest } from '../../base/collections/evict.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import type { JsonTarget } from '../../base/core/json-loss.js';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import {
   checkSchema,
@@ -16,7 +17,7 @@ import { BYTES_FORMAT } from './bytes-format.js';
 import { MAX_PARTITIONS, MAX_STREAMS, type StreamEngine, type StreamInfo } from './engine.js';
 import { deadLetterStreamName } from './groups/group.js';
 import { Log, type StreamLink, type RequestedSettings } from './log.js';
-import { JSON_FORMAT, type Format } from './record.js';
+import { createJsonFormat, type Format } from './record.js';
 import { Stream } from './stream.js';
 
 /** Options of {@link Streams}. Consumers report to `onError` and `log` unless they have their own. */
@@ -118,7 +119,8 @@ export class Streams implements AsyncDisposable {
     );
     const appender = this.#getAppender(checkStreamName(this.engine, name), checkSettings(this.engine, options));
     const schema = options.schema === undefined ? undefined : checkSchema('schema', options.schema);
-    const format = resolveFormat(this.engine, options.format);
+    const target = { label: `a record of the stream ${name}`, owner: this.#link.warnOnce, isTyped: !schema };
+    const format = resolveFormat(this.engine, target, options.format);
     return new Stream({
       appender,
       schema,
@@ -135,9 +137,10 @@ export class Streams implements AsyncDisposable {
 
   /** Lists the engine's streams, including dead-letter streams: up to 11,000, and on Kafka up to 1,000. */
   async streams(options?: CallOptions): Promise<readonly StreamInfo[]> {
-    return this.#link.call(signalOf('streams', options, this.#link.reporting), (signal) =>
+    const infos = await this.#link.call(signalOf('streams', options, this.#link.reporting), (signal) =>
       this.engine.list({ signal }),
     );
+    return infos.map((info) => ({ ...info }));
   }
 
   /**
@@ -170,8 +173,8 @@ function checkStreamName({ maxNameLength }: StreamEngine, name: string): string 
   return isDeadLetterName ? name : checkName('name', name, maxNameLength);
 }
 
-function resolveFormat({ name, caps }: StreamEngine, format: unknown = 'json'): Format {
-  if (format === 'json') return JSON_FORMAT;
+function resolveFormat({ name, caps }: StreamEngine, target: JsonTarget, format: unknown = 'json'): Format {
+  if (format === 'json') return createJsonFormat(target);
   if (format !== 'bytes') throw new InvalidOptionError('format', format, "'json' or 'bytes'");
   if (caps.bytes === true) return BYTES_FORMAT;
   throw new QuorateError(

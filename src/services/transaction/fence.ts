@@ -5,7 +5,7 @@
  */
 import { sharedSymbol } from '../../base/core/copies.js';
 import { InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
-import { warnOfJsonLoss } from '../../base/core/json-loss.js';
+import { encodeJson } from '../../base/core/json-loss.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Database } from '../../io/sql/database.js';
 import { classifySqlError } from '../../io/sql/errors.js';
@@ -110,7 +110,7 @@ export class BranchFence {
 
   /** The statements that create the table, for your own migrations. */
   get schema(): readonly string[] {
-    return this.#table.schema;
+    return [...this.#table.schema];
   }
 
   /** The name of the fence's table. @internal */
@@ -138,6 +138,7 @@ export class BranchFence {
     operation: FencedOperation,
     work: (query: Query) => Result | Promise<Result>,
   ): Promise<FenceAnswer<Result>> {
+    operation = { ...operation };
     await this.#table.checkFormat();
     let mayHaveCommitted = false;
     const attempt = (): Promise<FenceAnswer<Result>> =>
@@ -164,17 +165,18 @@ export class BranchFence {
     operation: FencedOperation,
     work: (query: Query) => Result | Promise<Result>,
   ): Promise<FenceAnswer<Result>> {
+    const rowKey = rowKeyOf(operation);
     const predicted = this.#predictedResult;
     const verdict = await this.#enter(query, operation, this.#insertWithoutReturning, predicted);
     if (verdict === 'first') {
       const result = await work(query);
-      const text = encodeResult(result);
-      if (text !== null) warnOfJsonLoss(`a result in ${this.table}`, result, text);
-      if (text !== predicted) await this.#updateResult(query, ...rowKeyOf(operation), text);
+      const target = { label: `a result in ${this.table}`, owner: this.database.warnOnce, isTyped: true };
+      const text = encodeJson(result, target, encodeResult);
+      if (text !== predicted) await this.#updateResult(query, ...rowKey, text);
       this.#predictedResult = text !== null && text.length > MAX_PREDICTED_LENGTH ? null : text;
       return { verdict, result };
     }
-    const [row] = verdict === 'repeated' ? await this.#select(query, ...rowKeyOf(operation)) : [];
+    const [row] = verdict === 'repeated' ? await this.#select(query, ...rowKey) : [];
     const text = row?.['result'];
     return { verdict, result: typeof text === 'string' ? (decodeResult(text) as Result) : undefined };
   }
@@ -250,6 +252,7 @@ export class BranchFence {
    * @throws the same errors as {@link Database.transaction}
    */
   async settle(operation: FencedOperation): Promise<boolean> {
+    operation = { ...operation };
     await this.#table.checkFormat();
     return this.database.transaction((query) =>
       this.#wasDone(query, operation, `settle ${operation.operation}`.slice(0, 128)),

@@ -48,7 +48,6 @@ export function readFamily<Source>(
 }
 
 function labelsOf(names: readonly string[], row: readonly unknown[], constantLabels: Labels): Labels {
-  if (names.length === 0) return constantLabels;
   const all: Record<string, string> = { ...constantLabels };
   for (const [i, name] of names.entries()) all[name] = String(row[i]);
   return all;

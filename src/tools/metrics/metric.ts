@@ -80,7 +80,7 @@ type ReadArgs<Source> =
   | readonly [labels: readonly string[], read: (source: Source) => Iterable<MetricRow>];
 
 function metric<Source>(type: Metric['type'], name: string, help: string, rest: ReadArgs<Source>): Metric<Source> {
-  if (rest.length === 2) return { type, name, help, labels: rest[0], read: rest[1] };
+  if (rest.length === 2) return { type, name, help, labels: [...rest[0]], read: rest[1] };
   const [read] = rest;
   return { type, name, help, labels: [], read: (source) => [[read(source)]] };
 }

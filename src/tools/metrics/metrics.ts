@@ -25,7 +25,7 @@ export interface Collector<Source = unknown> {
  * @param read - reads all numbers at once, at each scrape
  */
 export function collector<Source>(read: () => Source, metrics: readonly Metric<Source>[]): Collector<Source> {
-  return { read, metrics };
+  return { read, metrics: [...metrics] };
 }
 
 /** Options of {@link Metrics}. */

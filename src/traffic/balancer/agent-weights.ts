@@ -131,7 +131,8 @@ export class AgentWeights {
 
   /** {@inheritDoc Balancer.stateOf} */
   stateOf(node: string): NodeState | undefined {
-    return this.#servers.get(node);
+    const server = this.#servers.get(node);
+    return server && { weight: server.weight, available: server.available };
   }
 
   /** Adds a server to the balancer, or changes its configured weight. @throws InvalidOptionError */

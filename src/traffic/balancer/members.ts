@@ -83,7 +83,7 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   stateOf(node: string): NodeState | undefined {
     const member = this.#members.get(node);
     // Report a server that the current request excludes as unavailable, since a subclass may use `stateOf` in `pick`.
-    return member && this.pickView?.excluded.has(node) ? { ...member, available: false } : member;
+    return member && { weight: member.weight, available: member.available && !this.pickView?.excluded.has(node) };
   }
 
   /** The active servers, in the order in which they were added. @throws NoNodeError @internal */

@@ -2,6 +2,7 @@ import { NotEncodableError, pathTo } from '../../base/codec/encode-error.js';
 import { isBytes } from '../../base/core/bytes.js';
 import type { Codec } from '../../base/core/codec.js';
 import { MalformedError } from '../../base/core/errors.js';
+import { typeOf } from '../../base/core/json-loss.js';
 import { warnOnce } from '../../base/core/report.js';
 import { createDecoder, decoder, encoder } from '../../base/core/utf8.js';
 
@@ -151,7 +152,4 @@ function problemOfObject(value: object, original: unknown): string | undefined {
   return isLossless ? undefined : `is of type ${type}, which JSON cannot hold; send an array or a plain object`;
 }
 
-/** Returns a value's built-in tag, such as `Map`. Works across realms. */
-export function typeOf(value: unknown): string {
-  return Object.prototype.toString.call(value).slice('[object '.length, -1);
-}
+export { typeOf };

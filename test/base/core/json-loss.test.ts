@@ -1,14 +1,39 @@
 import { expect, it, vi } from 'vitest';
-import { warnOfJsonLoss } from '../../../src/base/core/json-loss.js';
+import { encodeJson } from '../../../src/base/core/json-loss.js';
+
+function warningsOf(values: readonly unknown[], isTyped: boolean): unknown[] {
+  const log = vi.fn();
+  const target = { label: 'the job', owner: { log }, isTyped };
+  for (const value of values) expect(encodeJson(value, target, JSON.stringify)).toBe(JSON.stringify(value));
+  return log.mock.calls.map(([, message]: unknown[]) => message);
+}
 
 it.each([
-  [new Set([1]), 1],
-  [new Map([[1, 2]]), 1],
-  [new Set(), 0],
-  [{}, 0],
-])('given a value that contains %o, `warnOfJsonLoss` logs %i warning(s)', (part, count) => {
-  const log = vi.fn();
-  const value = [{ part }, 'more'];
-  warnOfJsonLoss('the job', value, JSON.stringify(value), { log });
-  expect(log).toHaveBeenCalledTimes(count);
+  [new Set([1]), 1, 1],
+  [new Map([[1, 2]]), 1, 1],
+  [Infinity, 1, 1],
+  [new Error('no'), 1, 1],
+  [new Set(), 1, 0],
+  [new Date(0), 1, 0],
+  [Buffer.of(1), 1, 0],
+  [[undefined], 1, 0],
+  [{ toJSON: () => 1 }, 1, 0],
+  [{ missing: undefined }, 0, 0],
+  [Object.create(null), 0, 0],
+  [
+    new (class Row {
+      id = 1;
+    })(),
+    0,
+    0,
+  ],
+])('a value that contains %o causes %i warning(s) for a typed reader, and %i for another', (part, typed, untyped) => {
+  const value = ['first', { part }, 'more'];
+  expect([true, false].map((isTyped) => warningsOf([value], isTyped).length)).toEqual([typed, untyped]);
+});
+
+it('warns once for a label, with the path of the first change', () => {
+  expect(warningsOf([{ items: [{ at: 1 }, { at: new Date(0) }] }, { max: NaN }], true)).toEqual([
+    'the job has a Date, which comes back as a string (at items[1].at); convert it to plain data',
+  ]);
 });

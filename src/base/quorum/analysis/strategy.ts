@@ -2,6 +2,7 @@
  * A strategy gives the probability with which each quorum is picked for a request. This file computes the load and
  * latency that follow from a strategy.
  */
+import { copyData } from '../../core/copy-data.js';
 import { InvalidOptionError } from '../../core/errors.js';
 import type { NodeId } from '../../core/node-id.js';
 import { checkNumber, checkOptionKeys, checkRecord } from '../../core/options.js';
@@ -94,7 +95,7 @@ export class Strategy {
       throw new InvalidOptionError('writes', writes, 'given when the system is a read/write pair');
     this.reads = normalizeWeights('reads', this.system.read, reads);
     this.writes = writes === undefined ? this.reads : normalizeWeights('writes', this.system.write, writes);
-    this.#members = members;
+    this.#members = copyData(members);
     for (const member of new Set([...this.system.read.members, ...this.system.write.members])) {
       const share = { read: shareOf(member, this.reads), write: shareOf(member, this.writes) };
       this.#shares.set(member, { share, capacity: checkCapacity(members, member) });

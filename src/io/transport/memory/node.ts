@@ -37,7 +37,7 @@ interface MemoryPeer {
   dropped: number;
 }
 
-/** A channel with an optional codec. If that is `null`, the network's codec is used. */
+/** A channel with the codec that it uses: its own, or else the network's. */
 class MemoryChannel extends LocalChannel {
   codec: Codec | null = null;
 }
@@ -64,7 +64,8 @@ export class MemoryNode implements Transport, ChannelHost {
 
   channel(name: string, options: ChannelOptions = {}): Channel {
     const channel = this.channels.open(name, options);
-    channel.codec ??= this.#network.codec === null ? null : (options.codec ?? null);
+    const { codec } = this.#network;
+    if (channel.codec === null || channel.codec === codec) channel.codec = codec && (options.codec ?? codec);
     return channel;
   }
 
@@ -97,7 +98,7 @@ export class MemoryNode implements Transport, ChannelHost {
   trySend(channel: LocalChannel, to: NodeId, message: unknown): DropReason | null {
     const peer = this.#peers.get(to);
     if (peer === undefined) return this.#isOpen ? 'unreachable' : 'closed';
-    const codec = (channel as MemoryChannel).codec ?? this.#network.codec;
+    const { codec } = channel as MemoryChannel;
     const content = codec === null ? message : codec.encode(message);
     const dropped = this.#enqueue(peer.outbox, to, { channel: channel.name, content });
     if (dropped === null) peer.sent++;
@@ -153,7 +154,7 @@ export class MemoryNode implements Transport, ChannelHost {
     if (channel === null) return;
     let message = packet.content;
     try {
-      const codec = channel.codec ?? this.#network.codec;
+      const { codec } = channel;
       if (codec !== null) message = codec.decode(packet.content as Uint8Array);
     } catch {
       this.#refused.add('malformed');

@@ -4,6 +4,7 @@
  */
 import type { HybridClock } from '../../../base/clock/hybrid.js';
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import { copyBytes, isBytes } from '../../../base/core/bytes.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import type { Key } from '../../../base/core/key.js';
 import type { NodeId } from '../../../base/core/node-id.js';
@@ -135,7 +136,12 @@ export function encodeWithPrefix(numbers: readonly number[], value: unknown): Ui
 
 /** Decodes an entry's value; `undefined` if it is not valid MessagePack. */
 export function decodeValue({ value }: Pick<Entry, 'value'>): unknown {
-  return tryOrUndefined(() => codec.decode(value));
+  const decoded = tryOrUndefined(() => codec.decode(value));
+  return hasBytes(decoded) ? codec.decode(copyBytes(value)) : decoded; // decoded bytes point into the input
+}
+
+function hasBytes(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && (isBytes(value) || Object.values(value).some(hasBytes));
 }
 
 /** Whether any entry exists at or below a path. */

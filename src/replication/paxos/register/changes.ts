@@ -84,7 +84,7 @@ function applyChange(options: ResolvedRegisterOptions, value: unknown, { kind, n
       return { value, failure: 'rejected', cause: `${requirement}; it returned ${describeValue(next)}` };
     }
     if (size > options.maxValueBytes) return { value, failure: 'too-large', cause: null };
-    return { value: next, failure: null, cause: null };
+    return { value: deepCopy(next, 'same-class'), failure: null, cause: null };
   } catch (error) {
     return { value, failure: 'rejected', cause: isError(error) ? error.message : String(error) };
   }

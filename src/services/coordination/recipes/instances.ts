@@ -1,6 +1,6 @@
 import type { Entry } from '../entry.js';
 import type { WatchEvent } from '../store.js';
-import { parseInstance, type RegisteredInstance } from './service-instance.js';
+import { copyInstance, parseInstance, type RegisteredInstance } from './service-instance.js';
 
 /** The store entry of a registration. */
 type RawEntry = Pick<Entry, 'key' | 'text' | 'revision'>;
@@ -47,7 +47,9 @@ export class Instances {
 
   /** Returns one instance per address, sorted by address. */
   list(): RegisteredInstance[] {
-    return Array.from(this.#byAddress.values(), (parsed) => parsed.reduce(preferredEntry).instance).sort(byAddress);
+    return Array.from(this.#byAddress.values(), (parsed) => copyInstance(parsed.reduce(preferredEntry).instance)).sort(
+      byAddress,
+    );
   }
 
   #add({ key, text, revision }: RawEntry, former: ParsedEntry | undefined): void {

@@ -1,6 +1,6 @@
 /** JSON helpers for the values that recipes, such as settings and the registry, keep in a store. */
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
+import { encodeJson } from '../../../base/core/json-loss.js';
 import { tryParseJson } from '../../../base/core/json.js';
 import type { LogOptions } from '../../../base/core/report.js';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
@@ -11,13 +11,19 @@ export interface JsonOwner extends LogOptions {
   readonly what: string;
 }
 
-/** Serializes a value for storage. @throws InvalidOptionError if JSON cannot represent it */
-export function toJson(name: string, value: unknown, owner: JsonOwner): string {
-  const allowed = 'a value that JSON can hold: no function, no bigint, no object that contains itself';
-  const text = tryOrUndefined(() => JSON.stringify(value));
-  if (text === undefined) throw new InvalidOptionError(name, value, allowed);
-  warnOfJsonLoss(`a value of ${owner.what}`, value, text, owner);
-  return text;
+/**
+ * Serializes a value for storage.
+ *
+ * @param isTyped - whether readers get the writer's type
+ * @throws InvalidOptionError if JSON cannot represent it
+ */
+export function toJson(name: string, value: unknown, owner: JsonOwner, isTyped = true): string {
+  return encodeJson(value, { label: `a value of ${owner.what}`, owner, isTyped }, () => {
+    const text = tryOrUndefined(() => JSON.stringify(value));
+    if (text !== undefined) return text;
+    const allowed = 'a value that JSON can hold: no function, no bigint, no object that contains itself';
+    throw new InvalidOptionError(name, value, allowed);
+  });
 }
 
 /** Parses a stored JSON object. Returns `null` for anything else. */

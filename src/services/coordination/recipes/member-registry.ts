@@ -12,6 +12,7 @@ import type { Registration } from './registration.js';
 import { skippingInvalid, toEndpoint } from './registry-endpoints.js';
 import {
   checkOwnInstance,
+  copyInstance,
   type RegisteredInstance,
   type ServiceInstance,
   type ServiceRegistration,
@@ -156,7 +157,7 @@ class MemberRegistration implements ServiceRegistration {
   }
 
   get instance(): RegisteredInstance {
-    return this.#instance;
+    return copyInstance(this.#instance);
   }
 
   get isRegistered(): boolean {

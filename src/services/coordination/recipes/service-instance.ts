@@ -62,7 +62,9 @@ function checkInstance(instance: ServiceInstance & { readonly isDraining?: boole
   if (zone !== undefined) checkText('zone', zone, NAME_PATTERN, 'a name of 1 to 512 printable ASCII characters');
   if (version !== undefined) checkText('version', version, /^/, 'a string');
   if (metadata !== undefined) checkMetadata(metadata);
-  const options = Object.entries({ weight, zone, version, metadata }).filter(([, value]) => value !== undefined);
+  const options = Object.entries({ weight, zone, version, metadata: metadata && { ...metadata } }).filter(
+    ([, value]) => value !== undefined,
+  );
   return {
     address,
     ...(Object.fromEntries(options) as Partial<ServiceInstance>),
@@ -119,4 +121,9 @@ export interface ServiceRegistration extends AsyncDisposable {
   drain(options?: CallOptions): Promise<void>;
   /** Removes the instance from the registry. Calling it twice is harmless. */
   deregister(): Promise<void>;
+}
+
+/** Copies an instance for a caller. */
+export function copyInstance(instance: RegisteredInstance): RegisteredInstance {
+  return { ...instance, ...(instance.metadata && { metadata: { ...instance.metadata } }) };
 }

@@ -6,13 +6,14 @@
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import { isDate } from '../../../base/core/date.js';
 import { isPlain } from '../../../base/core/is-plain.js';
+import { findJsonChange } from '../../../base/core/json-loss.js';
 
 /** Simulates a reader: sends a value through JSON and `check`. Returns `undefined` if `check` throws. */
 type RoundTrip = (form: unknown) => unknown;
 type Path = readonly string[];
 
 /** Returns a value's JSON, or `undefined` if it has none. */
-export const jsonOf = (value: unknown): string | undefined => tryOrUndefined(() => JSON.stringify(value));
+const jsonOf = (value: unknown): string | undefined => tryOrUndefined(() => JSON.stringify(value));
 
 /**
  * Checks a value, and returns the result with the form to store. That form is the result itself if a second check
@@ -33,6 +34,18 @@ export function checkForStorage<Value>(
   if (isStable === true || read(JSON.parse(inputJson)) === undefined) return { checked, stored: checked };
   const completed = tryOrUndefined(() => addGeneratedDefaults(JSON.parse(inputJson), checked, read));
   return { checked, stored: (completed ?? JSON.parse(inputJson)) as Value };
+}
+
+/**
+ * Whether `check` gives readers the writer's result, although they get the stored form as JSON.
+ *
+ * @throws whatever `check` throws for that JSON, so that settings which nobody could read are refused
+ */
+export function isRestored(stored: unknown, checked: unknown, check: (value: unknown) => unknown): boolean {
+  const json = jsonOf(stored);
+  if (json === undefined || findJsonChange(stored, true) === undefined) return true;
+  const read = check(JSON.parse(json));
+  return tryOrUndefined(() => isSame(read, checked)) === true;
 }
 
 function isContainer(value: unknown): value is Record<string, unknown> {

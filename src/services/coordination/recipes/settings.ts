@@ -1,3 +1,4 @@
+import { copyData } from '../../../base/core/copy-data.js';
 import { isTemporary } from '../../../base/core/error-meaning.js';
 import { ClosedError, InvalidOptionError, MalformedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
@@ -12,7 +13,7 @@ import type { Entry } from '../entry.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';
 import { signalOf } from '../waits.js';
 import { parseObject, toJson, type JsonOwner } from './json.js';
-import { checkForStorage, jsonOf } from './settings-form.js';
+import { checkForStorage, isRestored } from './settings-form.js';
 import { stoppable } from './stoppable.js';
 
 /** One version of the settings. */
@@ -86,7 +87,6 @@ export class Settings<Value> {
   readonly #key: string;
   readonly #initialVersion: SettingsVersion<Value>;
   readonly #initial: Value;
-  readonly #initialJson: string | undefined;
   readonly #hasCheck: boolean;
   readonly #check: (value: unknown) => Value;
   readonly #historyLimit: number;
@@ -107,11 +107,10 @@ export class Settings<Value> {
     this.#owner = { what: `the settings ${name}`, log: options.log ?? logOf(store) };
     this.#prefix = `settings/${checkName(name)}/`;
     this.#key = `${this.#prefix}current`;
-    this.#initial = options.initial;
-    this.#initialJson = jsonOf(options.initial);
+    this.#initial = copyData(options.initial);
     this.#hasCheck = options.check !== undefined;
     this.#check = options.check ?? ((value) => value as Value);
-    this.#initialVersion = { version: 0, value: this.#check(options.initial), changedAt: 0, note: '' };
+    this.#initialVersion = { version: 0, value: this.#check(copyData(options.initial)), changedAt: 0, note: '' };
     this.#historyLimit = checkNumber('historyLimit', historyLimit, { min: 0, max: 1000 });
     this.#cacheAfterMs = checkNumber('cacheAfterMs', cacheAfterMs, { min: 0, integer: false });
     this.#report = createStoreReporter(store, options, 'settings could not be read or cached');
@@ -137,7 +136,7 @@ export class Settings<Value> {
       const cached = entry === undefined ? await this.#fromCache() : null;
       if (cached !== null) return cached;
       const found = await request;
-      return found === null ? this.#initialVersion : await this.#parseOrFallBack(found.text);
+      return found === null ? copyData(this.#initialVersion) : await this.#parseOrFallBack(found.text);
     } finally {
       unlink();
       if (this.#lastSeen.hasCache) controller.abort(new ClosedError('the read of the settings'));
@@ -200,8 +199,9 @@ export class Settings<Value> {
    */
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_OPTION_KEYS, this.#owner);
-    const { checked, stored } = checkForStorage(value, this.#check);
-    const copy = JSON.parse(toJson('value', stored, this.#owner)) as Value;
+    const { checked, stored } = checkForStorage(copyData(value), this.#check);
+    const isTyped = !this.#hasCheck || !isRestored(stored, checked, this.#check);
+    const copy = JSON.parse(toJson('value', stored, this.#owner, isTyped)) as Value;
     return { ...(await holdProcessUntil(this.#store.clock, this.#set(copy, options, { signal }))), value: checked };
   }
 
@@ -273,17 +273,11 @@ export class Settings<Value> {
     checkNumber('version', version, { min: 0 });
     const { signal } = checkOptionKeys('rollback', checkOptions('options', options), SET_OPTION_KEYS, this.#owner);
     const setOptions = { note: `rollback to version ${version}`, ...pickOptions(options, SET_OPTION_KEYS) };
-    if (version === 0) return this.set(this.#originalInitial(), setOptions);
+    if (version === 0) return this.set(this.#initial, setOptions);
     // Store the old value unchanged, since `check` may strip the fields of a newer release.
     const stored = await this.#readOldValue(version, { signal });
     const value = this.#check(structuredClone(stored));
     return { ...(await holdProcessUntil(this.#store.clock, this.#set(stored, setOptions, { signal }))), value };
-  }
-
-  /** The option `initial` as it was given. A caller of `get` may have changed that object since. */
-  #originalInitial(): Value {
-    const json = this.#initialJson;
-    return json === undefined || json === jsonOf(this.#initial) ? this.#initial : (JSON.parse(json) as Value);
   }
 
   /** Reads the unvalidated value of an earlier version. */
@@ -335,7 +329,7 @@ export class Settings<Value> {
   ): Promise<SettingsVersion<Value> | null> {
     if (event.type === 'delete') return null;
     const entry = event.type === 'put' ? event.entry : event.entries[0];
-    if (entry === undefined) return last ?? this.#initialVersion;
+    if (entry === undefined) return last ?? copyData(this.#initialVersion);
     if (last === null) return this.#parseOrFallBack(entry.text);
     try {
       return this.#parseAndCache(entry.text);

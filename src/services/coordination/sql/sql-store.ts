@@ -78,7 +78,7 @@ export function sqlStoreOn(
     ...(callTimeoutMs !== undefined && { callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 }) }),
   });
   return Object.assign(createStore(engine, pickOptions(options, STORE_KEYS)), {
-    schema: engine.access.schema,
+    schema: [...engine.access.schema],
     createTables: () => engine.access.createTables(),
   });
 }

@@ -34,7 +34,7 @@ export class SqlJobs extends Jobs {
 
   /** The statements that create the tables, for your own migrations. */
   get schema(): readonly string[] {
-    return (this.engine as SqlEngine).access.schema;
+    return [...(this.engine as SqlEngine).access.schema];
   }
 
   /** Creates the tables if they are missing. The first call that needs the tables also creates them. */

@@ -1,6 +1,5 @@
 import { withUnknownOutcome } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { warnOfJsonChange } from '../../../base/core/json-loss.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';
 import { backOffMs, checkSignal, KeyedMutex, sleep, withTimeout } from '../../../base/waiting/index.js';
@@ -273,10 +272,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     if (decided === undefined || decided === null)
       throw new InvalidOptionError('the result of decide', decided, 'an event or a list of events, or [] for none');
     const list = (Array.isArray(decided) ? decided : [decided]) as readonly unknown[];
-    const records = list.map((data) => toNewRecord({ data }, () => link.newId()));
-    // Warn about values that JSON changes, such as a `Date` that becomes a string, unless a schema may convert them
-    // back.
-    if (!this.#schema) warnOfJsonChange(`an event of the stream ${this.#log.name}`, list, link.reporting);
+    const records = list.map((data) => toNewRecord({ data }, () => link.newId(), this.#stream.parts.format));
     if (records.length === 0) return resultOf(current, [], { isRepeat: false });
     const parseEvent = async ({ data }: { readonly data: string }): Promise<Event> =>
       (this.#schema ? await parseData(this.#schema, JSON.parse(data), 'an event') : JSON.parse(data)) as Event;

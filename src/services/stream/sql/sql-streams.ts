@@ -42,7 +42,7 @@ export class SqlStreams extends Streams {
 
   /** The statements that create the tables, for your own migrations. */
   get schema(): readonly string[] {
-    return (this.engine as SqlStreamEngine).access.schema;
+    return [...(this.engine as SqlStreamEngine).access.schema];
   }
 
   /** Creates the tables if they are missing. The first call that needs the tables also creates them. */

@@ -3,6 +3,7 @@
  * crash.
  */
 import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import { copyData } from '../../../base/core/copy-data.js';
 import { decodeBlocks } from '../../../io/driver/blocks.js';
 import { recordChunks } from '../../../io/driver/record-checkpoints.js';
 import {
@@ -46,7 +47,7 @@ export class DecisionTable implements StateMachine<DecisionAnswer> {
 
   /** The commits that not all participants have acknowledged. */
   get unfinished(): readonly DecisionRecord[] {
-    return [...this.#unacknowledgedCommits.values()];
+    return copyData([...this.#unacknowledgedCommits.values()]);
   }
 
   /** Applies commands in order. Unknown commands, such as those from a newer release, change nothing. */

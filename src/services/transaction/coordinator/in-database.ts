@@ -70,7 +70,10 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
   const branch: RecallingBranch<Result> = {
     run,
     recall: async (context) => ((await fence.settle(operation(context, 'run'))) ? [await run(context)] : null),
-    ...(confirm && { confirm: (context) => runFenced(context, 'confirm', (query) => confirm(query)) }),
+    // Nothing reads the result of `confirm`, so it is not stored.
+    ...(confirm && {
+      confirm: (context) => runFenced(context, 'confirm', async (query) => void (await confirm(query))),
+    }),
     ...(cancel && {
       cancel: (context) =>
         handlerTransaction(fence.database, async (query) => {

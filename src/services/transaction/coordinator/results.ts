@@ -1,6 +1,6 @@
 /** Encodes the results of sagas and steps, and the values of events, as JSON for the store. */
 import type { Outcome } from '../../../base/core/errors.js';
-import { warnOfJsonChange, warnOfJsonLoss } from '../../../base/core/json-loss.js';
+import { encodeJson } from '../../../base/core/json-loss.js';
 import type { LogOptions } from '../../../base/core/report.js';
 import { FinalError } from '../../../base/waiting/retry-decision.js';
 import { checkJsonWithBigints } from '../../../traffic/rpc/json.js';
@@ -33,18 +33,15 @@ const MAX_RESULT_LENGTH = 1_000_000;
  * @throws as {@link checkResult}
  */
 export function encodeResult(source: string, value: unknown, options: LogOptions): string {
-  const json = checkResult(source, value, 'unknown');
-  warnOfJsonLoss(`the result of ${source}`, value, json, options);
-  warnOfJsonChange(`the result of ${source}`, value, options);
-  return json;
+  const target = { label: `the result of ${source}`, owner: options, isTyped: true };
+  return encodeJson(value, target, () => checkResult(source, value, 'unknown'));
 }
 
 /** Encodes an event's value for storage. @throws QuorateError with code `not-encodable` or `too-large` */
 export function encodeEvent(name: string, value: unknown, options: LogOptions): string {
   checkJsonWithBigints({ value });
-  const json = encode(`the event ${name}`, storedValue(value), MAX_RESULT_LENGTH);
-  warnOfJsonChange(`the event ${name}`, value, options);
-  return json;
+  const target = { label: `the event ${name}`, owner: options, isTyped: true };
+  return encodeJson(value, target, () => encode(target.label, storedValue(value), MAX_RESULT_LENGTH));
 }
 
 /**

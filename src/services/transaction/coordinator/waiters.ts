@@ -85,9 +85,9 @@ export class ResultWaiters {
   /** Resolves or rejects the callers waiting for a transaction, if it has ended. */
   settle({ id, state, output }: Pick<TransactionRecord, 'id' | 'state' | 'output'>): void {
     if (!hasEnded(state)) return;
-    const stored = JSON.parse(output ?? '{}') as StoredResult;
 
     for (const waiter of [...(this.#waiters.get(id) ?? [])]) {
+      const stored = JSON.parse(output ?? '{}') as StoredResult; // each caller gets its own copy
       if (state === 'committed') waiter.resolve(valueOf(stored));
       else waiter.reject(abortError(id, stored, waiter.definition));
     }

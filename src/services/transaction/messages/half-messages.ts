@@ -81,7 +81,7 @@ export class HalfMessages {
 
   /** The statements that create the tables, for your own migrations, in the database of the outbox. */
   get schema(): readonly string[] {
-    return this.#table.schema;
+    return [...this.#table.schema];
   }
 
   /** Creates the tables if they are missing. */
@@ -106,7 +106,7 @@ export class HalfMessages {
     const halfMessage = {
       id,
       key,
-      text: encodeMessageBody(body, this.#reporting),
+      text: encodeMessageBody(body, this.#table.name, this.#reporting),
       due: clock.wall() + this.#checkAfterMs,
     };
     const isNew = await this.#table.retain(halfMessage);

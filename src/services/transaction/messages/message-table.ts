@@ -4,8 +4,8 @@
  */
 import { wallForDueTimes } from '../../../base/clock/due-time.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
-import type { LogOptions } from '../../../base/core/report.js';
+import { encodeJson } from '../../../base/core/json-loss.js';
+import type { WarningOwner } from '../../../base/core/report.js';
 import { autocommitWrite } from '../../../io/sql/autocommit.js';
 import type { Database } from '../../../io/sql/database.js';
 import { classifySqlError, fullReasonOf, hasCode } from '../../../io/sql/errors.js';
@@ -413,10 +413,10 @@ export function toMessage(row: Row): StoredMessage {
 }
 
 /** The JSON of a body. @throws InvalidOptionError; QuorateError with code `too-large` */
-export function encodeMessageBody(body: unknown, owner?: LogOptions): string {
-  const text = JSON.stringify(body) as string | undefined;
+export function encodeMessageBody(body: unknown, place: string, owner: WarningOwner): string {
+  const target = { label: `the body of a message in ${place}`, owner, isTyped: true };
+  const text = encodeJson<string | undefined>(body, target, JSON.stringify);
   if (text === undefined) throw new InvalidOptionError('body', body, 'data that JSON can hold');
-  warnOfJsonLoss('the body of a message', body, text, owner);
   if (text.length <= MAX_TEXT_LENGTH) return text;
   const problem = `the body has ${text.length} characters of JSON, but the limit is ${MAX_TEXT_LENGTH}`;
   throw new QuorateError('too-large', `${problem}; store the data elsewhere, and send a reference`);

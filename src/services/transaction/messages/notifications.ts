@@ -133,7 +133,7 @@ export class Notifications {
 
   /** The statements that create the tables, for your own migrations. */
   get schema(): readonly string[] {
-    return this.#table.schema;
+    return [...this.#table.schema];
   }
 
   /** Creates the tables if they are missing. */
@@ -151,9 +151,11 @@ export class Notifications {
   async add(query: DriverQuery, notice: NewNotice): Promise<string> {
     const { to, about, body, id = randomId() } = checkOptions('notice', notice, 'an object with to, about and body');
     if (typeof to !== 'string' || to === '') throw new InvalidOptionError('to', to, 'a string, such as a URL');
-    encodeMessageBody(body);
+    const { name, database } = this.#table;
+    encodeMessageBody(body, name, database.warnOnce); // refuses a body that would be left out
+    const text = encodeMessageBody({ to, body }, name, database.warnOnce);
     const due = this.#table.now();
-    if (await this.#table.insert(query, { id, key: about, text: encodeMessageBody({ to, body }), due })) return id;
+    if (await this.#table.insert(query, { id, key: about, text, due })) return id;
     const stored = await this.#table.textOf(query, id);
     if (stored !== undefined && (JSON.parse(stored) as NewNotice).to !== to) {
       const problem = `${this.#table.name} has a notification with the same id for another receiver`;
@@ -178,7 +180,7 @@ export class Notifications {
     const { clock } = this.#table.database;
     const reportPostponed = failureReporter(this.#table, options, 'is sent again later');
     const reportGivenUp = failureReporter(this.#table, options, 'is given up');
-    const retries = { ...BACK_OFF, pausesMs, maxAttempts: pausesMs.length + 1, retriesFinal: true };
+    const retries = { ...BACK_OFF, pausesMs: [...pausesMs], maxAttempts: pausesMs.length + 1, retriesFinal: true };
     const warnOnce = createWarnOnce(options);
     const work: RelayWork = {
       send: async (message, signal) => {

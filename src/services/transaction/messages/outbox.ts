@@ -129,7 +129,7 @@ export class Outbox {
 
   /** The statements that create the tables, for your own migrations. */
   get schema(): readonly string[] {
-    return this.#table.schema;
+    return [...this.#table.schema];
   }
 
   /** Creates the tables if they are missing. */
@@ -147,7 +147,7 @@ export class Outbox {
    */
   async add(query: DriverQuery, message: OutboxMessage): Promise<string> {
     const { key, body, id = randomId() } = checkOptions('message', message, 'an object with key and body');
-    const text = encodeMessageBody(body);
+    const text = encodeMessageBody(body, this.#table.name, this.database.warnOnce);
     const traceContext: TracedMessage = { id, name: this.#table.name };
     await trace(traced.outbox, traceContext, () =>
       this.#table.insert(query, { id, key, text, traceparent: traceContext.traceparent }),

@@ -2,6 +2,7 @@ import { Buffer } from 'node:buffer';
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { warnOnce } from '../../../base/core/report.js';
 import { systemClock } from '../../../base/core/system.js';
 import {
   backOffMs,
@@ -236,7 +237,7 @@ class ConfirmChannel {
     const headers = { [KEY_HEADER]: key, ...(traceparent !== undefined && { traceparent }) };
     const messageId = checkAmqpName('id', id);
     const properties = { messageId, headers, contentType: 'application/json', persistent: true, mandatory: true };
-    const content = Buffer.from(encodeMessageBody(body));
+    const content = Buffer.from(encodeMessageBody(body, 'RabbitMQ', warnOnce));
     const sent = { id, isReturned: false };
     this.#unconfirmed.add(sent);
     const refusal = await new Promise((resolve) =>

@@ -339,7 +339,7 @@ export class Agent implements AsyncDisposable {
         leader: program.notice.leader,
         says: program.statusText,
         ends: this.#supervision.exitCountOf(name),
-        lastEnd: program.lastEnd,
+        lastEnd: program.lastEnd && { ...program.lastEnd },
         run: program.run?.directory ?? null,
       };
     });

@@ -3,6 +3,7 @@
  * run on which hosts), publish this host's status, download missing versions, and campaign for the role of controller,
  * which drives rollouts.
  */
+import { copyData } from '../../../base/core/copy-data.js';
 import { ClosedError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type Report } from '../../../base/core/report.js';
@@ -105,7 +106,7 @@ export class FleetMember implements AsyncDisposable {
 
   /** Returns the status of the fleet, as this host knows it. */
   status(): (FleetStatus & { readonly problem: string | null }) | null {
-    return this.#view && { ...toFleetStatus(this.#view), problem: this.#problem };
+    return this.#view && { ...copyData(toFleetStatus(this.#view)), problem: this.#problem };
   }
 
   /** Repeats an action with backoff until the member is closed. */

@@ -100,12 +100,9 @@ export class Fleet {
       for (const host of hosts as readonly string[]) checkName(`programs.${program}.hosts`, host);
     }
     if (version !== undefined) checkVersion(version);
+    const text = JSON.stringify({ programs, version });
     await this.#recordOldPlan(options);
-    await this.#store.put(
-      `${this.#prefix}plan`,
-      JSON.stringify({ programs, version }),
-      checkCall(options, this.#warnOnce),
-    );
+    await this.#store.put(`${this.#prefix}plan`, text, checkCall(options, this.#warnOnce));
   }
 
   /**

@@ -177,7 +177,8 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   }
 
   stateOf(node: string): NodeState | undefined {
-    return this.#groupOf.get(node)?.stateOf(node);
+    const server = this.#groupOf.get(node)?.stateOf(node);
+    return server && { weight: server.weight, available: server.available };
   }
 
   /** The balancers that this layer wraps directly, for `walkLayers`. @internal */

@@ -148,7 +148,8 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   }
 
   stateOf(node: string): NodeState | undefined {
-    return this.#servers.get(node);
+    const server = this.#servers.get(node);
+    return server && { weight: server.weight, available: server.available };
   }
 
   /**

@@ -32,7 +32,7 @@ export class SqlRateLimiter extends SharedRateLimiter {
 
   /** The statements that create the table, for your own migrations. */
   get schema(): readonly string[] {
-    return this.#table.schema;
+    return [...this.#table.schema];
   }
 
   /** Creates the table if it does not exist. */

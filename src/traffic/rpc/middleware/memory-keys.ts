@@ -1,4 +1,5 @@
 import { LinkedMap } from '../../../base/collections/linked-map.js';
+import { isBytes } from '../../../base/core/bytes.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
 import { isPlain } from '../../../base/core/is-plain.js';
@@ -28,11 +29,14 @@ interface KeyEntry {
  * cached list, and copying it for each key would waste memory.
  */
 const MAX_COPIED_FIELDS = 256;
+/** Larger byte arrays are shared with the handler, for the same reason. */
+const MAX_COPIED_BYTES = 4096;
 
 /** Copies the arrays and plain objects of a small output, which the application may change before a retry arrives. */
 function snapshotOf(output: unknown): unknown {
   let fieldsLeft = MAX_COPIED_FIELDS;
   function copy(value: unknown): unknown {
+    if (isBytes(value)) return value.length > MAX_COPIED_BYTES ? value : Uint8Array.prototype.slice.call(value);
     if (fieldsLeft < 0 || typeof value !== 'object' || value === null || 'toJSON' in value) return value;
     if (Array.isArray(value)) return (fieldsLeft -= value.length) < 0 ? value : value.map(copy);
     if (!isPlain(value) || (fieldsLeft -= Object.keys(value).length) < 0) return value;

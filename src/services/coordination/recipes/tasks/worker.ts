@@ -294,9 +294,9 @@ export class TaskWorker {
     const task = new RunningTask(table, rules, claimed, identity, stop);
     let handlerSucceeded = false;
     try {
-      const result = (await this.#runHandler(task)) ?? null;
+      const returned = (await this.#runHandler(task)) ?? null;
       handlerSucceeded = true;
-      toJson('the result', result, table.owner);
+      const result: unknown = JSON.parse(toJson('the result', returned, table.owner));
       const stored = await task.flushCheckpoints();
       if (task.parts !== null) await rules.split(stored, task.parts, workerEnded);
       else await rules.finish(stored, await postponedReminder, result, workerEnded);

@@ -1,0 +1,32 @@
+/** Copies values, so that the library and its caller share no object. */
+import { isDate } from './date.js';
+import { isPlain } from './is-plain.js';
+import { dateAt } from './system.js';
+
+/**
+ * Returns a deep copy of arrays, plain objects, typed arrays, dates, maps and sets, which may be circular. Unlike
+ * `structuredClone`, it keeps functions and instances of other classes as they are, and a `Buffer` stays a `Buffer`.
+ */
+export function copyData<Value>(value: Value): Value {
+  const copies = new Map<object, unknown>();
+  function copy(part: unknown): unknown {
+    if (typeof part !== 'object' || part === null) return part;
+    if (copies.has(part)) return copies.get(part);
+    if (ArrayBuffer.isView(part) && 'slice' in part) return Uint8Array.prototype.slice.call(part);
+    const prototype = Object.getPrototypeOf(part) as object | null;
+    if (isDate(part) && isPlain(prototype!)) return dateAt(Number(part));
+    if (prototype === Set.prototype) return new Set(part as Set<unknown>);
+    if (prototype === Map.prototype) {
+      const map = new Map();
+      copies.set(part, map);
+      for (const [key, item] of part as Map<unknown, unknown>) map.set(key, copy(item));
+      return map;
+    }
+    if (!Array.isArray(part) && !isPlain(part)) return part;
+    const fields = (Array.isArray(part) ? part.slice() : { ...part }) as Record<string, unknown>;
+    copies.set(part, fields);
+    for (const key of Object.keys(fields)) fields[key] = copy(fields[key]);
+    return prototype === null ? Object.setPrototypeOf(fields, null) : fields;
+  }
+  return copy(value) as Value;
+}
