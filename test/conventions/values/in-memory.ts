@@ -1,0 +1,159 @@
+// Rows for the parts that need no engine.
+import { deferred } from '../../../src/base/waiting/index.js';
+import { FleetCache } from '../../../src/entries/cache/fleet.js';
+import { CausalBroadcast } from '../../../src/entries/clock/broadcast.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { Settings, memoryStore } from '../../../src/entries/coordination.js';
+import { openRequests, type StateMachine } from '../../../src/entries/host.js';
+import { openSession, withSessions } from '../../../src/entries/host/sessions.js';
+import { Membership } from '../../../src/entries/membership.js';
+import * as merge from '../../../src/entries/merge.js';
+import { RegisterNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import * as rpc from '../../../src/entries/rpc.js';
+import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
+import { defineState, map, orderedMap, queue } from '../../../src/entries/state.js';
+import { openTestState } from '../../../src/entries/state/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { memoryNodeOptions, noopStateMachine } from '../../replication/log/house-scenes.js';
+import type { Trip, Trips, Value } from './rule.js';
+
+const encodingNetwork = (): MemoryNetwork => new MemoryNetwork({ codec: messagePackCodec() });
+const gpid = { ip: '10.0.0.1', port: 1, startTimeUs: 1, pid: 1 };
+/** The state's types refuse `unknown`. */
+type Stored = { readonly part: string };
+
+const state = defineState(
+  { plain: map<string, Stored>(), ordered: orderedMap<string, Stored>(), line: queue<Stored>() },
+  {
+    put({ plain, ordered, line }, value: Stored) {
+      plain.set('k', value);
+      ordered.set('k', value);
+      line.push(value);
+      return value;
+    },
+  },
+  { get: ({ plain }) => plain.get('k'), getOrdered: ({ ordered }) => ordered.get('k'), all: ({ line }) => [...line] },
+);
+
+const service = rpc.defineService(
+  'values',
+  { get: rpc.method({ output: rpc.type<Value>() }) },
+  { parseOutput: 'server' },
+);
+const receiver = rpc.defineService('values', { put: rpc.method({ input: rpc.type<Value>() }) });
+
+function overTransport({ keep }: Trip, server: rpc.RpcServer): Pick<rpc.RpcClient, 'service'> {
+  const network = encodingNetwork();
+  const client = keep(rpc.rpcClient({ transport: network.transport('client'), servers: ['server'] }));
+  keep(server).listen(network.transport('server')); // closes first, so that it does not wait for a closed client
+  return client;
+}
+
+function overHttp({ keep }: Trip, server: rpc.RpcServer): Pick<rpc.RpcClient, 'service'> {
+  const handler = httpHandler(keep(server));
+  return httpClient({ fetch: (path, init) => handler(new Request(`http://api${path as string}`, init)) });
+}
+
+const rpcTrips = (protocol: string, connect: typeof overHttp): Trips => ({
+  async [`defineService method type implement: an input over ${protocol}`](trip) {
+    const client = connect(trip, rpc.rpcServer({ services: [rpc.implement(receiver, { put: trip.see })] }));
+    await client.service(receiver).put(trip.result());
+  },
+  ...Object.fromEntries(
+    ['memory', 'a store'].map((place) => [
+      `idempotencyKeys: an output over ${protocol}, and its repeat from ${place}`,
+      async (trip: Trip) => {
+        const keys = rpc.idempotencyKeys(
+          place === 'memory' ? {} : { store: trip.keep(memoryStore()), owner: () => 'ann' },
+        );
+        const services = [rpc.implement(service, { get: trip.result })];
+        const { get } = connect(trip, rpc.rpcServer({ services, middleware: [keys], onError() {} })).service(service);
+        const call = () => get(undefined, { metadata: { 'idempotency-key': 'k' } });
+        trip.see(await call());
+        await trip.read(call);
+      },
+    ]),
+  ),
+});
+
+/** The columns that a row leaves out, by title. */
+export const EXCEPT = {
+  // The codec does not know whether a schema restores the value, or whether the peer is written in TypeScript.
+  'defineService method type implement: an input over HTTP': ['Date', 'class instance', 'object with toJSON', 'URL'],
+};
+
+export const inMemoryTrips: Trips = {
+  ...rpcTrips('a transport', overTransport),
+  ...rpcTrips('HTTP', overHttp),
+  async 'messagePackCodec: a value'(trip) {
+    const bytes = await trip.write((value) => messagePackCodec().encode(value));
+    trip.see(messagePackCodec().decode(bytes));
+  },
+  async 'openRequests: a request and its response'(trip) {
+    const network = encodingNetwork();
+    const [a, b] = ['a', 'b'].map((id) => trip.keep(openRequests(network.transport(id).channel('c'))));
+    b!.serve((body) => body);
+    trip.see(await trip.write((value) => a!.request('b', value)));
+  },
+  async 'CausalBroadcast: a value'(trip) {
+    const [network, members, { promise, resolve, reject }] = [encodingNetwork(), ['a', 'b'], deferred<unknown>()];
+    const open = (id: string) => new CausalBroadcast({ transport: network.transport(id), members, onError: reject });
+    const [a, b] = members.map(open).map(trip.keep);
+    b!.on('value', resolve);
+    a!.send(trip.result());
+    trip.see(await promise.catch(String));
+  },
+  async 'Membership: a query and its answer'(trip) {
+    const member = trip.keep(new Membership({ transport: encodingNetwork().transport('a'), gpid }));
+    member.answer('echo', (value) => value);
+    trip.see((await trip.write((value) => member.query('echo', value))).answers.get('a'));
+  },
+  async 'FleetCache: a value, on the owner and on another member'(trip) {
+    const [network, members] = [encodingNetwork(), ['a', 'b']];
+    const open = (id: string) => new FleetCache({ transport: network.transport(id), members, load: trip.result });
+    const caches = members.map(open).map(trip.keep);
+    (await Promise.all(caches.map((cache) => cache.fetch('k')))).forEach(trip.see);
+  },
+  async 'RegisterNode: an argument, the value in a change function, and the result'(trip) {
+    const changes = { set: (_: unknown, next: Value) => next, look: (old: Value) => (trip.see(old), trip.result()) };
+    const node = trip.keep(await RegisterNode.open({ ...memoryNodeOptions('a'), changes }));
+    trip.see(await trip.write((value) => node.change('k', 'set', value)));
+    await node.change('k', 'look');
+    await trip.read(() => node.read('k'));
+  },
+  async 'MergeState register multiRegister map: a value, on the writer and on another replica'(trip) {
+    const shape = {
+      one: merge.register<Value>(),
+      many: merge.multiRegister<Value>(),
+      byKey: merge.map(merge.register<Value>()),
+    };
+    const [a, b] = ['a', 'b'].map((id) => new merge.MergeState(shape, { id }));
+    const { one, many, byKey } = a!.data;
+    await trip.write((value) => [one, many, byKey.get('k')].forEach((register) => register.set(value)));
+    b!.merge(a!.encode());
+    for (const { data } of [a!, b!]) {
+      await trip.read(() => data.one.get());
+      await trip.read(() => data.many.get()[0]);
+      await trip.read(() => data.byKey.get('k').get());
+    }
+  },
+  async 'defineState map orderedMap queue openTestState: an argument, a result and a stored value'(trip) {
+    await using member = await openTestState(state);
+    trip.see(await trip.write((value) => member.state.put(value as Stored)));
+    await trip.read(() => member.state.get());
+    await trip.read(() => member.state.getOrdered());
+    await trip.read(async () => (await member.state.all())[0]);
+  },
+  async 'withSessions openSession: a result, for a client on the node'(trip) {
+    const machine: StateMachine<Value> = { ...noopStateMachine, apply: (all) => all.map(trip.result) };
+    await using node = await RaftNode.open({ ...memoryNodeOptions('a'), stateMachine: withSessions(machine) });
+    await node.ready();
+    await using session = await openSession(node);
+    trip.see(await session.propose(Uint8Array.of(1)));
+  },
+  async 'Settings: the initial value, before the first write'(trip) {
+    const settings = await trip.write((initial) => new Settings(trip.keep(memoryStore()), 's', { initial }));
+    await trip.read(async () => (await settings.get()).value);
+  },
+};
