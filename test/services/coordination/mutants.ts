@@ -353,7 +353,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'a watch reverts to the initial settings when the store loses its data',
     suite: 'test/services/coordination/recipes/settings.test.ts',
     file: 'services/coordination/recipes/settings.ts',
-    find: 'return last ?? this.#initialVersion;',
+    find: 'return last ?? copyData(this.#initialVersion);',
     replace: 'return this.#initialVersion;',
   },
   {
@@ -473,8 +473,8 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'a checkpoint has changes that were made after the call',
     suite: 'test/services/coordination/recipes/tasks-attempts.test.ts',
     file: 'services/coordination/recipes/tasks/task.ts',
-    find: "JSON.parse(toJson('checkpoint', value, this.#table.owner));",
-    replace: "(toJson('checkpoint', value, this.#table.owner), value);",
+    find: "JSON.parse(toJson('checkpoint',",
+    replace: "((_: string) => value)(toJson('checkpoint',",
   },
   {
     name: 'a new leader with the same name is not reported',
