@@ -9,8 +9,6 @@ import { CONNECTION_LOST, failedBeforeSending, refersToServer, type PlatformErro
 import { hasUnknownMark, isDefiniteRefusal } from './outcome.js';
 import { causesOf, isResourceExhausted } from './reason.js';
 
-export { withUnknownOutcome } from './outcome.js';
-
 /** Limits the recursion, since an error may contain itself. */
 const MAX_DEPTH = 4;
 

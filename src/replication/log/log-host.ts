@@ -452,7 +452,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       appliedIndex: this.log.index,
       lastSnapshot: this.snapshots.last,
       snapshotFailure: this.snapshots.failure,
-      limits: this.#limits,
+      limits: { ...this.#limits },
       queues: { proposals: this.log.proposals.size, reads: this.log.reads.size, ...queues },
     };
   }

@@ -3,10 +3,10 @@
  * proposer's optional `news` signal ends a backoff early, for example after an election.
  */
 import type { Cancel, Clock } from '../../base/core/clock.js';
-import { isTemporary, withUnknownOutcome } from '../../base/core/error-meaning.js';
+import { isTemporary } from '../../base/core/error-meaning.js';
 import { isQuorateError, TimeoutError, type Outcome, type QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { isDefiniteRefusal } from '../../base/core/outcome.js';
+import { isDefiniteRefusal, withUnknownOutcome } from '../../base/core/outcome.js';
 import { causesOf } from '../../base/core/reason.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import { backOffMs, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';

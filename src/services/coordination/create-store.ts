@@ -16,7 +16,7 @@ import {
   WATCH_FAILED,
   type StoreOptions,
 } from './background.js';
-import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions } from './checks.js';
+import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions, copyValue } from './checks.js';
 import { beginDrain, closingOf, drainStore, holdersOf, needsDrain } from './drain.js';
 import type { StoreEngine } from './engine.js';
 import type { Entry } from './entry.js';
@@ -165,7 +165,7 @@ class EngineStore implements CoordinationStore {
         checkOptionKeys('put', options, 'ifRevision guard session signal', logOptionsOf(this)),
       );
       const { ifRevision, guard, session } = checkWriteOptions(this, options);
-      const written = this.#engine.put(key, value, { ifRevision, guard, session: session?.id }, signal);
+      const written = this.#engine.put(key, copyValue(value), { ifRevision, guard, session: session?.id }, signal);
       return session === undefined
         ? written
         : written.catch((error: unknown) => Promise.reject(handleWriteError(error, session)));
@@ -222,7 +222,7 @@ class EngineStore implements CoordinationStore {
     checkValue(this, value);
     session?.requireValid();
     try {
-      return await this.#engine.enqueue(prefix, name, value, session?.id, signal);
+      return await this.#engine.enqueue(prefix, name, copyValue(value), session?.id, signal);
     } catch (error) {
       throw handleWriteError(error, session);
     }

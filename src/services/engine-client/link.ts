@@ -4,7 +4,8 @@
  */
 import type { Clock } from '../../base/core/clock.js';
 import { sharedWeakMap } from '../../base/core/copies.js';
-import { isTemporary, meaningOf, withUnknownOutcome } from '../../base/core/error-meaning.js';
+import { isTemporary, meaningOf } from '../../base/core/error-meaning.js';
+import { withUnknownOutcome } from '../../base/core/outcome.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, pickOptions } from '../../base/core/options.js';
 import {

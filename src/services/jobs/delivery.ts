@@ -1,5 +1,5 @@
 /** Sends batched `add` requests to the job engine, and hands each caller its own result or error. */
-import { withUnknownOutcome } from '../../base/core/error-meaning.js';
+import { withUnknownOutcome } from '../../base/core/outcome.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { Deferred } from '../../base/waiting/index.js';
 import { shareRequest } from '../engine-client/send-buffer.js';

@@ -1,3 +1,4 @@
+import { checkBytes, copyBytes } from '../../base/core/bytes.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
@@ -212,9 +213,11 @@ export class AsyncPrimaryBackupNode<Result = unknown>
    * than `maxUncommittedBytes` behind.
    */
   async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
+    // The inner node copies the command at once, but a call waits for a rollback first.
+    const bytes = this.#rollback === null ? command : copyBytes(checkBytes('command', command));
     return await this.#call(
       options,
-      (node) => node.propose(command, options),
+      (node) => node.propose(bytes, options),
       () => Promise.reject(proposalLostError()),
     );
   }

@@ -3,7 +3,8 @@
  * them. A call's `expected` is the version that its key must have, for optimistic concurrency.
  */
 import { sharedWeakSet } from '../../base/core/copies.js';
-import { meaningOf, withUnknownOutcome } from '../../base/core/error-meaning.js';
+import { meaningOf } from '../../base/core/error-meaning.js';
+import { withUnknownOutcome } from '../../base/core/outcome.js';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { deferred, unlessAborted, withTimeout, type Deferred } from '../../base/waiting/index.js';
 import type { DriverQuery } from '../../io/sql/query.js';

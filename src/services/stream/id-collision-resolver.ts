@@ -1,5 +1,5 @@
 /** Handles a user-chosen record id that another key has already used, in an append with an `expected` version. */
-import { withUnknownOutcome } from '../../base/core/error-meaning.js';
+import { withUnknownOutcome } from '../../base/core/outcome.js';
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { hashKey128 } from '../../base/hashing/key.js';
 import { shortKey } from './bytes.js';

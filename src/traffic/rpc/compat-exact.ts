@@ -8,7 +8,7 @@ import { isDate } from '../../base/core/date.js';
 import { isMap, isSet } from '../../base/core/realms.js';
 import { describeIssues, type SchemaResult } from '../../base/core/standard-schema.js';
 import { andThen, isUnchecked, NO_OUTPUT, validate, type AnySchema } from './contract.js';
-import { typeOf } from './json.js';
+import { typeOf } from '../../base/core/json-loss.js';
 
 type Fields = Record<string, unknown>;
 

@@ -151,5 +151,3 @@ function problemOfObject(value: object, original: unknown): string | undefined {
     /^(Object|Boolean|String)$/.test(type) || (!/^(Error|Map|Set)$/.test(type) && Object.keys(value).length > 0);
   return isLossless ? undefined : `is of type ${type}, which JSON cannot hold; send an array or a plain object`;
 }
-
-export { typeOf };

@@ -271,7 +271,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     const { status } = this.#driver;
     return {
       id: this.#options.transport.id,
-      peers: this.#members.peers,
+      peers: [...this.#members.peers],
       entries: this.#store.size,
       droppedTransfers: this.#droppedTransfers,
       ...status,

@@ -205,7 +205,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     checkBytes('value', value);
     const maxBytes = maxPayloadBytes(this.#options.channel);
     if (value.length > maxBytes) throw tooLargeError(value.length, maxBytes);
-    if (this.#chosen !== null) return this.#chosen;
+    if (this.#chosen !== null) return copyBytes(this.#chosen);
     if (this.#deniedBy !== null) throw this.#journalLostError(this.#deniedBy, 'failed');
     const begin = (call: OpenCall<Uint8Array>): void => {
       this.#proposals.add(++this.#lastCallId, call);
@@ -218,7 +218,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   async learn(options?: CallOptions): Promise<Uint8Array> {
     checkCallOptions('learn', options, 'signal', this.#options);
     this.#checkCall();
-    return this.#chosen ?? this.#awaitValue(options);
+    return this.#chosen ? copyBytes(this.#chosen) : this.#awaitValue(options);
   }
 
   async #awaitValue(options?: CallOptions): Promise<Uint8Array> {
@@ -235,13 +235,14 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   status(): PaxosNodeStatus {
     const { acceptor, admitted } = this.#state;
     const { id, members } = this.#options.paxos;
+    const accepted = acceptor.accepted?.ballot ?? null;
     return {
       id,
-      members,
-      chosen: this.#chosen,
+      members: [...members],
+      chosen: this.#chosen && copyBytes(this.#chosen),
       admitted,
-      promised: acceptor.promised,
-      accepted: acceptor.accepted?.ballot ?? null,
+      promised: acceptor.promised && { ...acceptor.promised },
+      accepted: accepted && { ...accepted },
       pendingCalls: this.#pendingCalls,
       ...this.#driver.status,
     };
@@ -305,8 +306,8 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     if (this.#chosen !== null) return; // the machine repeats the output for each late proposal
     const value = copyBytes(output.value);
     this.#chosen = value;
-    for (const call of [...this.#proposals.takeAll(), ...this.#learners]) call.resolve(value);
-    callListeners(() => this.emit('chosen', value));
+    for (const call of [...this.#proposals.takeAll(), ...this.#learners]) call.resolve(copyBytes(value));
+    callListeners(() => this.emit('chosen', copyBytes(value)));
   }
 
   #handleDenied(by: NodeId): void {

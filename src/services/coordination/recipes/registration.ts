@@ -19,7 +19,7 @@ import { closingOf } from '../drain.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
 import { backgroundRetryOptions, retryCall, retryWhenLost } from '../waits.js';
-import { checkOwnInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
+import { checkOwnInstance, copyInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 
 /** Options of {@link Registration.open}. */
 interface RegistrationOptions extends LogOptions {
@@ -78,7 +78,7 @@ export class Registration implements AsyncDisposable {
 
   /** The instance as other processes see it. */
   get instance(): RegisteredInstance {
-    return this.#instance;
+    return copyInstance(this.#instance);
   }
 
   /** Whether the instance is in the store now, as far as this process knows. */

@@ -3,7 +3,8 @@
  * and avoids log writes where it can.
  */
 import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meaning.js';
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { systemRandom } from '../../../base/core/system.js';
 import { backOffMs, sleepInBackground, soon } from '../../../base/waiting/index.js';

@@ -88,7 +88,7 @@ export class QueueSchedules {
       const message = `runBy: 'workers' needs an engine with dueSchedules, which ${engine.name} lacks; leave runBy out`;
       throw new QuorateError('not-supported', message);
     }
-    await createDraft(this.#link, this.#rules, definition.input, {}).check();
+    await createDraft(this.#link, this.#rules, options.input, {}).check();
     return asOneCall(signal, async (write) => {
       const now = await write(this.#store(name, definition, signal));
       evictOldest(this.#shared.definedChecksums.set(name, checksumOf(definition)), MAX_POLLED);

@@ -1,5 +1,6 @@
 import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meaning.js';
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { backOffUntilWoken, retryTemporary, writeObserved } from '../../../base/waiting/index.js';

@@ -1,4 +1,4 @@
-import { withUnknownOutcome } from '../../../base/core/error-meaning.js';
+import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { StandardSchema } from '../../../base/core/standard-schema.js';

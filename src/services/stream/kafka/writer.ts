@@ -1,4 +1,5 @@
-import { isTemporary, withUnknownOutcome } from '../../../base/core/error-meaning.js';
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { KeyedMutex } from '../../../base/waiting/index.js';
 import { unavailableError } from '../../../io/client/errors.js';

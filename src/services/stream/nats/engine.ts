@@ -1,6 +1,6 @@
 import { evictOldest } from '../../../base/collections/evict.js';
 import type { Cancel } from '../../../base/core/clock.js';
-import { withUnknownOutcome } from '../../../base/core/error-meaning.js';
+import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { isJetStreamError } from '../../coordination/nats/errors.js';

@@ -1,3 +1,4 @@
+import { copyData } from '../../../base/core/copy-data.js';
 import { ClosedError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
@@ -220,7 +221,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
 
   /** Returns the last thousand transactions that operators settled by hand on this node, oldest first. */
   settlements(): readonly Settlement[] {
-    return this.#journal.settlements.all;
+    return copyData(this.#journal.settlements.all);
   }
 
   /** Returns the node's current status. */
@@ -229,7 +230,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     return {
       id: transport.id,
       ...protocol.status(this.#state),
-      stuck: this.#resource.stuck,
+      stuck: copyData(this.#resource.stuck),
       pendingCalls: this.#calls.size,
       ...this.#driver.status,
     };

@@ -316,7 +316,7 @@ export class Coordinator implements AsyncDisposable {
   /** Returns the coordinator's current status. */
   status(): CoordinatorStatus {
     const [running, waiting] = [this.#runs.size, this.#waiters.size];
-    return { running, waiting, missing: this.#housekeeping.missingSagas, storeProblem: this.#storeProblem };
+    return { running, waiting, missing: [...this.#housekeeping.missingSagas], storeProblem: this.#storeProblem };
   }
 
   /**

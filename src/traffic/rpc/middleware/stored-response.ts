@@ -10,7 +10,7 @@ import type { Outcome, QuorateError } from '../../../base/core/errors.js';
 import { markRefusal, refusalField } from '../../../base/core/outcome.js';
 import { dateAt } from '../../../base/core/system.js';
 import { RequestError } from '../../../io/requests/request.js';
-import { typeOf } from '../json.js';
+import { typeOf } from '../../../base/core/json-loss.js';
 
 /** A response in a form that MessagePack can hold, whatever codec the call or its retry uses. */
 export type StoredResponse =

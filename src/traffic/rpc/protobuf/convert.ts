@@ -6,7 +6,7 @@ import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';
 import { wellFormed } from '../../../base/core/key.js';
 import { isMap } from '../../../base/core/realms.js';
-import { typeOf } from '../json.js';
+import { typeOf } from '../../../base/core/json-loss.js';
 import type { FieldInfo } from './layout.js';
 import type { MessageValues } from './read.js';
 import { wellKnownName, type MessageType } from './reflected.js';

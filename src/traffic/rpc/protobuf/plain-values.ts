@@ -4,7 +4,7 @@
  */
 import { isBytes } from '../../../base/core/bytes.js';
 import { isPlain } from '../../../base/core/is-plain.js';
-import { typeOf } from '../json.js';
+import { typeOf } from '../../../base/core/json-loss.js';
 import { layoutOf } from './layout.js';
 import type { MessageValues } from './read.js';
 import { nameOf, type MessageType } from './reflected.js';

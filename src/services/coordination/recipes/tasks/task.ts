@@ -135,7 +135,7 @@ export class RunningTask implements Task {
 
   async checkpoint(value: unknown): Promise<void> {
     // Copy the value now, because the handler may change it before the write starts.
-    const checkpoint: unknown = JSON.parse(toJson('checkpoint', value, this.#table.owner));
+    const checkpoint: unknown = JSON.parse(toJson('checkpoint', value, this.#table.owner, false));
     const writing = this.#lastWrite.then(() => this.#write(checkpoint));
     this.#lastWrite = writing.catch(() => {});
     await writing;
@@ -174,7 +174,9 @@ export class RunningTask implements Task {
   }
 
   async split(partInputs: Iterable<unknown>): Promise<void> {
-    const inputs = checkList('inputs', partInputs, 'inputs of parts');
+    const inputs = checkList('inputs', partInputs, 'inputs of parts').map((input, part): unknown =>
+      JSON.parse(toJson(`inputs[${part}]`, input, this.#table.owner)),
+    );
     checkNumber('inputs.length', inputs.length, { min: 0, max: MAX_PARTS });
     if (this.#storedTask.record.parts !== undefined) {
       throw new QuorateError(
@@ -198,7 +200,6 @@ export class RunningTask implements Task {
   }
 
   #partOf(input: unknown, part: number, due: number): TaskRecord {
-    toJson(`inputs[${part}]`, input, this.#table.owner);
     const { id, run } = this.#storedTask.record;
     return { id: partId(id, part), state: 'waiting', due, input, attempts: 0, parent: { id, part, run } };
   }
