@@ -26,12 +26,16 @@ interface Change {
  */
 export function encodeJson<Text>(value: unknown, target: JsonTarget, stringify: (value: unknown) => Text): Text {
   const text = stringify(value);
-  const change = findJsonChange(value, target.isTyped);
-  if (change === undefined) return text;
-  const { label, owner } = target;
+  warnOfJsonChange(value, target);
+  return text;
+}
+
+/** The second half of {@link encodeJson}, for a value that was encoded elsewhere. */
+export function warnOfJsonChange(value: unknown, { label, owner, isTyped }: JsonTarget): void {
+  const change = findJsonChange(value, isTyped);
+  if (change === undefined) return;
   const where = change.path === '' ? '' : ` (at ${change.path.replace(/^\./, '')})`;
   warnerOf(owner)(label, 'not-encodable', () => `${label} has ${change.problem}${where}; convert it to plain data`);
-  return text;
 }
 
 /** Finds the first part that JSON changes. The value must not be circular. See {@link JsonTarget.isTyped}. */

@@ -141,6 +141,11 @@ export const NO_OUTPUT: StandardSchema = /* @__PURE__ */ shared<StandardSchema>(
   /* @__PURE__ */ Object.create(UNCHECKED) as StandardSchema,
 );
 
+/** Whether a schema is a {@link type}, which promises a type but does nothing to a value. */
+export function isBareType(schema: AnySchema): boolean {
+  return schema === UNCHECKED;
+}
+
 /** Whether a schema checks nothing. */
 export function isUnchecked(schema: AnySchema): boolean {
   return schema === UNCHECKED || schema === NO_INPUT || schema === NO_OUTPUT;

@@ -9,6 +9,7 @@ import type { ArrivedCall, Deliver, ServedStreams } from './call-context.js';
 import { decodeValue, encodeMessage, type MethodCodecs } from './codecs.js';
 import { streamsOutput, type StreamKind } from './contract.js';
 import { notEncodable } from './errors.js';
+import { isPlainJson } from './json.js';
 import { buffersFullError, InputQuota, type MessageMemory } from './memory.js';
 import type { MessageReader } from './message-reader.js';
 import { warnOfDropped, type AnswerMetadata, type Metadata } from './metadata.js';
@@ -238,6 +239,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   #sendItem(item: unknown, hasWaited = false): Promise<void> {
     const { sending } = this.#resources.memory;
     const bytes = this.encode(item);
+    if (isPlainJson(this.codecs.output)) this.server.checkJsonOutput(this.path, item);
     this.sendHeaders();
     if (!hasWaited && bytes.length <= SMALL_BYTES) return this.writeSmall(bytes);
     const waiting = hasWaited ? undefined : sending.reserve(this, bytes.length);
@@ -269,6 +271,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     if (this.endedWith !== undefined) throw context.abandonedError();
     if (streamsOutput(this.kind)) return this.#respond(undefined);
     const bytes = this.encode(output);
+    if (isPlainJson(this.codecs.output)) this.server.checkJsonOutput(this.path, output);
     if (bytes.length <= SMALL_BYTES || this.#resources.memory.sending.mayExceed(this)) return this.#respond(bytes);
     return this.#respondLater(output, bytes.length, crc32(bytes));
   };

@@ -2,8 +2,8 @@ import { NotEncodableError, pathTo } from '../../base/codec/encode-error.js';
 import { isBytes } from '../../base/core/bytes.js';
 import type { Codec } from '../../base/core/codec.js';
 import { MalformedError } from '../../base/core/errors.js';
-import { typeOf } from '../../base/core/json-loss.js';
-import { warnOnce } from '../../base/core/report.js';
+import { findJsonChange, typeOf, warnOfJsonChange } from '../../base/core/json-loss.js';
+import { warnOnce, type WarningOwner } from '../../base/core/report.js';
 import { createDecoder, decoder, encoder } from '../../base/core/utf8.js';
 
 /**
@@ -20,6 +20,17 @@ export const json: Codec = {
     }
   },
 };
+
+/**
+ * Warns if JSON has converted a part of a value that no schema restores, such as a `Date` in a `type<T>()`. The codec
+ * itself refuses or reports the values that lose data.
+ *
+ * @param value - a value that has been encoded
+ */
+export function warnOfConversion(value: unknown, label: () => string, owner: WarningOwner): void {
+  if (findJsonChange(value, true) !== undefined && findJsonChange(value, false) === undefined)
+    warnOfJsonChange(value, { label: label(), owner, isTyped: true });
+}
 
 /** Matches JSON strings and numbers. Strings are matched so that digits inside them are skipped. */
 export const JSON_TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
@@ -38,6 +49,11 @@ export const exactJson: Codec = {
     return value;
   },
 };
+
+/** Whether a codec writes JSON without a schema, unlike ProtoJSON. */
+export function isPlainJson(codec: Codec): boolean {
+  return codec === json || codec === exactJson;
+}
 
 /** Converts values to and from JSON-compatible values. */
 export interface JsonMapping {

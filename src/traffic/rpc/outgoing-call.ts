@@ -1,6 +1,9 @@
+import type { Codec } from '../../base/core/codec.js';
 import { InvalidOptionError, TimeoutError } from '../../base/core/errors.js';
+import type { WarningOwner } from '../../base/core/report.js';
 import { checkSignal } from '../../base/waiting/index.js';
-import type { Method, StreamKind } from './contract.js';
+import { isBareType, type Method, type StreamKind } from './contract.js';
+import { isPlainJson, warnOfConversion } from './json.js';
 import { copyMetadata, propagateMetadata, type Metadata } from './metadata.js';
 import type { Call } from './middleware.js';
 import type { CallHead } from './wire.js';
@@ -81,6 +84,8 @@ export class OutgoingCall implements Call {
   reader: ItemReader | undefined = undefined;
   /** Whether streaming has started, so that the call can no longer be retried. @internal */
   isTaken = false;
+  /** Whether the handler gets the caller's type of input, although no schema restores it. @internal */
+  readonly isInputUnchecked: boolean;
 
   /**
    * Creates a call. Its signal is `options.signal` if that is set, and otherwise `options.within.signal`.
@@ -102,10 +107,17 @@ export class OutgoingCall implements Call {
     this.key = key;
     this.onMetadata = options.onMetadata;
     this.idempotent = method.idempotent;
+    this.isInputUnchecked = isBareType(method.input);
     if (within?.metadata !== undefined) propagateMetadata(within.metadata, this.metadata);
     if (this.timeoutMs > 0) return;
     if (Number.isNaN(this.timeoutMs))
       throw new InvalidOptionError('timeoutMs', ownMs, 'a number of milliseconds, or Infinity for no limit');
     throw new TimeoutError(`${service}/${name}`, 0, { outcome: 'failed' });
   }
+}
+
+/** Warns if an input that was encoded as JSON has changed its type. */
+export function checkJsonInput(call: OutgoingCall, codec: Codec, input: unknown, owner: WarningOwner): void {
+  if (call.isInputUnchecked && isPlainJson(codec))
+    warnOfConversion(input, () => `the input of ${call.service}/${call.method}`, owner);
 }

@@ -15,7 +15,7 @@ import { isEqual, valueOf } from './compat-exact.js';
 import { andThen, isUnchecked, NO_OUTPUT, validate, type AnySchema } from './contract.js';
 import { notEncodable } from './errors.js';
 import { wrapOutput, PARSED_KEY, wrapParsed, acceptsWrappers, acceptsParsed } from './exact-wire.js';
-import { exactJson, json } from './json.js';
+import { isPlainJson } from './json.js';
 import { messagePack } from './lone-surrogates.js';
 
 /** Parses a handler's output. May return a promise. @throws TypeError, which callers see as `internal` */
@@ -26,7 +26,7 @@ export function parseOutput(schema: AnySchema, output: unknown): unknown {
 /** Converts a parsed output to the form that its caller reads. May return a promise. @throws RequestError */
 export function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCall): unknown {
   const codec = call.outputCodec ?? messagePack;
-  const isJson = codec === json || codec === exactJson;
+  const isJson = isPlainJson(codec);
   const isSchemaless = isJson || codec === messagePack;
   if (isSchemaless && acceptsParsed(call)) {
     try {

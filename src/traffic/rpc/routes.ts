@@ -14,6 +14,7 @@ import {
   andThen,
   checkedItems,
   checkValue,
+  isBareType,
   isUnchecked,
   NO_INPUT,
   streamsOutput,
@@ -77,6 +78,8 @@ export interface Route {
   readonly method: string;
   readonly stream: StreamKind;
   readonly takesInput: boolean;
+  /** Whether callers get the handler's type of output, although nothing restores the parts that JSON converts. */
+  readonly isOutputUnchecked: boolean;
   /**
    * The input that the handler gets for a request without a body: `undefined` if the service has `exact: true` or
    * `parseOutput: 'server'`, and otherwise `null`.
@@ -112,6 +115,7 @@ export function buildRoutes(
         method: name,
         stream,
         takesInput,
+        isOutputUnchecked: isBareType(method.output) && service.parseOutput !== 'server',
         noInput,
         handler,
         codecs: methodCodecs,

@@ -32,6 +32,7 @@ import {
 import { streamsOutput } from './contract.js';
 import { Endpoint, LEAVING } from './endpoint.js';
 import { errorForCaller, isDependencyError, markIncomingError } from './errors.js';
+import { isPlainJson, warnOfConversion } from './json.js';
 import { compose, isRecorder, type Middleware } from './middleware.js';
 import { OpenCalls } from './open-calls.js';
 import { buildRoutes, type Implementation, type Route } from './routes.js';
@@ -292,8 +293,11 @@ export class RpcServer implements AsyncDisposable {
       const { stream, codecs: all } = this.route(call.path);
       const codecs = all.get(call.type);
       if (codecs === undefined) throw unsupportedTypeError(call.type, all.keys());
-      const deliver: Deliver = (output, ...more) =>
-        endpoint.deliver(streamsOutput(stream) ? output : encodeOutput(codecs.output, output), ...more);
+      const deliver: Deliver = (output, ...more) => {
+        const sent = streamsOutput(stream) ? output : encodeOutput(codecs.output, output);
+        if (isPlainJson(codecs.output)) this.checkJsonOutput(call.path, output);
+        return endpoint.deliver(sent, ...more);
+      };
       return { deliver, input: decodeValue(codecs.input, call.input), streams: accept(codecs), codecs };
     } catch (error) {
       this.recordRefusal(call.path, call, error);
@@ -307,6 +311,12 @@ export class RpcServer implements AsyncDisposable {
     const connected = endpoint.connected();
     for (const id of callers) if (!connected.has(id)) callers.delete(id);
     this.#pruneAt = 2 * callers.size + PRUNE_THRESHOLD;
+  }
+
+  /** Warns if an output or an item that was sent as JSON has changed its type. @internal */
+  checkJsonOutput(path: string, output: unknown): void {
+    if (this.routes.get(path)?.isOutputUnchecked === true)
+      warnOfConversion(output, () => `the output of ${path}`, this.warnOnce);
   }
 
   #deliver(deliver: Deliver, output: unknown, call: ArrivedCall, context: ServedCall): unknown {

@@ -14,6 +14,7 @@ import { Negotiation } from './negotiation.js';
 import { isQueueFull, QueueRetries } from './queue-retries.js';
 import type { ServerAddresses } from './servers.js';
 import { checkSurrogates } from './lone-surrogates.js';
+import { checkJsonInput } from './outgoing-call.js';
 import type { CallBody } from './wire.js';
 
 /** Sends attempts as requests on a transport. */
@@ -61,6 +62,7 @@ export class TransportSender implements AttemptSender {
     const options = { timeoutMs: toWireTimeout(remainingMs), signal };
     const value = streamsInput(stream) ? null : (input ?? null);
     const sent = codecs === undefined ? checkSurrogates(value) : encodeValue(codecs.input, value);
+    if (codecs !== undefined) checkJsonInput(call, codecs.input, value, this.#warnOnce);
     const body: CallBody = [(codecs ?? call).head.with(metadata), sent, options.timeoutMs];
     const response =
       stream === 'none'

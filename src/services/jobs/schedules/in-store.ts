@@ -5,7 +5,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
-import { encodeJson } from '../../../base/core/json-loss.js';
+import { warnOfJsonChange } from '../../../base/core/json-loss.js';
 import { asOneCall, type TrackWrite } from '../../../base/core/outcome.js';
 import { warn } from '../../../base/core/report.js';
 import { systemRandom } from '../../../base/core/system.js';
@@ -72,11 +72,7 @@ export async function openSchedule<Input = undefined>(
   const [{ clock }, key] = [store, keyOf(checkName('the name of the schedule', name))];
   const logging = { log: options.log ?? logOf(store) };
   const checked = checkDefinition(definition, logging);
-  encodeJson(
-    definition.input,
-    { label: `the input of the schedule ${name}`, owner: logging, isTyped: true },
-    JSON.stringify,
-  );
+  warnOfJsonChange(definition.input, { label: `the input of the schedule ${name}`, owner: logging, isTyped: true });
   if (checked.runBy !== undefined)
     throw new InvalidOptionError('runBy', checked.runBy, 'left out, since a store has no workers; use Queue.schedule');
   const runs = new SlotRuns(store, name, checkHandler('handler', handler) as SlotHandler, options);

@@ -4,6 +4,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { withUnknownOutcome } from '../../../base/core/outcome.js';
+import { warnOnce } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import {
   deferred,
@@ -30,7 +31,7 @@ import { json, mappingOf, type JsonMapping } from '../json.js';
 import { formatMetadata } from '../metadata.js';
 import type { Middleware } from '../middleware.js';
 import { Negotiation } from '../negotiation.js';
-import type { OutgoingCall } from '../outgoing-call.js';
+import { checkJsonInput, type OutgoingCall } from '../outgoing-call.js';
 import { serviceClient, type ServiceClient } from '../service-client.js';
 import { sendEach } from '../streams/send-each.js';
 import { BodyWriter } from './bodies.js';
@@ -172,6 +173,7 @@ async function request(input: unknown, exchange: HttpCall): Promise<unknown> {
   const { type, input: inputCodec, output: outputCodec } = negotiated ?? common;
   try {
     const { type: sentType, bytes } = writeValue(input, type, inputCodec);
+    checkJsonInput(call, inputCodec, input, warnOnce);
     const response = await post(exchange, input === undefined ? undefined : bytes, sentType, type);
     const output = await readBytes(response);
     return hasNoValue(response) ? null : decodeOutput(outputCodec, output);
@@ -237,6 +239,7 @@ async function callWithStreams(input: unknown, exchange: HttpCall): Promise<unkn
     : input === undefined
       ? undefined
       : codecs.input.encode(input);
+  if (!sendsItems) checkJsonInput(call, codecs.input, input, warnOnce);
   const response = await post(
     exchange,
     body,
