@@ -60,7 +60,9 @@ quorate cannot see the steps inside your own function. So an error that your fun
 | the function of a lock's \`run\`, a handler of \`openRequests\` | \`unknown\` with the option \`multiStep\`. Otherwise it describes only the function's last call. |
 | any other, such as the task of a \`Retry\` | It describes only the function's last call. |
 
-A \`RequestError\` that your function creates keeps its outcome. Set \`multiStep\` whenever the function has more than one effect:
+A \`RequestError\` or \`FinalError\` that your function creates keeps its outcome, so pass it \`outcome: 'unknown'\` after the first effect. With another retry library, retry only if \`meaningOf(error).outcome\` is \`failed\`.
+
+Set \`multiStep\` whenever the function has more than one effect, including effects outside quorate:
 
 \`\`\`ts
 import { memoryStore, Mutex } from 'quorate/coordination';

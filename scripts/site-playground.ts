@@ -19,7 +19,7 @@ export async function buildPlayground(folder: string): Promise<void> {
     minify: 'terser', // several kilobytes smaller than with esbuild alone
     minifySyntax: true,
     minifyIdentifiers: true,
-    terserOptions: { ecma: 2020, compress: { passes: 2 } },
+    terserOptions: { ecma: 2020, compress: { passes: 2, keep_fargs: false, pure_getters: true } },
     silent: true,
   });
   await build({ entry: [join(SOURCES, 'playground.css')], outDir: folder, config: false, minify: true, silent: true });

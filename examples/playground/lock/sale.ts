@@ -1,5 +1,5 @@
-import { Fence, Mutex, type CoordinationStore, type Grant } from 'quorate/coordination';
 import { openStoreClient, openStoreReplica } from 'quorate/coordination/embedded';
+import { Fence, Mutex, type CoordinationStore, type Grant } from 'quorate/coordination';
 import { pause, seededRandom } from 'quorate/core';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { VirtualClock } from 'quorate/testing';

@@ -41,8 +41,8 @@ export interface RequestsOptions extends LogOptions {
    */
   readonly handler?: RequestHandler;
   /**
-   * Set this if the handler has more than one effect. An error that it only passes on then reaches the requester with
-   * the outcome `unknown`. A `RequestError` that the handler creates keeps its outcome.
+   * Set this on the serving side if the handler has more than one effect. An error that it only passes on then reaches
+   * the requester with the outcome `unknown`. A `RequestError` that the handler creates keeps its outcome.
    *
    * @defaultValue false: an error keeps its outcome, which describes only the handler's last call
    */
