@@ -6,6 +6,7 @@ import {
   Mutex,
   Tasks,
   type CoordinationStore,
+  type Grant,
 } from '../../src/entries/coordination.js';
 import { pause } from '../../src/entries/core.js';
 import { FleetCache } from '../../src/entries/cache/fleet.js';
@@ -63,6 +64,20 @@ describe.each(['store', 'app'] as const)('a closing %s with a running task', (ki
     expect(ended).not.toHaveBeenCalled();
     await clock.run(1000);
     expect([work.mock.calls.length, ended.mock.calls.length, scene.reports]).toEqual([1, 1, []]);
+  });
+
+  it('keeps the leadership after the leader has stopped, until the task that is guarded by it has ended', async () => {
+    let leadership: Grant;
+    const { clock, owner, store, scene } = await openBusy(async (store, { clock }) => {
+      await pause(clock, 3000);
+      written(await store.put('report', 'done', { guard: leadership }));
+    });
+    const written = vi.fn();
+    void new Election(store, 'a').run((grant) => pause(clock, Infinity, (leadership = grant).signal));
+    await clock.run(500);
+    void owner.close();
+    await clock.run(3000);
+    expect([written.mock.calls.length, scene.reports, clock.holds]).toEqual([1, [], 0]);
   });
 
   it('lets the task take a lock and win an election, and does not signal its lock', async () => {

@@ -26,7 +26,8 @@ export function copyData<Value>(value: Value): Value {
     const fields = (Array.isArray(part) ? part.slice() : { ...part }) as Record<string, unknown>;
     copies.set(part, fields);
     for (const key of Object.keys(fields)) fields[key] = copy(fields[key]);
-    return prototype === null ? Object.setPrototypeOf(fields, null) : fields;
+    if (prototype === null) Object.setPrototypeOf(fields, null);
+    return Object.isFrozen(part) ? Object.freeze(fields) : fields;
   }
   return copy(value) as Value;
 }

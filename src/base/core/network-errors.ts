@@ -14,21 +14,15 @@ export interface PlatformError extends Error {
 const NOT_CONNECTED = /^(ECONNREFUSED|ConnectionRefused|ENOTFOUND|EAI_\w+|(UND_ERR_)?CONNECT_TIMEOUT)$/;
 
 /** Codes for a peer certificate that failed verification. OpenSSL's names have no common prefix. */
-const BAD_CERTIFICATE = [
-  /^((ERROR_IN_|ERR_TLS_)?(CERT|CRL)_|UNABLE_TO_(GET|DECRYPT|DECODE|VERIFY)_)/,
-  /^((DEPTH_ZERO_)?SELF_SIGNED_CERT|(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH)$)/,
-];
+const BAD_CERTIFICATE =
+  /^((ERROR_IN_|ERR_TLS_)?(CERT|CRL)_|UNABLE_TO_(GET|DECRYPT|DECODE|VERIFY)_|(DEPTH_ZERO_)?SELF_SIGNED_CERT|(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH)$)/;
 
 /**
  * Codes and messages that occur only during a TLS handshake. "Bad record" errors are excluded: they can occur after the
  * request was sent.
  */
-const BAD_HANDSHAKE = [
-  /handshake|certificate|unknown.ca|unrecognized.name|version|packet.length/i,
-  /(unsupported|no|application).protocol|no.(shared.)?cipher|key.too.small|dh.param|insufficient.security/i,
-];
-
-const matches = (patterns: readonly RegExp[], text: string): boolean => patterns.some((pattern) => pattern.test(text));
+const BAD_HANDSHAKE =
+  /handshake|certificate|unknown.ca|unrecognized.name|version|packet.length|(unsupported|no|application).protocol|no.(shared.)?cipher|key.too.small|dh.param|insufficient.security/i;
 
 /** Codes of a connection that broke or timed out. */
 export const CONNECTION_LOST =
@@ -44,9 +38,9 @@ export function isInterruption(error: PlatformError): boolean {
 /** Whether this error, without its causes, proves that the address lookup, connection or TLS handshake failed. */
 export function failedBeforeSending({ code: rawCode, syscall, message }: PlatformError): boolean {
   const code = String(rawCode);
-  if (syscall === 'connect' || syscall === 'getaddrinfo' || matches(BAD_CERTIFICATE, code)) return true;
-  if (/^ERR_(SSL|TLS)_/.test(code)) return matches(BAD_HANDSHAKE, code);
-  if (code === 'EPROTO') return matches(BAD_HANDSHAKE, message);
+  if (syscall === 'connect' || syscall === 'getaddrinfo' || BAD_CERTIFICATE.test(code)) return true;
+  if (/^ERR_(SSL|TLS)_/.test(code)) return BAD_HANDSHAKE.test(code);
+  if (code === 'EPROTO') return BAD_HANDSHAKE.test(message);
   if (code === 'ECONNRESET') return message.includes('before secure TLS connection');
   if (syscall || /(read|write) E/.test(message)) return false;
   // HTTP clients copy the code and the message, but not `syscall`. An open connection can lose its route too.

@@ -23,9 +23,10 @@ export function checkNumber(name: string, value: unknown, range: NumberRange): n
   const fits = typeof value === 'number' && value >= min && value <= max && (!integer || Number.isInteger(value));
   if (fits) return value;
   const isTooLarge = typeof value === 'number' && value > max;
-  const isUnbounded = max === Number.MAX_VALUE || (max === Number.MAX_SAFE_INTEGER && !isTooLarge);
+  const isFiniteOnly = max === Number.MAX_VALUE;
+  const isUnbounded = isFiniteOnly || (max === Number.MAX_SAFE_INTEGER && !isTooLarge);
   const limit = isUnbounded ? `at least ${min}` : `from ${min} to ${max}`;
-  const numberDescription = max === Number.MAX_VALUE ? 'a finite number' : 'a number';
+  const numberDescription = isFiniteOnly ? 'a finite number' : 'a number';
   throw new InvalidOptionError(name, value, `${integer ? 'a whole number' : numberDescription} ${limit}`);
 }
 

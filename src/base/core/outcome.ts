@@ -3,7 +3,7 @@
  * cannot know that, so each call with several attempts or steps corrects it here. This file does not import the error
  * table, which would add 6 kB to the bundle of each policy.
  */
-import { hasBrand, isQuorateError, RETRY_LATER, type QuorateError } from './errors.js';
+import { hasBrand, isQuorateError, RETRY_LATER, type Outcome, type QuorateError } from './errors.js';
 import { failedBeforeSending } from './network-errors.js';
 import { causesOf, isError } from './reason.js';
 
@@ -48,18 +48,26 @@ function correct<Thrown>(error: Thrown, staysRefusal: boolean): Thrown {
     return error;
   }
   if (error.outcome === 'unknown') return error;
+  const { getPrototypeOf } = Object;
+  const members = error as unknown as Record<string, Partial<CallableFunction> | undefined>;
+  const forwarded: PropertyDescriptorMap = {};
+  // The getters and methods of a user's subclass may read private fields, which only the original has.
+  for (let type: unknown = error; (type = getPrototypeOf(type)) && !Object.hasOwn(type, 'ofQuorate');)
+    for (const key of Object.getOwnPropertyNames(type))
+      if (key !== 'constructor') forwarded[key] = { get: () => members[key]?.bind?.(error) ?? members[key] };
   const copy = Object.defineProperties(new Error('', { cause: error }), {
+    ...forwarded,
     ...Object.getOwnPropertyDescriptors(error),
     stack: { value: error.stack, writable: true }, // V8 ties the original property to its object
     outcome: { value: 'unknown', enumerable: true },
     [CORRECTED]: mark,
   });
-  return Object.setPrototypeOf(copy, Object.getPrototypeOf(error) as object) as Thrown;
+  return Object.setPrototypeOf(copy, getPrototypeOf(error) as object) as Thrown;
 }
 
 /** Whether the last request of a call was refused. Earlier steps of the call may still have had an effect. */
 export function isDefiniteRefusal(error: (QuorateError & { readonly [CORRECTED]?: boolean }) | undefined): boolean {
-  return error?.outcome === 'failed' || error?.[CORRECTED] === true;
+  return error?.outcome === 'failed' || !!error?.[CORRECTED];
 }
 
 /** The first cause that has an outcome of its own: a `QuorateError`, or another error with the mark. */
@@ -113,7 +121,16 @@ export function markRefusal<Received extends QuorateError>(error: Received, isRe
   return isRefusal === true ? Object.defineProperty(error, CORRECTED, { value: true }) : error;
 }
 
-/** The optional field that carries that mark. Older versions ignore it. */
+/**
+ * The outcome of an error in messages and records that only this library reads. Older versions cannot keep a refusal
+ * definite, so they get `failed`, and ignore `afterEffects`.
+ */
+export function outcomeFields(error: QuorateError): { readonly outcome: Outcome; readonly afterEffects?: true } {
+  const { outcome } = error;
+  return outcome === 'unknown' && isDefiniteRefusal(error) ? { outcome: 'failed', afterEffects: true } : { outcome };
+}
+
+/** The optional field that carries that mark over HTTP and gRPC, whose callers may be in any language. */
 export function refusalField(error: QuorateError): { readonly refused?: true } {
   return error.outcome === 'unknown' && isDefiniteRefusal(error) ? { refused: true } : {};
 }

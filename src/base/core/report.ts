@@ -83,7 +83,7 @@ export function reporter<Details extends readonly unknown[] = []>(
 function createThrottle(ms: number): (kind: string, now: number) => boolean {
   const lastAllowedAt = new Map<string, number>();
   return (kind, now) => {
-    if (lastAllowedAt.has(kind) && now - lastAllowedAt.get(kind)! < ms) return false;
+    if (now - (lastAllowedAt.get(kind) ?? -Infinity) < ms) return false;
     lastAllowedAt.delete(kind);
     if (lastAllowedAt.size === MAX_KINDS) lastAllowedAt.delete(lastAllowedAt.keys().next().value!);
     lastAllowedAt.set(kind, now);

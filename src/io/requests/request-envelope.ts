@@ -39,8 +39,8 @@ export interface ErrorEnvelope {
   readonly details?: unknown;
   /** How long to wait before a retry may succeed, in milliseconds. Older versions ignore it. */
   readonly retryAfterMs?: number | undefined;
-  /** `true` if the outcome is `unknown` although the request was refused. Older versions ignore it. */
-  readonly refused?: unknown;
+  /** `true` if earlier steps may have had an effect, although the request was refused. Older versions ignore it. */
+  readonly afterEffects?: unknown;
 }
 
 /** The cluster that a requester calls. Requests and answers carry its id in the field `$clusterId`. */
@@ -81,10 +81,10 @@ export function parseEnvelope(value: unknown): Envelope | null {
     case 'cancel':
       return { type, run, id };
     case 'error': {
-      const { code, message, outcome, details, retryAfterMs, refused } = value as Record<string, unknown>;
+      const { code, message, outcome, details, retryAfterMs, afterEffects } = value as Record<string, unknown>;
       if (typeof code !== 'string' || typeof message !== 'string') return null;
       if (outcome !== 'failed' && outcome !== 'unknown') return null;
-      return { type, run, id, code, message, outcome, details, retryAfterMs: parseWaitMs(retryAfterMs), refused };
+      return { type, run, id, code, message, outcome, details, retryAfterMs: parseWaitMs(retryAfterMs), afterEffects };
     }
     default:
       return null;

@@ -1,6 +1,6 @@
 import { ERRORS } from '../../base/core/error-table.js';
 import { brand, CUSTOM_CODE, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
-import { markCallResult, markRefusal } from '../../base/core/outcome.js';
+import { afterEffects, markCallResult } from '../../base/core/outcome.js';
 import { warnOnce } from '../../base/core/report.js';
 import type { ErrorEnvelope } from './request-envelope.js';
 
@@ -53,7 +53,8 @@ export class RequestError extends QuorateError {
 
 /** The error with which a peer has answered a request. */
 export function errorOfEnvelope(envelope: ErrorEnvelope): RequestError {
-  return markCallResult(markRefusal(new RequestError(envelope.code, envelope.message, envelope), envelope.refused));
+  const error = new RequestError(envelope.code, envelope.message, envelope);
+  return afterEffects(envelope.afterEffects === true, markCallResult(error));
 }
 
 /** Marks an instance of a subclass of `RequestError` that was given no `outcome`. */

@@ -9,7 +9,7 @@ import { retryAfterOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
 import type { DropReason } from '../../base/core/transport.js';
 import { isPromise } from '../../base/core/callback-results.js';
-import { afterUserCode, refusalField } from '../../base/core/outcome.js';
+import { afterUserCode, outcomeFields } from '../../base/core/outcome.js';
 import type { Envelope, ErrorEnvelope, RequestEnvelope } from './request-envelope.js';
 import { ServedRequests, type Requester } from './served-requests.js';
 import { trace, traced, type TracedService } from './traced.js';
@@ -269,9 +269,9 @@ function toErrorEnvelope(error: unknown, run: number, id: number): ErrorEnvelope
       'the handler threw an error; its message is not sent, so see onError or the log of the serving node';
     return { type: 'error', run, id, code: 'internal', message, outcome: 'unknown' };
   }
-  const { code, message, outcome } = error;
+  const { code, message } = error;
   const details = (error as QuorateError & { readonly details?: unknown }).details;
   const retryAfterMs = retryAfterOf(error);
   const extras = { ...(details !== undefined && { details }), ...(retryAfterMs !== undefined && { retryAfterMs }) };
-  return { type: 'error', run, id, code, message, outcome, ...extras, ...refusalField(error) };
+  return { type: 'error', run, id, code, message, ...outcomeFields(error), ...extras };
 }

@@ -8,6 +8,7 @@ import { isPlain } from '../../base/core/is-plain.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { checkClock } from '../../base/core/system.js';
 import { inMicrotask } from '../../base/core/microtask.js';
+import { afterEffects } from '../../base/core/outcome.js';
 import { checkSignal, deferred, waitAtMost } from '../../base/waiting/index.js';
 import {
   comparePositions,
@@ -177,7 +178,11 @@ export class SessionReplica {
     this.#format(this.#options.positions([]), 'failed'); // fail before the call if the token would be too large
     const value = await this.#options.settle(call);
     const answer = { value, token: this.#tokenFor(seen, token ?? '') };
-    await this.#options.flush();
+    try {
+      await this.#options.flush();
+    } catch (error) {
+      throw afterEffects(true, error);
+    }
     return answer;
   }
 

@@ -10,6 +10,7 @@ import { WakeablePause, holdProcessUntil, withTimeout } from '../../base/waiting
 import { Lifetime } from '../../base/waiting/lifetime.js';
 import { closeAfterDrain } from '../../base/waiting/work.js';
 import { isPromise } from '../../base/core/callback-results.js';
+import { markCallResult } from '../../base/core/outcome.js';
 import type { ChannelRequests, Requests } from '../../io/requests/request.js';
 import { restrictToOwnCluster } from '../log/cluster-requests.js';
 import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../log/ready.js';
@@ -127,7 +128,11 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     }));
     const answerLocally = async (body: unknown, signal?: AbortSignal, timeoutMs?: number): Promise<unknown> => {
       if (isBytes(body)) return commands.propose(body, signal && { signal });
-      return withTimeout({ clock, signal, timeoutMs, what: 'onRequest' }, (end) => service.answerOther(body, end));
+      const answer = withTimeout({ clock, signal, timeoutMs, what: 'onRequest' }, (end) =>
+        service.answerOther(body, end),
+      );
+      // As on a follower, the caller only passes the refusal on.
+      return answer.catch((error: unknown) => Promise.reject(isQuorateError(error) ? markCallResult(error) : error));
     };
     const route = (this.#route = new LeaderRoute<CallResult>({
       transport,

@@ -13,10 +13,12 @@ export function holdersOf(store: CoordinationStore): LockHolders {
   return holdersByStore.get(store)!;
 }
 
-/** The two moments of a store's closing that the recipes on it follow. Both abort with a `ClosedError`. */
+/** The moments of a store's closing that the recipes on it follow. */
 interface ClosingSignals {
   /** Aborts when the store or its app begins to close. */
   readonly draining: AbortController;
+  /** Aborts when the tasks, jobs and other work have drained, and only the holders of locks remain. */
+  readonly drained: AbortController;
   /** Aborts when the store refuses calls. Everything that was opened on it must then end. */
   readonly closed: AbortController;
 }
@@ -25,7 +27,11 @@ const signalsByStore = /* @__PURE__ */ sharedWeakMap<CoordinationStore, ClosingS
 
 export function closingOf(store: CoordinationStore): ClosingSignals {
   if (!signalsByStore.has(store))
-    signalsByStore.set(store, { draining: new AbortController(), closed: new AbortController() });
+    signalsByStore.set(store, {
+      draining: new AbortController(),
+      drained: new AbortController(),
+      closed: new AbortController(),
+    });
   return signalsByStore.get(store)!;
 }
 
@@ -47,6 +53,7 @@ export async function drainStore(
   deadline = store.clock.now() + DRAIN_MS,
 ): Promise<void> {
   await drainTogether(workOf(owners));
+  closingOf(store).drained.abort();
   const report = createStoreReporter(store, {}, 'the store closes while a function still runs under its lock');
   for (const key of await holdersOf(store).drain(store.clock, deadline))
     report(new TimeoutError(`the request to stop the work under ${key}`, DRAIN_MS + CLOSE_MS));

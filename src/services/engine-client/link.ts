@@ -5,9 +5,9 @@
 import type { Clock } from '../../base/core/clock.js';
 import { sharedWeakMap } from '../../base/core/copies.js';
 import { isTemporary, meaningOf } from '../../base/core/error-meaning.js';
-import { withUnknownOutcome } from '../../base/core/outcome.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, pickOptions } from '../../base/core/options.js';
+import { withUnknownOutcome } from '../../base/core/outcome.js';
 import {
   resolveOnError,
   reporter,
@@ -25,7 +25,7 @@ import {
   withAnySignal,
   withTimeout,
 } from '../../base/waiting/index.js';
-import { closeAfterDrain, CLOSE_MS, DRAIN_MS } from '../../base/waiting/work.js';
+import { closeAfterDrain, CLOSE_MS } from '../../base/waiting/work.js';
 import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.js';
 import { UnconfirmedError, throttleReports } from '../../io/client/errors.js';
 
@@ -40,8 +40,7 @@ interface LinkedEngine {
 export interface LinkOptions extends ReportOptions {
   /**
    * How long a call is retried while the engine does not answer, in milliseconds. The first attempt gets 10 s, and each
-   * timeout doubles that, so raise it for large requests on a slow link. Unless you set it, `close` gives up on a
-   * silent engine after 8 s, as an app does.
+   * timeout doubles that, so raise it for large requests on a slow link.
    *
    * @defaultValue 30000
    */
@@ -97,8 +96,6 @@ export class Link<Engine extends LinkedEngine> {
   readonly pollMs: number;
   /** Replaces the default of `maxAttempts` for queues and consumers. @internal */
   defaultAttempts: number | undefined;
-  /** How long `close` waits for a silent engine, without an app. */
-  readonly #flushMs: number;
   readonly #ownerName: string;
   readonly #parts = new Set<Part>();
   readonly #closed = new AbortController();
@@ -123,8 +120,6 @@ export class Link<Engine extends LinkedEngine> {
     this.reporting = pickOptions(options, 'onError log');
     this.warnOnce = createWarnOnce(options);
     this.timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false });
-    // A program that sets `timeoutMs` has said how long its pending writes may take.
-    this.#flushMs = options.timeoutMs === undefined ? DRAIN_MS : Infinity;
     this.pollMs = checkNumber('pollMs', pollMs, { min: 1, integer: false });
     this.#backgroundTimeout = new AdaptiveTimeout(this.clock, ATTEMPT_MS, Math.min(timeoutMs, MAX_ATTEMPT_MS));
     const randomDigits = (): string => Math.floor(this.random() * 2 ** 52).toString(36);
@@ -200,13 +195,9 @@ export class Link<Engine extends LinkedEngine> {
     if (timeoutMs === undefined) return this.#backgroundTimeout.measure((ms) => this.attempt(signal, request, ms));
     const { clock, engine } = this;
     const answer = withTimeout({ clock, signal, what: engine.name, timeoutMs, letsProcessExit: true }, request);
-    answer.then(this.#onAnswer, () => {});
+    if (this.isClosing) answer.then(() => (this.#answeredAt = clock.now())).catch(() => {});
     return answer;
   }
-
-  readonly #onAnswer = (): void => {
-    if (this.isClosing) this.#answeredAt = this.clock.now();
-  };
 
   /**
    * Makes a call that the user awaits, and retries it while the engine is unavailable. Once an attempt may have had an
@@ -246,19 +237,18 @@ export class Link<Engine extends LinkedEngine> {
 
   /** Closes the parts, waits for `flush`, ends all calls, and closes the engine. */
   close(flush: () => Promise<void>): Promise<void> {
-    const deadline = this.clock.now() + this.#flushMs;
-    return (this.#closing ??= closeAfterDrain(this.engine, () => this.#closeParts(flush, deadline)));
+    return (this.#closing ??= closeAfterDrain(this.engine, () => this.#closeParts(flush)));
   }
 
-  async #closeParts(flush: () => Promise<void>, deadline: number): Promise<void> {
+  async #closeParts(flush: () => Promise<void>): Promise<void> {
     await Promise.all(Array.from(this.#parts, (part) => part.close()));
-    await closeAfterDrain(this.engine, () => this.#closeEngine(flush, deadline)); // the last handlers may have caused more work
+    await closeAfterDrain(this.engine, () => this.#closeEngine(flush)); // the last handlers may have caused more work
   }
 
-  async #closeEngine(flush: () => Promise<void>, ownDeadline: number): Promise<void> {
+  async #closeEngine(flush: () => Promise<void>): Promise<void> {
     const { clock } = this;
     const hardDeadline = clock.now() + this.timeoutMs;
-    const deadline = Math.max(flushDeadlines.get(this.engine) ?? ownDeadline, clock.now() + CLOSE_MS);
+    const deadline = Math.max(flushDeadlines.get(this.engine) ?? Infinity, clock.now() + CLOSE_MS);
     const remainingMs = (): number =>
       Math.min(hardDeadline, Math.max(deadline, this.#answeredAt + ATTEMPT_MS)) - clock.now();
     const flushed = flush().then(() => true);

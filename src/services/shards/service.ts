@@ -1,4 +1,5 @@
 import { isInstance } from '../../base/core/copies.js';
+import { isQuorateError } from '../../base/core/errors.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { RequestError } from '../../io/requests/request.js';
 import type { CallContext } from '../../traffic/rpc/call-context.js';
@@ -46,12 +47,20 @@ export function implementSharded<M extends Methods>(
   implement(checkUnary(service), handlers as unknown as Handlers<M>); // checks that no handler is missing
   const wrapHandler = (name: string) => (input: unknown, context: CallContext) => {
     const key = keyOf(context);
-    return shards.runOwned(key, (shard): unknown => handlers[name]!(input as never, { key, shard, context }));
+    return shards
+      .runOwned(key, (shard): unknown => handlers[name]!(input as never, { key, shard, context }))
+      .catch(refuseIfNotOwner);
   };
   return {
     service,
     handlers: Object.fromEntries(Object.keys(service.methods).map((name) => [name, wrapHandler(name)])),
   };
+}
+
+/** Makes `not-owner` the handler's own refusal, since no work has begun. That of a nested call is already `unknown`. */
+function refuseIfNotOwner(error: unknown): never {
+  const isRefused = isQuorateError(error, 'not-owner') && error.outcome === 'failed';
+  throw isRefused ? new RequestError('not-owner', error.message) : error;
 }
 
 /** Reads the shard key from a call's metadata. @throws RequestError with code `invalid-input` */

@@ -4,7 +4,6 @@
  */
 import { CUSTOM_CODE, hasBrand, isQuorateError, type QuorateError } from '../../base/core/errors.js';
 import { isInterruption } from '../../base/core/network-errors.js';
-import { parseKeys } from '../../base/core/options.js';
 import { isDefiniteRefusal } from '../../base/core/outcome.js';
 import { causesOf, isResourceExhausted } from '../../base/core/reason.js';
 import { ReturnedFailure, statusOf } from './http-answers.js';
@@ -15,24 +14,25 @@ export type Verdict = 'failed' | 'ignored';
 /** The HTTP statuses by which a server refuses the content of a request. */
 const BAD_INPUT_STATUSES: readonly (number | undefined)[] = [400, 413, 414, 415, 422];
 
+/** Matches any of the patterns, which are separated by white space. */
+const anyOf = (patterns: string): RegExp => RegExp(`^(${patterns.replace(/\s/g, '|')})$`);
+
 // The error codes that mean the call itself is invalid. They are copied from the error table, because importing it
 // would add 6 kB to the bundles of policies. A test checks the copy.
-const WRONG_CALL_CODES = `already-served already-split async-function channel-in-use cross-site does-not-rest
-duplicate-key foreign-position foreign-token id-reused invalid-change invalid-config invalid-input invalid-key
-invalid-middleware invalid-option key-reused layer-order layout-differs malformed method-not-allowed
-missing-package no-fleet no-secret no-such-key not-encodable not-json not-plain-data not-symmetric policy-order
-quorums-disjoint read-only relay-conflict server-not-owned session-in-use too-deep too-large too-many-channels
-transaction-over unknown-option unsupported-type wrong-host wrong-method`;
+const WRONG_CALL_CODES = /* @__PURE__ */ anyOf(`already-(served|split) async-function channel-in-use cross-site
+does-not-rest duplicate-key foreign-(position|token) id-reused invalid-(change|config|input|key|middleware|option)
+key-reused layer-order layout-differs malformed method-not-allowed missing-package no-(fleet|secret|such-key)
+not-(encodable|json|plain-data|symmetric) policy-order quorums-disjoint read-only relay-conflict server-not-owned
+session-in-use too-(deep|large|many-channels) transaction-over unknown-option unsupported-type wrong-(host|method)`);
 /** The error codes that mean a valid call was permanently refused. They are copied from the error table too. */
-const PERMANENT_CODES = `aborted-by-operator already-answered already-exists branch-committed branch-ended
-branch-lost branch-prepared change-rejected checked-too-early command-unavailable decided empty ended erased
-exhausted failed-precondition final in-fleet job-failed journal-backup leadership-open lease-exists lock-timeout
-migration-failed missing-table no-batches no-fencing no-permission no-rollout no-strategy no-such-version
-no-versions not-conformant not-found not-in-doubt not-prepared not-raft not-supported out-of-range overflow
-permission-denied prepare-disabled quorums-too-complex quorums-too-many result-not-kept row-changed settled
-simulation-failed task-failed token-too-large too-many-registers too-many-watches transaction-aborted trimmed
-unattainable-quality undecided undo-refused unknown-command unknown-function unknown-request unknown-transaction
-unsupported-platform version-differs wrong-cluster`;
+const PERMANENT_CODES = /* @__PURE__ */ anyOf(`aborted-by-operator already-(answered|exists)
+branch-(committed|ended|lost|prepared) change-rejected checked-too-early command-unavailable decided empty ended
+erased exhausted failed-precondition final in-fleet job-failed journal-backup leadership-open lease-exists
+lock-timeout migration-failed missing-table no-(batches|fencing|permission|rollout|strategy|such-version|versions)
+not-(conformant|found|in-doubt|prepared|raft|supported) out-of-range overflow permission-denied prepare-disabled
+quorums-(too-complex|too-many) result-not-kept row-changed settled simulation-failed task-failed token-too-large
+too-(many-registers|many-watches) transaction-aborted trimmed unattainable-quality undecided undo-refused
+unknown-(command|function|request|transaction) unsupported-platform version-differs wrong-cluster`);
 
 /** The first `QuorateError` in the chain of causes, which decides what an error means. */
 export function quorateCauseOf(error: unknown): QuorateError | undefined {
@@ -44,7 +44,7 @@ export function quorateCauseOf(error: unknown): QuorateError | undefined {
  * received.
  */
 function isWrongCall(quorateError: QuorateError): boolean {
-  return parseKeys(WRONG_CALL_CODES).has(quorateError.code) && !hasBrand(quorateError, 'MalformedError');
+  return WRONG_CALL_CODES.test(quorateError.code) && !hasBrand(quorateError, 'MalformedError');
 }
 
 /**
@@ -53,7 +53,7 @@ function isWrongCall(quorateError: QuorateError): boolean {
  */
 export function isFinalError(error: unknown): boolean {
   const quorateError = quorateCauseOf(error);
-  return quorateError !== undefined && (isWrongCall(quorateError) || parseKeys(PERMANENT_CODES).has(quorateError.code));
+  return !!quorateError && (isWrongCall(quorateError) || PERMANENT_CODES.test(quorateError.code));
 }
 
 /**
@@ -95,8 +95,7 @@ export function isOutOfTime(signal: AbortSignal | undefined): boolean {
  */
 export function isCallersMistake(error: unknown): boolean {
   const quorateError = quorateCauseOf(error);
-  if (quorateError !== undefined)
-    return isSameEverywhere(error) || (isDefiniteRefusal(quorateError) && CUSTOM_CODE in quorateError);
+  if (quorateError) return isSameEverywhere(error) || (isDefiniteRefusal(quorateError) && CUSTOM_CODE in quorateError);
   return (
     BAD_INPUT_STATUSES.includes(statusOf(error)) && !isResourceExhausted(error) && !causesOf(error).some(isInterruption)
   );

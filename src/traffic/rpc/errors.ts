@@ -44,17 +44,18 @@ export function isCallError(error: unknown, code: string): boolean {
  * such an error, and does not send its message, which may name internal addresses.
  */
 export function isDependencyError(error: unknown, hasBegun: boolean): boolean {
-  if (!isQuorateError(error) || INCOMING in error || isWrongOwner(error)) return false;
+  if (!isQuorateError(error) || INCOMING in error) return false;
   if (isCallResult(error)) return true;
   if (isUsersOwn(error) || error instanceof RequestError || !Object.hasOwn(ERRORS, error.code)) return false;
-  // Before the handler, limits and breakers refuse calls on purpose.
-  const { fault, kind } = meaningOf(error);
-  return hasBegun || fault === 'server' || kind === 'stopped';
+  // Before the handler, limits, breakers and the server's own checks refuse calls on purpose.
+  const { kind } = meaningOf(error);
+  return hasBegun || isOutage(error) || kind === 'outdated';
 }
 
-/** A handler refuses a call for another process's shard by passing on the error of `runOwned`. */
-function isWrongOwner(error: QuorateError): boolean {
-  return error.code === 'not-owner' && error.outcome === 'failed' && !(OUTGOING in error);
+/** Whether a dependency's error shows that something is wrong, unlike a refusal such as `sold-out` or `conflict`. */
+export function isOutage(error: unknown): boolean {
+  const { fault, kind } = meaningOf(error);
+  return fault === 'server' || kind === 'stopped' || kind === 'no-access';
 }
 
 /**
@@ -68,8 +69,7 @@ function errorOfHandler(error: QuorateError): QuorateError {
     const options = { outcome: 'unknown', cause: error, details: { code }, retryAfterMs: retryAfterOf(error) } as const;
     return new RequestError('dependency-failed', `a nested call failed (${code})`, options);
   }
-  if (!hasBrand(error, 'RequestError')) return withUnknownOutcome(error);
-  return isWrongOwner(error) ? error : afterUserCode(error);
+  return hasBrand(error, 'RequestError') ? afterUserCode(error) : withUnknownOutcome(error);
 }
 
 /** The code of the first error, through any number of services. */

@@ -20,6 +20,22 @@ describe('withUnknownOutcome', () => {
     expect(meaningOf(copy)).toEqual({ ...meaningOf(original), outcome: 'unknown' });
   });
 
+  it('keeps the getters and methods of a subclass working if they read private fields', () => {
+    class SoldOut extends RequestError {
+      readonly #item = 'jam';
+      get item(): string {
+        return this.#item;
+      }
+      describe(): string {
+        return `no ${this.#item}`;
+      }
+    }
+    class SoldOutToday extends SoldOut {}
+    const copy = withUnknownOutcome(new SoldOutToday('sold-out', ''));
+    expect([copy.item, copy.describe(), copy.outcome]).toEqual(['jam', 'no jam', 'unknown']);
+    expect(copy.constructor).toBe(SoldOutToday);
+  });
+
   it('keeps the cause, or makes the original the cause if there is none', () => {
     const [plain, cause] = [refusal(), new Error('the reason')];
     expect(withUnknownOutcome(plain).cause).toBe(plain);

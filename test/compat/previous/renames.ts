@@ -23,4 +23,5 @@ export const RENAMES: readonly Rename[] = [
     exports: { StallDetector: 'ResponseTimes' },
   },
   { file: 'replication/paxos/register/value.ts', movedTo: 'base/codec/plain-size.ts' },
+  { file: 'base/core/json-loss.ts', removed: ['warnOfJsonLoss'] },
 ];

@@ -142,13 +142,18 @@ export class Scene {
     return [this.under(createStore(client, { log })), this.peer(createStore(engine, { onError() {} }))];
   }
 
+  /** Without an app, jobs and streams wait for their `timeoutMs` when they close in an outage. */
+  get linkOptions() {
+    return { ...this.options, timeoutMs: 8000 };
+  }
+
   jobs(): Jobs {
-    return this.under(new Jobs(this.remote(memoryJobs({ clock: this.clock }).engine), this.options));
+    return this.under(new Jobs(this.remote(memoryJobs({ clock: this.clock }).engine), this.linkOptions));
   }
 
   streams(): Streams {
     const engine = new MemoryStreamEngine(this.clock, this.asPart(this.store()));
-    return this.under(new Streams(this.remote(engine), this.options));
+    return this.under(new Streams(this.remote(engine), this.linkOptions));
   }
 
   /** The user's database pool, with one connection. Ending the pool does not end a statement that hangs. */

@@ -172,7 +172,8 @@ export default {
 
   memoryJobs: (scene) => jobsCalls(scene, memoryJobs(scene.options)),
   Jobs: (scene) => jobsCalls(scene, scene.asPart(scene.jobs())),
-  sqlJobs: async (scene) => jobsCalls(scene, await created(sqlJobs({ database: scene.database(), ...scene.options }))),
+  sqlJobs: async (scene) =>
+    jobsCalls(scene, await created(sqlJobs({ database: scene.database(), ...scene.linkOptions }))),
   openJobsReplica: async (scene) => jobsCalls(scene, await scene.cluster(openJobsReplica)),
   async openJobsClient(scene) {
     scene.peer(await openJobsReplica(scene.server()));
@@ -190,7 +191,7 @@ export default {
   memoryStreams: (scene) => streamsCalls(scene, memoryStreams(scene.options)),
   Streams: (scene) => streamsCalls(scene, scene.asPart(scene.streams())),
   sqlStreams: async (scene) =>
-    streamsCalls(scene, await created(sqlStreams({ database: scene.database(), ...scene.options }))),
+    streamsCalls(scene, await created(sqlStreams({ database: scene.database(), ...scene.linkOptions }))),
   openStreamsReplica: async (scene) =>
     streamsCalls(
       scene,

@@ -4,6 +4,7 @@ import { hedged, retrying } from '../../../src/entries/balancer/layers.js';
 import { httpStatusOf, meaningOf, QuorateError, TimeoutError, wasNotSent } from '../../../src/entries/core.js';
 import { gather, or, sloppyQuorum } from '../../../src/entries/quorum.js';
 import { Failover, Fallback, RefusedError, Retry } from '../../../src/entries/resilience.js';
+import { RequestError } from '../../../src/entries/rpc.js';
 
 const connectError = () => Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
 const timeOut = () => Promise.reject(new TimeoutError('the server', 5));
@@ -56,6 +57,11 @@ describe.each(Object.entries(REPEATING))('%s', (name, run) => {
     for (const rules of [{ wasNotDone }, { wasNotDone, idempotent: false }])
       expect(await errorOf(run(inTurn(timeOut, refuse), rules))).toMatchObject({ outcome: 'failed' });
   });
+});
+
+it('Fallback keeps the outcome of a `RequestError` that the fallback creates', async () => {
+  const own = new RequestError('unavailable', 'try again');
+  expect(await errorOf(new Fallback({ use: () => Promise.reject(own) }).run(timeOut))).toBe(own);
 });
 
 it('Retry ends as unknown if an earlier attempt returned status 504', async () => {

@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { markCallResult } from '../../../src/base/core/outcome.js';
 import { memoryStore } from '../../../src/entries/coordination.js';
 import { ClosedError, httpStatusOf, QuorateError } from '../../../src/entries/core.js';
 import { openRequests } from '../../../src/entries/host.js';
@@ -16,6 +17,7 @@ import {
 } from '../../../src/entries/rpc.js';
 import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { catchWarnings } from '../../support/warnings.js';
 import { TRANSPORTS } from './promises/transports.js';
 
 const shop = defineService('shop', { buy: method(), list: method({ output: type<number>(), stream: 'server' }) });
@@ -90,6 +92,23 @@ describe('an RPC server', () => {
     expect(reported()).toEqual([]);
   });
 
+  it.each([
+    ['an outage', outage, 1],
+    ['a refusal', refusedRequest, 0],
+  ])('without `onError` and `log`, makes the matching number of warnings for %s', async (_, buy, count) => {
+    const warnings = catchWarnings();
+    const server = rpcServer({ services: [implement(shop, { buy, list: () => [] })] });
+    await errorOf((await connect('TCP', server)).service(shop).buy());
+    expect(warnings).toHaveLength(count);
+  });
+
+  it('does not let a client repeat a handler that passes on `not-owner`', async () => {
+    const notOwner = () => Promise.reject(markCallResult(new RequestError('not-owner', 'look up the owner')));
+    const { buy, handler } = await start('TCP', notOwner);
+    expect(await errorOf(buy())).toMatchObject({ code: 'not-owner', outcome: 'unknown' });
+    expect(handler).toHaveBeenCalledOnce();
+  });
+
   it('answers with status 500 for a passed-on library error that has no status of its own', async () => {
     const { buy } = await start('TCP', () => Promise.reject(new ClosedError('the store')));
     expect(httpStatusOf(await errorOf(buy()))).toBe(500);
@@ -122,6 +141,16 @@ describe('an RPC server', () => {
 });
 
 describe('a handler of `openRequests`', () => {
+  it('sends a passed-on refusal as failed, which requesters of 1.0.0 need to keep it definite', async () => {
+    const network = new MemoryNetwork();
+    await using _ = openRequests(network.transport('a').channel('c'), { handler: refusedRequest, multiStep: true });
+    const transport = network.transport('b');
+    const channel = transport.channel('c');
+    const answer = new Promise((resolve) => channel.listen({ message: (_, message) => resolve(message) }));
+    channel.send('a', { type: 'request', run: 1, id: 1, body: null });
+    expect(await answer).toMatchObject({ code: 'sold-out', outcome: 'failed', afterEffects: true });
+  });
+
   it.each([
     ['keeps the outcome of a passed-on error by default', {}, refusedRequest, 'failed'],
     ['makes a passed-on error unknown with `multiStep`', { multiStep: true }, refusedRequest, 'unknown'],

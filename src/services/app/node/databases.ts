@@ -1,4 +1,5 @@
 /** Opens a connection pool for a database URL, with whichever driver is installed. */
+import type { Duplex } from 'node:stream';
 import type * as Mysql from 'mysql2/promise';
 import type Pg from 'pg';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
@@ -23,6 +24,7 @@ import { securityWarningOf, withoutVerificationFlags } from '../../../io/sql/url
 import { parametersOf, readUrlTls } from '../../../io/sql/url-tls.js';
 import { openConnections } from '../../engine-client/postgres.js';
 import { createPgPool, readPgTls } from './pg-pool.js';
+import { PoolSockets } from './pool-sockets.js';
 import { sqliteDrivers } from './sqlite.js';
 import { shownScheme, type UrlSource } from './url.js';
 
@@ -99,10 +101,12 @@ const postgresDrivers: Drivers = {
     const pg = await loadPg();
     const target = readPgTls(url, checkEngineTls(settings.tls));
     const pool = createPgPool(pg, target, config);
+    const sockets = new PoolSockets(settings.clock);
+    pool.on('connect', (client) => sockets.add((client as Pg.Client).connection.stream));
     return {
       ...borrowConnections(postgresDatabase(pool, pickOptions(settings, 'clock'))),
       securityWarning: securityWarningOf(url, target.ssl),
-      close: () => pool.end(),
+      close: () => sockets.closeAfter(pool.end()),
     };
   }),
 };
@@ -138,12 +142,14 @@ const mysqlDrivers: Drivers = {
       supportBigNumbers: true, // otherwise large BIGINT values in user queries would be rounded
       ...(typeof ssl === 'object' && { ssl }),
     });
+    const sockets = new PoolSockets(settings.clock);
+    pool.pool.on('connection', (connection) => sockets.add((connection as unknown as { stream: Duplex }).stream));
     // The driver's parsed settings also cover its own `ssl` formats.
     const { connectionConfig } = pool.pool.config as { readonly connectionConfig: Mysql.ConnectionOptions };
     return {
       ...borrowConnections(mysqlDatabase(pool, pickOptions(settings, 'clock'))),
       securityWarning: securityWarningOf(address, connectionConfig.ssl ?? false),
-      close: () => pool.end(),
+      close: () => sockets.closeAfter(pool.end()),
     };
   },
 };

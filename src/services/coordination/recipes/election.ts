@@ -5,6 +5,7 @@ import { isCausedByAbort } from '../../../base/core/interruption.js';
 import { checkFunction } from '../../../base/core/options.js';
 import type { Report } from '../../../base/core/report.js';
 import { onAbort, sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.js';
+import { DRAIN_MS } from '../../../base/waiting/work.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { createStoreReporter, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
@@ -97,6 +98,10 @@ export class Election {
       } finally {
         unwatch();
       }
+      // Jobs that the leader has started may still write with its grant as their guard.
+      const { draining, drained } = closingOf(store);
+      if (stop.aborted && stop.reason === draining.signal.reason)
+        await pause(store.clock, DRAIN_MS, undefined, drained.signal);
     });
   }
 

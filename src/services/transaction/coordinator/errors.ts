@@ -22,7 +22,7 @@ import type { SerializedStepError } from './error-codec.js';
 /**
  * The transaction was aborted, and all its steps were compensated. Code `transaction-aborted`; `cause` is the error
  * that led to it, and `step` names the step that failed. Its `outcome` is `unknown` if a step without a
- * compensation failed but may have taken effect, as after a timeout.
+ * compensation has succeeded, or failed but may have taken effect, as after a timeout.
  */
 export class TransactionAbortedError extends QuorateError {
   static override get name(): string {

@@ -18,6 +18,8 @@ export interface StoredResult extends StoredValue {
   readonly error?: StoredError;
   /** Whether an aborted transaction has a step without a compensation that may have taken effect. */
   readonly isUnknown?: boolean;
+  /** Whether such a step has succeeded, or was refused after it may have done other work. */
+  readonly leavesEffects?: boolean;
 }
 
 /**

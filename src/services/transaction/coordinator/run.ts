@@ -352,7 +352,10 @@ export class SagaRun {
     if (problems.length === 0 && isCommit && continuation !== undefined) return this.#continue(continuation, finished);
     if (problems.length === 0) {
       const isUnknown = !isCommit && steps.some((step) => isInDoubt(step) && !plan.uncompensatable.includes(step));
-      const stored = isUnknown ? JSON.stringify({ ...(JSON.parse(output) as StoredResult), isUnknown }) : output;
+      const leavesEffects =
+        !isCommit && steps.some(({ branch, effect }) => branch.cancel === undefined && effect !== 'none');
+      const marks = isUnknown ? { isUnknown } : leavesEffects && { leavesEffects };
+      const stored = marks ? JSON.stringify({ ...(JSON.parse(output) as StoredResult), ...marks }) : output;
       await ledger.write({ state, output: stored, problem: null }, isDurable);
       if (isCommit) this.#reportRemovedSteps([...removedStepsWithEffect(stepsToFinish), ...unrecorded]);
       if (!isCommit || this.#mayHaveEvents) await reportUnreadEvents(ledger.id, this.#execution.waits, this.#settings);

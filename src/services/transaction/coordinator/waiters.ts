@@ -1,4 +1,5 @@
 import { OverloadedError } from '../../../base/core/errors.js';
+import { markRefusal } from '../../../base/core/outcome.js';
 import { onAbort } from '../../../base/waiting/index.js';
 import { hasEnded, type TransactionRecord } from '../store/store.js';
 import { StepErrorCodec } from './error-codec.js';
@@ -104,9 +105,17 @@ export class ResultWaiters {
   }
 }
 
-function abortError(id: string, { error, isUnknown }: StoredResult, definition: AnySaga | undefined): Error {
+function abortError(
+  id: string,
+  { error, isUnknown, leavesEffects }: StoredResult,
+  definition: AnySaga | undefined,
+): Error {
   if (error === undefined) return new TransactionAbortedError(id, 'it was settled');
-  const aborted = new TransactionAbortedError(id, restoredError(error), error.step, isUnknown ? 'unknown' : 'failed');
+  const outcome = isUnknown || leavesEffects ? 'unknown' : 'failed';
+  const aborted = markRefusal(
+    new TransactionAbortedError(id, restoredError(error), error.step, outcome),
+    leavesEffects,
+  );
   if (error.thrown === undefined || definition === undefined) return aborted;
   const cause = StepErrorCodec.of(definition).restore(error.thrown) as Error;
   for (const key of ['code', 'outcome'] as const) if (!(key in cause)) Object.assign(cause, { [key]: error[key] });

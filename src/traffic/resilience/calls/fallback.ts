@@ -1,6 +1,6 @@
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { afterEffects, hadNoEffect, isDefiniteRefusal } from '../../../base/core/outcome.js';
+import { afterUserCode, hadNoEffect, isDefiniteRefusal } from '../../../base/core/outcome.js';
 import { ignoreRejection, isPromise } from '../../../base/core/callback-results.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isSameEverywhere, quorateCauseOf } from '../verdict.js';
@@ -86,7 +86,8 @@ export class Fallback<Result> implements Policy {
         this.#used++;
         return result;
       } catch (fallbackError) {
-        throw afterEffects(!hadNoEffect(error) && fallbackError !== signal?.reason, fallbackError);
+        // The fallback has seen the task's error, so an error that it creates describes both.
+        throw hadNoEffect(error) || fallbackError === signal?.reason ? fallbackError : afterUserCode(fallbackError);
       } finally {
         this.#inFlight--;
       }

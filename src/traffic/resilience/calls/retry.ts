@@ -151,8 +151,7 @@ export class Retry implements Policy {
   #nextDelay(error: unknown, attempt: number, signal: AbortSignal | undefined): number | undefined {
     const requestedMs = requestedWaitOf(error, this.#clock);
     const isTooLong = requestedMs > this.#backOff.maxBackoffMs;
-    if (signal?.aborted === true || attempt >= this.#maxAttempts || (isTooLong && mustHonorDelay(error)))
-      return undefined;
+    if (signal?.aborted || attempt >= this.#maxAttempts || (isTooLong && mustHonorDelay(error))) return undefined;
     if (!canRepeat(error, this.#rules) || !ignoreRejection(this.#isRetryable(error))) return undefined;
     if (!this.#budget.withdraw()) {
       this.#refused++;

@@ -7,7 +7,7 @@ import { packTypes, unpackTypes } from '../../../base/codec/value-types.js';
 import { isBytes } from '../../../base/core/bytes.js';
 import { isDate } from '../../../base/core/date.js';
 import type { Outcome, QuorateError } from '../../../base/core/errors.js';
-import { markRefusal, refusalField } from '../../../base/core/outcome.js';
+import { afterEffects, outcomeFields } from '../../../base/core/outcome.js';
 import { dateAt } from '../../../base/core/system.js';
 import { RequestError } from '../../../io/requests/request.js';
 import { typeOf } from '../../../base/core/json-loss.js';
@@ -20,7 +20,7 @@ export type StoredResponse =
       readonly message: string;
       readonly outcome: Outcome;
       readonly details: unknown;
-      readonly refused?: true;
+      readonly afterEffects?: true;
       readonly parsed?: StoredOutput;
     };
 
@@ -50,8 +50,8 @@ export function storedOutput(output: unknown, isParsed = false): StoredResponse 
 
 /** Converts a handler's error for storage. @throws NotEncodableError */
 export function storedError(error: QuorateError & { readonly details?: unknown }): StoredResponse {
-  const { code, message, outcome, details } = error;
-  return { code, message, outcome, details: pack(details), ...refusalField(error) };
+  const { code, message, details } = error;
+  return { code, message, ...outcomeFields(error), details: pack(details) };
 }
 
 function restoreOutput({ output, buffers }: StoredOutput): unknown {
@@ -64,8 +64,11 @@ function restoreOutput({ output, buffers }: StoredOutput): unknown {
 export function replay(response: StoredResponse, parse?: (output: unknown) => unknown): unknown {
   if ('output' in response) return parse ? parse(restoreOutput(response)) : restoreOutput(response);
   if (parse && response.parsed) return restoreOutput(response.parsed);
-  const { code, message, outcome, details, refused } = response;
-  throw markRefusal(new RequestError(code, message, { outcome, details: unpack(details) }), refused);
+  const { code, message, outcome, details } = response;
+  throw afterEffects(
+    response.afterEffects === true,
+    new RequestError(code, message, { outcome, details: unpack(details) }),
+  );
 }
 
 /** Converts a value for MessagePack. Containers and unsupported types become tagged arrays: `[kind, ...parts]`. */

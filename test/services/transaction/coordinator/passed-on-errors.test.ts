@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { withUnknownOutcome } from '../../../../src/base/core/outcome.js';
-import { QuorateError } from '../../../../src/entries/core.js';
+import { httpStatusOf, QuorateError } from '../../../../src/entries/core.js';
 import { RequestError } from '../../../../src/entries/rpc.js';
 import { FinalError, saga, type AnySaga } from '../../../../src/entries/transaction.js';
 import { Scene } from './scene.js';
@@ -47,4 +47,20 @@ it('a pivot aborts at its first attempt if the service has passed on a refusal',
     code: 'transaction-aborted',
   });
   expect(scene.log).toEqual(['pay']);
+});
+
+describe('a saga that aborts after a step without a compensation', () => {
+  const refuse = () => Promise.reject(new FinalError('no'));
+
+  it.each([
+    ['has succeeded', () => 'sent', 'unknown'],
+    ['has passed on a refusal', () => Promise.reject(new QuorateError('not-found', 'no')), 'unknown'],
+    ['was refused by its own error', refuse, 'failed'],
+  ])('%s ends with the matching outcome, and stays a refusal', async (_, mail, outcome) => {
+    const error = await errorOf(
+      saga('s', (step) => step('mail', mail as () => unknown).then(() => step('pay', refuse))),
+    );
+    expect(error).toMatchObject({ code: 'transaction-aborted', outcome });
+    expect(httpStatusOf(error)).toBe(422);
+  });
 });
