@@ -112,4 +112,73 @@ export const ACCEPTED: readonly Accepted[] = [
       },
     ],
   },
+  {
+    reason: 'corrected wrong result',
+    change: 'The same signal within a second, as `npm start` forwards it, no longer ends the process before its drain.',
+    promise: { file: 'docs/guide/core.md', sentence: 'For a graceful shutdown on SIGINT and SIGTERM, close your' },
+    provenBy: {
+      file: 'base/waiting/shutdown.test.ts',
+      name: 'a process without a signal handler of its own on SIGTERM 999 ms after SIGTERM, exits before its parts have stopped: false',
+    },
+    tests: [
+      {
+        file: 'base/waiting/shutdown.test.ts',
+        name: 'a process without a signal handler of its own exits immediately on a second signal',
+        failsWith: 'to be called once, but got 0 times',
+      },
+      ...['[]', '["once"]'].map((handlers) => ({
+        file: 'e2e/process/shutdown.system.test.ts',
+        name: `stopOnSignals terminates immediately on a second signal, with the handlers ${handlers}`,
+        failsWith: 'STACK_TRACE_ERROR',
+      })),
+    ],
+  },
+  {
+    reason: 'corrected wrong result',
+    change: '`wasNotSent` accepts the codes of a lost route only with evidence of a connection attempt.',
+    promise: { file: 'docs/guide/errors.md', sentence: 'whether the error proves that the request was never sent' },
+    provenBy: {
+      file: 'base/core/error-meaning.test.ts',
+      name: 'wasNotSent needs evidence of a connection attempt for EHOSTUNREACH',
+    },
+    tests: ['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN'].map((code) => ({
+      file: 'base/core/error-meaning.test.ts',
+      name: `wasNotSent returns true for ${code}`,
+      failsWith: 'expected false to be true',
+    })),
+  },
+  {
+    reason: 'internal or wording',
+    change: "The message of `dependency-failed` no longer includes the nested call's message.",
+    tests: [1, 2, 3].map((hops) => ({
+      file: 'traffic/rpc/what-the-caller-got.test.ts',
+      name: `an error from a nested call reaches the caller through ${hops} services as \`dependency-failed\`, with its code in \`details\``,
+      failsWith: 'a nested call failed (sold-',
+    })),
+  },
+  {
+    reason: 'warns less',
+    change: 'A node whose journal was closed first reports that, instead of ending the process with an uncaught error.',
+    tests: [
+      {
+        file: 'tools/inspect/kinds.test.ts',
+        name: 'records a node failure as an event without swallowing the uncaught error',
+        failsWith: 'STACK_TRACE_ERROR',
+      },
+    ],
+  },
+  {
+    reason: 'internal or wording',
+    change: 'The private `warnOfJsonLoss` is now a part of `encodeJson`.',
+    tests: [
+      ['Set { 1 }', 1],
+      ['Map { 1 => 2 }', 1],
+      ['Set {}', 0],
+      ['{}', 0],
+    ].map(([part, count]) => ({
+      file: 'base/core/json-loss.test.ts',
+      name: `given a value that contains ${part}, \`warnOfJsonLoss\` logs ${count} warning(s)`,
+      failsWith: 'is not a function',
+    })),
+  },
 ];

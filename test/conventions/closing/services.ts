@@ -174,10 +174,11 @@ export default {
   Jobs: (scene) => jobsCalls(scene, scene.asPart(scene.jobs())),
   sqlJobs: async (scene) =>
     jobsCalls(scene, await created(sqlJobs({ database: scene.database(), ...scene.linkOptions }))),
-  openJobsReplica: async (scene) => jobsCalls(scene, await scene.cluster(openJobsReplica)),
+  openJobsReplica: async (scene) =>
+    jobsCalls(scene, await scene.cluster((options) => openJobsReplica({ ...options, ...scene.linkOptions }))),
   async openJobsClient(scene) {
     scene.peer(await openJobsReplica(scene.server()));
-    return jobsCalls(scene, openJobsClient({ ...scene.member('a'), members: ['b'] }));
+    return jobsCalls(scene, openJobsClient({ ...scene.member('a'), ...scene.linkOptions, members: ['b'] }));
   },
   'Jobs: worker': (scene) => {
     const queue = scene.jobs().queue('q');
@@ -195,11 +196,13 @@ export default {
   openStreamsReplica: async (scene) =>
     streamsCalls(
       scene,
-      await scene.cluster((options) => openStreamsReplica({ ...options, files: memorySegmentFiles() })),
+      await scene.cluster((options) =>
+        openStreamsReplica({ ...options, ...scene.linkOptions, files: memorySegmentFiles() }),
+      ),
     ),
   async openStreamsClient(scene) {
     scene.peer(await openStreamsReplica({ ...scene.server(), files: memorySegmentFiles() }));
-    return streamsCalls(scene, openStreamsClient({ ...scene.member('a'), members: ['b'] }));
+    return streamsCalls(scene, openStreamsClient({ ...scene.member('a'), ...scene.linkOptions, members: ['b'] }));
   },
   'Streams: consumer': (scene) => {
     const stream = scene.streams().stream('s', ONE);
