@@ -3,8 +3,10 @@ import { warnerOf, type WarningOwner } from './report.js';
 
 /** Where a value is stored, and how it is read. */
 export interface JsonTarget {
-  /** Names the value in the warning, which is logged once for each label. */
+  /** Names the value in the warning, which is logged once for each label and kind of change. */
   readonly label: string;
+  /** Tells equal labels apart, such as the name of a saga. */
+  readonly scope?: string;
   readonly owner: WarningOwner;
   /**
    * Whether the reader gets the writer's type. If the reader gets `unknown`, or a schema restores the value, then a
@@ -31,11 +33,13 @@ export function encodeJson<Text>(value: unknown, target: JsonTarget, stringify: 
 }
 
 /** The second half of {@link encodeJson}, for a value that was encoded elsewhere. */
-export function warnOfJsonChange(value: unknown, { label, owner, isTyped }: JsonTarget): void {
-  const change = findJsonChange(value, isTyped);
-  if (change === undefined) return;
+export function warnOfJsonChange(value: unknown, { label, scope = '', owner, isTyped }: JsonTarget): void {
+  const first = findJsonChange(value, isTyped);
+  if (first === undefined) return;
+  const change = findJsonChange(value, false) ?? first; // a harmless `Date` must not hide lost data
+  const kind = `${scope} ${label} ${change.problem}`;
   const where = change.path === '' ? '' : ` (at ${change.path.replace(/^\./, '')})`;
-  warnerOf(owner)(label, 'not-encodable', () => `${label} has ${change.problem}${where}; convert it to plain data`);
+  warnerOf(owner)(kind, 'not-encodable', () => `${label} has ${change.problem}${where}; convert it to plain data`);
 }
 
 /** Finds the first part that JSON changes. The value must not be circular. See {@link JsonTarget.isTyped}. */

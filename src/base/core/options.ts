@@ -145,7 +145,7 @@ const SYNONYMS: Readonly<Record<string, string>> = {
 const keySets = /* @__PURE__ */ new Map<string, ReadonlySet<string>>();
 
 /** Splits a whitespace-separated string literal into a cached set. */
-export function parseKeys(keys: string): ReadonlySet<string> {
+function parseKeys(keys: string): ReadonlySet<string> {
   return keySets.get(keys) ?? keySets.set(keys, new Set(keys.trim().split(/\s+/))).get(keys)!;
 }
 

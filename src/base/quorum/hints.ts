@@ -6,6 +6,7 @@ import type { NodeId } from '../core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
 import { checkSignal } from '../waiting/index.js';
 import { checkResponse } from '../core/check-response.js';
+import { copyData } from '../core/copy-data.js';
 import { asOneCall } from '../core/outcome.js';
 
 /** A value that is kept for its home, the member that should have stored it. Plain data. */
@@ -68,7 +69,7 @@ export class Hints<Value> {
     if (values.length >= this.#maxPerMember)
       throw new OverloadedError(`the number of hints for ${home}`, this.#maxPerMember);
     this.#values.set(home, values);
-    values.push(value);
+    values.push(copyData(value));
     this.#count++;
   }
 
@@ -110,7 +111,9 @@ export class Hints<Value> {
 
   /** All hints as plain data, for the option `entries`. */
   entries(): Hint<Value>[] {
-    return [...this.#values].flatMap(([home, values]) => values.toArray().map((value): Hint<Value> => [home, value]));
+    return [...this.#values].flatMap(([home, values]) =>
+      values.toArray().map((value): Hint<Value> => [home, copyData(value)]),
+    );
   }
 
   /** How many hints there are. */

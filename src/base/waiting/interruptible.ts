@@ -6,6 +6,7 @@ export class Interruptible {
   #interruption: { readonly reason: unknown } | null = null;
   #reject: (reason: unknown) => void = () => {};
 
+  /** Whether `end` was called. @internal */
   get isEnded(): boolean {
     return this.#interruption !== null;
   }

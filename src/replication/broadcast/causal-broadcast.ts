@@ -2,6 +2,7 @@ import { sizeOf } from '../../base/codec/plain-size.js';
 import { callListeners } from '../../base/core/call-listener.js';
 import type { Clock } from '../../base/core/clock.js';
 import type { Codec } from '../../base/core/codec.js';
+import { copyData } from '../../base/core/copy-data.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkList, checkOptionKeys, checkOptions } from '../../base/core/options.js';
@@ -214,7 +215,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   #deliver(output: BroadcastOutput): void {
     const { sender } = output;
     callListeners(() => {
-      if (output.type === 'delivered') this.emit('value', output.value, sender);
+      if (output.type === 'delivered') this.emit('value', copyData(output.value), sender); // it may be relayed later
       else if (output.type === 'resumed') this.emit('resumed', sender);
       else if (!this.emit('lost', sender, output.count)) this.#report(lostError(sender, output.count));
     });

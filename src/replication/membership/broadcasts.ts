@@ -2,6 +2,7 @@
  * Messages that an application sends to all members by gossip. A broadcast is one-way, and a query collects an answer
  * from each member. The membership machine calls both "events".
  */
+import { copyBytes } from '../../base/core/bytes.js';
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, OverloadedError } from '../../base/core/errors.js';
@@ -152,8 +153,10 @@ export class Broadcasts {
     if (isOwn) this.#unqueuedCount--;
     const pending = isOwn && relays !== null ? this.#unsentQueries.shift() : undefined;
     if (pending?.isAbandoned === false) this.#queriesByTime.set(time, pending);
-    if (relays === null) return { name, value: this.#codec.decode(event.body), from };
-    const value = await this.#handlers.get(name)?.(this.#codec.decode(event.body), from);
+    // Decoded bytes point into the body, which is still gossiped.
+    const decode = (): unknown => this.#codec.decode(copyBytes(event.body));
+    if (relays === null) return { name, value: decode(), from };
+    const value = await this.#handlers.get(name)?.(decode(), from);
     if (value === undefined) return null;
     const body = this.#codec.encode(value);
     if (body.length > MAX_EVENT_BYTES)

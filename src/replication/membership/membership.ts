@@ -1,5 +1,6 @@
 import { callListeners } from '../../base/core/call-listener.js';
 import type { Clock } from '../../base/core/clock.js';
+import { copyData } from '../../base/core/copy-data.js';
 import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
@@ -232,13 +233,12 @@ export class Membership extends Emitter<MembershipEvents> {
    * O(n log n).
    */
   members(): Member[] {
-    const members = [this.#machine.self, ...this.#machine.members()];
-    return members.sort((a, b) => (a.name < b.name ? -1 : 1));
+    return copyData([this.#machine.self, ...this.#machine.members()]).sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   /** Returns the member with this name; `undefined` if it is unknown. */
   member(name: NodeId): Member | undefined {
-    return name === this.#transport.id ? this.#machine.self : this.#machine.member(name);
+    return copyData(name === this.#transport.id ? this.#machine.self : this.#machine.member(name));
   }
 
   /**
@@ -431,7 +431,7 @@ export class Membership extends Emitter<MembershipEvents> {
       case 'recovered':
       case 'failed':
     }
-    callListeners(() => this.emit(output.type, output.member));
+    callListeners(() => this.emit(output.type, copyData(output.member)));
   }
 
   async #onEvent(event: GroupEvent, isOwn: boolean): Promise<void> {

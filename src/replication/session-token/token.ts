@@ -2,6 +2,7 @@
  * Session tokens and their string form, such as `1:orders=2.50;users=1.900`: a format version, and then
  * `shard=epoch.index` for each shard that the client has used.
  */
+import { copyData } from '../../base/core/copy-data.js';
 import { InvalidOptionError, MalformedError, OverloadedError } from '../../base/core/errors.js';
 import { wellFormed } from '../../base/core/key.js';
 import { checkList, checkRecord } from '../../base/core/options.js';
@@ -189,12 +190,12 @@ export class Session {
 
   /** The token as data, for a router that keeps the session in its own process. @internal */
   get seen(): SessionToken {
-    return this.#seen;
+    return copyData(this.#seen);
   }
 
   /** @internal */
   set seen(token: SessionToken) {
-    this.#seen = token;
+    this.#seen = copyData(token);
   }
 
   /** The token to send, as a string for {@link parseToken}; empty before the first answer. */

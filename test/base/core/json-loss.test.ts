@@ -32,8 +32,16 @@ it.each([
   expect([true, false].map((isTyped) => warningsOf([value], isTyped).length)).toEqual([typed, untyped]);
 });
 
-it('warns once for a label, with the path of the first change', () => {
-  expect(warningsOf([{ items: [{ at: 1 }, { at: new Date(0) }] }, { max: NaN }], true)).toEqual([
+it('warns once for a label and kind of change, with the path of the first change', () => {
+  expect(warningsOf([{ items: [{ at: 1 }, { at: new Date(0) }] }, { at: new Date(0) }], true)).toEqual([
     'the job has a Date, which comes back as a string (at items[1].at); convert it to plain data',
+  ]);
+});
+
+it('warns of lost data even after, or beside, a harmless conversion', () => {
+  const at = new Date(0);
+  expect(warningsOf([{ at }, { at, tags: new Set([1]) }], true)).toEqual([
+    expect.stringContaining('a Date'),
+    expect.stringContaining('a Set, which is stored as {} (at tags)'),
   ]);
 });

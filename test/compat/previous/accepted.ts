@@ -171,9 +171,9 @@ export const ACCEPTED: readonly Accepted[] = [
     reason: 'internal or wording',
     change: 'The private `warnOfJsonLoss` is now a part of `encodeJson`.',
     tests: [
-      ['Set { 1 }', 1],
-      ['Map { 1 => 2 }', 1],
-      ['Set {}', 0],
+      ['Set{ 1 }', 1],
+      ['Map{ 1 => 2 }', 1],
+      ['Set{}', 0],
       ['{}', 0],
     ].map(([part, count]) => ({
       file: 'base/core/json-loss.test.ts',

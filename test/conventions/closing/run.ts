@@ -48,7 +48,7 @@ const isClosedError = (error: unknown): boolean =>
   isQuorateError(error, 'closed') || (isQuorateError(error, 'not-ready') && error.message.includes('is closed'));
 
 /** Collects uncaught errors until the test ends. */
-export function catchUncaught(): unknown[] {
+function catchUncaught(): unknown[] {
   const errors: unknown[] = [];
   const collect = (error: unknown): void => void errors.push(error);
   const emitter: NodeJS.EventEmitter = process;

@@ -128,7 +128,8 @@ export const EXEMPT_GETTERS: Readonly<Record<string, string>> = {
 
 /** The generic exports that have no row in `values.test.ts`, by reason. */
 export const EXEMPT_GENERICS: Readonly<Record<string, string>> = {
-  'a collection that holds references, as a Map does': `EventQueue LinkedMap NumberMap Cache Hints Secret secret`,
+  'a collection that holds references, as a Map does': `EventQueue LinkedMap NumberMap Cache Secret secret`,
+  'it has a test in values-edits.test.ts': `Hints`,
   'a pure function, or a wrapper that passes a value on within one call': `
     checkKey addEffect checkFunction checkList checkOptions checkRecord withAnySignal checkSchema dottedValues
     mergeDotted writeDotted openCall resultOf gather readRepair sloppyQuorum pickExcept retrying hedged Fallback

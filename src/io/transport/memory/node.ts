@@ -175,7 +175,7 @@ export class MemoryNode implements Transport, ChannelHost {
   #peerStatus(id: NodeId, peer: MemoryPeer): PeerStatus {
     const { sent, received, dropped, outbox } = peer;
     const node = this.#network.nodes.get(id);
-    const featureFields = node === undefined ? {} : { features: node.features };
+    const featureFields = node === undefined ? {} : { features: [...node.features] };
     return {
       id,
       connected: this.#isLinked(id),

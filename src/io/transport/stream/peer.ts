@@ -80,7 +80,7 @@ export class Peer {
       id: this.id,
       address: this.address,
       connected: this.connection !== null,
-      ...(this.features !== null && { features: this.features }),
+      ...(this.features !== null && { features: [...this.features] }),
       ...(problem !== null && { problem }),
       sent: this.sent,
       received: this.received,

@@ -79,7 +79,7 @@ export class PortConnection {
 
   status(): PeerStatus {
     const { peer: id, isOpen: connected, sent, received, dropped, queuedBytes } = this;
-    const featureFields = this.#hello === null ? {} : { features: this.#hello.features };
+    const featureFields = this.#hello === null ? {} : { features: [...this.#hello.features] };
     return { id, connected, ...featureFields, sent, received, dropped, queuedBytes };
   }
 

@@ -1,3 +1,4 @@
+import { copyData } from '../../../base/core/copy-data.js';
 import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
@@ -203,7 +204,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
       throw new InvalidOptionError(`headers.${COMMAND_ID}`, headers[COMMAND_ID], 'left out; use the option id instead');
     const call = {
       key: checkLabel('key', key),
-      command,
+      command: copyData(command),
       id,
       expected: expected === undefined ? undefined : checkNumber('expected', expected, { min: 0 }),
       signal: checkSignal(options.signal),

@@ -207,7 +207,7 @@ export class Coordinator implements AsyncDisposable {
     if (!isSaga(definition)) throw new InvalidOptionError('the transaction', definition, 'created by saga()');
     const name = storedName(definition.name, definition.options.version);
     recordSagaStart(this.#sagas.byName.get(name), definition, this.#options.clock.now());
-    return { id, name, input: encodeResult('the input', input, this.#options) };
+    return { id, name, input: encodeResult('the input', input, this.#options, name) };
   }
 
   #requireOpen(): void {

@@ -47,8 +47,8 @@ export class DeferredCreation {
       return this.#resolveOwnership(await this.#store.create(this.#transaction));
     } catch (error) {
       // An earlier insert may have committed, together with the first step.
-const reason = this.#insertAttempts > 1 ? withUnknownOutcome(error, { staysRefusal: true }) : error;
-this.#stored.reject(isQuorateError(cause, 'commit-unknown') ? cause : reason);
+      const reason = this.#insertAttempts > 1 ? withUnknownOutcome(error, { staysRefusal: true }) : error;
+      this.#stored.reject(isQuorateError(cause, 'commit-unknown') ? cause : reason);
       return (this.#isOurs ??= false);
     }
   }

@@ -244,7 +244,7 @@ export class Execution {
 
   #onReturn(value: unknown): void {
     this.#markOutcomeActedOn();
-    this.#output = encodeResult('the transaction', value, this.#settings);
+    this.#output = encodeResult('the transaction', value, this.#settings, this.#definition.name);
     if (!this.#awaitsStep) this.#cancelFlushTimer();
     this.#checkEnded();
   }

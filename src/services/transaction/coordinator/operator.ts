@@ -50,7 +50,7 @@ export function toOperatorView(found: TransactionHistory): TransactionHistory {
   const hidden = [ABORT, BEGIN, CONTINUES, SUSPENSION, RETRY, RUN];
   const steps = found.steps.filter(({ name }) => !hidden.some((mark) => name.startsWith(mark)));
   const { input = found.input } = found.steps.some(({ name }) => name === RUN) ? new History(found).run : {};
-  return { ...found, ...waitsOf(found), input, steps };
+  return { ...found, ...waitsOf(found), input, steps: steps.map((step) => ({ ...step })) };
 }
 
 /** Lists up to `limit` stuck transactions, followed by the `limit` oldest transactions, without duplicates. */

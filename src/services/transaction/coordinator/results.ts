@@ -34,8 +34,8 @@ const MAX_RESULT_LENGTH = 1_000_000;
  * @param options - where to warn of data that JSON drops or changes
  * @throws as {@link checkResult}
  */
-export function encodeResult(source: string, value: unknown, options: LogOptions): string {
-  const target = { label: `the result of ${source}`, owner: options, isTyped: true };
+export function encodeResult(source: string, value: unknown, options: LogOptions, saga = ''): string {
+  const target = { label: `the result of ${source}`, scope: saga, owner: options, isTyped: true };
   return encodeJson(value, target, () => checkResult(source, value, 'unknown'));
 }
 

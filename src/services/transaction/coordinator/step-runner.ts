@@ -337,7 +337,7 @@ export class StepRunner {
 
   #encode({ name }: ExecutedStep, result: unknown): string {
     checkResponse(result, this.#settings.clock, this.#settings);
-    return encodeResult(name, result, this.#settings);
+    return encodeResult(name, result, this.#settings, this.#definition.name);
   }
 
   #backoffMs(attempts: number): number {

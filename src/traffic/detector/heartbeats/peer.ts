@@ -280,7 +280,7 @@ export function statusOf(peer: Peer, now: number): HeartbeatPeer {
     suspicion: detector?.suspicion(now) ?? 0,
     threshold: detector?.threshold ?? null,
     load,
-    metadata,
+    metadata: metadata && { ...metadata },
     intervalMs: hasHeartbeat ? peer.intervalMs : null,
     heartbeats,
     lost: hasHeartbeat ? last - first + 1 - heartbeats : 0,

@@ -1,0 +1,27 @@
+import { PassThrough } from 'node:stream';
+import { expect, it } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { PoolSockets } from '../../../src/services/app/node/pool-sockets.js';
+
+function open() {
+  const [clock, socket] = [new VirtualClock(), new PassThrough()];
+  const sockets = new PoolSockets(clock);
+  sockets.add(socket);
+  return { clock, socket, sockets };
+}
+
+it('destroys the sockets of a pool that has not ended after 9 s, and not earlier', async () => {
+  const { clock, socket, sockets } = open();
+  const closed = sockets.closeAfter(new Promise(() => {}));
+  await clock.run(8900);
+  expect(socket.destroyed).toBe(false);
+  await clock.run(200);
+  await closed;
+  expect(socket.destroyed).toBe(true);
+});
+
+it('resolves, and destroys the sockets, if ending the pool fails', async () => {
+  const { socket, sockets } = open();
+  await sockets.closeAfter(Promise.reject(new Error('read ETIMEDOUT')));
+  expect(socket.destroyed).toBe(true);
+});
