@@ -1,7 +1,7 @@
 /** Classifies the errors of a client's requests, so that `LeaderRoute` can decide whether to try another member. */
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { QuorateError } from '../../base/core/errors.js';
-import { withUnknownOutcome } from '../../base/core/outcome.js';
+import { afterEffects } from '../../base/core/outcome.js';
 import { RequestError } from '../../io/requests/request.js';
 import { NotLeaderError } from '../log/log-errors.js';
 
@@ -39,6 +39,6 @@ export function leaderIn(error: unknown): unknown {
 export function resultAfter(first: QuorateError, repeat: Promise<unknown>, signal?: AbortSignal): Promise<unknown> {
   if (first.outcome === 'failed') return repeat;
   return repeat.catch((error: unknown) => {
-    throw error === signal?.reason ? error : withUnknownOutcome(error, { staysRefusal: true });
+    throw afterEffects(error !== signal?.reason, error);
   });
 }

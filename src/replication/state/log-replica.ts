@@ -128,11 +128,8 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     }));
     const answerLocally = async (body: unknown, signal?: AbortSignal, timeoutMs?: number): Promise<unknown> => {
       if (isBytes(body)) return commands.propose(body, signal && { signal });
-      const answer = withTimeout({ clock, signal, timeoutMs, what: 'onRequest' }, (end) =>
-        service.answerOther(body, end),
-      );
-      // As on a follower, the caller only passes the refusal on.
-      return answer.catch((error: unknown) => Promise.reject(isQuorateError(error) ? markCallResult(error) : error));
+      const limit = { clock, signal, timeoutMs, what: 'onRequest' };
+      return withTimeout(limit, (end) => service.answerOther(body, end)).catch(throwAsCallResult);
     };
     const route = (this.#route = new LeaderRoute<CallResult>({
       transport,
@@ -337,4 +334,9 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   [Symbol.asyncDispose](): Promise<void> {
     return this.#lifetime.dispose(this);
   }
+}
+
+/** Marks the error of the local `onRequest` as that of a call, as it would be on a follower. */
+function throwAsCallResult(error: unknown): never {
+  throw isQuorateError(error) ? markCallResult(error) : error;
 }

@@ -173,9 +173,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
       return added;
     } catch (error) {
       if (added.length === 0 || error === options.signal?.reason) throw error;
-      if (!isQuorateError(error)) throw withUnknownOutcome(error);
-      const message = `${error.message} (the first ${added.length} of ${drafts.length} jobs were added)`;
-      throw new QuorateError(error.code, message, { cause: error, outcome: 'unknown' });
+      const suffix = ` (the first ${added.length} of ${drafts.length} jobs were added)`;
+      if (!isQuorateError(error) || error.outcome === 'failed') throw withUnknownOutcome(error, { suffix });
+      throw new QuorateError(error.code, error.message + suffix, { cause: error, outcome: 'unknown' });
     }
   }
 

@@ -3,7 +3,7 @@
  * so both calls may have to wait for the job's handler to stop.
  */
 import { isQuorateError } from '../../base/core/errors.js';
-import { withUnknownOutcome } from '../../base/core/outcome.js';
+import { afterEffects } from '../../base/core/outcome.js';
 import { warn } from '../../base/core/report.js';
 import { createAsyncStorage } from '../../base/core/system.js';
 import { GRACE_MS } from '../../base/waiting/runner.js';
@@ -52,7 +52,7 @@ export async function removeJobs(
   await link.returnPrefetched(queue, new Set(ids));
   const marked = ids.filter((_, index) => answers[index] === 'marked');
   await Promise.all(marked.map((id) => awaitRemoval(link, queue, id, callerSignal))).catch((error: unknown) => {
-    throw error === callerSignal?.reason ? error : withUnknownOutcome(error, { staysRefusal: true });
+    throw afterEffects(error !== callerSignal?.reason, error);
   });
   return answers.map(Boolean);
 }

@@ -2,12 +2,14 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptions } from '../../../base/core/options.js';
+import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { checkSignal, retryTemporary } from '../../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
 import type { ChangeMembersOptions, MembershipRequest } from '../../log/replicated-log.js';
 import { withAttempts, type Attempts } from '../../sessions/attempts.js';
 import { isWorthRepeating } from '../../sessions/retrying-call.js';
 import type { LeaderRoute } from '../../sessions/leader-route.js';
+import { notRunError } from '../call-result.js';
 import { every } from '../every.js';
 import type { ClusterRequest } from './service.js';
 import type { ClusterStatus } from './status.js';
@@ -123,7 +125,7 @@ export async function askLeader(
     if (!isQuorateError(cause) || cause === signal?.reason) throw cause;
     const outcome = mayBeDone ? 'unknown' : 'failed';
     if (!isTransient(cause) || cause.code === 'change-in-progress') {
-      throw cause.outcome === outcome ? cause : new QuorateError(cause.code, cause.message, { cause, outcome });
+      throw mayBeDone ? withUnknownOutcome(cause) : notRunError(cause);
     }
     const reason = [...route.problems, `The last attempt failed: ${cause.message}`].join('. ');
     throw new QuorateError('timeout', `no leader answered within ${callTimeoutMs} ms. ${reason}`, { cause, outcome });

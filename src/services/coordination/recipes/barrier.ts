@@ -1,6 +1,6 @@
 import { sharedWeakMap } from '../../../base/core/copies.js';
 import { checkNumber } from '../../../base/core/options.js';
-import { withUnknownOutcome } from '../../../base/core/outcome.js';
+import { afterEffects } from '../../../base/core/outcome.js';
 import { nullOnError } from '../../../io/client/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { checkName } from '../checks.js';
@@ -78,7 +78,7 @@ export class Barrier {
       if (ownKey === undefined) throw error;
       abandoned.add(ownKey);
       // The other parties may have counted this arrival, and passed.
-      throw error === signal?.reason ? error : withUnknownOutcome(error, { staysRefusal: true });
+      throw afterEffects(error !== signal?.reason, error);
     }
   }
 
