@@ -180,6 +180,19 @@ describe('wasNotSent', () => {
     expect(['http://a.test', 'http://b.test'].map((url) => wasNotSent(unknownHost, url))).toEqual([false, true]);
   });
 
+  it('returns true for a connection that was reset during the TLS handshake', () => {
+    const message = 'Client network socket disconnected before secure TLS connection was established';
+    expect(wasNotSent(systemError('ECONNRESET', { message }))).toBe(true);
+  });
+
+  it.each([
+    [443, [true, false]],
+    [80, [false, true]],
+  ])('compares port %i with the default port of a URL', (port, expected) => {
+    const error = systemError('ECONNREFUSED', { port });
+    expect(['https://a.test', 'http://a.test'].map((url) => wasNotSent(error, url))).toEqual(expected);
+  });
+
   it('classifies the errors of real HTTP and TLS connections', async () => {
     const portOf = async (server: Server): Promise<number> => {
       await once(server.listen(0, '127.0.0.1'), 'listening');

@@ -13,6 +13,14 @@ it.each([
   [new Map([[1, 2]]), 1, 1],
   [Infinity, 1, 1],
   [new Error('no'), 1, 1],
+  [/a/, 1, 1],
+  [Promise.resolve(), 1, 1],
+  [new ArrayBuffer(1), 1, 1],
+  [Object.assign(Object.create(null), { max: Infinity }), 1, 1],
+  [() => {}, 1, 0],
+  [Symbol('a'), 1, 0],
+  [new URL('http://example.invalid'), 1, 0],
+  [{ max: Infinity, toJSON: () => 1 }, 1, 0],
   [new Set(), 1, 0],
   [new Date(0), 1, 0],
   [Buffer.of(1), 1, 0],
@@ -36,4 +44,10 @@ it('warns once for a label, with the path of the first change', () => {
   expect(warningsOf([{ items: [{ at: 1 }, { at: new Date(0) }] }, { max: NaN }], true)).toEqual([
     'the job has a Date, which comes back as a string (at items[1].at); convert it to plain data',
   ]);
+});
+
+it('does not follow a cycle that `toJSON` hides', () => {
+  const model = { self: {}, toJSON: () => ({ id: 1 }) };
+  model.self = model;
+  expect(warningsOf([model], false)).toEqual([]);
 });

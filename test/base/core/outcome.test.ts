@@ -35,7 +35,7 @@ describe('withUnknownOutcome', () => {
 
   it('keeps the HTTP status of a refusal only with `staysRefusal`', () => {
     const statuses = [true, false].map((staysRefusal) => httpStatusOf(withUnknownOutcome(refusal(), { staysRefusal })));
-    expect(statuses).toEqual([422, 500]);
+    expect([...statuses, httpStatusOf(withUnknownOutcome(refusal()))]).toEqual([422, 500, 500]);
   });
 
   it.each([
@@ -53,6 +53,10 @@ describe('withUnknownOutcome', () => {
     expect(withUnknownOutcome(error)).toBe(error);
     expect(read()).toEqual(['unknown', false, false, 'unknown', false, false]);
     expect(wasNotSent(new AggregateError([connectError(), error]))).toBe(false);
+  });
+
+  it.each([undefined, null, 'a string'])('returns a thrown value that is not an object unchanged: %s', (thrown) => {
+    expect(withUnknownOutcome(thrown)).toBe(thrown);
   });
 
   it('does not affect a later error that has the marked error as its cause', () => {

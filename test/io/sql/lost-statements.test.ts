@@ -1,5 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { Database } from '../../../src/entries/sql.js';
+import { LeasedConnection } from '../../../src/io/sql/leased-connection.js';
 
 /** Runs the statements on one connection, whose last statement fails with a driver's error. */
 function failLast(statements: readonly string[], code = 'ECONNRESET'): Promise<unknown> {
@@ -22,6 +23,8 @@ it.each([
   ['unknown', ['SELECT debit(30)']],
   ['unknown', ['SELECT * INTO copy FROM accounts']],
   ['unknown', [`SELECT 1; ${UPDATE}`]],
+  ['unknown', [`SELECT 1;${UPDATE}`]],
+  ['unknown', [UPDATE, 'BEGIN', 'ROLLBACK']],
   ['unknown', ['BEGIN', UPDATE, 'COMMIT']],
   ['unknown', ['BEGIN', 'ROLLBACK', UPDATE]],
   ['failed', ['SELECT 1', 'SELECT count(*) FROM accounts WHERE id IN (1, 2)']],
@@ -35,3 +38,25 @@ it('a write that a read-only server refuses has the outcome failed, unless an ea
   await expect(failLast([UPDATE], '25006')).rejects.toMatchObject({ outcome: 'failed' });
   await expect(failLast([UPDATE, UPDATE], '25006')).rejects.toMatchObject({ outcome: 'unknown' });
 });
+
+it.each([
+  ['unknown', 'postgres'],
+  ['failed', undefined],
+] as const)(
+  'a revoked write and the next statement, which is not sent, have the outcome %s if the autocommit dialect is %s',
+  async (outcome, autocommitDialect) => {
+    const query = vi
+      .fn()
+      .mockReturnValueOnce(new Promise(() => {}))
+      .mockResolvedValue([]);
+    const connection = Object.assign(new LeasedConnection({ query, release() {} }), {
+      autocommitDialect,
+      isWatched: true,
+    });
+    const write = connection.query(UPDATE);
+    connection.revoke();
+    await expect(write).rejects.toMatchObject({ code: 'database-unavailable', outcome });
+    await expect(connection.query('SELECT 1')).rejects.toMatchObject({ code: 'database-unavailable', outcome });
+    expect(query).toHaveBeenCalledOnce();
+  },
+);

@@ -63,6 +63,12 @@ it('Retry ends as unknown if an earlier attempt returned status 504', async () =
   expect(await errorOf(REPEATING['Retry']!(task))).toMatchObject({ code: 'circuit-open', outcome: 'unknown' });
 });
 
+it('Failover ends as unknown if an earlier target returned status 504, and the last error is final', async () => {
+  const invalid = () => Promise.reject(new QuorateError('invalid-input', ''));
+  const task = inTurn(async () => new Response('', { status: 504 }), invalid);
+  expect(await errorOf(REPEATING['Failover']!(task))).toMatchObject({ code: 'invalid-input', outcome: 'unknown' });
+});
+
 it('Retry without `idempotent` does not repeat a wrapped refusal that followed an unanswered attempt', async () => {
   let calls = 0;
   const wrapped = () => Promise.reject(new Error('wrapped', { cause: new QuorateError('unreachable', '') }));

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStore } from '../../../src/entries/coordination.js';
-import { ClosedError, httpStatusOf, QuorateError } from '../../../src/entries/core.js';
+import { ClosedError, httpStatusOf, QuorateError, TimeoutError } from '../../../src/entries/core.js';
 import { openRequests } from '../../../src/entries/host.js';
 import { RefusedError, Retry } from '../../../src/entries/resilience.js';
 import {
@@ -15,7 +15,9 @@ import {
   type RpcServerOptions,
 } from '../../../src/entries/rpc.js';
 import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
+import { FinalError } from '../../../src/entries/transaction.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { errorForCaller, isCallError, markCallError } from '../../../src/traffic/rpc/errors.js';
 import { TRANSPORTS } from './promises/transports.js';
 
 const shop = defineService('shop', { buy: method(), list: method({ output: type<number>(), stream: 'server' }) });
@@ -90,6 +92,26 @@ describe('an RPC server', () => {
     expect(reported()).toEqual([]);
   });
 
+  it('hides the message of an `internal` error that the handler created', async () => {
+    const { buy } = await start('TCP', () =>
+      Promise.reject(new RequestError('internal', SECRET, { outcome: 'unknown' })),
+    );
+    const error = await errorOf(buy());
+    expect([error.code, error.outcome, error.message.includes(SECRET)]).toEqual(['internal', 'unknown', false]);
+  });
+
+  it('hides and reports a passed-on `not-owner` whose outcome is unknown', async () => {
+    const thrown = new QuorateError('not-owner', SECRET, { outcome: 'unknown' });
+    const { buy, reported } = await start('TCP', () => Promise.reject(thrown));
+    expect((await errorOf(buy())).message).not.toContain(SECRET);
+    expect(reported()).toEqual([SECRET]);
+  });
+
+  it("answers with the outcome unknown for a handler's `FinalError`", async () => {
+    const { buy } = await start('TCP', () => Promise.reject(new FinalError('no')));
+    expect(await errorOf(buy())).toMatchObject({ code: 'final', outcome: 'unknown' });
+  });
+
   it('answers with status 500 for a passed-on library error that has no status of its own', async () => {
     const { buy } = await start('TCP', () => Promise.reject(new ClosedError('the store')));
     expect(httpStatusOf(await errorOf(buy()))).toBe(500);
@@ -118,6 +140,27 @@ describe('an RPC server', () => {
       expect(error.message).not.toContain(SECRET);
     }
     expect(handler).toHaveBeenCalledOnce();
+  });
+});
+
+describe('the error of a nested RPC call', () => {
+  const fromCall = (error: Error) => (markCallError(error), error);
+
+  it('counts as a timeout of that call only with both its mark and its code', () => {
+    const errors = [
+      fromCall(new TimeoutError('stock', 5)),
+      new TimeoutError('the store', 5),
+      fromCall(new RequestError('sold-out', '')),
+    ];
+    expect(errors.map((error) => isCallError(error, 'timeout'))).toEqual([true, false, false]);
+  });
+
+  it.each([
+    ['sold-out', { code: 'sku-7' }],
+    ['dependency-failed', undefined],
+  ])('is named by its code %s if it has the details %j', (code, details) => {
+    const error = errorForCaller(fromCall(new RequestError(code, '', { outcome: 'unknown', details })), true);
+    expect(error).toMatchObject({ code: 'dependency-failed', details: { code } });
   });
 });
 

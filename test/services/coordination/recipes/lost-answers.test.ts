@@ -1,12 +1,14 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   Barrier,
+  Mutex,
   NodeNumbers,
   Settings,
   Tasks,
   unavailableError,
   type CoordinationStore,
 } from '../../../../src/entries/coordination.js';
+import { QuorateError } from '../../../../src/entries/core.js';
 import { Owners } from '../owners.js';
 
 /**
@@ -100,5 +102,26 @@ describe("after a write's response is lost", () => {
     });
     await owners.settled((await new NodeNumbers(store, 'a').take()).release());
     expect((await store.list('')).entries).toMatchObject([{ key: 'numbers/a/0' }]);
+  });
+});
+
+describe('a lock that is not acquired', () => {
+  it.each([new QuorateError('permission-denied', 'no reads'), new TypeError('a bug in the engine')])(
+    'leaves no ticket if the read after its write fails with $name',
+    async (error) => {
+      const owners = new Owners();
+      const store = owners.open({ list: () => Promise.reject(error) });
+      await owners.rejection(new Mutex(store, 'a').lock());
+      await owners.run(100);
+      expect((await owners.open().list('')).entries).toEqual([]);
+    },
+  );
+
+  it('sends no deletions to a store that has refused its ticket as overloaded', async () => {
+    const [owners, remove] = [new Owners(), vi.fn()];
+    const store = owners.open({ put: () => Promise.reject(new QuorateError('overloaded', 'busy')), delete: remove });
+    expect(await owners.rejection(new Mutex(store, 'a').tryLock())).toMatchObject({ code: 'overloaded' });
+    await owners.run(1000);
+    expect(remove).not.toHaveBeenCalled();
   });
 });

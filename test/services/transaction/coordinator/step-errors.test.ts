@@ -1,7 +1,13 @@
 import { expect, it } from 'vitest';
+import { QuorateError } from '../../../../src/entries/core.js';
 import { FinalError, saga, type SagaErrorKeys, type Step } from '../../../../src/entries/transaction.js';
 import { RequestError } from '../../../../src/io/requests/request.js';
-import { isNonRetryable, restoredError, storedError } from '../../../../src/services/transaction/coordinator/errors.js';
+import {
+  effectOfError,
+  isNonRetryable,
+  restoredError,
+  storedError,
+} from '../../../../src/services/transaction/coordinator/errors.js';
 import { StepErrorCodec } from '../../../../src/services/transaction/coordinator/error-codec.js';
 import { dyingStore, Scene } from './scene.js';
 
@@ -189,6 +195,20 @@ it('bigints in inputs, results, events and errors survive a replay', async () =>
 
 it.each(['queue-full', 'stream-full'])('a step is retried after %s from another member', (code) => {
   expect(isNonRetryable(new RequestError(code, 'full', { outcome: 'failed' }))).toBe(false);
+});
+
+it.each([
+  ["a service's refusal", true, new RequestError('sold-out', '')],
+  ["a service's conflict", true, new RequestError('conflict', '')],
+  ["a service's error with an unknown outcome", false, new RequestError('sold-out', '', { outcome: 'unknown' })],
+  ['a service that has closed', false, new RequestError('closed', '')],
+  ['a local conflict', false, new QuorateError('conflict', '')],
+])('%s ends the attempts of a step: %s', (_, isFinal, error) => {
+  expect(isNonRetryable(error)).toBe(isFinal);
+});
+
+it('a timeout counts as unanswered even if the step treats it as final', () => {
+  expect(effectOfError(new QuorateError('timeout', '', { outcome: 'unknown' }), true)).toBe('unanswered');
 });
 
 it('a listed error that exceeds the size limit is truncated and keeps its small fields', () => {

@@ -1,6 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { OverloadedError, TimeoutError } from 'quorate/core';
-import { backOff, RateLimiter, Retry, RetryBudget, TimeLimit, wrap, type RetryOptions } from 'quorate/resilience';
+import {
+  backOff,
+  RateLimiter,
+  RefusedError,
+  Retry,
+  RetryBudget,
+  TimeLimit,
+  wrap,
+  type RetryOptions,
+} from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 
 /** Retries a task that throws the given errors in turn. Returns the attempt times and the final result or error. */
@@ -138,4 +147,9 @@ it('Retry with `maxAttempts: Infinity` stops when the budget is exhausted, and c
   const retry = new Retry({ maxAttempts: Infinity, backoffMs: 0, clock: new VirtualClock() });
   await expect(retry.run(() => Promise.reject(new OverloadedError('it', 1)))).rejects.toThrow(OverloadedError);
   expect(retry.status()).toEqual({ retries: 100, refused: 1, budget: 0 });
+});
+
+it('Retry gives up if a wrapped refusal of a policy asks for a longer wait than `maxBackoffMs`', async () => {
+  const error = new Error('wrapped', { cause: new RefusedError('rate-limited', 'too many calls', 5000) });
+  expect(await attempts([error], { maxBackoffMs: 1000 })).toEqual([[0], error]);
 });
