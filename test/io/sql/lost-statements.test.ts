@@ -60,3 +60,23 @@ it.each([
     expect(query).toHaveBeenCalledOnce();
   },
 );
+
+it.each([
+  ['postgres', 'COMMIT', 'unknown'],
+  ['postgres', 'CREATE TABLE copy (id int)', 'failed'],
+  ['mysql', 'CREATE TABLE copy (id int)', 'unknown'],
+  ['mysql', UPDATE, 'failed'],
+] as const)(
+  'a transaction on %s that loses its connection at %j has the outcome %s',
+  async (dialect, last, outcome) => {
+    const query = async (text: string): Promise<[]> => {
+      if (text === last) throw Object.assign(new Error('the statement failed'), { code: 'ECONNRESET' });
+      return [];
+    };
+    const database = new Database({ dialect, connect: async () => ({ query, release() {} }) });
+    await expect(database.transaction((run) => run(last))).rejects.toMatchObject({
+      code: 'database-unavailable',
+      outcome,
+    });
+  },
+);

@@ -518,3 +518,12 @@ it.each([
   const error = await fleet.restart({ noticeMs: 2000, onError() {} }, { start, startPrevious });
   expect(error).toMatchObject({ rolledBack: ['c', 'a', 'b'], notRolledBack: [] });
 });
+
+it.each<[string, string, (fleet: Fleet) => Partial<RestartActions>]>([
+  ['the check before the first restart', 'failed', () => ({ isHealthy: () => false })],
+  ['the first stop', 'unknown', () => ({ stop: () => Promise.reject(new Error('no')) })],
+  ['the check before the second restart', 'unknown', ({ well }) => ({ admit: () => void well.delete('c') })],
+])('a rolling restart that fails at %s has the outcome %s', async (_, outcome, actionsOf) => {
+  const fleet = new Fleet();
+  expect(await fleet.restart({}, actionsOf(fleet))).toMatchObject({ outcome });
+});

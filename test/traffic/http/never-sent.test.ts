@@ -3,6 +3,7 @@ import { RoundRobin } from 'quorate/balancer';
 import { retrying } from 'quorate/balancer/layers';
 import { balancedFetch } from 'quorate/http';
 import { wasNotSent, wasNotSentTo } from '../../../src/base/core/error-meaning.js';
+import { withUnknownOutcome } from '../../../src/base/core/outcome.js';
 import { resetWarnings } from '../../../src/base/core/report.js';
 import { catchWarnings } from '../../support/warnings.js';
 
@@ -62,4 +63,8 @@ it.each([
   });
   await expect(api.fetch('/', { method: 'POST' })).rejects.toMatchObject({ outcome: isUp ? 'unknown' : 'failed' });
   expect(posts).toBe(expected);
+});
+
+it('wasNotSentTo() returns false for a refused connection if an earlier attempt may have had an effect', () => {
+  expect(wasNotSentTo(withUnknownOutcome(failure(REFUSED)), '127.0.0.1:81')).toBe(false);
 });

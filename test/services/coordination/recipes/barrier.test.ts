@@ -99,3 +99,12 @@ it('a barrier wait fails with `session-lost` if its queue entry was deleted', as
   await owners.settled(Promise.all([1, 2].map(() => new Barrier(owners.open(), 'import', 2).wait())));
   expect(await owners.settled(waiting)).toMatchObject({ code: 'session-lost' });
 });
+
+it('a wait at a barrier has the outcome unknown if the store closes after its arrival', async () => {
+  const owners = new Owners();
+  const store = owners.open();
+  const waiting = new Barrier(store, 'a', 2).wait();
+  await owners.run(100);
+  void store.close();
+  expect(await owners.rejection(waiting)).toMatchObject({ code: 'closed', outcome: 'unknown' });
+});

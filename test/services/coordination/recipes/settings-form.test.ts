@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { memoryStore, Settings } from '../../../../src/entries/coordination.js';
 
@@ -80,4 +80,23 @@ it('a date that `check` shifts is shifted only once', async () => {
 it('of two generated defaults, only the default that `check` leaves unchanged on reading is stored', async () => {
   const delay = salt.transform((count) => count * 1000);
   expect((await setAndRead(z.object({ salt, delay }), {})).stored).toEqual({ salt: expect.any(Number) });
+});
+
+it('`set` refuses a value whose JSON would fail the check of every reader, and stores nothing', async () => {
+  await using store = memoryStore();
+  const schema = z.object({ until: z.date().optional() });
+  const settings = new Settings(store, 'shop', { initial: {}, check: (value) => schema.parse(value) });
+  await expect(settings.set({ until: new Date(0) })).rejects.toThrow(z.ZodError);
+  expect(await settings.get()).toMatchObject({ version: 0 });
+});
+
+it.each([
+  ['restores it', 0, z.coerce.date()],
+  ['accepts it as a string', 1, z.unknown()],
+])('`set` of a date whose check %s logs %i warning(s)', async (_, count, until) => {
+  const log = vi.fn();
+  await using store = memoryStore({ log });
+  const check = (value: unknown) => z.object({ until }).partial().parse(value);
+  await new Settings(store, 'shop', { initial: {}, check }).set({ until: new Date(0) });
+  expect(log).toHaveBeenCalledTimes(count);
 });

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { pause } from '../../../../src/entries/core.js';
 import { FinalError, openCoordinator, saga, type SagaStep } from '../../../../src/entries/transaction.js';
 import { Scene } from './scene.js';
 
@@ -217,4 +218,20 @@ it('a saga in the `transactions` option aborts at once if it throws at startup a
   scene.open([order]);
   await scene.clock.run(1000);
   expect((await scene.store.get('o1'))!.state).toBe('aborted');
+});
+
+it("every `close` of a worker waits for its own running step, and not for another worker's", async () => {
+  const scene = new Scene();
+  const pausing = (name: string, ms: number) =>
+    saga(name, (step) =>
+      step('wait', ({ signal }) => pause(scene.clock, ms, signal).then(() => void scene.log.push(name))),
+    );
+  const [order, refund, report] = [pausing('order', 1000), pausing('refund', 1), pausing('report', 5000)];
+  const coordinator = scene.open([]);
+  const worker = coordinator.work([order, refund]);
+  coordinator.work([report]);
+  await scene.settle(Promise.all([coordinator.start(order, 'o1'), coordinator.start(report, 'r1')]));
+  for (const closing of [worker.close(), worker.close()]) void closing.then(() => scene.log.push('closed'));
+  await scene.clock.run(6000);
+  expect(scene.log).toEqual(['order', 'closed', 'closed', 'report']);
 });
