@@ -25,6 +25,14 @@ describe('Hints', () => {
     expect(await hints.handOff('nobody', deliver)).toBe(0);
   });
 
+  it('keeps a hint whose delivery returns a response with status 503', async () => {
+    const hints = new Hints<number>();
+    hints.add('a', 1);
+    const handOff = hints.handOff('a', async () => new Response(null, { status: 503 }));
+    await expect(handOff).rejects.toMatchObject({ code: 'not-received' });
+    expect(hints.status().hints).toBe(1);
+  });
+
   it('stops at the first failed delivery, keeping that hint and all later hints', async () => {
     const hints = new Hints<number>();
     for (const value of [1, 2, 3]) hints.add('a', value);

@@ -551,6 +551,23 @@ it('`retry` does not wait for a running job that is being removed', async () => 
   expect(clock.now()).toBeLessThan(5000);
 });
 
+it('`remove` has the outcome unknown if a read is refused after it has cancelled a running job', async () => {
+  const { queue, changes, add, start } = open();
+  await add('a', 'k');
+  await start();
+  changes.get = () => Promise.reject(new QuorateError('permission-denied', 'no reads'));
+  await expect(queue.remove('a')).rejects.toMatchObject({ code: 'permission-denied', outcome: 'unknown' });
+});
+
+it('`remove` rejects with the reason of its signal itself if it is aborted while it waits for a handler', async () => {
+  const { queue, clock, add, start } = open();
+  await add('a', 'k');
+  await start();
+  const [caller, reason] = [new AbortController(), new QuorateError('cancelled', 'by the caller')];
+  clock.after(500, () => caller.abort(reason));
+  await expect(drive(clock, queue.remove('a', { signal: caller.signal }), 100)).rejects.toBe(reason);
+});
+
 it('`retry` rejects without a warning if it is aborted while it waits for a handler', async () => {
   const { queue, clock, add, start, log } = open();
   await add('a');

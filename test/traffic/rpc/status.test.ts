@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { codePoint } from '../../support/code-point.js';
 import { ERRORS } from '../../../src/base/core/error-table.js';
+import { isDefiniteRefusal, withUnknownOutcome } from '../../../src/base/core/outcome.js';
 import { RequestError } from '../../../src/entries/rpc.js';
 import { envelope, EnvelopeReader } from '../../../src/traffic/rpc/envelopes.js';
 import * as fields from '../../../src/traffic/rpc/grpc/fields.js';
@@ -22,6 +23,15 @@ describe('an error sent as a gRPC status', () => {
   it('converts a non-string code and message to strings', () => {
     const error = Object.assign(new RequestError(404 as never, 'a'), { message: undefined });
     expect(roundTrip(error)).toMatchObject({ code: '404', message: 'undefined' });
+  });
+
+  it('stays a definite refusal only if it was one, and only for the method that sent it', () => {
+    const passedOn = withUnknownOutcome(new RequestError('sold-out', 'a'), { staysRefusal: true });
+    const uncertain = new RequestError('sold-out', 'a', { outcome: 'unknown' });
+    const received = [roundTrip(passedOn), roundTrip(passedOn, 's/other'), roundTrip(uncertain)];
+    expect(received.map((error) => isDefiniteRefusal(error))).toEqual([true, false, false]);
+    const statuses = [passedOn, uncertain].map((error) => STATUSES[statusOf(error, 's/m').code]![0]);
+    expect(statuses).toEqual(['failed_precondition', 'unknown']);
   });
 
   it('preserves the outcome `unknown`', () => {
