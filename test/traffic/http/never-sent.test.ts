@@ -3,6 +3,7 @@ import { RoundRobin } from 'quorate/balancer';
 import { retrying } from 'quorate/balancer/layers';
 import { balancedFetch } from 'quorate/http';
 import { wasNotSent, wasNotSentTo } from '../../../src/base/core/error-meaning.js';
+import { withUnknownOutcome } from '../../../src/base/core/outcome.js';
 import { resetWarnings } from '../../../src/base/core/report.js';
 import { catchWarnings } from '../../support/warnings.js';
 
@@ -16,10 +17,12 @@ it.each([
   [true, '127.0.0.1:81', REFUSED],
   [true, 'http://localhost:81/orders', REFUSED],
   [true, '[::1]:81', { ...REFUSED, address: '::1' }],
+  [true, 'localhost:81', { ...REFUSED, address: '::1' }],
   [true, 'a.test:81', UNKNOWN],
   [true, 'a.test:81', TIMEOUT],
   [false, '127.0.0.1:82', REFUSED],
   [false, '127.0.0.2:81', REFUSED],
+  [false, 'localhost:81', { ...REFUSED, address: '127.0.0.2' }],
   [false, 'a.test:81', REFUSED],
   [false, 'the first', REFUSED],
   [false, 'b.test:81', UNKNOWN],
@@ -60,4 +63,8 @@ it.each([
   });
   await expect(api.fetch('/', { method: 'POST' })).rejects.toMatchObject({ outcome: isUp ? 'unknown' : 'failed' });
   expect(posts).toBe(expected);
+});
+
+it('wasNotSentTo() returns false for a refused connection if an earlier attempt may have had an effect', () => {
+  expect(wasNotSentTo(withUnknownOutcome(failure(REFUSED)), '127.0.0.1:81')).toBe(false);
 });
