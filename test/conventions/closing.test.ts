@@ -80,6 +80,20 @@ describe.each(['store', 'app'] as const)('a closing %s with a running task', (ki
     expect([written.mock.calls.length, scene.reports, clock.holds]).toEqual([1, [], 0]);
   });
 
+  it('releases the leadership during the drain if the task resigns', async () => {
+    const resigned = vi.fn();
+    const { clock, owner, store } = await openBusy(async (_, { clock }) => {
+      await pause(clock, 1000);
+      resigned(await election.resign());
+    });
+    const election = new Election(store, 'a');
+    void election.run(({ signal }) => pause(clock, Infinity, signal));
+    await clock.run(500);
+    void owner.close();
+    await clock.run(1000);
+    expect(resigned).toHaveBeenCalled();
+  });
+
   it('lets the task take a lock and win an election, and does not signal its lock', async () => {
     const signalled: boolean[] = [];
     const { clock, owner } = await openBusy(async (store, { clock }) => {

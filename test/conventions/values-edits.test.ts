@@ -3,6 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { CausalBroadcast } from '../../src/entries/clock/broadcast.js';
 import { Membership } from '../../src/entries/membership.js';
 import { Hints } from '../../src/entries/quorum.js';
+import { Aggregate, memoryStreams } from '../../src/entries/stream.js';
 import { VirtualClock } from '../../src/entries/testing.js';
 import { MemoryNetwork } from '../../src/entries/transport/memory.js';
 
@@ -59,4 +60,17 @@ it('hints keep a value when the caller edits it, or the result of `entries`', ()
   value.push(2);
   hints.entries()[0]![1].push(3);
   expect(hints.entries()).toEqual([['a', [1]]]);
+});
+
+it('`decide` gets a command as it was at the call, and the same object unless the caller has edited it', async () => {
+  const stream = keep(memoryStreams()).stream<number>('s', { versioned: true });
+  const commands: unknown[] = [];
+  const decide = (command: object): number => commands.push(command);
+  const aggregate = new Aggregate(stream, { initial: () => 0, decide, evolve: () => 1 });
+  const [kept, edited] = [{ items: new Map([[1, new Date(0)]]) }, { items: [{ count: 1 }] }];
+  const calls = [aggregate.execute('k', kept), aggregate.execute('k', edited)];
+  edited.items[0]!.count = 2;
+  await Promise.all(calls);
+  expect(commands[0]).toBe(kept);
+  expect(commands[1]).toEqual({ items: [{ count: 1 }] });
 });

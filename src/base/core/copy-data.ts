@@ -1,5 +1,6 @@
 /** Copies values, so that the library and its caller share no object. */
 import { isDate } from './date.js';
+import { isObject } from './is-object.js';
 import { isPlain } from './is-plain.js';
 import { dateAt } from './system.js';
 
@@ -36,4 +37,26 @@ export function copyData<Value>(value: Value): Value {
 function copyView(view: ArrayBufferView): Uint8Array {
   const [copy, toString] = [Uint8Array.prototype.slice.call(view), Object.getOwnPropertyDescriptor(view, 'toString')];
   return toString === undefined ? copy : Object.defineProperty(copy, 'toString', toString);
+}
+
+/**
+ * Remembers a value that user code reads later. The result returns the value itself while it is unchanged, so that its
+ * parts keep their identity, and otherwise a copy from the time of this call.
+ */
+export function rememberData<Value>(value: Value): () => Value {
+  const copy = copyData(value);
+  return () => (isEqual(copy, value, new Set()) ? value : copy);
+}
+
+function isEqual(copy: unknown, value: unknown, seen: Set<unknown>): boolean {
+  if (Object.is(copy, value) || seen.has(copy)) return true;
+  if (!isObject(copy) || !isObject(value)) return false;
+  seen.add(copy);
+  const [before, now] = [partsOf(copy), partsOf(value)];
+  return before.length === now.length && before.every((part, index) => isEqual(part, now[index], seen));
+}
+
+function partsOf(value: object): unknown[] {
+  if (isDate(value)) return [Number(value)];
+  return Symbol.iterator in value ? [...(value as Iterable<unknown>)] : Object.entries(value);
 }

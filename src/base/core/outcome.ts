@@ -48,16 +48,27 @@ function correct<Thrown>(error: Thrown, staysRefusal: boolean): Thrown {
     return error;
   }
   if (error.outcome === 'unknown') return error;
-  const { getPrototypeOf } = Object;
-  const members = error as unknown as Record<string, Partial<CallableFunction> | undefined>;
-  const forwarded: PropertyDescriptorMap = {};
-  // The getters and methods of a user's subclass may read private fields, which only the original has.
+  const { getPrototypeOf, getOwnPropertyDescriptors } = Object;
+  const inherited: PropertyDescriptorMap = {};
+  // A getter or method of a user's subclass throws on the copy if it reads a private field. It then gets the original.
   for (let type: unknown = error; (type = getPrototypeOf(type)) && !Object.hasOwn(type, 'ofQuorate');)
-    for (const key of Object.getOwnPropertyNames(type))
-      if (key !== 'constructor') forwarded[key] = { get: () => members[key]?.bind?.(error) ?? members[key] };
-  const copy = Object.defineProperties(new Error('', { cause: error }), {
-    ...forwarded,
-    ...Object.getOwnPropertyDescriptors(error),
+    for (const [key, member] of Object.entries(getOwnPropertyDescriptors(type))) {
+      const original = (member.get ?? member.value) as (...values: unknown[]) => unknown;
+      if (key !== 'constructor' && typeof original === 'function')
+        inherited[key] ??= {
+          ...member,
+          [member.get ? 'get' : 'value'](...values: unknown[]) {
+            try {
+              return original.apply(copy, values);
+            } catch {
+              return original.apply(error, values);
+            }
+          },
+        };
+    }
+  const copy: Error = Object.defineProperties(Error('', { cause: error }), {
+    ...inherited,
+    ...getOwnPropertyDescriptors(error),
     stack: { value: error.stack, writable: true }, // V8 ties the original property to its object
     outcome: { value: 'unknown', enumerable: true },
     [CORRECTED]: mark,

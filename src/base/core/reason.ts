@@ -51,7 +51,7 @@ export function retryAfterOf(error: unknown): number | undefined {
 
 /** Validates an untrusted delay in milliseconds. Returns `undefined` if it is invalid. */
 export function parseWaitMs(ms: unknown): number | undefined {
-  return typeof ms === 'number' && ms >= 0 && ms <= Number.MAX_SAFE_INTEGER ? ms : undefined;
+  return typeof ms === 'number' && ms >= 0 && ms < 2 ** 53 ? ms : undefined;
 }
 
 /** Whether this machine or process ran out of files, buffers or memory. Such an error says nothing about a server. */

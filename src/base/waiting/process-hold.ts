@@ -7,15 +7,13 @@ import type { Cancel, Clock } from '../core/clock.js';
 import { sharedWeakSet } from '../core/copies.js';
 import { isFake, isWorkerd, systemClock } from '../core/system.js';
 import type { SimulatedClock } from './simulated.js';
+import { LONGEST_TIMER_MS } from './timers.js';
 
 /** A Node.js timer. A browser's timer is a number, and has neither method. */
 interface Timer {
   ref?(): void;
   unref?(): void;
 }
-
-/** The longest interval that platforms accept. */
-const MAX_INTERVAL_MS = 0x7fff_ffff;
 
 /**
  * A no-op timer that keeps the process alive while any wait is open. One timer is shared, and toggled with `ref` and
@@ -38,7 +36,7 @@ export function holdProcess(clock: Clock): Cancel {
   if (isWorkerd) return holdRequest();
   // Create no interval under a test's fake timers: it would not keep the process alive, and a test that runs all timers
   // would never end.
-  if (!timer && !isFake(setInterval)) timer = setInterval(doNothing, MAX_INTERVAL_MS);
+  if (!timer && !isFake(setInterval)) timer = setInterval(doNothing, LONGEST_TIMER_MS);
   if (holds++ === 0) timer?.ref?.();
   let isHeld = true;
   return () => {
@@ -65,7 +63,7 @@ export function holdRequest(): Cancel {
     // If a request waits for another request and has no timer, workerd considers it hung and cancels it. Only the
     // request that set a timer can clear it, but `release` may be called from another request. So clear the timer in a
     // promise callback, which runs in the request that created the promise.
-    const pending = setInterval(doNothing, MAX_INTERVAL_MS);
+    const pending = setInterval(doNothing, LONGEST_TIMER_MS);
     const released = new Promise<void>((resolve) => (release = resolve)).then(() => clearInterval(pending));
     (globalThis as WorkerdGlobals).process?.getBuiltinModule?.('cloudflare:workers')?.waitUntil?.(released);
   } catch {

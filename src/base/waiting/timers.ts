@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../core/clock.js';
 import { inMicrotask } from '../core/microtask.js';
 
 /** The longest delay that native timers support. `systemClock` caps longer delays at this value. */
-const LONGEST_TIMER_MS = 0x7fff_ffff;
+export const LONGEST_TIMER_MS = 0x7fff_ffff;
 
 /** Like `clock.after`, but supports `Infinity` and delays that are too long for one timer. */
 export function after(clock: Clock, ms: number, callback: () => void): Cancel {

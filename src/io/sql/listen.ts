@@ -1,6 +1,7 @@
 /** Subscribes to PostgreSQL's LISTEN/NOTIFY through a pool of `pg` or `postgres`. */
 import { sharedWeakMap } from '../../base/core/copies.js';
 import { systemClock } from '../../base/core/system.js';
+import { CLOSE_MS } from '../../base/waiting/work.js';
 import { SharedListener, type Listen, type ListeningConnection } from './shared-listen.js';
 
 export type { Listen };
@@ -11,6 +12,7 @@ interface PgNotification {
 }
 
 interface PgClient {
+  readonly connection?: { readonly stream?: { destroy(): void } };
   connect(): Promise<unknown>;
   query(text: string): Promise<unknown>;
   end(): Promise<unknown>;
@@ -70,6 +72,10 @@ function listenWithPg(client: PgClient): ListeningConnection {
         if (![...listeners].some((other) => other.channel === channel)) await run(`UNLISTEN "${channel}"`);
       };
     },
-    close: () => client.end(),
+    async close() {
+      // The driver waits for a silent server without a limit, and its socket keeps the process alive.
+      const cancel = systemClock.after(CLOSE_MS, () => client.connection?.stream?.destroy());
+      await client.end().finally(cancel);
+    },
   };
 }

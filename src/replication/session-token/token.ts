@@ -2,7 +2,6 @@
  * Session tokens and their string form, such as `1:orders=2.50;users=1.900`: a format version, and then
  * `shard=epoch.index` for each shard that the client has used.
  */
-import { copyData } from '../../base/core/copy-data.js';
 import { InvalidOptionError, MalformedError, OverloadedError } from '../../base/core/errors.js';
 import { wellFormed } from '../../base/core/key.js';
 import { checkList, checkRecord } from '../../base/core/options.js';
@@ -190,12 +189,12 @@ export class Session {
 
   /** The token as data, for a router that keeps the session in its own process. @internal */
   get seen(): SessionToken {
-    return copyData(this.#seen);
+    return this.#seen;
   }
 
   /** @internal */
   set seen(token: SessionToken) {
-    this.#seen = copyData(token);
+    this.#seen = token;
   }
 
   /** The token to send, as a string for {@link parseToken}; empty before the first answer. */

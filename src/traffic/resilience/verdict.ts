@@ -27,11 +27,11 @@ session-in-use too-(deep|large|many-channels) transaction-over unknown-option un
 /** The error codes that mean a valid call was permanently refused. They are copied from the error table too. */
 const PERMANENT_CODES = /* @__PURE__ */ anyOf(`aborted-by-operator already-(answered|exists)
 branch-(committed|ended|lost|prepared) change-rejected checked-too-early command-unavailable decided empty ended
-erased exhausted failed-precondition final in-fleet job-failed journal-backup leadership-open lease-exists
-lock-timeout migration-failed missing-table no-(batches|fencing|permission|rollout|strategy|such-version|versions)
+erased exhausted failed-precondition final in-fleet journal-backup leadership-open lease-exists lock-timeout
+missing-table no-(batches|fencing|permission|rollout|strategy|such-version|versions)
 not-(conformant|found|in-doubt|prepared|raft|supported) out-of-range overflow permission-denied prepare-disabled
-quorums-(too-complex|too-many) result-not-kept row-changed settled simulation-failed task-failed token-too-large
-too-(many-registers|many-watches) transaction-aborted trimmed unattainable-quality undecided undo-refused
+quorums-too-(complex|many) result-not-kept row-changed settled (job|migration|simulation|task)-failed token-too-large
+too-many-(registers|watches) transaction-aborted trimmed unattainable-quality undecided undo-refused
 unknown-(command|function|request|transaction) unsupported-platform version-differs wrong-cluster`);
 
 /** The first `QuorateError` in the chain of causes, which decides what an error means. */

@@ -53,9 +53,14 @@ export function isDependencyError(error: unknown, hasBegun: boolean): boolean {
 }
 
 /** Whether a dependency's error shows that something is wrong, unlike a refusal such as `sold-out` or `conflict`. */
-export function isOutage(error: unknown): boolean {
+function isOutage(error: unknown): boolean {
   const { fault, kind } = meaningOf(error);
   return fault === 'server' || kind === 'stopped' || kind === 'no-access';
+}
+
+/** Whether a dependency's error shows an outage, or a mistake in the handler. */
+export function needsRepair(error: unknown): boolean {
+  return isOutage(error) || meaningOf(error).kind === 'wrong-call';
 }
 
 /**

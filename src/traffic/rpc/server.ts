@@ -31,7 +31,7 @@ import {
 } from './codecs.js';
 import { streamsOutput } from './contract.js';
 import { Endpoint, LEAVING } from './endpoint.js';
-import { errorForCaller, isDependencyError, isOutage, markIncomingError } from './errors.js';
+import { errorForCaller, isDependencyError, needsRepair, markIncomingError } from './errors.js';
 import { isPlainJson, warnOfConversion } from './json.js';
 import { compose, isRecorder, type Middleware } from './middleware.js';
 import { OpenCalls } from './open-calls.js';
@@ -361,7 +361,7 @@ export class RpcServer implements AsyncDisposable {
   #fail(context: ServedCall, error: unknown, callerError: QuorateError, isHidden = false): never {
     this.#end(context, (context.isAbandoned ? context.abandonedError() : callerError).code, error ?? null);
     // A refusal that the handler passes on is normal operation, and no reason for a process warning.
-    const needsWarning = !context.isLogged && (callerError.code === 'internal' || isOutage(error));
+    const needsWarning = !context.isLogged && (callerError.code === 'internal' || needsRepair(error));
     if ((isHidden || callerError.code === 'internal') && (needsWarning || !this.#reportsAsWarning))
       this.#report(error, context);
     if (context.streams !== undefined && error instanceof MalformedError) this.#warnOfRefusal(context, error);

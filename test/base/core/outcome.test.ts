@@ -30,10 +30,14 @@ describe('withUnknownOutcome', () => {
         return `no ${this.#item}`;
       }
     }
-    class SoldOutToday extends SoldOut {}
+    class SoldOutToday extends SoldOut {
+      toJSON(): string {
+        return this.outcome;
+      }
+    }
     const copy = withUnknownOutcome(new SoldOutToday('sold-out', ''));
     expect([copy.item, copy.describe(), copy.outcome]).toEqual(['jam', 'no jam', 'unknown']);
-    expect(copy.constructor).toBe(SoldOutToday);
+    expect([copy.constructor, JSON.stringify(copy)]).toEqual([SoldOutToday, '"unknown"']);
   });
 
   it('keeps the cause, or makes the original the cause if there is none', () => {

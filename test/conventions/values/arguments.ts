@@ -182,7 +182,7 @@ const services: Loans = {
   async 'the headers of a command'(lend, { keep }) {
     const stream = keep(memoryStreams()).stream<number>('s', { versioned: true });
     const aggregate = new Aggregate(stream, { initial: () => 0, decide: () => 1, evolve: () => 1 });
-    return aggregate.execute('k', lend({ items: [1] }) as never, { headers: lend({ a: '1' }) });
+    return aggregate.execute('k', null, { headers: lend({ a: '1' }) });
   },
   async 'the operation of a fence, and the message of an inbox or an outbox'(lend) {
     const database = sqlite();

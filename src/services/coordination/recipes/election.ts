@@ -70,7 +70,7 @@ export class Election {
       const { signal: resigned } = this.#resignation;
       const stops = [callerSignal, resigned, drainBegan];
       try {
-        await (this.#term = withAnySignal(stops, (signal) => this.#serveTerm(work, signal)));
+        await (this.#term = withAnySignal(stops, (signal) => this.#serveTerm(work, signal, [callerSignal, resigned])));
       } catch (error) {
         callerSignal?.throwIfAborted();
         if (isTemporary(error)) this.#queue.report(error);
@@ -82,8 +82,16 @@ export class Election {
     await pause(store.clock, Infinity, callerSignal, closed.signal);
   }
 
-  /** Campaigns, runs the work, and releases the leadership once the work has stopped. */
-  async #serveTerm(work: (grant: Grant) => unknown, stop: AbortSignal): Promise<void> {
+  /**
+   * Campaigns, runs the work, and releases the leadership once the work has stopped.
+   *
+   * @param releases - the signals by which the program asks for the release, even while the store drains
+   */
+  async #serveTerm(
+    work: (grant: Grant) => unknown,
+    stop: AbortSignal,
+    releases: readonly (AbortSignal | undefined)[],
+  ): Promise<void> {
     const { store } = this.#queue;
     const ticket = (await this.#lock.lock({ signal: stop })) as LockTicket;
     const { signal } = ticket;
@@ -101,7 +109,7 @@ export class Election {
       // Jobs that the leader has started may still write with its grant as their guard.
       const { draining, drained } = closingOf(store);
       if (stop.aborted && stop.reason === draining.signal.reason)
-        await pause(store.clock, DRAIN_MS, undefined, drained.signal);
+        await withAnySignal([drained.signal, ...releases], (end) => sleepInBackground(store.clock, DRAIN_MS, end));
     });
   }
 

@@ -1,4 +1,4 @@
-import { copyData } from '../../../base/core/copy-data.js';
+import { rememberData } from '../../../base/core/copy-data.js';
 import { withUnknownOutcome } from '../../../base/core/outcome.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
@@ -100,7 +100,7 @@ export interface CommandResult<State, Event, PositionType = Position> extends Ag
 /** One call of `execute`. */
 interface ExecuteCall<Command> extends InTransaction {
   readonly key: string;
-  readonly command: Command;
+  readonly command: () => Command;
   readonly id: string | undefined;
   readonly expected: number | undefined;
   readonly headers: Readonly<Record<string, string>>;
@@ -204,7 +204,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
       throw new InvalidOptionError(`headers.${COMMAND_ID}`, headers[COMMAND_ID], 'left out; use the option id instead');
     const call = {
       key: checkLabel('key', key),
-      command: copyData(command),
+      command: rememberData(command),
       id,
       expected: expected === undefined ? undefined : checkNumber('expected', expected, { min: 0 }),
       signal: checkSignal(options.signal),
@@ -268,7 +268,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     current: LoadedKey<State>,
   ): Promise<CommandResult<State, Event, Position | null> | undefined> {
     const { link } = this.#log;
-    const decide = (): unknown => this.#decide(call.command, this.#histories.copyState(current));
+    const decide = (): unknown => this.#decide(call.command(), this.#histories.copyState(current));
     const decided = await withTimeout({ clock: link.clock, signal: call.signal, what: 'decide' }, decide);
     if (decided === undefined || decided === null)
       throw new InvalidOptionError('the result of decide', decided, 'an event or a list of events, or [] for none');
