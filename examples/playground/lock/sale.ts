@@ -1,8 +1,8 @@
+import { VirtualClock } from 'quorate/testing';
 import { openStoreClient, openStoreReplica } from 'quorate/coordination/embedded';
 import { Fence, Mutex, type CoordinationStore, type Grant } from 'quorate/coordination';
 import { pause, seededRandom } from 'quorate/core';
 import { MemoryJournal } from 'quorate/storage/memory';
-import { VirtualClock } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { PausingClock } from './pausing-clock.js';
 
