@@ -33,7 +33,7 @@ function testUnknownWaitOption({ prepare }: WaitCheck): void {
 async function runUntilSettled<Result>(clock: VirtualClock, promise: Promise<Result>): Promise<Result> {
   const settled = vi.fn();
   promise.then(settled, settled);
-  for (let ms = 0; ms < 20_000 && settled.mock.calls.length === 0; ms += 10) await nextTurn().then(() => clock.run(10));
+  for (let ms = 0; ms < 40_000 && settled.mock.calls.length === 0; ms += 10) await nextTurn().then(() => clock.run(10));
   return promise;
 }
 

@@ -45,15 +45,16 @@ function copyView(view: ArrayBufferView): Uint8Array {
  */
 export function rememberData<Value>(value: Value): () => Value {
   const copy = copyData(value);
-  return () => (isEqual(copy, value, new Set()) ? value : copy);
+  return () => (isCopyOf(copy, value) ? value : copy);
 }
 
-function isEqual(copy: unknown, value: unknown, seen: Set<unknown>): boolean {
+/** Whether a result of {@link copyData} still has the same contents as its original. */
+export function isCopyOf(copy: unknown, value: unknown, seen = new Set<unknown>()): boolean {
   if (Object.is(copy, value) || seen.has(copy)) return true;
   if (!isObject(copy) || !isObject(value)) return false;
   seen.add(copy);
   const [before, now] = [partsOf(copy), partsOf(value)];
-  return before.length === now.length && before.every((part, index) => isEqual(part, now[index], seen));
+  return before.length === now.length && before.every((part, index) => isCopyOf(part, now[index], seen));
 }
 
 function partsOf(value: object): unknown[] {

@@ -1,5 +1,6 @@
 /** Versions the library's SQL tables, so that an older release refuses tables whose layout it does not know. */
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { asRefusal } from '../../base/core/interruption.js';
 import { warn, type LogOptions } from '../../base/core/report.js';
 import { autocommitWrite } from './autocommit.js';
 import { createMissing, hasTable, tablesOf } from './create.js';
@@ -66,7 +67,7 @@ export async function locateAndPrepare(
   honorsSessionPath = setsUpConnections(database),
   logOptions?: LogOptions,
 ): Promise<TableLocation> {
-  const location = await database.connection((query) =>
+  const location = await readOnly(database, (query) =>
     locate(database, query, tablesOf(schema)[0]!, honorsSessionPath, logOptions),
   );
   await prepareTables(database, qualifyTables(schema, location), logOptions);
@@ -80,7 +81,14 @@ export async function locateAndPrepare(
  * @throws QuorateError with code `unknown-format`
  */
 export function checkFormat(database: Database, schema: readonly string[]): Promise<string[]> {
-  return database.retryConflicts(() => database.connection((query) => checkFormatIn(database.dialect, query, schema)));
+  return database.retryConflicts(() => readOnly(database, (query) => checkFormatIn(database.dialect, query, schema)));
+}
+
+/** Runs statements that only read the catalog. A lost connection then has had no effect, whatever functions they call. */
+function readOnly<Result>(database: Database, read: (query: Query) => Promise<Result>): Promise<Result> {
+  return database.connection(read).catch((error: unknown) => {
+    throw asRefusal(error);
+  });
 }
 
 /** As {@link checkFormat}, on a given connection. It does not abort a transaction of PostgreSQL. */

@@ -1,5 +1,5 @@
 import { isQuorateError, QuorateError } from '../../base/core/errors.js';
-import { withUnknownOutcome } from '../../base/core/outcome.js';
+import { asInterruption } from '../../base/core/interruption.js';
 import { deferred } from '../../base/waiting/index.js';
 import type { SqlConnection, SqlDialect } from './database.js';
 import { classifySqlError, fullReasonOf, hasCode, isPermanent, isRefusedLogin } from './errors.js';
@@ -115,6 +115,6 @@ export function databaseUnavailable(cause: unknown, remedy?: string): QuorateErr
   return new QuorateError('database-unavailable', message, { cause });
 }
 
-function lostConnectionError(error: Error, effect: StatementEffect): Error {
-  return effect === 'possible' ? withUnknownOutcome(error, { staysRefusal: true }) : error;
+function lostConnectionError(error: Error, effect: StatementEffect): unknown {
+  return effect === 'possible' ? asInterruption(error) : error;
 }

@@ -3,6 +3,7 @@ import { isInstance, sharedSymbol } from '../../base/core/copies.js';
 import { ClosedError, isQuorateError } from '../../base/core/errors.js';
 import { asInterruption } from '../../base/core/interruption.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { afterEffects } from '../../base/core/outcome.js';
 import type { Report } from '../../base/core/report.js';
 import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal } from '../../base/waiting/index.js';
 import { closeAfterDrain } from '../../base/waiting/work.js';
@@ -214,7 +215,7 @@ class EngineStore implements CoordinationStore {
       const revision = await this.put(prefix + name, value, { ...(session && { session }), signal, ifRevision: 0n });
       // The key exists now, so the caller must not take a failed read for a refusal.
       const previous = await this.previous(prefix, revision, { signal }).catch((error: unknown) => {
-        throw error === signal?.reason ? error : asInterruption(error);
+        throw error === signal?.reason ? error : afterEffects(true, asInterruption(error));
       });
       return { revision, previous };
     }

@@ -7,6 +7,8 @@ import type { Tables, WaitCheck } from '../table.js';
 
 type Options = { readonly signal?: AbortSignal; readonly timeoutMs?: number };
 
+const FLUSHED = '`close` waits for a pending write, which ends with its own timeout';
+
 const DAILY = { cron: '@daily' };
 
 const SILENT = Object.fromEntries(
@@ -37,8 +39,11 @@ export default {
         },
         waits: {
           queues: unanswered((_, options, jobs) => jobs.queues(options)),
-          'queue.add': unanswered((queue, options) => queue.add(1, options)),
-          'queue.addMany': unanswered((queue, options) => queue.addMany([{ input: 1 }], options)),
+          'queue.add': { ...unanswered((queue, options) => queue.add(1, options)), outlivesClose: FLUSHED },
+          'queue.addMany': {
+            ...unanswered((queue, options) => queue.addMany([{ input: 1 }], options)),
+            outlivesClose: FLUSHED,
+          },
           'queue.result': { ...unanswered((queue, options) => queue.result('a', options)), timesOut: 'timeout' },
           'queue.get': unanswered((queue, options) => queue.get('a', options)),
           'queue.list': unanswered((queue, options) => queue.list('dead', options)),

@@ -31,7 +31,10 @@ function unanswered(call: (stream: Stream, options: Options, streams: Streams) =
 
 const waits: Record<string, WaitCheck> = {
   streams: unanswered((_, options, streams) => streams.streams(options)),
-  'stream.append': unanswered((stream, options) => stream.append({ data: 1 }, options)),
+  'stream.append': {
+    ...unanswered((stream, options) => stream.append({ data: 1 }, options)),
+    outlivesClose: '`close` waits for a pending write, which ends with its own timeout',
+  },
   'stream.read': unanswered(async (stream, options) => stream.read(options).next()),
   'stream.readBatches': unanswered(async (stream, options) => stream.readBatches(options).next()),
   'stream.readKey': unanswered(async (stream, options) => stream.readKey('k', options).next()),

@@ -1,3 +1,4 @@
+import { isCopyOf } from '../../../base/core/copy-data.js';
 import type { Entry } from '../entry.js';
 import type { WatchEvent } from '../store.js';
 import { copyInstance, parseInstance, type RegisteredInstance } from './service-instance.js';
@@ -17,6 +18,7 @@ export class Instances {
   #byKey = new Map<string, ParsedEntry>();
   /** An address can have several registrations: a restarted process may overlap with its predecessor's. */
   #byAddress = new Map<string, readonly ParsedEntry[]>();
+  readonly #shown = new WeakMap<RegisteredInstance, RegisteredInstance>();
 
   /** Applies a watch event. Returns the instances whose addresses it removed. */
   apply(event: WatchEvent): readonly RegisteredInstance[] {
@@ -47,9 +49,15 @@ export class Instances {
 
   /** Returns one instance per address, sorted by address. */
   list(): RegisteredInstance[] {
-    return Array.from(this.#byAddress.values(), (parsed) => copyInstance(parsed.reduce(preferredEntry).instance)).sort(
-      byAddress,
-    );
+    return Array.from(this.#byAddress.values(), (parsed) => this.#show(parsed.reduce(preferredEntry))).sort(byAddress);
+  }
+
+  /** Returns a copy of an instance. Later lists have the same object, unless a reader has edited it. */
+  #show({ instance }: ParsedEntry): RegisteredInstance {
+    const earlier = this.#shown.get(instance);
+    const copy = earlier !== undefined && isCopyOf(earlier, instance) ? earlier : copyInstance(instance);
+    if (copy !== earlier) this.#shown.set(instance, copy);
+    return copy;
   }
 
   #add({ key, text, revision }: RawEntry, former: ParsedEntry | undefined): void {
