@@ -41,6 +41,12 @@ export function afterEffects<Thrown>(mayHaveHadEffect: boolean, error: Thrown): 
   return mayHaveHadEffect ? correct(error, true) : error;
 }
 
+/** A getter or a method of a class. */
+interface Member {
+  readonly get?: () => unknown;
+  readonly value?: unknown;
+}
+
 function correct<Thrown>(error: Thrown, staysRefusal: boolean): Thrown {
   const mark = { value: staysRefusal };
   if (!isQuorateError(error)) {
@@ -52,7 +58,7 @@ function correct<Thrown>(error: Thrown, staysRefusal: boolean): Thrown {
   const inherited: PropertyDescriptorMap = {};
   // A getter or method of a user's subclass throws on the copy if it reads a private field. It then gets the original.
   for (let type: unknown = error; (type = getPrototypeOf(type)) && !Object.hasOwn(type, 'ofQuorate');)
-    for (const [key, member] of Object.entries(getOwnPropertyDescriptors(type))) {
+    for (const [key, member] of Object.entries<Member>(getOwnPropertyDescriptors(type))) {
       const original = (member.get ?? member.value) as (...values: unknown[]) => unknown;
       if (key !== 'constructor' && typeof original === 'function')
         inherited[key] ??= {
