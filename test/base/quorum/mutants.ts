@@ -55,8 +55,8 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'removes a hint before it was delivered',
     suite: 'test/base/quorum/hints.test.ts',
     file: 'base/quorum/hints.ts',
-    find: 'await deliver(values.first, signal)',
-    replace: 'deliver(values.first, signal).then(null, () => {})',
+    find: 'Promise.resolve(deliver(values.first, signal))',
+    replace: 'Promise.resolve(void deliver(values.first, signal).then(null, () => {}))',
   },
   {
     name: 'read repair picks the first response instead of the newest',
@@ -97,7 +97,7 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'gather treats an unknown outcome as a failure',
     suite: 'test/base/quorum/gather.test.ts',
     file: 'base/quorum/gather.ts',
-    find: 'hadNoEffect(error) ? this.#no : this.#unknown',
+    find: 'hadNoEffect(error) && !isPassedOn ? this.#no : this.#unknown',
     replace: 'this.#no',
   },
   {

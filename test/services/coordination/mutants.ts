@@ -241,7 +241,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'does not report a lost session',
     suite: reports,
     file: 'services/coordination/session.ts',
-    find: '    this.#report(error);\n',
+    find: '    this.#report(this.#ended.signal.reason);\n',
     replace: '',
   },
   {

@@ -11,8 +11,8 @@ export const branchesMutants: readonly Mutant[] = [
     name: 'XA: a branch that was rolled back can be prepared again',
     suite: xa,
     file: 'services/transaction/finish.ts',
-    find: "if ((await end()) && decision === 'commit') return;",
-    replace: 'if (await end()) return;',
+    find: "if (decision === 'commit') return;",
+    replace: 'return;',
   },
   {
     name: 'XA: recovery ends branches whose coordinator is only slow',
