@@ -50,12 +50,14 @@ export function parseMembers(value: unknown): Member[] | undefined {
  *
  * @param self - this node, which must be one of them
  * @param transport - the transport that must accept their addresses; `null` if it is not open yet
+ * @param canJoin - whether a node can join the running cluster, as with a replicated log
  * @throws InvalidOptionError
  */
 export function checkMembers(
   members: Readonly<Record<NodeId, string | null>>,
   self: NodeId,
   transport: Transport | null,
+  canJoin = false,
 ): Member[] {
   const entries = checkRecord('members', members, 'a record of addresses by id, such as { a: null }');
   const list = entries.map(([id, address]) => checkMember('members', { id, address }, transport));
@@ -63,7 +65,11 @@ export function checkMembers(
     throw new InvalidOptionError('members', list.length, `a record of at most ${MAX_MEMBERS} members`);
   }
   if (list.length > 0 && !list.some((member) => member.id === self)) {
-    const allowed = `a record that includes this node, such as { ${self}: 'host:port' }`;
+    const allowed =
+      `a record that includes this node, such as { ${self}: 'host:port' } beside the others, and is the same on all ` +
+      (canJoin
+        ? 'initial members of a new cluster. To join a running cluster, omit members and call changeMembers on its leader'
+        : 'members from their first start');
     throw new InvalidOptionError('members', Object.keys(members).join(), allowed);
   }
   return list;

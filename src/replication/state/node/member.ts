@@ -321,7 +321,7 @@ function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions
     throw new InvalidOptionError(
       'members',
       Object.keys(members).join(),
-      `${allowed}, that includes this member, ${id}`,
+      `${allowed}, that includes this member, ${id}. To join a running cluster, also set join`,
     );
   }
   return { members, cluster, listen: options.listen ?? parseAddress(`members.${id}`, members[id]) };

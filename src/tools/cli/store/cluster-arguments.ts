@@ -178,7 +178,9 @@ function parseStartCommand(values: Values, environment: NodeJS.ProcessEnv): Star
   if (directory === undefined) throw usageError('--directory must say where this member keeps its journal');
   if (store.url !== null) throw usageError('a cluster is started with --member for each member, not with --store');
   if ((identity.statefulSet ?? store.app) === undefined && !Object.hasOwn(store.members, id))
-    throw usageError(`--member must name this member too, such as --member ${id}=10.0.0.1:4100`);
+    throw usageError(
+      `--member must name this member too, such as --member ${id}=10.0.0.1:4100. To join a running cluster, also give --join`,
+    );
   if (rejoin && Object.keys(store.members).length === 1) throw usageError('--rejoin needs --member for the others too');
   const numberOption = (option: 'max-bytes' | 'max-keys' | 'etcd-port', max: number, min = 0): number | null =>
     values[option] === undefined ? null : parseNumberOption(`--${option}`, values[option], max, min);
