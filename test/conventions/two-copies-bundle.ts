@@ -12,3 +12,7 @@ export { sqliteDatabase } from '../../src/entries/sql.js';
 export { Aggregate } from '../../src/entries/stream.js';
 export * as root from '../../src/index.js';
 export { NO_INPUT, NO_OUTPUT } from '../../src/traffic/rpc/contract.js';
+export { systemClock } from '../../src/base/core/system.js';
+export { holdProcess, processHolds } from '../../src/base/waiting/process-hold.js';
+export { Heartbeats } from '../../src/entries/detector/heartbeats.js';
+export { MemoryNetwork } from '../../src/entries/transport/memory.js';

@@ -113,6 +113,30 @@ it('the constants that drivers and RPC servers compare by identity are the same 
   expect(theirs.NO_OUTPUT).toBe(ours.NO_OUTPUT);
 });
 
+it('a wait on the `systemClock` of another copy keeps the process alive', () => {
+  const before = ours.processHolds();
+  const release = ours.holdProcess(theirs.systemClock);
+  expect(ours.processHolds()).toBe(before + 1);
+  release();
+});
+
+it('`Heartbeats` of another copy count as a restart of stopped ones with the same gpid', async () => {
+  const network = new ours.MemoryNetwork();
+  await using monitor = new ours.Heartbeats({
+    transport: network.transport('a'),
+    gpid: '127.0.0.1:1:1:1',
+    watchAll: true,
+  });
+  const options = { transport: network.transport('b'), gpid: '127.0.0.1:2:1:2' };
+  for (const copy of [ours, theirs]) {
+    await using sender = new copy.Heartbeats(options);
+    sender.beatTo('a');
+    await expect.poll(() => monitor.peer('b')?.condition).toBe('trusted');
+    await sender.stop();
+    await expect.poll(() => monitor.peer('b')?.condition).toBe('stopped');
+  }
+});
+
 it('`wrap` flattens and runs the policies of another copy', async () => {
   const policy = ours.wrap(theirs.wrap(new theirs.Retry(), new theirs.CircuitBreaker()));
   expect(policy.parts).toHaveLength(2);

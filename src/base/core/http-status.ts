@@ -3,8 +3,8 @@
  * validated.
  */
 export function responseStatusOf(value: unknown): unknown {
-  const response = value as { readonly status?: unknown; readonly statusCode?: unknown } | null | undefined;
-  return response?.status ?? response?.statusCode;
+  type MaybeResponse = { readonly status?: unknown; readonly statusCode?: unknown } | null | undefined;
+  return (value as MaybeResponse)?.status ?? (value as MaybeResponse)?.statusCode;
 }
 
 /** Whether a value is an HTTP status from 400 to 599. */

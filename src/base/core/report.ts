@@ -184,6 +184,6 @@ export function resolveOnError<Listener>({
 
 function warnProcess(message: string, details: { readonly code?: string; readonly detail?: string }): void {
   const { process, console } = globalThis as { readonly process?: Partial<NodeJS.Process>; readonly console: Console };
-  if (process?.emitWarning === undefined) console.warn(`QuorateWarning: ${message}`);
-  else process.emitWarning(message, { type: 'QuorateWarning', ...details });
+  if (process?.emitWarning) process.emitWarning(message, { type: 'QuorateWarning', ...details });
+  else console.warn(`QuorateWarning: ${message}`);
 }

@@ -36,8 +36,8 @@ export const IS_FAILURE_STATUS = {
 
 /** Whether a value is a `Response` that is not `ok`, from `fetch` or from a package such as undici or node-fetch. */
 export function isErrorResponse(value: unknown): value is Response {
-  const response = value as Partial<Response> | null | undefined;
-  return response?.ok === false && typeof response.headers?.get === 'function';
+  type MaybeResponse = Partial<Response> | null | undefined;
+  return (value as MaybeResponse)?.ok === false && typeof (value as Partial<Response>).headers?.get === 'function';
 }
 
 /** Whether a user's function has returned a `Response` that the given component counts as a failure. */

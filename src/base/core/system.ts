@@ -1,5 +1,5 @@
 /** Portable access to the platform's clock, timers, random numbers and hash functions. */
-import type { Clock } from './clock.js';
+import type { Cancel, Clock } from './clock.js';
 import { InvalidOptionError } from './errors.js';
 import { inMicrotask } from './microtask.js';
 import { parseWaitMs } from './reason.js';
@@ -10,19 +10,25 @@ export const isWorkerd: boolean = /* @__PURE__ */ (() =>
   (globalThis as { readonly navigator?: { readonly userAgent?: string } }).navigator?.userAgent ===
   'Cloudflare-Workers')();
 
+/** Whether a clock has the timers of `systemClock`, from any copy of this package. */
+export const hasRealTimers = (clock: Clock): boolean => clock.after === systemClock.after || 'real' in clock.after;
+
 /**
  * The real clock. Works in Node.js, browsers and workers. Delays above 2^31 - 1 ms, which platforms treat as zero, are
  * capped at that value. To wait longer, check the time when the timer fires and set a new timer.
  */
 export const systemClock: Clock = {
   now: () => performance.now(),
-  after(ms, callback) {
-    // Round up, because `setTimeout` truncates fractional delays. The timer would otherwise fire just before the
-    // caller's deadline, and have to be set again.
-    const timer: unknown = setTimeout(callback, Math.min(Math.max(Math.ceil(ms), 0), 0x7fff_ffff));
-    (timer as { unref?(): void } | undefined)?.unref?.(); // a browser's timer is a number
-    return () => clearTimeout(timer as ReturnType<typeof setTimeout>);
-  },
+  after: /* @__PURE__ */ Object.assign(
+    (ms: number, callback: () => void): Cancel => {
+      // Round up, because `setTimeout` truncates fractional delays. The timer would otherwise fire just before the
+      // caller's deadline, and have to be set again.
+      const timer: unknown = setTimeout(callback, Math.min(Math.max(Math.ceil(ms), 0), 0x7fff_ffff));
+      (timer as { unref?(): void } | undefined)?.unref?.(); // a browser's timer is a number
+      return () => clearTimeout(timer as ReturnType<typeof setTimeout>);
+    },
+    { real: true },
+  ),
   wall: () => Date.now(),
   soon: runAfterIo,
 };

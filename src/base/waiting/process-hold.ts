@@ -5,7 +5,7 @@
  */
 import type { Cancel, Clock } from '../core/clock.js';
 import { sharedWeakSet } from '../core/copies.js';
-import { isFake, isWorkerd, systemClock } from '../core/system.js';
+import { hasRealTimers, isFake, isWorkerd } from '../core/system.js';
 import type { SimulatedClock } from './simulated.js';
 import { LONGEST_TIMER_MS } from './timers.js';
 
@@ -30,9 +30,8 @@ const doNothing = (): void => {};
  * virtual one.
  */
 export function holdProcess(clock: Clock): Cancel {
-  const simulated: SimulatedClock = clock;
-  if (simulated.hold !== undefined) return simulated.hold();
-  if (clock.after !== systemClock.after) return doNothing;
+  if ((clock as SimulatedClock).hold) return (clock as SimulatedClock).hold!();
+  if (!hasRealTimers(clock)) return doNothing;
   if (isWorkerd) return holdRequest();
   // Create no interval under a test's fake timers: it would not keep the process alive, and a test that runs all timers
   // would never end.

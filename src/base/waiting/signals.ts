@@ -166,5 +166,5 @@ export function forwardLastError(signal: AbortSignal, listener: (error: unknown)
  * Records an attempt's error, so that all enclosing timeouts can report it. Omit `error` to clear it after a success.
  */
 export function recordLastError(signal: AbortSignal | undefined, error?: unknown): void {
-  for (let holder = signal && lastErrors.get(signal); holder !== undefined; holder = holder.outer) holder.error = error;
+  for (let holder = signal && lastErrors.get(signal); holder; holder = holder.outer) holder.error = error;
 }

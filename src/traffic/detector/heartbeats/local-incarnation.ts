@@ -5,15 +5,16 @@
 import { evictOldest } from '../../../base/collections/evict.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { sharedWeakMap } from '../../../base/core/copies.js';
+import { hasRealTimers, systemGlobals } from '../../../base/core/system.js';
 import { formatGpid, parseGpidFields, type Gpid } from '../../../base/id/gpid.js';
 
 const MAX_TRACKED_SENDERS = 10_000;
 
 /**
  * How many `Heartbeats` instances have sent messages so far, for each combination of gpid, node and channel. Kept per
- * clock, so that simulations do not affect each other.
+ * clock, so that simulations do not affect each other. The real clocks of all copies of this package count as one.
  */
-const incarnationCounts = /* @__PURE__ */ sharedWeakMap<Clock, Map<string, number>>('incarnationCounts');
+const incarnationCounts = /* @__PURE__ */ sharedWeakMap<object, Map<string, number>>('incarnationCounts');
 
 /**
  * The incarnation (the `run` field of heartbeats) that one `Heartbeats` instance announces. Each instance restarts its
@@ -35,8 +36,9 @@ export class LocalIncarnation {
   constructor(gpid: Gpid | string, sender: string, clock: Clock) {
     const text = formatGpid(gpid);
     const fields = parseGpidFields(text);
-    this.#counts = incarnationCounts.get(clock) ?? new Map<string, number>();
-    incarnationCounts.set(clock, this.#counts);
+    const owner = hasRealTimers(clock) ? systemGlobals : clock;
+    this.#counts = incarnationCounts.get(owner) ?? new Map<string, number>();
+    incarnationCounts.set(owner, this.#counts);
     this.#key = `${text} ${sender}`;
     this.#predecessors = this.#counts.get(this.#key) ?? 0;
     this.gpid = { ...fields, startTimeUs: fields.startTimeUs + this.#predecessors };
