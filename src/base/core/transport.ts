@@ -109,6 +109,13 @@ export interface ChannelListener {
   message(from: NodeId, message: unknown): void;
   /** Called when the transport notices that a peer connected or disconnected. This is only a hint. */
   peer?(id: NodeId, up: boolean): void;
+  /**
+   * Called instead of `peer(id, false)` if the connection ended because the transport on either side stopped waiting
+   * for the other. The peer may only be slow. `peer(id, false)` follows if its process then turns out to be gone.
+   *
+   * @internal
+   */
+  timedOut?(id: NodeId): void;
 }
 
 /** The ordering guarantee and size limits of a {@link Channel}. */

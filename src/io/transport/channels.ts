@@ -87,6 +87,16 @@ export class Channels<Channel extends LocalChannel> {
     for (const channel of this.#activeChannels.values()) channel.notify(id, up);
   }
 
+  /** See `LocalChannel.notifyTimedOut`. */
+  notifyTimedOut(id: NodeId): void {
+    for (const channel of this.#activeChannels.values()) channel.notifyTimedOut(id);
+  }
+
+  /** See `LocalChannel.notifyGone`. */
+  notifyGone(id: NodeId): void {
+    for (const channel of this.#activeChannels.values()) channel.notifyGone(id);
+  }
+
   #markIdle(channel: Channel): void {
     this.#idle.set(channel.name, channel);
     if (this.#idle.size > MAX_IDLE) this.#idle.delete(this.#idle.first!.name);

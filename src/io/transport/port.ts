@@ -97,6 +97,18 @@ export class LocalChannel implements Channel {
     if (this.#hasAnnouncedPeers && listener?.peer !== undefined) callListeners(() => listener.peer!(id, up));
   }
 
+  /** Notifies the listener that a timeout has ended a peer's connection. */
+  notifyTimedOut(id: NodeId): void {
+    const listener = this.#listener;
+    if (listener?.timedOut === undefined) this.notify(id, false);
+    else if (this.#hasAnnouncedPeers) callListeners(() => listener.timedOut!(id));
+  }
+
+  /** Notifies the listener that a peer is gone, unless `notifyTimedOut` has already reported it as disconnected. */
+  notifyGone(id: NodeId): void {
+    if (this.#listener?.timedOut !== undefined) this.notify(id, false);
+  }
+
   #announcePeers(listener: ChannelListener): void {
     if (this.#listener !== listener || this.#hasAnnouncedPeers) return;
     this.#hasAnnouncedPeers = true;

@@ -41,6 +41,21 @@ const CONTROL = 0;
 const PONG = Uint8Array.of(0);
 const PING = Uint8Array.of(0, 0);
 
+/**
+ * The name in the last frame of a connection that a node abandons while it keeps running. The frame has the form of a
+ * channel announcement, so that versions that do not know the name ignore it.
+ */
+const ABANDONED = 'quorate.abandoned';
+
+/** The errors with which the operating system gives up on a connection that gets no answer. */
+const TIMEOUT_CODES = ['ETIMEDOUT', 'EHOSTUNREACH', 'ENETUNREACH'];
+
+/**
+ * Why an open connection ended. `timeout`: one side stopped waiting for the other, so both may still run. `closed`: any
+ * other end, as when a process exits. `unknown`: the peer closed it, and its notice of a timeout may have been lost.
+ */
+export type LossCause = 'timeout' | 'closed' | 'unknown';
+
 /** The first two bytes of a TLS alert or handshake record, in any TLS version. */
 const TLS_RECORDS = [0x1503, 0x1603];
 
@@ -93,6 +108,8 @@ export class Connection {
   ended = false;
   /** The error that broke the stream; `null` after a clean close. */
   error: Error | null = null;
+  /** Why the connection ended, once it has. */
+  lossCause: LossCause = 'closed';
   /** Resolves when the stream is closed, which may be later than the end of the connection. */
   readonly closed: Promise<void>;
   readonly #stream: ByteStream;
@@ -149,6 +166,7 @@ export class Connection {
         closed: (error, refusal) => {
           this.#streamClosed = true;
           if (refusal === undefined) this.error = error ?? this.#hangUpError();
+          if (this.lossCause === 'closed') this.lossCause = this.#causeOfClose(error);
           this.#markEnded(refusal === undefined ? null : this.#refusal(refusal.reason, refusal.detail, error));
           resolve();
         },
@@ -210,7 +228,7 @@ export class Connection {
     this.#liveness = new Liveness(this.#owner.ticker, this.supportsPing, silenceTimeoutMs, {
       sendKeepAlive: (isPing) => this.#sendKeepAlive(isPing),
       changed: () => this.#owner.livenessChanged(this),
-      lost: (silentMs) => this.refuse('silent', `it sent nothing for ${silentMs} ms, not even an answer to a ping`),
+      lost: (silentMs) => this.abandon(`it sent nothing for ${silentMs} ms, not even an answer to a ping`),
     });
   }
 
@@ -251,6 +269,20 @@ export class Connection {
     this.#closeGracefully(this.#limits.closeGraceMs);
   }
 
+  /**
+   * Ends an open connection that no longer works, and tries to tell the peer that this process keeps running.
+   *
+   * @param detail - the description of a silent peer, for the refusal; `null` if another connection replaces this one
+   */
+  abandon(detail: string | null): void {
+    if (this.ended) return;
+    this.lossCause = 'timeout';
+    this.#fillingBuffer.clear();
+    this.#announceChannel(1, ABANDONED);
+    this.#flush();
+    this.#end(detail === null ? null : this.#refusal('silent', detail));
+  }
+
   /** Ends the connection at once; what is queued is lost. */
   destroy(): void {
     this.#end(null);
@@ -269,6 +301,12 @@ export class Connection {
 
   #refusal(reason: RefusalReason, detail: string, cause?: unknown): ConnectionRefusedError {
     return new ConnectionRefusedError(reason, this.remote, detail, cause);
+  }
+
+  #causeOfClose(error: (Error & { readonly code?: string }) | null): LossCause {
+    if (TIMEOUT_CODES.includes(error?.code ?? '')) return 'timeout';
+    // A partition can drop the peer's last frame, and a failed write discards it unread.
+    return this.isSilent || error?.code === 'EPIPE' ? 'unknown' : 'closed';
   }
 
   /** Explains a connection that the peer closed before it sent any data. */
@@ -359,6 +397,7 @@ export class Connection {
     const name = bytes.length <= 256 ? String.fromCharCode(...bytes.subarray(2)) : '';
     if (channel === 0 || !isChannelName(name)) this.refuse('malformed', 'the name of a channel is wrong');
     else this.#inbound[channel] = { name, localChannel: null };
+    if (name === ABANDONED) this.lossCause = 'timeout';
   }
 
   #end(refusal: ConnectionRefusedError | null): void {

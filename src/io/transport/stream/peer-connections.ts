@@ -41,6 +41,8 @@ export interface PeerConnectionsListener {
   message(peer: Peer, channel: InboundChannel, body: Uint8Array): void;
   /** Called when a peer connects or disconnects. */
   notify(id: NodeId, up: boolean): void;
+  /** Told of a disconnect instead of `notify` if the peer may only be slow, and again if it turns out to be gone. */
+  readonly channels: { notifyTimedOut(id: NodeId): void; notifyGone(id: NodeId): void };
 }
 
 /** Opens and maintains at most one connection per peer, dialed by either side. */
@@ -200,8 +202,23 @@ export class PeerConnections implements ConnectionOwner {
     const peer = this.peers.get(id);
     if (peer?.connection !== connection) return;
     peer.connection = null;
-    this.#listener.notify(id, false);
+    const { lossCause } = connection;
+    // Only a dial can resolve an unknown cause, and a dial needs an address.
+    const isGone = lossCause === 'closed' || (lossCause === 'unknown' && peer.address === null);
+    peer.unconfirmedLoss = isGone ? null : lossCause;
+    if (isGone) this.#listener.notify(id, false);
+    else this.#listener.channels.notifyTimedOut(id);
     this.#reconcile(peer);
+  }
+
+  /**
+   * Reports a peer as gone if a failed dial shows that. After a timeout, only a closed port does: a slow or partitioned
+   * peer does not answer dials either.
+   */
+  #confirmLoss(peer: Peer, error: (Error & { readonly code?: string }) | null): void {
+    if (peer.unconfirmedLoss === null || (peer.unconfirmedLoss === 'timeout' && error?.code !== 'ECONNREFUSED')) return;
+    peer.unconfirmedLoss = null;
+    this.#listener.channels.notifyGone(peer.id);
   }
 
   #onAttemptFailed(connection: Connection, id: NodeId): void {
@@ -257,6 +274,8 @@ export class PeerConnections implements ConnectionOwner {
     cancelTimeout();
     if (!signal.aborted && !connection.wasConnected) this.#checkSilentPeerAfterFailedDial(peer, connection.error);
     if (peer.isResponsive) return 'stop';
+    if (!signal.aborted && connection.hello === null && connection.handshake.peerRefusalReason === null)
+      this.#confirmLoss(peer, connection.error);
     if (hasTimedOut && !signal.aborted) this.#probeConnectTime(peer, peer.address);
     const why = connection.error === null ? '' : ` (${reasonOf(connection.error)})`;
     const message = `cannot connect to ${connection.remote}${why}; retrying`;
@@ -317,7 +336,7 @@ export class PeerConnections implements ConnectionOwner {
   #checkSilentPeerAfterFailedDial({ connection }: Peer, error: (Error & { readonly code?: string }) | null): void {
     if (connection === null || connection.supportsPing) return;
     if (error?.code === 'ECONNREFUSED') connection.markReachable();
-    else connection.refuse('silent', 'it is silent, and cannot be reached again');
+    else connection.abandon('it is silent, and cannot be reached again');
   }
 
   #applyVerdict(connection: Connection, verdict: Verdict): void {
@@ -354,8 +373,7 @@ export class PeerConnections implements ConnectionOwner {
     if (attempt !== connection) attempt?.destroy();
     peer.probe?.connection.destroy();
     if (standby !== null && standby.connection !== connection) this.#refuseDuplicate(standby.connection);
-    if (current !== null) this.#listener.notify(peer.id, false); // messages in flight on the old connection are lost
-    current?.destroy();
+    this.#reportReplaced(peer, current, hello);
     this.peers.set(peer.id, peer);
     this.#unidentified.delete(connection);
     peer.connection = connection;
@@ -375,6 +393,21 @@ export class PeerConnections implements ConnectionOwner {
         new QuorateError('same-id', `${peer.id}: ${SAME_ID.message}; ${SAME_ID.remedy}`),
         false,
       );
+  }
+
+  /** Ends the connection that a new one replaces, if any. Its messages in flight are lost, so listeners are told. */
+  #reportReplaced(peer: Peer, current: Connection | null, hello: Hello): void {
+    const { channels } = this.#listener;
+    if (peer.isSameProcess(hello.incarnation)) {
+      if (current !== null) channels.notifyTimedOut(peer.id);
+      current?.abandon(null);
+    } else if (current !== null) {
+      this.#listener.notify(peer.id, false);
+      current.destroy();
+    } else if (peer.unconfirmedLoss !== null) {
+      channels.notifyGone(peer.id);
+    }
+    peer.unconfirmedLoss = null;
   }
 
   /** Redials each silent peer once per outage, so that other peers reconnecting does not increase the dial rate. */

@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { PeerProblem, PeerStatus } from '../../../base/core/transport.js';
-import type { Connection } from './connection.js';
+import type { Connection, LossCause } from './connection.js';
 import type { Hello } from './hello.js';
 import { SAME_ID } from './problem.js';
 
@@ -39,6 +39,8 @@ export class Peer {
   features: readonly string[] | null = null;
   /** The latest problem while the peer was disconnected. */
   problem: PeerProblem | null = null;
+  /** The cause of the last disconnect, until a dial or a new connection shows whether the peer's process survived. */
+  unconfirmedLoss: Exclude<LossCause, 'closed'> | null = null;
   /** The incarnation that connected last, and the incarnation that it replaced. */
   #incarnation: string | null = null;
   #previousIncarnation: string | null = null;
@@ -57,6 +59,11 @@ export class Peer {
   /** Whether the peer is connected and not silent. */
   get isResponsive(): boolean {
     return this.connection !== null && !this.connection.isSilent;
+  }
+
+  /** Whether this incarnation is the process that connected last. */
+  isSameProcess(incarnation: string): boolean {
+    return incarnation === this.#incarnation;
   }
 
   /**

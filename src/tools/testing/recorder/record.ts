@@ -157,6 +157,7 @@ class RecordingChannel implements Channel {
         this.#record({ type: 'peer', channel, peer: id, up });
         listener.peer?.(id, up);
       },
+      ...(listener.timedOut !== undefined && { timedOut: (id: NodeId) => listener.timedOut!(id) }),
     });
   }
 }

@@ -160,7 +160,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     const machineOptions = Object.create(options, { gpid: { value: incarnation.gpid } }) as HeartbeatOptions;
     const state = initialState(options);
     const channel = transport.channel(channelName);
-    this.#link = new HeartbeatLink(channel, transport);
+    this.#link = new HeartbeatLink(channel, transport, options);
     const machine = new LinkedMachine(machineOptions, state, this.#link);
     this.#machine = machine.inner;
     this.#localId = transport.id;
@@ -179,6 +179,8 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#stopListening = channel.listen({
       message: (from, message) => this.#receive(from, message),
       peer: (id, up) => this.#driver.input({ type: 'peer', id, up }),
+      // The transport's timeout proves no more than the detector knows already, so only the detector decides.
+      timedOut: (from) => this.#driver.input({ type: 'message', from, message: { type: 'silence' } }),
     });
     this.#driver.start();
   }

@@ -1,11 +1,14 @@
 /** Sends and parses heartbeat messages on a transport channel, and reads the transport's message counts. */
 import type { NodeId } from '../../../base/core/node-id.js';
-import type { Channel, Transport } from '../../../base/core/transport.js';
-import { MAX_SKEW_MS, parseMessage, type HeartbeatMessage } from './messages.js';
+import { createWarnOnce, type LogOptions, type WarnOnce } from '../../../base/core/report.js';
+import { trySend, type Channel, type DropReason, type Transport } from '../../../base/core/transport.js';
+import { MAX_SKEW_MS, parseMessage, type Heartbeat, type HeartbeatMessage } from './messages.js';
 import type { LinkMessage, LinkStatus, ControlMessage } from './signals.js';
 
 /** Reading a transport's status is O(peers), so a reading is reused for this long per peer. */
 const STATUS_REUSE_MS_PER_PEER = 0.01;
+/** How many heartbeats in a row a full send queue may drop before a warning: the default detector's tolerance. */
+const MAX_DROPS_IN_A_ROW = 4;
 
 /**
  * The heartbeat channel of a transport.
@@ -19,11 +22,15 @@ export class HeartbeatLink implements LinkStatus {
   readonly #transport: Partial<Pick<Transport, 'status'>>;
   /** The peers that were sent a heartbeat with `announcesSilence`, and no `silence` message since. */
   readonly #expectingPeers = new Set<NodeId>();
+  /** The number of heartbeats in a row that a peer's full send queue has dropped. */
+  readonly #dropsInARow = new Map<NodeId, number>();
+  readonly #warnOnce: WarnOnce;
   /** A cache of the number of messages that the transport has received from each peer. */
   #receivedCounts = new Map<NodeId, number>();
   #receivedValidUntil = -Infinity;
 
-  constructor(channel: Channel, transport: Partial<Pick<Transport, 'status'>>) {
+  constructor(channel: Channel, transport: Partial<Pick<Transport, 'status'>>, options: LogOptions = {}) {
+    this.#warnOnce = createWarnOnce(options);
     this.#channel = channel;
     this.#transport = transport;
   }
@@ -34,17 +41,50 @@ export class HeartbeatLink implements LinkStatus {
       this.#expectingPeers.delete(to);
       return this.#channel.send(to, message);
     }
+    const reason = this.#sendHeartbeat(to, message);
+    if (reason === null && message.announcesSilence === true) this.#expectingPeers.add(to);
+    if (reason === 'queue-full') this.#countFullQueue(to);
+    else this.#dropsInARow.delete(to);
+    return reason === null;
+  }
+
+  /** Sends a heartbeat, without its metadata if it is too large otherwise, so that a live process is not suspected. */
+  #sendHeartbeat(to: NodeId, beat: Heartbeat): DropReason | null {
     // Send a heartbeat that is far behind its schedule as `late-beat`, a type that quorate 0.4.0 ignores. That version
     // would infer the schedule from the late heartbeat, and then reject the following heartbeats as too early.
-    const isLate = (message.offsetMs ?? 0) > MAX_SKEW_MS / 2;
-    const isSent = this.#channel.send(to, isLate ? { ...message, type: 'late-beat' } : message);
-    if (isSent && message.announcesSilence === true) this.#expectingPeers.add(to);
-    return isSent;
+    const isLate = (beat.offsetMs ?? 0) > MAX_SKEW_MS / 2;
+    const reason = trySend(this.#channel, to, isLate ? { ...beat, type: 'late-beat' } : beat);
+    if (reason !== 'too-large') return reason;
+    const { metadata, ...smaller } = beat;
+    const effect =
+      metadata === undefined ? 'is dropped; raise' : 'is sent without its metadata; shorten that, or raise';
+    this.#warn(`a heartbeat to ${to} is too large for the transport, and ${effect} the size limit`, effect);
+    return metadata === undefined ? reason : this.#sendHeartbeat(to, smaller);
+  }
+
+  #countFullQueue(to: NodeId): void {
+    const drops = (this.#dropsInARow.get(to) ?? 0) + 1;
+    this.#dropsInARow.set(to, drops);
+    if (drops <= MAX_DROPS_IN_A_ROW) return;
+    const remedy = 'send it less, or raise maxQueuedBytes of the transport';
+    this.#warn(
+      `the send queue for ${to} is full, and has dropped ${drops} heartbeats in a row; ${remedy}`,
+      'queue-full',
+    );
+  }
+
+  #warn(message: string, kind: string): void {
+    this.#warnOnce(`heartbeat ${kind}`, 'heartbeat-dropped', () => message);
   }
 
   /** Sends a control message. `silence` is sent only once, and only to a peer that expects more heartbeats. */
   sendControl(to: NodeId, message: ControlMessage): void {
-    if (message.type === 'request' || this.#expectingPeers.delete(to)) this.#channel.send(to, message);
+    if (message.type === 'request') return void this.#channel.send(to, message);
+    this.#dropsInARow.delete(to);
+    if (!this.#expectingPeers.has(to)) return;
+    // The peer still expects heartbeats if the message was dropped, unless the connection has ended.
+    const reason = trySend(this.#channel, to, message);
+    if (reason !== 'queue-full' && reason !== 'dropped') this.#expectingPeers.delete(to);
   }
 
   /** Parses an untrusted value. */

@@ -49,7 +49,10 @@ export type HeartbeatMetadata = Readonly<Record<string, string>>;
 
 /** The maximum number of entries in heartbeat metadata. */
 export const MAX_METADATA_ENTRIES = 32;
-/** The maximum total length of the names and values in heartbeat metadata, so that a heartbeat fits in a datagram. */
+/**
+ * The maximum total length of the names and values in heartbeat metadata, so that a heartbeat with ASCII metadata fits
+ * in a datagram. If a heartbeat is too large for its transport, `Heartbeats` warns and sends it without the metadata.
+ */
 export const MAX_METADATA_CHARACTERS = 512;
 
 /** The longest heartbeat interval: one day. */

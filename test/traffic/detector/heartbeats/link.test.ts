@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
-import { Heartbeats, parseMessage } from '../../../../src/entries/detector/heartbeats.js';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { DropReason } from '../../../../src/entries/core.js';
+import { Heartbeats, parseMessage, type HeartbeatsOptions } from '../../../../src/entries/detector/heartbeats.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { gpidOf } from './any-message.js';
@@ -18,5 +19,54 @@ describe('the heartbeat link', () => {
     await sender.close();
     await clock.run(10);
     expect(types).toEqual([undefined]);
+  });
+});
+
+describe('messages that the transport refuses', () => {
+  /** Starts a sender b and its monitor a. The transport of b drops the messages for which `refuse` gives a reason. */
+  async function start(refuse: (message: object) => DropReason | null, options: Partial<HeartbeatsOptions> = {}) {
+    const clock = new VirtualClock();
+    const network = new MemoryNetwork({ clock, latencyMs: 1 });
+    const [a, b] = [network.transport('a'), network.transport('b')];
+    const channel = b.channel('heartbeats');
+    const trySend = channel.trySend!.bind(channel);
+    channel.trySend = (to, message) => refuse(message as object) ?? trySend(to, message);
+    const log = vi.fn();
+    const monitor = new Heartbeats({ gpid: gpidOf(1, 1), transport: a, clock, watchAll: true });
+    const sender = new Heartbeats({ gpid: gpidOf(2, 1), transport: b, clock, log, ...options });
+    onTestFinished(async () => void (await Promise.all([monitor.close(), sender.close()])));
+    a.channel('data').listen({ message: () => {} });
+    sender.beatTo('a');
+    await clock.run(10);
+    return { clock, monitor, sender, log, data: b.channel('data') };
+  }
+
+  it('sends a heartbeat without the metadata that makes it too large, and warns once', async () => {
+    const { clock, monitor, sender, log } = await start((message) => ('metadata' in message ? 'too-large' : null));
+    sender.report({ load: 3, metadata: { status: 'long' } });
+    await clock.run(20_000);
+    expect(monitor.peer('b')).toMatchObject({ condition: 'trusted', load: 3, metadata: null });
+    expect(log.mock.calls).toEqual([['warn', expect.stringContaining('without its metadata'), expect.anything()]]);
+  });
+
+  it.each<[DropReason, string[]]>([
+    ['too-large', ['a heartbeat to a is too large for the transport, and is dropped; raise the size limit']],
+    ['queue-full', [expect.stringContaining('the send queue for a is full, and has dropped 5 heartbeats in a row')]],
+    ['unreachable', []],
+  ])('warns of heartbeats that are dropped as %s only if the sender can fix that', async (reason, warnings) => {
+    const { clock, log } = await start(() => reason);
+    await clock.run(20_000);
+    expect(log.mock.calls.map(([, message]) => message as string)).toEqual(warnings);
+  });
+
+  it('repeats the announcement of a stuck sender that a full queue has dropped', async () => {
+    let drops = 1;
+    const refuse = (message: object) => ('run' in message || drops-- <= 0 ? null : 'queue-full');
+    const { clock, monitor, data } = await start(refuse, { progressTimeoutMs: 1500 });
+    for (let second = 0; second < 15; second++) {
+      data.send('a', second);
+      await clock.run(1000);
+    }
+    expect(monitor.peer('b')?.condition).toBe('suspected');
   });
 });

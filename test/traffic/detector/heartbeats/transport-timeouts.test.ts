@@ -1,0 +1,121 @@
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { FixedTimeout } from '../../../../src/entries/detector.js';
+import { Heartbeats } from '../../../../src/entries/detector/heartbeats.js';
+import { VirtualWire } from '../../../io/transport/virtual-wire.js';
+import { gpidOf } from './any-message.js';
+
+const run = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
+const failure = (code: string): Error => Object.assign(new Error(code), { code });
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** The monitor a watches b with a timeout of a minute. Both send heartbeats, and only `dialer` has an address to dial. */
+async function start(dialer: 'a' | 'b') {
+  const wire = new VirtualWire();
+  const nodes = { a: wire.node('a'), b: wire.node('b') };
+  const other = dialer === 'a' ? 'b' : 'a';
+  nodes[dialer].setAddress(other, other);
+  const detector = () => new FixedTimeout({ timeoutMs: 60_000 });
+  const monitor = new Heartbeats({ transport: nodes.a, gpid: gpidOf(1, 1), detector });
+  const worker = new Heartbeats({ transport: nodes.b, gpid: gpidOf(2, 1) });
+  onTestFinished(async () => void (await Promise.all([monitor.close(), worker.close()])));
+  const reasons: string[] = [];
+  monitor.on('suspected', ({ reason }) => reasons.push(reason));
+  monitor.watch('b');
+  monitor.beatTo('b');
+  worker.beatTo('a');
+  await run(3100);
+  expect(monitor.peer('b')?.condition).toBe('trusted');
+  return { wire, nodes, monitor, worker, reasons };
+}
+
+describe.each(['a', 'b'] as const)('when %s dials, the detector alone judges a peer', (dialer) => {
+  it.each([3000, 5200, 20_000])('across a partition of %i ms', async (ms) => {
+    const { wire, reasons } = await start(dialer);
+    wire.cut('b');
+    await run(ms);
+    wire.heal();
+    await run(70_000);
+    expect(reasons).toEqual([]);
+  });
+
+  it('that stays unreachable', async () => {
+    const { wire, reasons } = await start(dialer);
+    wire.cut('b');
+    await run(55_000);
+    expect(reasons).toEqual([]);
+    await run(10_000);
+    expect(reasons).toEqual(['silence']);
+  });
+
+  it('whose connection is replaced', async () => {
+    const { wire, reasons } = await start(dialer);
+    wire.flows[0]!.isForgotten = true;
+    await run(70_000);
+    expect([reasons, wire.flows.length]).toEqual([[], 2]);
+  });
+
+  it("whose own transport stops waiting for the monitor's answers", async () => {
+    const { wire, nodes, monitor, reasons } = await start(dialer);
+    monitor.stopBeatingTo('b');
+    await run(1000);
+    const [atA, atB] = dialer === 'a' ? wire.flows[0]!.ends : wire.flows[0]!.ends.toReversed();
+    // Only the direction from b to a works, on this connection and for new ones. The last frame precedes the close.
+    atA!.write = (_bytes, written) => queueMicrotask(written);
+    atB!.destroy = () => atB!.end();
+    wire.listen('a', () => {});
+    await run(10_000);
+    expect(nodes.b.status().refused).toMatchObject({ silent: 1 });
+    expect(reasons).toEqual([]);
+  });
+
+  it('whose connection the operating system gives up', async () => {
+    const { wire, reasons } = await start(dialer);
+    wire.flows[0]!.end(failure('ETIMEDOUT'));
+    await run(10_000);
+    expect(reasons).toEqual([]);
+  });
+});
+
+describe('a peer whose process ends', () => {
+  it.each(['a', 'b'] as const)('is suspected at once when %s dials', async (dialer) => {
+    const { wire, reasons } = await start(dialer);
+    wire.flows[0]!.end(failure('ECONNRESET'));
+    await run(0);
+    expect(reasons).toEqual(['disconnected']);
+  });
+
+  it("is suspected at the next dial if the transport's timeout had ended its connection", async () => {
+    const { wire, nodes, reasons } = await start('a');
+    wire.cut('b');
+    await run(10_000);
+    void nodes.b.close();
+    wire.heal();
+    await run(3000);
+    expect(reasons).toEqual(['disconnected']);
+  });
+
+  it('is suspected when a new process connects in its place after a timeout', async () => {
+    const { wire, nodes, reasons } = await start('a');
+    wire.cut('b');
+    await run(10_000);
+    void nodes.b.close();
+    await run(1000);
+    wire.node('b');
+    wire.heal();
+    await run(3000);
+    expect(reasons).toEqual(['disconnected']);
+  });
+
+  it.each([
+    [true, []],
+    [false, ['disconnected']],
+  ])('is told from a timeout by a dial, if a write fails first (reachable: %s)', async (isReachable, expected) => {
+    const { wire, reasons } = await start('a');
+    if (!isReachable) wire.cut('b');
+    wire.flows[0]!.end(failure('EPIPE'));
+    await run(3000);
+    expect(reasons).toEqual(expected);
+  });
+});
