@@ -25,7 +25,9 @@ export type { MemberProblem, MemberProblemReason } from '../replication/log/prob
 export { NotReadyError, type ReadyOptions } from '../replication/log/ready.js';
 export type {
   ChangeMembersOptions,
+  CommonLogEvents,
   LogLimits,
+  LogNode,
   LogNodeEvents,
   LogNodeMetrics,
   LogNodeStatus,

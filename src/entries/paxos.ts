@@ -5,6 +5,9 @@
  */
 export * from './paxos/core.js';
 export { NotLeaderError } from '../replication/log/log-errors.js';
+export { NotReadyError, type ReadyOptions } from '../replication/log/ready.js';
+export type { LogNode, ReplicatedLog } from '../replication/log/replicated-log.js';
+export type { AnyStateMachine, CommittedCommand, StateMachine } from '../replication/log/state-machine.js';
 export type { LastSnapshot, SnapshotFailure } from '../replication/log/snapshot-taking.js';
 export { multiPaxosCodec } from '../replication/paxos/multi-paxos/message-codec.js';
 export { MultiPaxosNode, type MultiPaxosNodeEvents } from '../replication/paxos/multi-paxos/node.js';

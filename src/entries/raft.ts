@@ -7,6 +7,9 @@
 export * from './raft/core.js';
 export { isEntry } from '../replication/consensus/leader-log/entry.js';
 export { NotLeaderError } from '../replication/log/log-errors.js';
+export { NotReadyError, type ReadyOptions } from '../replication/log/ready.js';
+export type { LogNode, ReplicatedLog } from '../replication/log/replicated-log.js';
+export type { AnyStateMachine, CommittedCommand, StateMachine } from '../replication/log/state-machine.js';
 export { raftCodec } from '../replication/raft/message-codec.js';
 export { checkSeed, seedNewCluster } from '../replication/consensus/leader-log/new-cluster.js';
 export type { NewClusterOptions, SeededGroup } from '../replication/consensus/leader-log/new-cluster.js';

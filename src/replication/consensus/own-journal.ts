@@ -6,6 +6,7 @@ import { messagePackCodec } from '../../base/codec/messagepack.js';
 import { MalformedError, QuorateError } from '../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../base/core/journal.js';
 import { warn, type LogOptions } from '../../base/core/report.js';
+import { runningGroupsOf } from '../log/running-logs.js';
 import { recoverLog, type RecoveryOptions } from '../log/snapshot-header.js';
 import { PROTOCOLS, type ProtocolName } from './leader-log/protocol.js';
 
@@ -43,7 +44,8 @@ export function otherProtocolError(group: string, found: LogProtocol, expected: 
 
 /**
  * Throws if the journal has a log in another protocol's default group. Otherwise a program that changed its protocol
- * would start an empty log beside its data. Raft and Multi-Paxos may share a journal, so they only warn.
+ * would start an empty log beside its data. Raft and Multi-Paxos may share a journal, so they only warn, and
+ * only if no node is running on the other log.
  */
 async function rejectOtherProtocols(
   options: LogOptions & { readonly journal: Journal },
@@ -54,6 +56,7 @@ async function rejectOtherProtocols(
     const group = other.toLowerCase();
     if (other === expected) continue;
     const mayShare = areRaftAndPaxos(other, expected);
+    if (mayShare && runningGroupsOf(journal).has(group)) continue;
     const writer = detectProtocol(journal, group);
     if ((await (mayShare ? writer.catch(() => undefined) : writer)) !== other) continue;
     const remedy = 'give this node an empty journal, or choose another option group to keep a second log in this one';

@@ -1,16 +1,14 @@
 import { checkBytes, copyBytes } from '../../base/core/bytes.js';
 import { QuorateError, isQuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reporter, type Report } from '../../base/core/report.js';
 import { trySend } from '../../base/core/transport.js';
-import { checkSignal, linkAbort, sleepInBackground, watchTimeout, holdProcessUntil } from '../../base/waiting/index.js';
+import { linkAbort, sleepInBackground, holdProcessUntil } from '../../base/waiting/index.js';
 import { ChannelDriver } from '../../io/driver/channel-driver.js';
 import { maxPayloadBytes } from '../../io/driver/group.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import { idsOf } from '../../io/driver/members.js';
 import { isExpectedError, callListeners } from '../../io/driver/node-events.js';
-import { checkCallOptions } from '../../io/requests/call-options.js';
 import { AppliedLog, type AnyEntry } from './applied-log.js';
 import { ClusterGate } from './cluster-gate.js';
 import { CommitNotices } from './commit-notices.js';
@@ -25,7 +23,7 @@ import { internalsOf } from './node-internals.js';
 import { isOnlyVoter, waitForOpenToReturn } from './only-voter.js';
 import { ProblemWatch } from './problem-watch.js';
 import { failureProblem, type AdmissionState, type MemberProblem } from './problems.js';
-import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from './ready.js';
+import { waitUntilReady, type ReadyOptions } from './ready.js';
 import type {
   ChangeMembersOptions,
   LogLimits,
@@ -35,6 +33,7 @@ import type {
 } from './replicated-log.js';
 import { LivenessProbe } from './liveness-probe.js';
 import { RoundTrips } from './round-trips.js';
+import { runningGroupsOf } from './running-logs.js';
 import { SnapshotTaking, type StoredSnapshot } from './snapshot-taking.js';
 import type { MembershipManager } from './membership-manager.js';
 import { DivergenceDetector } from './divergence-detector.js';
@@ -149,6 +148,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       failed: (error) => callListeners(() => events.emit('failed', error) || this.reportUnhandled(error)),
     });
     this.addresses = new MemberAddresses(transport, { stored: true });
+    runningGroupsOf(options.journal).add(group);
     try {
       this.addresses.add(options.currentMembers());
       this.#offerFirstCommand();
@@ -370,32 +370,17 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
    *
    * @throws NotReadyError, ClosedError, and the reason of the signal
    */
-  async ready(options: ReadyOptions = {}): Promise<void> {
-    const { timeoutMs = READY_TIMEOUT_MS } = checkOptions('options', options);
-    if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
-    checkCallOptions('ready', options, 'signal timeoutMs', this.#options);
-    const signal = checkSignal(options.signal);
-    const { transport, clock, diagnostics, electionTimeoutMs } = this.#options;
+  ready(options?: ReadyOptions): Promise<void> {
+    const { diagnostics, electionTimeoutMs } = this.#options;
     // A successful read is not enough, because a removed member can still read for a while.
     const isMember = (): boolean =>
       diagnostics(electionTimeoutMs).isMember && this.membershipManager?.hasRole() !== false;
-    const controller = new AbortController();
-    const giveUp = (): void => controller.abort();
-    const unwatch = watchTimeout({ clock, timeoutMs, signal }, giveUp, giveUp);
-    try {
-      while (!controller.signal.aborted) {
-        const isOpen = this.driver.over === null; // A read on a closed node would hang until its timeout.
-        if (isOpen && (await this.log.reads.read({ signal: controller.signal }).then(isMember, () => false))) return;
-        const cause = this.driver.failed;
-        if (cause !== null) throw new NotReadyError(`${transport.id} has failed`, this.#problems(), { cause });
-        this.driver.requireOpen();
-        await this.heartbeat(controller.signal);
-      }
-      signal?.throwIfAborted();
-      throw new NotReadyError(`${transport.id} is not ready after ${timeoutMs} ms`, this.#problems());
-    } finally {
-      unwatch();
-    }
+    return waitUntilReady(this.#options, options, {
+      driver: this.driver,
+      probe: (signal) => this.log.reads.read({ signal }).then(isMember, () => false),
+      pause: (signal) => this.heartbeat(signal),
+      problems: () => this.#problems(),
+    });
   }
 
   async changeMembers(request: MembershipRequest, options?: ChangeMembersOptions): Promise<void> {
@@ -469,6 +454,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
 
   #onClosed(reason: Error): void {
     void storeLastCommit(this.#options);
+    runningGroupsOf(this.#options.journal).delete(this.#options.group);
     this.#commitNotices.flush();
     this.#closeController.abort();
     this.log.close(reason);

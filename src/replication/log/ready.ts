@@ -1,6 +1,11 @@
+import type { Clock } from '../../base/core/clock.js';
 import { QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
-import type { CallOptions } from '../../io/requests/call-options.js';
-import type { MemberProblem } from './problems.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { checkNumber, checkOptions } from '../../base/core/options.js';
+import type { LogOptions } from '../../base/core/report.js';
+import { checkSignal, watchTimeout } from '../../base/waiting/index.js';
+import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
+import { failureProblem, type MemberProblem } from './problems.js';
 
 /** The default timeout of `ready`: long enough to start all members by hand and elect a leader. */
 export const READY_TIMEOUT_MS = 30_000;
@@ -32,6 +37,50 @@ export class NotReadyError extends QuorateError {
   constructor(summary: string, problems: readonly MemberProblem[], options: QuorateErrorOptions = {}) {
     super('not-ready', `${summary}: ${explain(problems)}`, options);
     this.problems = problems;
+  }
+}
+
+/** How {@link waitUntilReady} examines a node. */
+interface Readiness {
+  readonly driver: { readonly over: Error | null; readonly failed: Error | null; requireOpen(): void };
+  /** Whether a call could succeed now. An error ends the wait. */
+  probe(signal: AbortSignal): boolean | Promise<boolean>;
+  /** Waits between two probes. Resolves early if the signal aborts. */
+  pause(signal: AbortSignal): Promise<unknown>;
+  problems(): readonly MemberProblem[];
+}
+
+/**
+ * The method `ready` of all consensus nodes: probes until the node works.
+ *
+ * @throws NotReadyError when the wait times out or the node fails; ClosedError; the signal's reason
+ */
+export async function waitUntilReady(
+  node: LogOptions & { readonly transport: { readonly id: NodeId }; readonly clock: Clock },
+  options: ReadyOptions = {},
+  { driver, probe, pause, problems }: Readiness,
+): Promise<void> {
+  const { timeoutMs = READY_TIMEOUT_MS } = checkOptions('options', options);
+  if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
+  checkCallOptions('ready', options, 'signal timeoutMs', node);
+  const signal = checkSignal(options.signal);
+  const { id } = node.transport;
+  const controller = new AbortController();
+  const giveUp = (): void => controller.abort();
+  const unwatch = watchTimeout({ clock: node.clock, timeoutMs, signal }, giveUp, giveUp);
+  try {
+    while (!controller.signal.aborted) {
+      const isOpen = driver.over === null; // A read on a closed node would hang until its timeout.
+      if (isOpen && (await probe(controller.signal))) return;
+      const cause = driver.failed;
+      if (cause !== null) throw new NotReadyError(`${id} has failed`, [failureProblem(id, cause)], { cause });
+      driver.requireOpen();
+      await pause(controller.signal);
+    }
+    signal?.throwIfAborted();
+    throw new NotReadyError(`${id} is not ready after ${timeoutMs} ms`, problems());
+  } finally {
+    unwatch();
   }
 }
 

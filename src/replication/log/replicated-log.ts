@@ -3,6 +3,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { NodeStatus } from '../../io/driver/channel-driver.js';
 import type { Member } from '../../io/driver/members.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
+import type { Membership } from './membership.js';
 import type { MemberProblem } from './problems.js';
 import type { ReadyOptions } from './ready.js';
 import type { LastSnapshot, SnapshotFailure } from './snapshot-taking.js';
@@ -86,6 +87,37 @@ export interface ReplicatedLog<Result = unknown> extends AsyncDisposable {
    * `apply`, `snapshot` or `restore`. Closing twice is harmless.
    */
   close(): Promise<void>;
+}
+
+/**
+ * What the nodes of Raft, Multi-Paxos and Zab have in common, including their events. Use it as the type of a node whose
+ * protocol is chosen at run time. To accept custom logs too, take a {@link ReplicatedLog}.
+ *
+ * @typeParam Result - what the state machine returns for a command
+ */
+export interface LogNode<Result = unknown> extends ReplicatedLog<Result> {
+  /** See {@link ReplicatedLog.ready}. */
+  ready(options?: ReadyOptions): Promise<void>;
+  /** See {@link ReplicatedLog.changeMembers}. */
+  changeMembers(change: MembershipRequest, options?: ChangeMembersOptions): Promise<void>;
+  /** Returns the current status of this node. */
+  status(): LogNodeStatus;
+  /** Adds a listener for an event. */
+  on<Name extends keyof CommonLogEvents>(event: Name, listener: (...values: CommonLogEvents[Name]) => void): this;
+  /** Adds a listener for the next event of this name. */
+  once<Name extends keyof CommonLogEvents>(event: Name, listener: (...values: CommonLogEvents[Name]) => void): this;
+  /** Removes a listener. */
+  off<Name extends keyof CommonLogEvents>(event: Name, listener: (...values: CommonLogEvents[Name]) => void): this;
+}
+
+/** The events of a {@link LogNode}, with the arguments of their listeners. */
+export interface CommonLogEvents extends LogNodeEvents {
+  /** The role of this node changed. All protocols have the role `leader`. */
+  role: [change: { readonly role: string; readonly leader: NodeId | null }];
+  /** The leader changed, or no leader is known any more. Multi-Paxos passes no term. */
+  leader: [leader: NodeId | null, term?: number];
+  /** The members have changed. */
+  members: [members: Membership];
 }
 
 /** The status of a {@link ReplicatedLog}. */

@@ -442,8 +442,8 @@ export const hostMutants: readonly Mutant[] = [
   {
     name: 'ready() waits for a read on a stopped node',
     suite: 'test/replication/log/log-host.test.ts',
-    file: 'replication/log/log-host.ts',
-    find: 'const isOpen = this.driver.over === null;',
+    file: 'replication/log/ready.ts',
+    find: 'const isOpen = driver.over === null;',
     replace: 'const isOpen = true;',
   },
   {

@@ -5,6 +5,7 @@ import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { systemSeed } from '../../../base/core/system.js';
 import type { Channel } from '../../../base/core/transport.js';
+import { sleepInBackground } from '../../../base/waiting/index.js';
 import { Lifetime } from '../../../base/waiting/lifetime.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
@@ -17,6 +18,8 @@ import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../../i
 import { RecordCheckpoints } from '../../../io/driver/record-checkpoints.js';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
+import { waitUntilReady, type ReadyOptions } from '../../log/ready.js';
+import { findQuorumProblems } from '../quorum-problems.js';
 import { computeChecksums, quorumsCheck } from '../quorums-check.js';
 import type { Once, RegisterCommand, RegisterOutput } from './commands.js';
 import { callError, type CallType } from './errors.js';
@@ -110,6 +113,9 @@ function resolveRegisterNodeOptions(options: RegisterNodeOptions): ResolvedRegis
 
 /** The bytes reserved in a message for each entry of `applied`: the last change of a client or member. */
 const APPLIED_BYTES = 160;
+
+/** The register that `ready` reads. Any key would do. */
+const READY_KEY = 'quorate/ready';
 
 type OpenRegisterCall = OpenCall<unknown> & { readonly type: CallType };
 
@@ -238,6 +244,31 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
       if (channel.maxBytesTo?.(member) === undefined) continue;
       this.#driver.command({ type: 'limit', peer: member, maxBytes: maxPayloadBytes(channel, [member]) });
     }
+  }
+
+  /**
+   * Resolves when calls can succeed: this node takes part, and a quorum has answered a read. Retries until then.
+   *
+   * @throws NotReadyError when the wait times out or the node fails; the message gives the cause and the remedy
+   * @throws ClosedError when the node is closed
+   */
+  ready(options?: ReadyOptions): Promise<void> {
+    const { transport, clock, registers } = this.#options;
+    return waitUntilReady(this.#options, options, {
+      driver: this.#driver,
+      probe: (signal) =>
+        this.#call({ type: 'read', key: READY_KEY }, { signal }).then(
+          () => true,
+          () => false,
+        ),
+      pause: (signal) => sleepInBackground(clock, registers.repeatMs, signal),
+      problems: () => {
+        const { admitted, waitingFor } = this.status();
+        const connected = transport.status().peers.flatMap(({ id, connected }) => (connected ? [id] : []));
+        const unreachable = registers.members.filter((id) => id !== transport.id && !connected.includes(id));
+        return findQuorumProblems(transport, admitted, admitted ? unreachable : waitingFor);
+      },
+    });
   }
 
   /**

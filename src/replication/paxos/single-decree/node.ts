@@ -5,7 +5,7 @@ import { checkBoolean, checkNumber, checkOptionKeys } from '../../../base/core/o
 import { reporter, type ReportOptions } from '../../../base/core/report.js';
 import { systemSeed } from '../../../base/core/system.js';
 import type { Channel } from '../../../base/core/transport.js';
-import { onDeadline } from '../../../base/waiting/index.js';
+import { onDeadline, sleepInBackground } from '../../../base/waiting/index.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { maxPayloadBytes, newIdentity, requireJournalOwner } from '../../../io/driver/group.js';
@@ -21,7 +21,9 @@ import {
 import { replayGroup } from '../../../io/driver/replay-group.js';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
 import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
+import { NotReadyError, waitUntilReady, type ReadyOptions } from '../../log/ready.js';
 import type { Ballot } from '../ballot.js';
+import { findQuorumProblems } from '../quorum-problems.js';
 import { computeChecksums, quorumsCheck } from '../quorums-check.js';
 import { compactDecision } from './journal.js';
 import { createPaxos } from './machine.js';
@@ -30,6 +32,7 @@ import { resolveOptions, type PaxosOptions, type ResolvedPaxosOptions } from './
 import { parsePaxosMessage } from './parse.js';
 import { decodeRecord, encodeRecord } from './record-codec.js';
 import { initialPaxosState, replayPaxos, type PaxosState } from './state.js';
+import { VoterProbe } from './voter-probe.js';
 
 /** Options of a {@link PaxosNode}. */
 export interface PaxosNodeOptions extends NodeOptions, ReportOptions, Omit<PaxosOptions, 'id' | 'members'> {
@@ -128,6 +131,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   readonly #options: ResolvedNodeOptions;
   readonly #state: PaxosState;
   readonly #driver: ChannelDriver<PaxosMessage, PaxosCommand, PaxosOutput, PaxosRecord, PaxosState>;
+  readonly #voterProbe: VoterProbe;
   readonly #proposals: OpenCalls<number, OpenCall<Uint8Array>>;
   /** Calls that wait for the chosen value without proposing a value. */
   readonly #learners = new Set<OpenCall<Uint8Array>>();
@@ -172,11 +176,12 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     this.#state = state;
     this.#chosen = state.chosen && copyBytes(state.chosen);
     this.#proposals = new OpenCalls(clock, 'the proposal', callTimeoutMs);
+    this.#voterProbe = new VoterProbe(options, state, memberCheck);
     setAddresses(transport, members);
     this.#driver = new ChannelDriver({
       ...options,
       machine: createPaxos(paxos, state),
-      gate: memberCheck,
+      gate: this.#voterProbe,
       parse: parsePaxosMessage,
       store: (writes) => {
         const stored = journal.append(writes.map((record) => encodeRecord(group, record)));
@@ -186,6 +191,40 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
       deliver: (output) => this.#deliver(output),
       ended: (reason) => this.#handleClosed(reason),
       failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError, options),
+    });
+  }
+
+  /**
+   * Resolves when a proposal can succeed: this node knows the chosen value, or it takes part and a quorum of voting
+   * members has answered it. Retries until then, and proposes nothing.
+   *
+   * @throws NotReadyError when the wait times out, the node fails, or it has lost its journal; the message gives the
+   * cause and the remedy
+   * @throws ClosedError when the node is closed
+   */
+  ready(options?: ReadyOptions): Promise<void> {
+    const { transport, clock, paxos } = this.#options;
+    const since = clock.now();
+    return waitUntilReady(this.#options, options, {
+      driver: this.#driver,
+      probe: () => {
+        if (this.#stopping !== null) throw new ClosedError('the node');
+        if (this.#chosen !== null) return true;
+        if (this.#deniedBy === null) return this.#voterProbe.probe(since);
+        const cause = this.#journalLostError(this.#deniedBy, 'failed');
+        const problem = {
+          member: paxos.id,
+          reason: 'journal-lost',
+          ...describeLostJournal(paxos.id, this.#deniedBy),
+        } as const;
+        throw new NotReadyError(`${paxos.id} cannot propose`, [problem], { cause });
+      },
+      pause: (signal) => sleepInBackground(clock, paxos.attemptMs, signal),
+      problems: () => {
+        const { admitted, introductions } = this.#state;
+        const missing = this.#voterProbe.missingAfter(since).filter((id) => admitted || introductions[id] !== true);
+        return findQuorumProblems(transport, admitted, missing);
+      },
     });
   }
 
@@ -319,10 +358,8 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   }
 
   #journalLostError(by: NodeId, outcome: Outcome): QuorateError {
-    const detail = `${this.#options.paxos.id} has a new journal, but ${by} remembers a different journal for it`;
-    const reason = 'the old journal holds its promises, and without them the node must neither vote nor propose';
-    const remedy = 'put that journal back, or propose on another node; this node still learns the chosen value';
-    return new QuorateError('journal-lost', `${detail}: ${reason}; ${remedy}`, { outcome });
+    const { message, remedy } = describeLostJournal(this.#options.paxos.id, by);
+    return new QuorateError('journal-lost', `${message}; ${remedy}`, { outcome });
   }
 
   #handleClosed(reason: Error): void {
@@ -330,6 +367,13 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     this.#proposals.close();
     for (const call of this.#learners) call.reject(reason);
   }
+}
+
+function describeLostJournal(id: NodeId, by: NodeId): { readonly message: string; readonly remedy: string } {
+  const detail = `${id} has a new journal, but ${by} remembers a different journal for it`;
+  const reason = 'the old journal holds its promises, and without them the node must neither vote nor propose';
+  const remedy = 'put that journal back, or propose on another node; this node still learns the chosen value';
+  return { message: `${detail}: ${reason}`, remedy };
 }
 
 function tooLargeError(bytes: number, limit: number): QuorateError {

@@ -1,0 +1,10 @@
+import { sharedWeakMap } from '../../base/core/copies.js';
+import type { Journal } from '../../base/core/journal.js';
+
+const runningGroups = /* @__PURE__ */ sharedWeakMap<Journal, Set<string>>('runningGroups');
+
+/** The groups of a journal on which a log node of this process is running. Each node adds and removes its own. */
+export function runningGroupsOf(journal: Journal): Set<string> {
+  if (!runningGroups.has(journal)) runningGroups.set(journal, new Set());
+  return runningGroups.get(journal)!;
+}

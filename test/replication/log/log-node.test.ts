@@ -1,0 +1,49 @@
+import { expect, expectTypeOf, it } from 'vitest';
+import type { Log } from '../../../src/entries/core.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode, type AnyStateMachine, type LogNode } from '../../../src/entries/raft.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { ZabNode } from '../../../src/entries/zab.js';
+
+function soleMember(log?: Log) {
+  const stateMachine: AnyStateMachine<number> = { apply: (commands) => commands.map(({ data }) => data.length) };
+  const transport = new MemoryNetwork().transport('a');
+  return { transport, journal: new MemoryJournal(), members: { a: null }, stateMachine, ...(log && { log }) };
+}
+
+it.each(['Raft', 'Multi-Paxos', 'Zab'])('a node of %s is a `LogNode`, with typed events', async (protocol) => {
+  const options = soleMember();
+  await using node: LogNode<number> =
+    protocol === 'Raft'
+      ? await RaftNode.open(options)
+      : protocol === 'Zab'
+        ? await ZabNode.open(options)
+        : await MultiPaxosNode.open(options);
+  const learners: string[] = [];
+  node.on('leader', (leader) => expectTypeOf(leader).toEqualTypeOf<string | null>());
+  node.on('members', (members) => learners.push(...members.learners.map(({ id }) => id)));
+  // @ts-expect-error -- Multi-Paxos lacks this event
+  node.on('drained', () => {});
+  await node.ready();
+  expect(await node.propose(new Uint8Array(3))).toBe(3);
+  await node.changeMembers({ type: 'add', member: { id: 'b', address: null }, role: 'learner' });
+  expect(learners).toContain('b');
+  expect(node.status()).toMatchObject({ leader: 'a', learners: ['b'] });
+});
+
+it.each([
+  ['Multi-Paxos', 'Raft', MultiPaxosNode, RaftNode],
+  ['Raft', 'Multi-Paxos', RaftNode, MultiPaxosNode],
+] as const)('%s warns of a %s log in its journal only if no node runs on that log', async (_, __, Second, First) => {
+  for (const isRunning of [true, false]) {
+    const levels: string[] = [];
+    const options = soleMember((level) => void levels.push(level));
+    await using first = await First.open(options);
+    await first.ready();
+    if (!isRunning) await first.close();
+    await using second = await Second.open(options);
+    await second.ready();
+    expect(levels.includes('warn')).toBe(!isRunning);
+  }
+});
