@@ -58,6 +58,7 @@ export type {
   ChannelOptions,
   ChannelSupport,
   DropReason,
+  LocalEnd,
   PeerProblem,
   PeerProblemReason,
   PeerStatus,

@@ -81,6 +81,11 @@ export interface Channel {
    */
   advisedBytesTo?(to: NodeId): number | undefined;
   /**
+   * Describes this side of the channel, as of now. A custom transport may omit this method, but the option `loopback` of
+   * `openRequests` needs it.
+   */
+  localEnd?(): LocalEnd | undefined;
+  /**
    * Starts delivering messages to `listener`. A channel has at most one listener, and drops incoming messages while it
    * has none.
    *
@@ -88,6 +93,16 @@ export interface Channel {
    * @throws QuorateError with code `channel-in-use` if the channel already has a listener
    */
   listen(listener: ChannelListener): () => void;
+}
+
+/** The local side of a {@link Channel}: what is needed to treat a node's message to itself like any other. */
+export interface LocalEnd {
+  /** The id of the local node. */
+  readonly id: NodeId;
+  /** The codec of the channel. Absent if the transport does not encode messages. */
+  readonly codec?: Codec | null | undefined;
+  /** Whether the transport is closed. */
+  readonly isClosed?: boolean | undefined;
 }
 
 /**

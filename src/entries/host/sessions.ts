@@ -9,8 +9,8 @@ export type { SessionAnswer, SessionRefusal } from '../../replication/sessions/a
 export { isWorthRepeating, type Proposer, type RepeatOptions } from '../../replication/sessions/retrying-call.js';
 export { inBatches } from '../../replication/sessions/compat.js';
 export type { InBatchesOptions } from '../../replication/sessions/compat.js';
-export { LeaderRoute, serveClients } from '../../replication/sessions/leader-route.js';
-export type { AskOptions, LeaderRouteOptions } from '../../replication/sessions/leader-route.js';
+export { LeaderRoute, serveClients, type AskOptions } from '../../replication/sessions/leader-route.js';
+export type { LeaderRouteOptions } from '../../replication/sessions/route-options.js';
 export type { SessionLimits } from '../../replication/sessions/limits.js';
 export { openSession, type Session, type SessionStatus } from '../../replication/sessions/session.js';
 export { plainCommand, sessionLimits, sessionRules } from '../../replication/sessions/session-command.js';

@@ -6,7 +6,13 @@ import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stac
 import { NumberMap } from '../../base/collections/number-map.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { sharedSymbol } from '../../base/core/copies.js';
-import { ClosedError, OverloadedError, QuorateError, TimeoutError } from '../../base/core/errors.js';
+import {
+  ClosedError,
+  InvalidOptionError,
+  OverloadedError,
+  QuorateError,
+  TimeoutError,
+} from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { isCount } from '../../base/core/parsing.js';
@@ -16,6 +22,7 @@ import { trySend, type Channel, type DropReason } from '../../base/core/transpor
 import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
 import { checkCallOptions } from './call-options.js';
 import { LateRequests, type RequestHooks } from './late-requests.js';
+import { sendToSelf } from './loopback.js';
 import { notSentError } from './not-sent.js';
 import {
   addClusterId,
@@ -40,6 +47,13 @@ export interface RequestsOptions extends LogOptions {
    * @defaultValue none: requests fail at once with `not-served`, until {@link Requests.serve} sets a handler
    */
   readonly handler?: RequestHandler;
+  /**
+   * Whether a request to this node's own id goes to its own handler. It is then encoded, limited, timed out and
+   * cancelled like any other request. Set this if the node is one of the members that it asks.
+   *
+   * @defaultValue false: such a request fails with `unreachable`
+   */
+  readonly loopback?: boolean;
   /**
    * Set this on the serving side if the handler has more than one effect. An error that it only passes on then reaches
    * the requester with the outcome `unknown`. A `RequestError` that the handler creates keeps its outcome.
@@ -84,7 +98,7 @@ export interface RequestsOptions extends LogOptions {
   readonly random?: () => number;
 }
 
-const KEYS = 'clock handler multiStep onError log timeoutMs maxPending maxServing maxServingPerPeer random';
+const KEYS = 'clock handler loopback multiStep onError log timeoutMs maxPending maxServing maxServingPerPeer random';
 
 /** Options of one request. */
 export interface RequestOptions {
@@ -195,6 +209,8 @@ export class ChannelRequests implements Requests {
    */
   calledCluster: CalledCluster | null = null;
   servedCluster: ServedCluster | null = null;
+  /** Whether `serveClients` answers on this channel, so that a route may also ask the member of this process. */
+  servesLog = false;
   /** The default timeout of a request, in milliseconds. */
   readonly timeoutMs: number;
   readonly #channel: Channel;
@@ -211,6 +227,10 @@ export class ChannelRequests implements Requests {
   /** How many pending requests keep the process alive. */
   #keepAliveCount = 0;
   #isInBackground = false;
+  /** This node's id, while new requests to it go to its own handler. */
+  #loopbackId: NodeId | undefined;
+  /** This node's id, once it has sent a request to itself. Answers and cancellations then take the same way. */
+  #ownId: NodeId | undefined;
   #releaseProcess: Cancel = () => {};
   #lastId = 0;
   #lateReplies = 0;
@@ -224,6 +244,7 @@ export class ChannelRequests implements Requests {
     const minServing = checkNumber('maxServingPerPeer', options.maxServingPerPeer ?? 1, { min: 1 });
     const maxServing = checkNumber('maxServing', options.maxServing ?? Math.max(4096, minServing), { min: 1 });
     const { maxServingPerPeer = Math.ceil(maxServing / 2) } = options;
+    if (options.loopback === true) this.#loopbackId = localIdOf(channel);
     this.#channel = channel;
     this.#clock = clock;
     this.timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
@@ -237,8 +258,7 @@ export class ChannelRequests implements Requests {
       onOverloaded,
       onError: reporter(options, 'a request handler failed', logFields),
       maxServingPerPeer,
-      send: (to, envelope) =>
-        this.#closed ? 'closed' : trySend(channel, to, addClusterId(envelope, this.servedCluster?.reportedId())),
+      send: (to, envelope) => this.#send(to, addClusterId(envelope, this.servedCluster?.reportedId())),
     });
     this.#warnOnce = createWarnOnce(options);
     this.#deadlines = new Deadlines({
@@ -291,12 +311,31 @@ export class ChannelRequests implements Requests {
       { type: 'request', run: this.#incarnation, id, body },
       this.calledCluster?.expectedId(to),
     );
-    const reason = trySend(this.#channel, to, traceparent === undefined ? envelope : { ...envelope, traceparent });
+    const message = traceparent === undefined ? envelope : { ...envelope, traceparent };
+    if (to === this.#loopbackId) this.#ownId = to;
+    const reason = to === this.#loopbackId ? this.#send(to, message) : trySend(this.#channel, to, message);
     if (reason !== null) throw notSentError(this.#channel, to, reason);
     const deadline = this.#clock.now() + timeoutMs;
     const pending: PendingRequest = { to, id, timeoutMs, deadline, waiter, holdsProcess: !this.#isInBackground };
     this.#add(signal === undefined ? pending : this.#watchSignal(pending, signal));
-    waiter.hooks?.onSent?.(() => void (this.#pending.get(id) && trySend(this.#channel, to, envelope)));
+    waiter.hooks?.onSent?.(() => void (this.#pending.get(id) && this.#send(to, envelope)));
+  }
+
+  #send(to: NodeId, envelope: object): DropReason | null {
+    if (this.#closed) return 'closed';
+    if (to !== this.#ownId) return trySend(this.#channel, to, envelope);
+    return sendToSelf(this.#channel, this.#clock, envelope, (copy) => this.#closed || this.#receive(to, copy));
+  }
+
+  /** Runs `action`. Requests that it makes synchronously to `id`, this node's id, go to this node's own handler. */
+  withLoopback<Result>(id: NodeId, action: () => Result): Result {
+    const previous = this.#loopbackId;
+    this.#loopbackId = id;
+    try {
+      return action();
+    } finally {
+      this.#loopbackId = previous;
+    }
   }
 
   /** Runs `action`. Requests that it makes synchronously do not keep the process alive. */
@@ -428,11 +467,16 @@ export class ChannelRequests implements Requests {
    */
   #cancel({ to, id, waiter: { hooks } }: PendingRequest): void {
     this.#remove(to, id);
-    const cancel = (): void =>
-      void (this.#closed || this.#channel.send(to, { type: 'cancel', run: this.#incarnation, id }));
+    const cancel = (): void => void this.#send(to, { type: 'cancel', run: this.#incarnation, id });
     if (hooks?.trackLate === undefined) cancel();
     else hooks.trackLate(this.#late.add(to, id, cancel));
   }
+}
+
+function localIdOf(channel: Channel): NodeId {
+  const id = channel.localEnd?.()?.id;
+  if (id !== undefined) return id;
+  throw new InvalidOptionError('loopback', true, 'false, unless the channel has the method localEnd');
 }
 
 function checkHandler(handler: RequestHandler): RequestHandler {

@@ -1,11 +1,14 @@
 /** The channel class that all built-in transports use, and the interface through which it calls its transport. */
 import { callListeners } from '../../base/core/call-listener.js';
+import type { Codec } from '../../base/core/codec.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import type { Channel, ChannelListener, ChannelSupport, DropReason } from '../../base/core/transport.js';
+import type { Channel, ChannelListener, ChannelSupport, DropReason, LocalEnd } from '../../base/core/transport.js';
 import { inMicrotask } from '../../base/core/microtask.js';
 
 /** What a {@link LocalChannel} needs from the transport that it belongs to. */
 export interface ChannelHost {
+  readonly id: NodeId;
+  readonly isOpen: boolean;
   /** The registry of channels that have a listener. See `Channels`. */
   readonly channels: {
     attach(channel: LocalChannel): void;
@@ -69,6 +72,10 @@ export class LocalChannel implements Channel {
 
   advisedBytesTo(to: NodeId): number | undefined {
     return this.#host.advisedBytesTo?.(to);
+  }
+
+  localEnd(this: LocalChannel & { readonly codec?: Codec | null }): LocalEnd {
+    return { id: this.#host.id, codec: this.codec, isClosed: !this.#host.isOpen };
   }
 
   listen(listener: ChannelListener): () => void {

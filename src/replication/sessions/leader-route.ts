@@ -10,7 +10,6 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/cor
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkList, checkOptionKeys } from '../../base/core/options.js';
 import { systemClock } from '../../base/core/system.js';
-import type { Transport } from '../../base/core/transport.js';
 import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import type { RequestHooks } from '../../io/requests/late-requests.js';
@@ -26,6 +25,7 @@ import { callEndedError, type RetriedCall } from './attempts.js';
 import { MemberRequests } from './member-requests.js';
 import { leaderIn, resultAfter, shouldFailOver } from './route-errors.js';
 import { RouteAddresses } from './route-addresses.js';
+import type { LeaderRouteOptions } from './route-options.js';
 
 /** The maximum number of remembered members, including former members. Far more than any cluster has. */
 const MAX_KNOWN_MEMBERS = 256;
@@ -55,41 +55,17 @@ export interface AskOptions extends RequestOptions {
   readonly idempotent?: boolean | undefined;
 }
 
-/** Options of a {@link LeaderRoute}. */
-export interface LeaderRouteOptions {
-  /** The transport that connects to the members. */
-  readonly transport: Transport;
-  /** The `Requests` of the channel on which the members serve clients: see {@link serveClients}. */
-  readonly requests: Requests;
-  /** The ids of one or more members. The transport must know their addresses. */
-  readonly members: Iterable<NodeId>;
-  /**
-   * Answers requests to the member of this process, without a message.
-   *
-   * @defaultValue none: this process has no member
-   */
-  readonly self?: (body: unknown, signal: AbortSignal | undefined, timeoutMs?: number) => Promise<unknown>;
-  /**
-   * Returns the leader known to the member in this process. The route tries that leader after a failure. Call
-   * {@link LeaderRoute.follow} when the leader changes, so that the route need not ask other members.
-   *
-   * @defaultValue none
-   */
-  readonly leader?: () => NodeId | null;
-  /** A route to the same log on another channel. Both share the members, their addresses and the leader. @internal */
-  readonly sibling?: LeaderRoute | undefined;
-}
-
 /**
  * Serves the clients of a log: proposes their commands, and tells them the members and the leader. Open the channel as
  * soon as the transport exists, and call this once the node is open. Until then, clients are told to ask another
- * member.
+ * member. A {@link LeaderRoute} on the same `requests` reaches this member too.
  */
 export function serveClients(requests: Requests, log: ReplicatedLog): void {
   const notifier = new LeaderNotifier(log, clockOf(requests), MAX_LEADER_POLLS);
   const { on } = log as { readonly on?: (event: 'leader', listener: () => void) => unknown };
   on?.call(log, 'leader', () => notifier.leaderChanged());
   serveOwnCluster(requests, log);
+  if (isInstance(requests, ChannelRequests)) requests.servesLog = true;
   requests.serve((body, context) => {
     if (isBytes(body)) return log.propose(body);
     if (isLeaderPoll(body)) return notifier.answer(body, context.signal);
@@ -125,8 +101,8 @@ export function noBatchesError(): QuorateError {
 }
 
 /**
- * Sends commands to the leader, and follows leader and membership changes. Open a session on it in a process that is
- * not a member. Each call makes one attempt, plus one more if a member names another leader; retries are left to the
+ * Sends commands to the leader, and follows leader and membership changes. Open a session on it, in a client or on a
+ * member. Each call makes one attempt, plus one more if a member names another leader; retries are left to the
  * session. While an answer is late, the route asks the other members which member leads. So if the leader hangs, the
  * route switches as soon as a new leader is elected. It stays with the first cluster that answers, until all known
  * members belong to another one.
@@ -180,7 +156,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     this.#addresses = sibling ? sibling.#addresses : new RouteAddresses(transport, clockOf(requests));
     this.cluster = sibling?.cluster ?? new ClientCluster(this.#members, clockOf(requests));
     if (!isInstance(requests, ChannelRequests)) return;
-    this.#memberRequests = new MemberRequests(requests);
+    this.#memberRequests = new MemberRequests(requests, transport.id);
     requests.calledCluster = this.cluster;
     requests.onPeerUp.add((id) => this.#members.has(id) && this.#onConnected(id));
     if (options.leader === undefined) this.#search = this.#openSearch(requests);
@@ -350,7 +326,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
       // entry.
       return isBytes(body) ? unlessAborted(answer, this.#signalFor(id, 'command')) : answer;
     }
-    this.#sentToOthers++;
+    if (id !== transport.id) this.#sentToOthers++;
     if (this.#isHandshakeDone) return this.#send(id, body, options, idempotent, call);
     this.#handshake ??= this.#runHandshake(id);
     return unlessAborted(this.#handshake, options.signal).then(() => {
@@ -362,7 +338,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   #send(id: NodeId, body: unknown, options: RequestOptions, idempotent: boolean, call?: RetriedCall): Promise<unknown> {
     const { requests } = this.#options;
     const send = (settings: RequestOptions): Promise<unknown> =>
-      (call && this.#memberRequests?.send(id, body, settings, call)) ?? requests.request(id, body, settings);
+      this.#memberRequests?.send(id, body, settings, call) ?? requests.request(id, body, settings);
     if (!idempotent) return send(options);
     const signals = [options.signal, this.#signalFor(id, isBytes(body) ? 'command' : 'query')];
     return withAnySignal(signals, (signal) => send({ ...options, signal }));
@@ -473,10 +449,10 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   }
 
   async #fetchMembersFrom(id: NodeId, signal?: AbortSignal): Promise<void> {
-    const { transport, requests } = this.#options;
-    if (id === transport.id) return;
+    const { transport, requests, self } = this.#options;
+    if (id === transport.id && (self !== undefined || this.#memberRequests?.reachesOwnMember !== true)) return;
     const ask = (timeoutMs: number, hooks?: RequestHooks): Promise<unknown> =>
-      (requests as ChannelRequests).request(id, 'members', { timeoutMs, signal }, hooks);
+      (this.#memberRequests ?? requests).request(id, 'members', { timeoutMs, signal }, hooks);
     this.#recordMembers(await (this.#memberRequests?.ping(id, MEMBERS_TIMEOUT_MS, ask) ?? ask(MEMBERS_TIMEOUT_MS)));
   }
 

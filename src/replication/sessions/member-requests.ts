@@ -27,18 +27,32 @@ const LARGE_RESEND_DELAY_MS = 500;
  */
 export class MemberRequests {
   readonly #requests: ChannelRequests;
+  readonly #ownId: NodeId;
   /** The last round trip to each slow member, in milliseconds. */
   readonly #roundTrips = new Map<NodeId, number>();
   /** The pings that have timed out since each member's last answer. */
   readonly #latePings = new Map<NodeId, Attempts>();
 
-  constructor(requests: ChannelRequests) {
+  constructor(requests: ChannelRequests, ownId: NodeId) {
     this.#requests = requests;
+    this.#ownId = ownId;
     requests.onPeerUp.add((id) => this.#recordRoundTrip(id, 0));
   }
 
-  /** Sends one attempt of a call. */
-  send(id: NodeId, body: unknown, options: RequestOptions, call: RetriedCall): Promise<unknown> {
+  /** Whether this process has a member that serves clients. That may begin after the route was created. */
+  get reachesOwnMember(): boolean {
+    return this.#requests.servesLog;
+  }
+
+  /** Sends a request to any member, including the member of this process. */
+  request(id: NodeId, body: unknown, options: RequestOptions, hooks?: RequestHooks): Promise<unknown> {
+    const request = (): Promise<unknown> => this.#requests.request(id, body, options, hooks);
+    return id === this.#ownId && this.reachesOwnMember ? this.#requests.withLoopback(id, request) : request();
+  }
+
+  /** Sends a single request, or one attempt of `call`. */
+  send(id: NodeId, body: unknown, options: RequestOptions, call?: RetriedCall): Promise<unknown> {
+    if (call === undefined) return this.request(id, body, options);
     const send = (): Promise<unknown> => this.#send(id, body, options, call);
     if (!isBytes(body) || body.length <= LARGE_COMMAND_BYTES || !call.waitsFor(id)) return send();
     return sleepInBackground(this.#requests.clock, LARGE_RESEND_DELAY_MS, options.signal).then(send);
@@ -47,10 +61,10 @@ export class MemberRequests {
   #send(id: NodeId, body: unknown, options: RequestOptions, call: RetriedCall): Promise<unknown> {
     const requests = this.#requests;
     if (call.isEnded) return Promise.reject(callEndedError());
-    if (!this.#roundTrips.has(id)) return requests.request(id, body, options, call);
+    if (!this.#roundTrips.has(id)) return this.request(id, body, options, call);
     const sentAt = requests.clock.now();
     const timeoutMs = this.#extendTimeout(id, options.timeoutMs ?? requests.timeoutMs);
-    return requests.request(id, body, { ...options, timeoutMs }, call).then((answer) => {
+    return this.request(id, body, { ...options, timeoutMs }, call).then((answer) => {
       // The duration includes the member's work, so it is only an upper bound.
       this.#recordRoundTrip(id, Math.min(requests.clock.now() - sentAt, this.#roundTrips.get(id) ?? 0));
       return answer;

@@ -7,6 +7,8 @@ function open(): LocalChannel {
     'c',
     { ordered: true, maxBytes: 100 },
     {
+      id: 'self',
+      isOpen: true,
       channels: { attach() {}, detach() {} },
       connectedPeers: () => ['a', 'b', 'c'],
       trySend: () => null,

@@ -219,6 +219,10 @@ export class CustomNode implements CustomTransport, ChannelHost {
 
   // The ChannelHost methods, which channels call.
 
+  get isOpen(): boolean {
+    return this.#closing === null;
+  }
+
   /** Always empty: this transport has no connections, so listeners get no peer events. */
   connectedPeers(): Iterable<NodeId> {
     return [];

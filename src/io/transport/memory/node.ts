@@ -75,13 +75,13 @@ export class MemoryNode implements Transport, ChannelHost {
   }
 
   status(): TransportStatus {
-    const address = this.#isOpen ? this.id : null;
+    const address = this.isOpen ? this.id : null;
     const peers = Array.from(this.#peers, ([id, peer]) => this.#peerStatus(id, peer));
     return { address, peers, refused: this.#refused.toRecord() };
   }
 
   async close(): Promise<void> {
-    if (!this.#isOpen) return;
+    if (!this.isOpen) return;
     this.#network.nodes.delete(this.id);
     for (const [id, peer] of this.#peers) {
       peer.outbox.clear();
@@ -97,7 +97,7 @@ export class MemoryNode implements Transport, ChannelHost {
 
   trySend(channel: LocalChannel, to: NodeId, message: unknown): DropReason | null {
     const peer = this.#peers.get(to);
-    if (peer === undefined) return this.#isOpen ? 'unreachable' : 'closed';
+    if (peer === undefined) return this.isOpen ? 'unreachable' : 'closed';
     const { codec } = channel as MemoryChannel;
     const content = codec === null ? message : codec.encode(message);
     const dropped = this.#enqueue(peer.outbox, to, { channel: channel.name, content });
@@ -114,7 +114,7 @@ export class MemoryNode implements Transport, ChannelHost {
 
   #enqueue(outbox: DeliveryQueue, to: NodeId, packet: MemoryPacket): DropReason | null {
     const maxBytes = this.maxBytesTo(to);
-    if (maxBytes === undefined) return this.#isOpen ? 'unreachable' : 'closed';
+    if (maxBytes === undefined) return this.isOpen ? 'unreachable' : 'closed';
     if (maxBytes !== Number.POSITIVE_INFINITY && (packet.content as Uint8Array).length > maxBytes) return 'too-large';
     return outbox.add(packet) ? null : 'queue-full';
   }
@@ -164,12 +164,12 @@ export class MemoryNode implements Transport, ChannelHost {
     channel.deliver(from, message);
   }
 
-  get #isOpen(): boolean {
+  get isOpen(): boolean {
     return this.#network.nodes.get(this.id) === this;
   }
 
   #isLinked(id: NodeId): boolean {
-    return this.#isOpen && this.#network.areConnected(this.id, id);
+    return this.isOpen && this.#network.areConnected(this.id, id);
   }
 
   #peerStatus(id: NodeId, peer: MemoryPeer): PeerStatus {

@@ -95,6 +95,10 @@ export class StreamNode implements StreamTransport, ChannelHost, PeerConnections
 
   // The ChannelHost methods, which channels call.
 
+  get isOpen(): boolean {
+    return this.#closing === null;
+  }
+
   *connectedPeers(): Iterable<NodeId> {
     for (const peer of this.#connections.peers.values()) if (peer.connection !== null) yield peer.id;
   }

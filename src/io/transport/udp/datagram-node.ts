@@ -107,7 +107,7 @@ export abstract class DatagramNode<NodeChannel extends CodecChannel> implements 
    */
   protected abstract receive(bytes: Buffer, from: RemoteInfo): void;
 
-  protected get isOpen(): boolean {
+  get isOpen(): boolean {
     return this.#closing === null;
   }
 

@@ -100,6 +100,10 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
 
   // The ChannelHost methods, which channels call.
 
+  get isOpen(): boolean {
+    return this.#closing === null;
+  }
+
   *connectedPeers(): Iterable<NodeId> {
     for (const { peer, isOpen } of this.#connections.values()) if (isOpen) yield peer;
   }

@@ -5,6 +5,7 @@ import {
   type ChannelListener,
   type ChannelOptions,
   type DropReason,
+  type LocalEnd,
   type Transport,
   type TransportStatus,
 } from '../../../base/core/transport.js';
@@ -97,6 +98,10 @@ class GatedChannel implements Channel {
 
   maxBytesTo(to: NodeId): number | undefined {
     return this.#channel?.maxBytesTo?.(to);
+  }
+
+  localEnd(): LocalEnd | undefined {
+    return (this.#channel ?? this.#channelOf('0'.repeat(VOLUME_ID_LENGTH))).localEnd?.();
   }
 
   listen(listener: ChannelListener): () => void {

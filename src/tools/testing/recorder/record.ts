@@ -13,6 +13,7 @@ import {
   type ChannelOptions,
   type ChannelSupport,
   type DropReason,
+  type LocalEnd,
   type Transport,
   type TransportStatus,
 } from '../../../base/core/transport.js';
@@ -144,6 +145,10 @@ class RecordingChannel implements Channel {
 
   advisedBytesTo(to: NodeId): number | undefined {
     return this.#inner.advisedBytesTo?.(to);
+  }
+
+  localEnd(): LocalEnd | undefined {
+    return this.#inner.localEnd?.();
   }
 
   listen(listener: ChannelListener): () => void {

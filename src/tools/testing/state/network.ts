@@ -153,6 +153,7 @@ export class FaultyNetwork {
       supports: { ...channel.supports, ordered: this.#isLikeTcp },
       send: (to, message) => channel.send(to, message),
       trySend: (to, message) => trySend(channel, to, message),
+      localEnd: () => channel.localEnd?.(),
       listen,
     };
   }

@@ -1,0 +1,29 @@
+import type { NodeId } from '../../base/core/node-id.js';
+import type { Transport } from '../../base/core/transport.js';
+import type { Requests } from '../../io/requests/request.js';
+import type { LeaderRoute } from './leader-route.js';
+
+/** Options of a {@link LeaderRoute}. */
+export interface LeaderRouteOptions {
+  /** The transport that connects to the members. */
+  readonly transport: Transport;
+  /** The `Requests` of the channel on which the members serve clients: see {@link serveClients}. */
+  readonly requests: Requests;
+  /** The ids of one or more members. The transport must know their addresses. */
+  readonly members: Iterable<NodeId>;
+  /**
+   * Answers requests to the member of this process, without a message.
+   *
+   * @defaultValue none: the member answers through `requests`, if {@link serveClients} was called with them
+   */
+  readonly self?: (body: unknown, signal: AbortSignal | undefined, timeoutMs?: number) => Promise<unknown>;
+  /**
+   * Returns the leader known to the member in this process. The route tries that leader after a failure. Call
+   * {@link LeaderRoute.follow} when the leader changes, so that the route need not ask other members.
+   *
+   * @defaultValue none
+   */
+  readonly leader?: () => NodeId | null;
+  /** A route to the same log on another channel. Both share the members, their addresses and the leader. @internal */
+  readonly sibling?: LeaderRoute | undefined;
+}

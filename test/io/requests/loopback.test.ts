@@ -1,0 +1,128 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import type { Channel, Transport } from '../../../src/entries/core.js';
+import { openRequests, RequestError, type RequestContext, type RequestsOptions } from '../../../src/entries/host.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { createTransport } from '../../../src/entries/transport/custom.js';
+import { openGossipTransport } from '../../../src/entries/transport/gossip.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
+import { openUdpTransport } from '../../../src/entries/transport/udp.js';
+import { openPortTransport } from '../../../src/entries/transport/worker.js';
+
+const node = { id: 'a', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } };
+const transports: Record<string, () => Transport | Promise<Transport>> = {
+  memory: () => new MemoryNetwork().transport('a'),
+  custom: () => createTransport({ id: 'a', send: () => {} }),
+  port: () => openPortTransport({ id: 'a', cluster: 'test' }),
+  tcp: () => openTcpTransport(node),
+  udp: () => openUdpTransport(node),
+  gossip: () => openGossipTransport(node),
+};
+
+describe.each(Object.entries(transports))('a request to the own id on the %s transport', (_, open) => {
+  it('reaches the handler with `loopback`, as a copy, until the transport closes', async () => {
+    await using transport = await open();
+    const stored: unknown[] = [];
+    const handler = (body: unknown, { from }: RequestContext) => (stored.push({ from, body }), stored);
+    await using requests = openRequests(transport.channel('c'), { handler, loopback: true });
+    const body = { items: [1] };
+    const pending = requests.request('a', body);
+    body.items.push(2);
+    expect(stored).toEqual([]);
+    const answer = await pending;
+    expect(answer).toEqual([{ from: 'a', body: { items: [1] } }]);
+    expect(answer).not.toBe(stored);
+    await transport.close();
+    await expect(requests.request('a', 1)).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
+  });
+
+  it('is unreachable without the option, and the error names it', async () => {
+    await using transport = await open();
+    await using requests = openRequests(transport.channel('c'), { handler: () => 1 });
+    const message = expect.stringContaining('loopback: true');
+    await expect(requests.request('a', 1)).rejects.toMatchObject({ code: 'unreachable', outcome: 'failed', message });
+  });
+});
+
+describe.each(['a', 'b'])('with `loopback`, a request from a to %s', (to) => {
+  function start(options: RequestsOptions) {
+    const clock = new VirtualClock();
+    const network = new MemoryNetwork({ clock, codec: messagePackCodec() });
+    const [a, b] = ['a', 'b'].map((id) => {
+      const channel = network.transport(id, { maxMessageBytes: 400 }).channel('c');
+      const requests = openRequests(channel, { clock, loopback: true, onError: () => {}, ...options });
+      onTestFinished(() => requests.close());
+      return requests;
+    });
+    const ask = (body: unknown, signal?: AbortSignal) => a!.request(to, body, { signal }).catch((error) => error);
+    return { clock, ask, caller: a!, server: to === 'a' ? a! : b! };
+  }
+  const hang = (signals: AbortSignal[]) => (_: unknown, context: RequestContext) =>
+    new Promise(() => signals.push(context.signal));
+  const refusal = new RequestError('stale', 'too old', { outcome: 'failed', details: { epoch: 3 } });
+
+  it.each<[string, RequestsOptions, unknown, object]>([
+    ['has no handler', {}, 1, { code: 'not-served', outcome: 'failed' }],
+    ['is too large', { handler: () => 1 }, 'x'.repeat(400), { code: 'too-large', outcome: 'failed' }],
+    ['cannot be encoded', { handler: () => 1 }, () => {}, { code: 'not-encodable' }],
+    ['has too large an answer', { handler: () => 'x'.repeat(400) }, 1, { code: 'reply-dropped', outcome: 'unknown' }],
+    ['is refused', { handler: () => Promise.reject(refusal) }, 1, { code: 'stale', details: { epoch: 3 } }],
+    ['meets a bug', { handler: () => Promise.reject(new Error('bug')) }, 1, { code: 'internal', outcome: 'unknown' }],
+  ])('fails if it %s', async (_, options, body, error) => {
+    expect(await start(options).ask(body)).toMatchObject(error);
+  });
+
+  it('aborts its handler after a timeout or an abort', async () => {
+    const signals: AbortSignal[] = [];
+    const { clock, ask } = start({ handler: hang(signals), timeoutMs: 100 });
+    const controller = new AbortController();
+    const results = Promise.all([ask(1), ask(2, controller.signal)]);
+    await clock.run(50);
+    controller.abort('enough');
+    await clock.run(1);
+    expect(signals.map(({ aborted }) => aborted)).toEqual([false, true]);
+    await clock.run(50);
+    expect(signals[0]!.aborted).toBe(true);
+    expect(await results).toMatchObject([{ code: 'timeout', outcome: 'unknown' }, 'enough']);
+  });
+
+  it('counts towards the limit of its peer', async () => {
+    const { ask, server } = start({ handler: hang([]), maxServingPerPeer: 2 });
+    void [ask(1), ask(2)];
+    expect(await ask(3)).toMatchObject({ code: 'overloaded', outcome: 'failed' });
+    expect(server.status()).toMatchObject({ serving: 2, overloaded: 1 });
+  });
+
+  it('starts no handler once both sides have closed', async () => {
+    const signals: AbortSignal[] = [];
+    const { clock, ask, caller, server } = start({ handler: hang(signals) });
+    const first = ask(1);
+    await clock.run(1);
+    const second = ask(2);
+    await Promise.all([caller.close(), server.close()]);
+    await clock.run(1);
+    expect(await Promise.all([first, second])).toMatchObject(Array(2).fill({ code: 'closed', outcome: 'unknown' }));
+    expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
+  });
+});
+
+it('a loop of requests to the own id lets timers fire', async () => {
+  await using requests = openRequests(new MemoryNetwork().transport('a').channel('c'), {
+    handler: () => 1,
+    loopback: true,
+  });
+  const signal = AbortSignal.timeout(1);
+  for (let count = 0; count < 1e6 && !signal.aborted; count++) await requests.request('a', 1);
+  expect(signal.aborted).toBe(true);
+});
+
+it('refuses `loopback` on a channel that does not tell its node', () => {
+  const channel: Channel = {
+    name: 'c',
+    supports: { ordered: true, maxBytes: 100 },
+    send: () => false,
+    listen: () => () => {},
+  };
+  expect(() => openRequests(channel, { loopback: true })).toThrow('localEnd');
+});
