@@ -158,14 +158,16 @@ export class HybridClock {
       this.#ms++;
       this.#counter = 0;
     }
-    if (this.#ms >= this.#boundMs) this.#raiseBound();
+    if (this.#ms >= this.#boundMs) this.#raiseBound(Math.max(wall, receivedMs));
     return { ms: this.#ms, counter: this.#counter };
   }
 
-  #raiseBound(): void {
+  /** @param observedMs - the later of wall-clock time and the received timestamp */
+  #raiseBound(observedMs: number): void {
     // After a restart the clock resumes from this bound. Peers reject timestamps that are more than `maxOffsetMs`
-    // ahead, so advance by only half of that.
-    const ms = this.#ms + Math.ceil(this.#maxOffsetMs / 2);
+    // ahead, so advance by only half of that. Do not count from `#ms`: after a restart it is the previous bound, so
+    // quick restarts would add up.
+    const ms = Math.max(observedMs + Math.ceil(this.#maxOffsetMs / 2), this.#ms + 1);
     const returned: unknown = this.#storeBound!({ ms, counter: 0 });
     if (isPromise(returned)) warnOnce(ASYNC_BOUND_WARNING, 'invalid-option', () => ASYNC_BOUND_WARNING);
     this.#boundMs = ms;

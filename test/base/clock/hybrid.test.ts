@@ -94,6 +94,20 @@ describe('HybridClock', () => {
     expect(compareHybridTimestamps(next.hybrid.now(), made.at(-1)!)).toBeGreaterThan(0);
   });
 
+  it('stays within half of `maxOffsetMs` of wall-clock time across quick restarts', () => {
+    let after: HybridTimestamp = { ms: 0, counter: 0 };
+    let last = after;
+    for (let wall = 1000; wall < 1100; wall += 10) {
+      const fixture = setup({ maxOffsetMs: 500, after, storeBound: (bound) => void (after = bound) });
+      fixture.wall = wall;
+      const made = fixture.hybrid.now();
+      expect(compareHybridTimestamps(made, last)).toBeGreaterThan(0);
+      expect(compareHybridTimestamps(made, after)).toBeLessThan(0);
+      expect(fixture.hybrid.aheadMs).toBeLessThanOrEqual(250);
+      last = made;
+    }
+  });
+
   it('issues no timestamp while `storeBound` throws', () => {
     let isFull = true;
     const storeBound = (): void => {
