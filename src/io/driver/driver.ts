@@ -160,20 +160,28 @@ export class Driver<Message, Command, Output, Write, State> {
     // Use indexed loops, because V8 cannot optimize away a `for...of` iterator if the array is sometimes the shared,
     // frozen empty array.
     for (let i = 0; i < effects.messages.length; i++) {
-      const outgoing = effects.messages[i]!;
+      const outgoing = this.#capped(effects.messages[i]!);
       if (outgoing.after <= this.#durableCount) this.#send(outgoing);
       else if (this.#heldMessages.length < MAX_HELD_MESSAGES) this.#heldMessages.push(outgoing);
       else this.#droppedMessages++;
     }
     let deliversNow = true;
     for (let i = 0; i < effects.outputs.length; i++) {
-      const decision = effects.outputs[i]!;
+      const decision = this.#capped(effects.outputs[i]!);
       const isDue = decision.after <= this.#durableCount;
       if (isDue && effects.writes.length > 0) deliversNow = false;
       if (isDue && deliversNow) this.#deliver(decision);
       else this.#heldOutputs.push(decision);
     }
     return deliversNow;
+  }
+
+  /**
+   * Makes an effect wait for no more than the writes made so far. A machine that was restored from a stored state, such
+   * as a `BaseMachine`, also counts the writes of its earlier runs.
+   */
+  #capped<Effect extends { readonly after: number }>(effect: Effect): Effect {
+    return effect.after > this.#writeCount ? { ...effect, after: this.#writeCount } : effect;
   }
 
   /** Checks `#isClosed` for each message, because an earlier effect may have closed the driver. */

@@ -1,5 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { NOTHING, systemClock, type Clock, type Effects, type Input, type Machine } from '../../../src/entries/core.js';
+import {
+  BaseMachine,
+  NOTHING,
+  systemClock,
+  type Clock,
+  type Effects,
+  type Input,
+  type Machine,
+} from '../../../src/entries/core.js';
 import { Driver } from '../../../src/entries/host.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { CountingClock } from './counting-clock.js';
@@ -642,4 +650,31 @@ it('drivers on the system clock all send before a transport flushes in a microta
     }
   });
   expect(harnesses.map(({ left }) => left)).toEqual([['ping to b'], ['ping to b']]);
+});
+
+it('releases the effects of a `BaseMachine` that was restored from a stored state, once its new write is durable', async () => {
+  class Voter extends BaseMachine<string, string, string, object, object> {
+    protected override onCommand(candidate: string): void {
+      this.write({ ...this.state() });
+      this.send(candidate, 'vote');
+      this.output('voted');
+    }
+  }
+  const clock = new VirtualClock();
+  const seen: string[] = [];
+  let finishWrite = (): void => {};
+  const driver = new Driver({
+    machine: new Voter({ writeCount: 7 }),
+    clock,
+    store: () => new Promise((resolve) => (finishWrite = resolve)),
+    send: (_to, message) => void seen.push(message),
+    deliver: (output) => void seen.push(output),
+    failed: () => void seen.push('failed'),
+  });
+  driver.input({ type: 'command', command: 'b' });
+  await clock.run(10);
+  expect(seen).toEqual([]);
+  finishWrite();
+  await clock.run(10);
+  expect(seen).toEqual(['vote', 'voted']);
 });

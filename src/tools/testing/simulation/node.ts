@@ -256,12 +256,14 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
         throw new InvariantViolation(`${this.id} keeps producing effects; take() must return NOTHING in the end`);
       if (effects.writes.length > 0) this.#store(effects.writes);
       for (let i = 0; i < effects.messages.length; i++) {
-        const { to, message, after } = effects.messages[i]!;
+        const { to, message } = effects.messages[i]!;
+        const after = Math.min(effects.messages[i]!.after, this.#writeCount); // as in `Driver`
         if (after <= this.#durableCount) this.#environment.send(this.id, to, message);
         else this.#deferred.push({ after, to, effect: message });
       }
       for (let i = 0; i < effects.outputs.length; i++) {
-        const { output, after } = effects.outputs[i]!;
+        const { output } = effects.outputs[i]!;
+        const after = Math.min(effects.outputs[i]!.after, this.#writeCount);
         if (after <= this.#durableCount) this.#protocol.deliver(this, output);
         else this.#deferred.push({ after, to: null, effect: output });
       }
