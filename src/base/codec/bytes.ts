@@ -39,7 +39,7 @@ export class ByteWriter {
     this.#used = Math.min(length, this.#used);
   }
 
-  /** Writes one byte. */
+  /** Writes one byte: the lowest eight bits of the value, like a `Uint8Array`. */
   byte(value: number): void {
     this.#reserve(1);
     this.#bytes[this.#used++] = value;
@@ -88,8 +88,14 @@ export class ByteWriter {
     this.#used += 4 + bytes.length;
   }
 
-  /** Writes a non-negative safe integer in as few bytes as it needs, seven bits per byte (LEB128). */
+  /**
+   * Writes a non-negative safe integer in as few bytes as it needs, seven bits per byte (LEB128).
+   *
+   * @throws InvalidOptionError if the value is negative or too large
+   */
   count(value: number): void {
+    if (value <= -1 || value > Number.MAX_SAFE_INTEGER)
+      throw new InvalidOptionError('value', value, 'from 0 to 2^53 - 1');
     this.#reserve(MAX_COUNT_BYTES);
     this.#used = writeCount(this.#bytes, this.#used, value);
   }

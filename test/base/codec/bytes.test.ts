@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteReader, ByteWriter } from '../../../src/entries/codec.js';
-import { MalformedError } from '../../../src/entries/core.js';
+import { InvalidOptionError, MalformedError } from '../../../src/entries/core.js';
 
 type Part = readonly ['byte' | 'number', number] | readonly ['ascii', string] | readonly ['block', Uint8Array];
 
@@ -118,4 +118,10 @@ it('`truncate` to a greater length does not restore dropped bytes', () => {
   writer.truncate(1);
   writer.truncate(3);
   expect([...writer.written()]).toEqual([1]);
+});
+
+it.each([-1, -200, 2 ** 53, Infinity])('ByteWriter.count refuses %d, and writes nothing', (value) => {
+  const writer = new ByteWriter();
+  expect(() => writer.count(value)).toThrow(InvalidOptionError);
+  expect(writer.length).toBe(0);
 });
