@@ -162,7 +162,8 @@ export interface ExponentialPhiOptions extends PhiAccrualOptions {
    * The longest interval that is recorded, in milliseconds, so that an outage does not slow down later detection.
    *
    * @defaultValue twice `intervalMs`, as Cassandra documents it. Unless you set it, the detector learns a slower
-   * sender's interval after eight false positives in a row
+   * sender's interval after eight false positives in a row. Random intervals rarely cause that many, so set
+   * `intervalMs` to their real mean
    */
   readonly maxIntervalMs?: number;
 }
