@@ -7,7 +7,7 @@ import type { Cancel, Clock } from '../core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
-import { reasonOf } from '../core/reason.js';
+import { isError, reasonOf } from '../core/reason.js';
 import { ignoreRejection, isPromise } from '../core/callback-results.js';
 import { checkClock } from '../core/system.js';
 import { checkSignal, deferred, holdProcess, linkAbortToBody, onAbort, onDeadline } from '../waiting/index.js';
@@ -399,8 +399,15 @@ function membersToAsk(system: QuorumSystem, states: readonly number[]): number[]
   return unasked.filter((index) => trialStates[index] === NOT_ASKED);
 }
 
-/** The maximum number of member errors to include in the message. */
+/** The maximum number of unknown members, and of refusals, whose reasons the message includes. */
 const MAX_REASONS = 3;
+
+/** Describes a member's error, or an answer that `accepts` rejected. The answer may be private, so it is not quoted. */
+function reasonOfRefusal(refusal: unknown): string {
+  if (isError(refusal)) return reasonOf(refusal);
+  const status = responseStatusOf(refusal);
+  return isErrorStatus(status) ? `status ${status}` : 'its answer was not accepted';
+}
 
 /**
  * No quorum said yes. Code `quorum-not-reached`. It holds the answers so far. The outcome is `failed` only if all
@@ -424,7 +431,10 @@ export class QuorumNotReachedError extends QuorateError implements Gathered<unkn
   constructor(system: QuorumSystem, gathered: Gathered<unknown>, cause?: unknown) {
     const { yes, no, unknown, pending } = gathered;
     const summary = `${yes.size} agreed, ${no.size} refused or could not be reached, ${unknown.size} unknown, ${pending.length} pending`;
-    const reasons = Array.from(unknown, ([id, error]) => `; ${id}: ${reasonOf(error)}`).slice(0, MAX_REASONS);
+    const reasons = [
+      ...Array.from(unknown, ([id, error]) => `; ${id}: ${reasonOf(error)}`).slice(0, MAX_REASONS),
+      ...Array.from(no, ([id, refusal]) => `; ${id}: ${reasonOfRefusal(refusal)}`).slice(0, MAX_REASONS),
+    ];
     const mayBeDone = yes.size + unknown.size + pending.length > 0 || [...no.values()].some(isServerError);
     const outcome = mayBeDone ? 'unknown' : 'failed';
     const message = lacksMembers(system)

@@ -10,17 +10,24 @@ import {
   QUORUM_KEYS,
   type Gathered,
   type MemberRequest,
+  QuorumNotReachedError,
   type QuorumOptions,
 } from './gather.js';
-import type { ReadWriteSystem } from './pairs.js';
-import { checkSystem } from './system.js';
+import { readWrite, type ReadWriteSystem } from './pairs.js';
+import { checkSystem, type QuorumSystem } from './system.js';
 
 const ANY_NUMBER = { min: -Infinity, max: Infinity, integer: false };
 
+/** How long reads that are still running may delay a repair, if their answers could show that it is not needed. */
+const LATE_READS_MS = 25;
+
+/** The pair that each single system stands for. Cached, because the check that its quorums intersect can be slow. */
+const pairs = /* @__PURE__ */ new WeakMap<QuorumSystem, ReadWriteSystem>();
+
 /** Options of {@link readRepair}. */
-export interface ReadRepairOptions<Answer> extends QuorumOptions {
-  /** The quorums to read from and to write to. */
-  readonly systems: ReadWriteSystem;
+export interface ReadRepairOptions<Answer, Systems = ReadWriteSystem> extends QuorumOptions {
+  /** The quorums to read from and to write to: a pair, or one system for both, such as `majority(members)`. */
+  readonly systems: Systems;
   /** Reads the value of a member, with its version. For a missing key, return what `compare` ranks lowest. */
   readonly read: MemberRequest<Answer>;
   /**
@@ -54,17 +61,19 @@ export interface ReadRepaired<Answer> {
  *
  * Costs one round of reads, plus one round of writes if needed. `timeoutMs` covers both. Unless you set
  * `hedgeAfterMs`, a round that is undecided after half of its time asks all remaining members. All reads are aborted,
- * except the one whose answer is returned.
+ * except the one whose answer is returned. If the read quorum agrees but is no write quorum, it waits up to 25 ms for
+ * the other reads before it writes.
  *
  * @throws QuorumNotReachedError if the read or the write does not reach a quorum
  * @throws `signal.reason` if the signal aborts
- * @throws InvalidOptionError
+ * @throws InvalidOptionError; DisjointQuorumsError if a single system has two quorums that share no member
  */
-export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Promise<ReadRepaired<Answer>> {
-  const { systems, read, write, compare, timeoutMs = DEFAULT_TIMEOUT_MS } = checkOptions('options', options);
+export async function readRepair<Answer>(
+  options: ReadRepairOptions<Answer, ReadWriteSystem | QuorumSystem>,
+): Promise<ReadRepaired<Answer>> {
+  const { read, write, compare, timeoutMs = DEFAULT_TIMEOUT_MS } = checkOptions('options', options);
   checkOptionKeys('readRepair', options, `${QUORUM_KEYS} systems read write compare first`);
-  checkSystem('systems.read', checkOptions('systems', systems, 'a pair of systems from readWrite').read);
-  checkSystem('systems.write', systems.write);
+  const systems = toPair(options.systems);
   const gatherOptions = pickOptions(options, `${QUORUM_KEYS} first`);
   const clock = checkClock(options.clock);
   const deadline = clock.now() + timeoutMs;
@@ -74,12 +83,32 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
     return round.result.finally(onDeadline(clock, Math.max(0, deadline - clock.now()) / 2, () => round.askAll()));
   };
   const order = (a: Answer, b: Answer): number => checkNumber('compare(a, b)', compare(a, b), ANY_NUMBER);
-  const reads = new GatherCall(checkFunction('read', read), systems.read, { ...gatherOptions, stopRest: true });
+  checkFunction('read', read);
+  const answers = new Map<NodeId, PromiseLike<Answer>>();
+  const readOnce: MemberRequest<Answer> = (member, signal) => answers.set(member, read(member, signal)).get(member)!;
+  const reads = new GatherCall(readOnce, systems.read, { ...gatherOptions, stopRest: false });
   try {
-    const { yes } = await awaitRound(reads);
+    const { yes, pending } = await awaitRound(reads);
     const [source, value] = [...yes].reduce((newest, entry) => (order(entry[1], newest[1]) < 0 ? newest : entry));
     const { members } = systems.write;
-    const upToDateMembers = members.filter((member) => yes.has(member) && order(yes.get(member)!, value) === 0);
+    const isCurrent = (answer: Answer): boolean => order(answer, value) === 0;
+    let upToDateMembers = members.filter((member) => yes.has(member) && isCurrent(yes.get(member)!));
+    const isUnanimous = members.every((member) => !yes.has(member) || upToDateMembers.includes(member));
+    const candidates = members.filter((member) => yes.has(member) || pending.includes(member));
+    if (isUnanimous && !isQuorum(systems.write, upToDateMembers) && isQuorum(systems.write, candidates)) {
+      const confirm = async (member: NodeId): Promise<boolean> => {
+        if (!candidates.includes(member)) return false;
+        const answer = await answers.get(member)!;
+        checkResponse('read', answer);
+        return isCurrent(answer);
+      };
+      const waitMs = Math.max(1, Math.min(LATE_READS_MS, (deadline - clock.now()) / 10));
+      upToDateMembers = await confirmedMembers(confirm, systems.write, {
+        clock,
+        signal: options.signal,
+        timeoutMs: waitMs,
+      });
+    }
     // Abort all reads except the read whose answer is returned, since the caller may still read its body.
     reads.abort(undefined, source);
     if (isQuorum(systems.write, upToDateMembers)) return { value, repaired: [] };
@@ -98,4 +127,30 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
     reads.abort();
     throw error;
   }
+}
+
+/** Returns the members that have confirmed by the time a quorum has, a quorum is impossible, or the time is up. */
+async function confirmedMembers(
+  confirm: MemberRequest<boolean>,
+  system: QuorumSystem,
+  options: QuorumOptions,
+): Promise<NodeId[]> {
+  const call = new GatherCall(confirm, system, { ...options, accepts: (isConfirmed) => isConfirmed, stopRest: true });
+  const { yes } = await call.result.catch((error: unknown) => {
+    if (error instanceof QuorumNotReachedError) return error;
+    throw error;
+  });
+  return [...yes.keys()];
+}
+
+/** Checks the option `systems`. @throws InvalidOptionError; DisjointQuorumsError */
+function toPair(systems: ReadWriteSystem | QuorumSystem): ReadWriteSystem {
+  checkOptions('systems', systems, 'a quorum system, or a pair of systems from readWrite');
+  if (!('read' in systems)) {
+    if (!pairs.has(systems)) pairs.set(systems, readWrite({ read: checkSystem('systems', systems), write: systems }));
+    return pairs.get(systems)!;
+  }
+  checkSystem('systems.read', systems.read);
+  checkSystem('systems.write', systems.write);
+  return systems;
 }

@@ -76,13 +76,18 @@ describe('gather', () => {
     expect(members.clock.armed).toBe(0);
   });
 
+  it('gives the status of a rejected response as the reason of its refusal', async () => {
+    const call = gather(async () => new Response(null, { status: 409 }), majority(['a']), { accepts: ({ ok }) => ok });
+    await expect(call).rejects.toThrow('0 pending; a: status 409');
+  });
+
   it('rejects once no quorum is possible, sorting members into yes, no and unknown', async () => {
     const { notReached, at } = await run('a:n10 b:f20 c:b15 d:y5 e:-', five);
     expect(at).toBe(20);
     expect(notReached).toBeInstanceOf(QuorumNotReachedError);
     expect(notReached.code).toBe('quorum-not-reached');
     expect(notReached.message).toBe(
-      '3 of 5 members (a, b, c, d, e) must agree: 1 agreed, 2 refused or could not be reached, 1 unknown, 1 pending; c: gone',
+      '3 of 5 members (a, b, c, d, e) must agree: 1 agreed, 2 refused or could not be reached, 1 unknown, 1 pending; c: gone; a: its answer was not accepted; b: no room',
     );
     expect([...notReached.yes]).toEqual([['d', 'd yes']]);
     expect([...notReached.no]).toEqual([

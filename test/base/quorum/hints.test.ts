@@ -173,3 +173,30 @@ it('an interrupted handoff frees capacity for exactly the hints that it delivere
     expect(hints.entries().map(([, value]) => value - first)).toEqual([0, 1, 2, 3, 4]);
   }
 });
+
+describe('a hand-off whose signal aborts while `deliver` hangs', () => {
+  async function abortHandOff() {
+    const hints = new Hints<number>({ entries: [1, 2].map((value) => ['a', value]) });
+    const controller = new AbortController();
+    let finish = (): void => {};
+    const hung = new Promise<void>((resolve) => (finish = resolve));
+    const handOff = hints.handOff('a', () => hung, { signal: controller.signal });
+    controller.abort(new Error('enough'));
+    await expect(handOff).rejects.toThrow('enough');
+    return { hints, finishDelivery: () => (finish(), hung) };
+  }
+
+  it('rejects, and lets the next hand-off deliver the hints', async () => {
+    const { hints, finishDelivery } = await abortHandOff();
+    const { got, deliver } = receiver(2);
+    await expect(hints.handOff('a', deliver)).rejects.toThrow('no 2');
+    await finishDelivery();
+    expect([got, hints.entries()]).toEqual([[1], [['a', 2]]]);
+  });
+
+  it('removes the hint if that delivery succeeds later', async () => {
+    const { hints, finishDelivery } = await abortHandOff();
+    await finishDelivery();
+    expect(hints.entries()).toEqual([['a', 2]]);
+  });
+});

@@ -1,11 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { TimeoutError, type NodeId } from '../../../src/entries/core.js';
 import {
+  DisjointQuorumsError,
   majority,
   readRepair,
   readWrite,
   readWriteCounts,
   type QuorumNotReachedError,
+  type QuorumSystem,
   type ReadRepairOptions,
   type ReadWriteSystem,
 } from '../../../src/entries/quorum.js';
@@ -23,7 +25,7 @@ interface Run extends PromiseOutcome<{ readonly value: number; readonly repaired
 
 async function run(
   replicas: Readonly<Record<NodeId, ReplicaScript>>,
-  systems: ReadWriteSystem,
+  systems: ReadWriteSystem | QuorumSystem,
   options: Partial<ReadRepairOptions<number>> = {},
   ms = 10_000,
 ): Promise<Run> {
@@ -173,3 +175,38 @@ it.each(['a', 'b'])(
     expect(result).toEqual({ value: 7, repaired: [missing] });
   },
 );
+
+describe('a write quorum that is larger than the read quorum', () => {
+  const systems = readWriteCounts(['a', 'b', 'c', 'd', 'e'], { read: 2, write: 4 });
+  const current = { a: [7, 1, 1], b: [7, 2, 1], c: [7, 3, 1] } as const;
+
+  it('gets no writes if the reads that are still running find the same version', async () => {
+    const { value, at, written, aborted } = await run({ ...current, d: [7, 4, 1], e: [7, 9000, 1] }, systems);
+    expect([value, at, written]).toEqual([{ value: 7, repaired: [] }, 4, []]);
+    expect(aborted).toContain('e');
+  });
+
+  it('is repaired as soon as those reads rule out a current quorum', async () => {
+    const { value, at } = await run({ ...current, d: [6, 4, 1], e: [6, 5, 2] }, systems);
+    expect([value, at]).toEqual([{ value: 7, repaired: ['d'] }, 6]);
+  });
+
+  it('is repaired after 25 ms if those reads hang', async () => {
+    const { value, at } = await run({ ...current, d: [7, 9000, 1], e: [7, 9000, 2] }, systems);
+    expect([value, at]).toEqual([{ value: 7, repaired: ['d'] }, 28]);
+  });
+});
+
+describe('a single quorum system', () => {
+  const replicas = { a: [1, 1, 1], b: [2, 2, 1], c: [2, 9, 1] } as const;
+
+  it('serves for both reads and writes', async () => {
+    expect((await run(replicas, majority(['a', 'b', 'c']))).value).toEqual({ value: 2, repaired: ['a'] });
+  });
+
+  it('is refused if two of its quorums share no member', async () => {
+    expect((await run(replicas, readWriteCounts(['a', 'b', 'c'], { read: 1, write: 3 }).read)).error).toBeInstanceOf(
+      DisjointQuorumsError,
+    );
+  });
+});

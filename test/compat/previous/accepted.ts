@@ -81,6 +81,17 @@ export const ACCEPTED: readonly Accepted[] = [
   },
   {
     reason: 'internal or wording',
+    change: 'The message of `QuorumNotReachedError` also says why members refused.',
+    tests: [
+      {
+        file: 'base/quorum/gather.test.ts',
+        name: 'gather rejects once no quorum is possible, sorting members into yes, no and unknown',
+        failsWith: '3 of 5 members',
+      },
+    ],
+  },
+  {
+    reason: 'internal or wording',
     change: "The leader's reply to a forwarded proposal has a body, which followers of the release ignore.",
     tests: [
       {
