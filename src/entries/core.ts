@@ -65,6 +65,13 @@ export type {
   Transport,
   TransportStatus,
 } from '../base/core/transport.js';
+export type { FixedMembers } from '../base/core/members.js';
+export type {
+  EndpointSource,
+  Members,
+  MemberSource,
+  SourceOptions,
+} from '../traffic/balancer/members/member-source.js';
 
 // Internal helpers that a release exported. They stay, for the programs that use them.
 export { /** @deprecated internal */ checkBytes } from '../base/core/bytes.js';

@@ -22,6 +22,7 @@ export type { PendingReadsOptions } from '../replication/log/pending-reads.js';
 export type { ChangeCommand } from '../replication/log/pending-requests.js';
 export { Proposals, type ProposalsOptions } from '../replication/log/proposals.js';
 export type { MemberProblem, MemberProblemReason } from '../replication/log/problems.js';
+export type { LogEndpointsOptions } from '../replication/log/member-sources.js';
 export { NotReadyError, type ReadyOptions } from '../replication/log/ready.js';
 export type {
   ChangeMembersOptions,

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../core/errors.js';
+import { namesOf, type FixedMembers } from '../core/members.js';
 import type { NodeId } from '../core/node-id.js';
-import { checkList } from '../core/options.js';
 import { makeSystem, type QuorumSystem } from './system.js';
 
 /** The size of a majority of `size` members: more than half. Returns 0 for 0 members. @throws InvalidOptionError */
@@ -14,16 +14,17 @@ export function majoritySize(size: number): number {
  * failures. Choose another system if members differ in weight or location, or if they cannot each handle more than half
  * of the requests. Without members, every set is a quorum, but `gather` rejects.
  *
+ * @param members - a list of ids, or a record of addresses by id
  * @throws InvalidOptionError for invalid ids, or a member that is named twice
  */
-export function majority(members: readonly NodeId[]): QuorumSystem {
+export function majority(members: FixedMembers): QuorumSystem {
   const list = checkMembers('members', members);
   return makeSystem(majoritySize(list.length), list);
 }
 
 /** Validates a list of members, and returns it. @throws InvalidOptionError when a member is named twice */
-export function checkMembers(option: string, members: Iterable<NodeId>): readonly NodeId[] {
-  const list = checkList(option, members, 'members');
+export function checkMembers(option: string, members: FixedMembers): readonly NodeId[] {
+  const list = namesOf(option, members);
   if (new Set(list).size === list.length) return list;
   throw new InvalidOptionError(option, list.join(), 'a list without duplicates');
 }

@@ -6,22 +6,40 @@ import { onAbort } from './signals.js';
 interface FeedOptions<Value> {
   /** Returns the current value, as plain data; `undefined` while there is none. */
   readonly newest: () => Value | undefined;
+  /** Whether there is a value, and it is not provisional. @defaultValue whether a reader has got a value */
+  readonly isKnown?: () => boolean;
   /** Stops the source. Called once, however the feed ends. */
   readonly stop?: () => void;
   /** Ends the feed: `next` rejects with its reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The position of one reader. */
+interface Cursor {
+  /** The last value that was read, as JSON. */
+  json?: string;
+  /** Whether the reader gets a provisional value again once that value is known. */
+  readonly awaitsKnown?: boolean;
+  isDone?: boolean;
+}
+
+type Step<Value> = IteratorResult<Value, undefined>;
+
 /**
- * An async iterator that yields the current value of a source, such as a server list, and then each change. A slow
+ * Yields the current value of a source, such as a server list, and then each change, to any number of readers. A slow
  * reader skips values, so nothing is buffered. Iteration ends when the source closes, and throws if the signal aborts
- * or the source fails.
+ * or the source fails. The source stops with its last reader.
  */
-export class Feed<Value> implements AsyncIterableIterator<Value> {
+export class Feed<Value> implements AsyncIterableIterator<Value>, AsyncDisposable {
+  /** Whether the feed ended because its last reader stopped. */
+  isAbandoned = false;
   readonly #options: FeedOptions<Value>;
   readonly #unwatch: Cancel | undefined;
-  /** The last value that was read, as JSON. */
-  #lastJson: string | undefined;
+  /** The cursors of the running loops. */
+  readonly #cursors = new Set<Cursor>();
+  /** The cursor of `next`. The first `for await` loop continues from it. */
+  #own: Cursor = {};
+  #hasValue = false;
   #state: 'open' | 'ended' | { readonly reason: unknown } = 'open';
   #nextChange: Deferred | undefined;
 
@@ -31,7 +49,11 @@ export class Feed<Value> implements AsyncIterableIterator<Value> {
     this.#unwatch = signal && onAbort(signal, () => this.fail(signal.reason));
   }
 
-  /** Wakes the reader, because the value may have changed. */
+  get isKnown(): boolean {
+    return this.#options.isKnown?.() ?? this.#hasValue;
+  }
+
+  /** Wakes the readers, because the value may have changed. */
   changed(): void {
     this.#nextChange?.resolve();
     this.#nextChange = undefined;
@@ -47,28 +69,73 @@ export class Feed<Value> implements AsyncIterableIterator<Value> {
     this.#stop({ reason });
   }
 
-  async next(): Promise<IteratorResult<Value, undefined>> {
-    while (this.#state === 'open') {
+  async close(): Promise<void> {
+    this.end();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  next(): Promise<Step<Value>> {
+    return this.#read(this.#own);
+  }
+
+  /** Ends the loop that iterates over this object, or the feed if there is no such loop. */
+  return(): Promise<Step<Value>> {
+    const cursor = this.#own;
+    this.#own = {};
+    if (!this.#cursors.has(cursor)) this.end();
+    return this.#release(cursor);
+  }
+
+  [Symbol.asyncIterator](): AsyncIterableIterator<Value> {
+    if (this.#cursors.has(this.#own)) return this.#open({});
+    this.#cursors.add(this.#own);
+    return this;
+  }
+
+  /** Opens a reader for a part of this library. It starts at the current value, whatever `next` has returned. */
+  openReader(): AsyncIterableIterator<Value> {
+    return this.#open({ awaitsKnown: true });
+  }
+
+  #open(cursor: Cursor): AsyncIterableIterator<Value> {
+    this.#cursors.add(cursor);
+    const reader: AsyncIterableIterator<Value> = {
+      next: () => this.#read(cursor),
+      return: () => this.#release(cursor),
+      [Symbol.asyncIterator]: () => reader,
+    };
+    return reader;
+  }
+
+  async #read(cursor: Cursor): Promise<Step<Value>> {
+    while (this.#state === 'open' && !cursor.isDone) {
       const value = this.#options.newest();
-      const json = value === undefined ? this.#lastJson : JSON.stringify(value);
-      if (json !== this.#lastJson) {
-        this.#lastJson = json;
-        return { done: false, value: value! };
+      if (value !== undefined) {
+        this.#hasValue = true;
+        const json = JSON.stringify([value, cursor.awaitsKnown && this.isKnown]);
+        if (json !== cursor.json) {
+          cursor.json = json;
+          return { done: false, value };
+        }
       }
       // A source that starts in `newest` may have ended the feed there.
       if (this.#state === 'open') await (this.#nextChange ??= deferred()).promise;
     }
-    if (this.#state !== 'ended') throw this.#state.reason;
+    if (typeof this.#state === 'object' && !cursor.isDone) throw this.#state.reason;
     return { done: true, value: undefined };
   }
 
-  async return(): Promise<IteratorResult<Value, undefined>> {
-    this.end();
+  async #release(cursor: Cursor): Promise<Step<Value>> {
+    cursor.isDone = true;
+    if (this.#cursors.delete(cursor) && this.#cursors.size === 0) {
+      this.isAbandoned ||= this.#state === 'open';
+      this.end();
+    }
+    this.changed();
     return { done: true, value: undefined };
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
   }
 
   #stop(state: 'ended' | { readonly reason: unknown }): void {

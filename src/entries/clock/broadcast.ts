@@ -4,7 +4,11 @@
  * @module clock/broadcast
  */
 export { CausalBroadcast } from '../../replication/broadcast/causal-broadcast.js';
-export type { CausalBroadcastEvents, CausalBroadcastOptions } from '../../replication/broadcast/causal-broadcast.js';
+export type {
+  CausalBroadcastEvents,
+  CausalBroadcastOptions,
+  CausalBroadcastStatus,
+} from '../../replication/broadcast/causal-broadcast.js';
 export { CausalBroadcastMachine, create, type BroadcastOptions } from '../../replication/broadcast/machine.js';
 export { parseMessage } from '../../replication/broadcast/messages.js';
 export type {

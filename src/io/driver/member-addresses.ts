@@ -4,6 +4,7 @@
  */
 import { sharedWeakMap } from '../../base/core/copies.js';
 import { isQuorateError } from '../../base/core/errors.js';
+import type { ListedMember } from '../../base/core/members.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';
 import type { Member } from './members.js';
@@ -37,6 +38,9 @@ export function setRedirect(transport: Transport, redirect: AddressRedirect): vo
 export function applyRedirect(transport: Transport, stored: readonly Member[]): readonly Member[] {
   return redirects.get(transport)?.(stored) ?? stored;
 }
+
+/** Matches a name that is also an address: `host:port`, or a URL. */
+const looksLikeAddress = (name: NodeId): boolean => /:\d+$|:\/\//.test(name);
 
 /** Keeps a transport's addresses up to date as the members of a group change. */
 export class MemberAddresses {
@@ -76,6 +80,17 @@ export class MemberAddresses {
   }
 
   /**
+   * Like `add`, with the rule for names: a member that is listed without an address is dialed at its name, if the name
+   * is an address and the transport has no other.
+   *
+   * @internal
+   */
+  addListed(members: readonly ListedMember[], isAddress = looksLikeAddress): void {
+    const known = this.#peerAddresses();
+    this.add(members.map(({ id, address = !known.get(id) && isAddress(id) ? id : null }) => ({ id, address })));
+  }
+
+  /**
    * Stops dialing the members that are not in `ids`, unless another group on the transport includes them or the user
    * set their address. Open connections stay, and removed members may still dial in, to learn of their removal.
    */
@@ -106,9 +121,22 @@ export class MemberAddresses {
 /** A transport's groups with fixed members share one instance, so that opening and closing nodes leaks no memory. */
 const fixedMemberAddresses = /* @__PURE__ */ sharedWeakMap<Transport, MemberAddresses>('fixedMemberAddresses');
 
-/** Gives a transport the addresses of a fixed set of members: see {@link MemberAddresses.add}. */
-export function setAddresses(transport: Transport, members: readonly Member[]): void {
+/** Gives a transport the addresses of a fixed set of members: see {@link MemberAddresses.addListed}. */
+export function setAddresses(transport: Transport, members: readonly ListedMember[]): void {
   const addresses = fixedMemberAddresses.get(transport) ?? new MemberAddresses(transport);
   fixedMemberAddresses.set(transport, addresses);
-  addresses.add(members);
+  addresses.addListed(members);
+}
+
+/**
+ * Gives a transport the addresses of a client's fixed servers. An address in a record stays set like the user's own,
+ * and an invalid one is an error. A name in a list follows the rule of {@link MemberAddresses.addListed}.
+ *
+ * @throws InvalidOptionError
+ */
+export function dialMembers(transport: Transport, members: readonly ListedMember[]): void {
+  for (const { id, address } of members)
+    if (address !== undefined && address !== null) transport.setAddress(id, address);
+  const named = members.filter(({ id, address }) => address === undefined && looksLikeAddress(id));
+  if (named.length > 0) setAddresses(transport, named);
 }

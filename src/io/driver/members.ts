@@ -1,8 +1,9 @@
 /** Validates, sorts and compares lists of cluster members. */
 import { InvalidOptionError } from '../../base/core/errors.js';
+import { isList, listMembers, type FixedMembers } from '../../base/core/members.js';
 import { checkNodeId, isNodeId, type NodeId } from '../../base/core/node-id.js';
-import { checkRecord } from '../../base/core/options.js';
 import type { Transport } from '../../base/core/transport.js';
+import { dialMembers } from './member-addresses.js';
 
 /** A member of a cluster and where it is reached. */
 export interface Member {
@@ -46,7 +47,7 @@ export function parseMembers(value: unknown): Member[] | undefined {
 }
 
 /**
- * Checks the initial members.
+ * Checks the initial members, and has the transport dial the names of a list that are addresses.
  *
  * @param self - this node, which must be one of them
  * @param transport - the transport that must accept their addresses; `null` if it is not open yet
@@ -54,24 +55,27 @@ export function parseMembers(value: unknown): Member[] | undefined {
  * @throws InvalidOptionError
  */
 export function checkMembers(
-  members: Readonly<Record<NodeId, string | null>>,
+  members: FixedMembers,
   self: NodeId,
   transport: Transport | null,
   canJoin = false,
 ): Member[] {
-  const entries = checkRecord('members', members, 'a record of addresses by id, such as { a: null }');
-  const list = entries.map(([id, address]) => checkMember('members', { id, address }, transport));
+  const listed = listMembers('members', members);
+  const list = listed.map((member) => checkMember('members', { address: null, ...member }, transport));
+  const ids = list.map(({ id }) => id);
+  if (new Set(ids).size < ids.length) throw new InvalidOptionError('members', ids.join(), 'a list without duplicates');
   if (list.length > MAX_MEMBERS) {
     throw new InvalidOptionError('members', list.length, `a record of at most ${MAX_MEMBERS} members`);
   }
-  if (list.length > 0 && !list.some((member) => member.id === self)) {
+  if (list.length > 0 && !ids.includes(self)) {
     const allowed =
       `a record that includes this node, such as { ${self}: 'host:port' } beside the others, and is the same on all ` +
       (canJoin
         ? 'initial members of a new cluster. To join a running cluster, omit members and call changeMembers on its leader'
         : 'members from their first start');
-    throw new InvalidOptionError('members', Object.keys(members).join(), allowed);
+    throw new InvalidOptionError('members', ids.join(), allowed);
   }
+  if (transport !== null && isList(members)) dialMembers(transport, listed);
   return list;
 }
 

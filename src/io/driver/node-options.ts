@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import type { Journal } from '../../base/core/journal.js';
-import type { NodeId } from '../../base/core/node-id.js';
+import type { FixedMembers } from '../../base/core/members.js';
 import { checkOptions } from '../../base/core/options.js';
 import { resolveLogOption, resolveOnError, type ReportOptions } from '../../base/core/report.js';
 import { checkClock } from '../../base/core/system.js';
@@ -32,7 +32,7 @@ export interface NodeOptions {
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function resolveNodeOptions(
-  options: NodeOptions & { readonly members?: Readonly<Record<NodeId, string | null>> },
+  options: NodeOptions & { readonly members?: FixedMembers },
   protocol: string,
 ): Required<NodeOptions> & { readonly members: readonly Member[] } {
   checkOptions('options', options, 'an object with a transport and a journal');

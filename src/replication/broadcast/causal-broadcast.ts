@@ -4,18 +4,18 @@ import type { Clock } from '../../base/core/clock.js';
 import type { Codec } from '../../base/core/codec.js';
 import { copyData } from '../../base/core/copy-data.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
-import { checkList, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { FixedMembers } from '../../base/core/members.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { resolveOnError, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import { checkClock, systemClock } from '../../base/core/system.js';
 import type { Channel, Transport } from '../../base/core/transport.js';
-import { ChannelDriver } from '../../io/driver/channel-driver.js';
+import { ChannelDriver, type NodeStatus } from '../../io/driver/channel-driver.js';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.js';
 import { emitFailure } from '../../io/driver/node-events.js';
-import type { Member } from '../../io/driver/members.js';
-import { isMemberSource, MemberList } from '../../traffic/balancer/members/member-list.js';
+import { checkFixedMembers, MemberList } from '../../traffic/balancer/members/member-list.js';
+import { isMemberSource, type Members } from '../../traffic/balancer/members/member-source.js';
 import { PeerWaits } from '../../traffic/balancer/members/peer-waits.js';
-import type { Endpoint } from '../../traffic/health/endpoint.js';
 import { ChangingGroupMachine, type GroupCommand } from './changing-group.js';
 import { DEFAULT_MAX_BUFFERED, type BroadcastOptions } from './machine.js';
 import { parseMessage, type BroadcastMessage } from './messages.js';
@@ -26,11 +26,10 @@ export interface CausalBroadcastOptions extends BroadcastOptions, ReportOptions 
   /** Carries the messages. Stays open when the broadcast is closed. */
   readonly transport: Pick<Transport, 'channel' | 'id'>;
   /**
-   * The ids of all members, with or without this member; or a source, such as a registry, that yields them on each
-   * change. If a source yields an id of the form `host:port` or a URL, the transport connects to that address. See also
+   * All members, with or without this member: a list, a record of addresses, or a source such as a registry. See also
    * {@link CausalBroadcast.setMembers}.
    */
-  readonly members: Iterable<NodeId> | AsyncIterable<readonly NodeId[] | readonly Endpoint[]>;
+  readonly members: Members;
   /** The channel of the transport, the same on all members. @defaultValue `'causal-broadcast'` */
   readonly channelName?: string;
   /** @defaultValue `systemClock`: the clock of the platform */
@@ -62,6 +61,16 @@ export interface CausalBroadcastEvents {
   resumed: [sender: NodeId];
   /** The broadcast has stopped permanently. Without a listener or `onError`, the error is uncaught. */
   error: [error: QuorateError];
+}
+
+/** The status of a {@link CausalBroadcast}. */
+export interface CausalBroadcastStatus extends Omit<NodeStatus, 'admitted'> {
+  /** The other members. */
+  readonly peers: readonly NodeId[];
+  /** Whether the broadcast has a list of members. Until then, an empty `peers` does not mean that it is alone. */
+  readonly isKnown: boolean;
+  /** How many values wait for that list. */
+  readonly unsent: number;
 }
 
 /**
@@ -102,7 +111,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     const checkedClock = checkClock(clock ?? systemClock);
-    const memberIds = isMemberSource(members) ? [] : checkMembers(members);
+    const memberIds = isMemberSource(members) ? [] : checkFixedMembers(members);
     // Sequence numbers start at the current time in microseconds, which also serves as the incarnation number. So a
     // restarted process never reuses a sequence number, unless it sent a million values a second.
     const state = initialState(transport.id, Math.max(0, Math.floor(checkedClock.wall() * 1000)));
@@ -130,14 +139,16 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
       failed: () => this.#fail(resolveOnError(options)),
     });
     this.#members = new MemberList({
-      id: transport.id,
-      transport: isMemberSource(members) && 'setAddress' in transport ? (transport as Transport) : null,
+      name: 'the broadcast',
+      clock: checkedClock,
+      transport,
+      reporting: options,
       onChange: (peers) => {
         this.#driver.command({ type: 'members', members: peers });
         for (const value of this.#unsent.splice(0)) this.#driver.command({ type: 'send', value });
       },
     });
-    if (isMemberSource(members)) this.#members.follow(members, options);
+    if (isMemberSource(members)) this.#members.follow(members);
     else this.#members.set(memberIds);
   }
 
@@ -171,9 +182,15 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
    *
    * @throws InvalidOptionError for an invalid member id; ClosedError once the broadcast is closed
    */
-  setMembers(members: Iterable<NodeId>): void {
+  setMembers(members: FixedMembers): void {
     this.#driver.requireOpen();
-    this.#members.set(checkMembers(members));
+    this.#members.set(checkFixedMembers(members));
+  }
+
+  /** Returns the current status of the broadcast. */
+  status(): CausalBroadcastStatus {
+    const { peers, isKnown } = this.#members;
+    return { id: this.#id, peers: [...peers], isKnown, unsent: this.#unsent.length, ...this.#driver.status };
   }
 
   /**
@@ -245,11 +262,6 @@ function unconfirmedError(): QuorateError {
     'unreachable',
     `${problem}; check that the others list this member, and close its transport last`,
   );
-}
-
-function checkMembers(members: Iterable<NodeId>): readonly Member[] {
-  const ids = checkList('members', members, 'ids of nodes');
-  return ids.map((id) => ({ id: checkNodeId('members', id), address: null }));
 }
 
 /** Further methods inherited from `Emitter`. */

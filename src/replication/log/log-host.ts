@@ -9,6 +9,8 @@ import { maxPayloadBytes } from '../../io/driver/group.js';
 import { MemberAddresses } from '../../io/driver/member-addresses.js';
 import { idsOf } from '../../io/driver/members.js';
 import { isExpectedError, callListeners } from '../../io/driver/node-events.js';
+import type { EndpointSource } from '../../traffic/balancer/members/member-source.js';
+import { Sources } from '../../traffic/balancer/members/sources.js';
 import { AppliedLog, type AnyEntry } from './applied-log.js';
 import { ClusterGate } from './cluster-gate.js';
 import { CommitNotices } from './commit-notices.js';
@@ -38,6 +40,7 @@ import { SnapshotTaking, type StoredSnapshot } from './snapshot-taking.js';
 import type { MembershipManager } from './membership-manager.js';
 import { DivergenceDetector } from './divergence-detector.js';
 import type { LogHostOptions } from './log-host-options.js';
+import { openMemberSource, type LogEndpointsOptions } from './member-sources.js';
 
 /** The fields of the status that come from the host, not from the machine. */
 export type HostStatus = Pick<
@@ -85,6 +88,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly #commitNotices: CommitNotices<Message>;
   readonly #options: LogHostOptions<Message, Command, Output, Write, State, Entry, Result>;
   readonly #firstCommand: Uint8Array | null;
+  readonly #sources = new Sources();
   readonly #closeController = new AbortController();
   readonly #limits: LogLimits;
   readonly #report: Report;
@@ -383,6 +387,16 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     });
   }
 
+  endpoints(options?: LogEndpointsOptions): EndpointSource {
+    return openMemberSource(this.#sources, this.#options, options);
+  }
+
+  /** Called after each membership change, with the servers that are members or may become members again. */
+  membersChanged(kept: readonly NodeId[]): void {
+    this.addresses.keep(kept);
+    this.#sources.changed();
+  }
+
   async changeMembers(request: MembershipRequest, options?: ChangeMembersOptions): Promise<void> {
     this.driver.requireOpen();
     await this.#changes.change(request, options);
@@ -460,6 +474,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.log.close(reason);
     this.snapshots.close(reason);
     this.addresses.close();
+    this.#sources.close();
     this.#options.ended?.(reason);
     if (this.driver.failed !== null) notifyNodeFailure(this.#options.events);
   }

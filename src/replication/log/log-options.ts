@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/core/node-id.js';
+import type { FixedMembers } from '../../base/core/members.js';
 import { checkBoolean, checkNumber } from '../../base/core/options.js';
 import type { ReportOptions } from '../../base/core/report.js';
 import { checkStateMachine } from '../../io/driver/check-methods.js';
@@ -23,7 +23,7 @@ export interface LogNodeOptions<Result = unknown, Machine = StateMachine<Result>
    * while the journal is empty.
    * @defaultValue none: a node with an empty journal then waits until a leader adds it
    */
-  readonly members?: Readonly<Record<NodeId, string | null>>;
+  readonly members?: FixedMembers;
   /**
    * Whether the cluster is being bootstrapped, that is, started for the very first time. Normally an initial member
    * with an empty journal checks with the others first, so more than a majority must be up once (all three of three).

@@ -1,23 +1,12 @@
 import type { Clock } from '../../base/core/clock.js';
 import { QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { checkNumber, checkOptions } from '../../base/core/options.js';
 import type { LogOptions } from '../../base/core/report.js';
-import { checkSignal, watchTimeout } from '../../base/waiting/index.js';
-import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
+import { watchTimeout } from '../../base/waiting/index.js';
+import { checkReadyOptions, type ReadyOptions } from '../../io/requests/ready-options.js';
 import { failureProblem, type MemberProblem } from './problems.js';
 
-/** The default timeout of `ready`: long enough to start all members by hand and elect a leader. */
-export const READY_TIMEOUT_MS = 30_000;
-
-/** Options of `ready`, which waits until a node is part of a working cluster. */
-export interface ReadyOptions extends CallOptions {
-  /**
-   * How long to wait, in milliseconds; `Infinity` for no limit.
-   * @defaultValue 30,000: long enough to start all members by hand and elect a leader
-   */
-  readonly timeoutMs?: number;
-}
+export { READY_TIMEOUT_MS, type ReadyOptions } from '../../io/requests/ready-options.js';
 
 /**
  * The node is not part of a working cluster. Code `not-ready`. The message gives the cause and the remedy, and
@@ -60,10 +49,7 @@ export async function waitUntilReady(
   options: ReadyOptions = {},
   { driver, probe, pause, problems }: Readiness,
 ): Promise<void> {
-  const { timeoutMs = READY_TIMEOUT_MS } = checkOptions('options', options);
-  if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
-  checkCallOptions('ready', options, 'signal timeoutMs', node);
-  const signal = checkSignal(options.signal);
+  const { timeoutMs, signal } = checkReadyOptions(options, node);
   const { id } = node.transport;
   const controller = new AbortController();
   const giveUp = (): void => controller.abort();

@@ -3,6 +3,8 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { NodeStatus } from '../../io/driver/channel-driver.js';
 import type { Member } from '../../io/driver/members.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
+import type { EndpointSource } from '../../traffic/balancer/members/member-source.js';
+import type { LogEndpointsOptions } from './member-sources.js';
 import type { Membership } from './membership.js';
 import type { MemberProblem } from './problems.js';
 import type { ReadyOptions } from './ready.js';
@@ -100,6 +102,14 @@ export interface LogNode<Result = unknown> extends ReplicatedLog<Result> {
   ready(options?: ReadyOptions): Promise<void>;
   /** See {@link ReplicatedLog.changeMembers}. */
   changeMembers(change: MembershipRequest, options?: ChangeMembersOptions): Promise<void>;
+  /**
+   * Returns the voters and learners as a source, for `Heartbeats`, `followEndpoints` and every other part that takes
+   * members. It has the members in this node's log, whether or not they are up. The list is known once it includes this
+   * node. The source ends when the node closes.
+   *
+   * @throws InvalidOptionError; the signal's reason if it has aborted
+   */
+  endpoints(options?: LogEndpointsOptions): EndpointSource;
   /** Returns the current status of this node. */
   status(): LogNodeStatus;
   /** Adds a listener for an event. */

@@ -1,7 +1,8 @@
 /** Adapts a gossip membership for load balancers, as a source of endpoints and of health information. */
+import type { EndpointSource } from '../../traffic/balancer/members/member-source.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { ignoreRejection } from '../../base/core/callback-results.js';
 import { checkSignal, Feed, onAbort } from '../../base/waiting/index.js';
+import { toEndpoints } from '../../traffic/balancer/members/sources.js';
 import type { Endpoint } from '../../traffic/health/endpoint.js';
 import type { HealthSource } from '../../traffic/health/health-source.js';
 import type { Membership } from './membership.js';
@@ -24,52 +25,46 @@ export interface MemberEndpointsOptions {
 const HEALTH_EVENTS = ['joined', 'recovered', 'failed', 'left', 'restarted'] as const;
 
 /** The events that can change the set of live members or their metadata. */
-export const MEMBER_CHANGE_EVENTS = [...HEALTH_EVENTS, 'updated', 'announced'] as const;
+const MEMBER_CHANGE_EVENTS = [...HEALTH_EVENTS, 'updated', 'announced'] as const;
 
 /**
  * Yields the list of live members as endpoints: at once, and again after each change. A slow reader gets only the
  * newest list. Pass it to `followEndpoints` from `quorate/balancer/layers` to keep a balancer or a hash ring up to
- * date. Ends when the membership is closed.
+ * date. The list is provisional (`isKnown` is false) until this member has met another one, or is its group's only
+ * seed. Ends when the membership is closed.
  *
  * O(members) for each list.
  *
  * @throws InvalidOptionError for an invalid option; the signal's reason when the signal aborts
  */
-export function memberEndpoints(
-  membership: Membership,
-  options: MemberEndpointsOptions = {},
-): AsyncIterableIterator<readonly Endpoint[]> {
+export function memberEndpoints(membership: Membership, options: MemberEndpointsOptions = {}): EndpointSource {
   checkOptionKeys('memberEndpoints', checkOptions('options', options), 'toEndpoint signal');
   const { toEndpoint = ({ name }: Member): string => name } = options;
   checkFunction('toEndpoint', toEndpoint);
-  const feed = new Feed<readonly Endpoint[]>({
-    signal: checkSignal(options.signal),
-    newest() {
-      return membership
-        .members()
-        .filter(isLive)
-        .map(toEndpoint)
-        .map(readEndpoint)
-        .filter((endpoint) => endpoint !== null);
-    },
-    stop() {
-      unwatch();
-      for (const name of MEMBER_CHANGE_EVENTS) membership.off(name, onChange);
-    },
-  });
-  const onChange = (): void => feed.changed();
-  for (const name of MEMBER_CHANGE_EVENTS) membership.on(name, onChange);
-  const unwatch = onAbort(membership.ended, () => feed.end());
-  if (membership.ended.aborted) feed.end();
+  const newest = (): readonly Endpoint[] => toEndpoints(membership.members().filter(isLive), toEndpoint);
+  const feed = followMembership(membership, newest, checkSignal(options.signal));
   // Makes `followEndpoints` skip an invalid endpoint, so that one misconfigured member does not invalidate the whole
   // list.
   return Object.assign(feed, { skipInvalid: true });
 }
 
-/** Reads a result of `toEndpoint`. Like `null`, `undefined` and `false` leave the member out. */
-function readEndpoint(result: Endpoint | string | null): Endpoint | null {
-  if (typeof result === 'string') return { node: result };
-  return ignoreRejection(result) || null;
+/** Returns a feed of a list that is derived from the members. The list is known once the member has joined. */
+export function followMembership<List>(
+  membership: Membership,
+  newest: () => List,
+  signal: AbortSignal | undefined,
+): Feed<List> {
+  const { joined, ended } = membership;
+  const stop = (): void => {
+    for (const cancel of unwatch) cancel();
+    for (const name of MEMBER_CHANGE_EVENTS) membership.off(name, onChange);
+  };
+  const feed = new Feed({ newest, isKnown: () => joined.aborted, signal, stop });
+  const onChange = (): void => feed.changed();
+  const unwatch = [onAbort(ended, () => feed.end()), onAbort(joined, onChange)];
+  for (const name of MEMBER_CHANGE_EVENTS) membership.on(name, onChange);
+  if (ended.aborted) feed.end();
+  return feed;
 }
 
 /**
@@ -84,6 +79,7 @@ export function memberHealth(membership: Membership): HealthSource {
   };
   return {
     isHealthy,
+    isMemberDown: (name) => !isHealthy(name),
     subscribe(listener) {
       const notify = ({ name }: Member): void => listener(name, isHealthy(name));
       for (const name of HEALTH_EVENTS) membership.on(name, notify);

@@ -2,8 +2,9 @@ import { callListeners } from '../../base/core/call-listener.js';
 import type { Clock } from '../../base/core/clock.js';
 import { copyData } from '../../base/core/copy-data.js';
 import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../base/core/errors.js';
+import { listMembers, type FixedMembers } from '../../base/core/members.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
-import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
 import { createWarnOnce, reporter, resolveOnError } from '../../base/core/report.js';
 import type { Report, ReportOptions, WarnOnce } from '../../base/core/report.js';
@@ -14,9 +15,10 @@ import type { WithGpidOrText } from '../../base/id/gpid.js';
 import { checkSignal, deferred, soon, waitAtMost, holdProcessUntil, type Deferred } from '../../base/waiting/index.js';
 import { Driver } from '../../io/driver/driver.js';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.js';
-import { MemberAddresses } from '../../io/driver/member-addresses.js';
+import { dialMembers, MemberAddresses } from '../../io/driver/member-addresses.js';
 import { Broadcasts, type Broadcast, type QueryHandler, type QueryOptions, type QueryResult } from './broadcasts.js';
 import type { MembershipCommand, MembershipOutput, PingAnswered } from './commands.js';
+import { nameTakenError, noSeedError } from './join-errors.js';
 import { MembershipMachine } from './machine.js';
 import type { Member, MemberMetadata } from './member.js';
 import { packMessage, parseMessage, type GroupEvent, type MembershipMessage } from './messages.js';
@@ -144,6 +146,7 @@ export class Membership extends Emitter<MembershipEvents> {
   #droppedCount = 0;
   #isClosed = false;
   readonly #endController = new AbortController();
+  readonly #joinController = new AbortController();
   #hasLeft = false;
   #failure: QuorateError | null = null;
 
@@ -202,20 +205,32 @@ export class Membership extends Emitter<MembershipEvents> {
    * @throws QuorateError with code `no-seed` when no seed has answered in time; the seeds are still retried
    * @throws QuorateError with code `same-id` when a running member that started later has the same name
    */
-  async join(seeds: Readonly<Record<NodeId, string>> | readonly NodeId[], options: JoinOptions = {}): Promise<void> {
+  async join(seeds: FixedMembers, options: JoinOptions = {}): Promise<void> {
     checkOptionKeys('join', checkOptions('options', options), 'signal timeoutMs', this.#warnOnce);
     const signal = checkSignal(options.signal);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, integer: false });
-    const names = this.#registerSeeds(seeds).filter((name) => name !== this.#transport.id);
+    const listed = listMembers('seeds', seeds);
+    const names = listed.map(({ id }) => checkNodeId('seeds', id)).filter((name) => name !== this.#transport.id);
+    dialMembers(this.#transport, listed);
     void this.#announce({ type: 'join', seeds: names });
     this.#hasLeft = false;
-    if (names.length === 0) return;
+    if (names.length === 0) return this.markJoined();
     await this.#waitForSeed(names, timeoutMs, signal);
   }
 
   /** Aborts with a {@link ClosedError} when the membership is closed or has failed. @internal */
   get ended(): AbortSignal {
     return this.#endController.signal;
+  }
+
+  /** Aborts once this member knows its group: it has met another member, or is the only seed. @internal */
+  get joined(): AbortSignal {
+    return this.#joinController.signal;
+  }
+
+  /** @internal */
+  markJoined(): void {
+    this.#joinController.abort();
   }
 
   /** Whether `leave` was called, with no `join` after it. @internal */
@@ -356,13 +371,6 @@ export class Membership extends Emitter<MembershipEvents> {
     }
   }
 
-  #registerSeeds(seeds: Readonly<Record<NodeId, string>> | readonly NodeId[]): readonly NodeId[] {
-    if (Array.isArray(seeds)) return (seeds as readonly NodeId[]).map((name) => checkNodeId('seeds', name));
-    const entries = checkRecord('seeds', seeds as Readonly<Record<NodeId, string>>, 'a record of addresses by name');
-    for (const [name, address] of entries) this.#transport.setAddress(checkNodeId('seeds', name), address);
-    return entries.map(([name]) => name);
-  }
-
   #command(command: MembershipCommand): void {
     if (this.#isClosed) throw new ClosedError('this Membership');
     this.#driver.input({ type: 'command', command });
@@ -402,7 +410,7 @@ export class Membership extends Emitter<MembershipEvents> {
     switch (output.type) {
       case 'synced':
         for (const { resolve } of this.#joinWaiters) resolve(true);
-        return;
+        return this.markJoined();
       case 'departed':
         this.#leaving?.resolve();
         this.#leaving = null;
@@ -426,6 +434,7 @@ export class Membership extends Emitter<MembershipEvents> {
       case 'updated':
       case 'left':
         this.#updateAddress(output.member);
+        if (this.living > 1) this.markJoined();
         break;
       case 'suspected':
       case 'recovered':
@@ -484,17 +493,3 @@ export class Membership extends Emitter<MembershipEvents> {
 
 /** Further methods inherited from `Emitter`. */
 export interface Membership extends NodeEmitter {}
-
-function noSeedError(names: readonly NodeId[], timeoutMs: number): QuorateError {
-  const seedList = names.length > 5 ? `${names.slice(0, 5).join(', ')} and ${names.length - 5} more` : names.join(', ');
-  return new QuorateError(
-    'no-seed',
-    `no seed answered within ${timeoutMs} ms (${seedList}); still retrying: start a seed, or check the addresses, transport.status(), and that no other process has this name`,
-  );
-}
-
-function nameTakenError({ name, address, run }: Member): QuorateError {
-  const problem = `the name ${JSON.stringify(name)} belongs to a running member${address === null ? '' : ` at ${address}`} (gpid ${run})`;
-  const remedy = 'give this process another name, or stop the other process so that this one can join';
-  return new QuorateError('same-id', `${problem}; ${remedy}`);
-}

@@ -7,10 +7,12 @@ import type { Clock } from '../../base/core/clock.js';
 import { isInstance } from '../../base/core/copies.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { listMembers } from '../../base/core/members.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkList, checkOptionKeys } from '../../base/core/options.js';
 import { systemClock } from '../../base/core/system.js';
 import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
+import { dialMembers } from '../../io/driver/member-addresses.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import type { RequestHooks } from '../../io/requests/late-requests.js';
 import { ChannelRequests, RequestError, type RequestOptions, type Requests } from '../../io/requests/request.js';
@@ -146,11 +148,13 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   /** @throws InvalidOptionError */
   constructor(options: LeaderRouteOptions) {
     checkOptionKeys('LeaderRoute', options, 'transport requests members self leader sibling');
-    const members = checkList('members', options.members, 'ids').map((id) => checkNodeId('members', id));
+    const listed = listMembers('members', options.members);
+    const members = listed.map(({ id }) => checkNodeId('members', id));
     if (members.length === 0) throw new InvalidOptionError('members', 'empty', 'a list with at least one member');
     this.#options = options;
     this.#leader = members[0]!;
     const { transport, requests, sibling } = options;
+    if (sibling === undefined) dialMembers(transport, listed);
     this.#siblings = sibling ? sibling.#siblings.add(this) : new Set([this]);
     this.#members = sibling ? sibling.#members : new Set(members);
     this.#addresses = sibling ? sibling.#addresses : new RouteAddresses(transport, clockOf(requests));

@@ -1,3 +1,4 @@
+import type { FixedMembers } from '../../base/core/members.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';
 import type { Requests } from '../../io/requests/request.js';
@@ -9,8 +10,8 @@ export interface LeaderRouteOptions {
   readonly transport: Transport;
   /** The `Requests` of the channel on which the members serve clients: see {@link serveClients}. */
   readonly requests: Requests;
-  /** The ids of one or more members. The transport must know their addresses. */
-  readonly members: Iterable<NodeId>;
+  /** One or more members: a list, or a record of addresses. The route learns of the others from them. */
+  readonly members: FixedMembers;
   /**
    * Answers requests to the member of this process, without a message.
    *

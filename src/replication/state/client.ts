@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
+import type { FixedMembers } from '../../base/core/members.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reporter, type ReportOptions } from '../../base/core/report.js';
@@ -56,8 +57,8 @@ export type CheckedSettings = Required<Omit<ClientSettings, keyof ReportOptions>
 export interface ClientOptions<State extends AnyState = AnyState> extends ClientSettings<State> {
   /** The transport that connects to the members. It stays open when the client closes. */
   readonly transport: Transport;
-  /** The ids of some members. The transport must know their addresses. The client discovers the other members. */
-  readonly members: Iterable<NodeId>;
+  /** Some members: a list, or a record of addresses. The client discovers the other members. */
+  readonly members: FixedMembers;
 }
 
 /** A client of the members that replicate a state. Made by {@link openClient}. */

@@ -23,6 +23,13 @@ export interface HealthSource {
    * @returns a function that unsubscribes; safe to call twice
    */
   onRecovery?(listener: (node: string) => void): () => void;
+  /**
+   * Whether the name is that of a peer that is down. A gate asks this about the aliases of a server. It cannot ask
+   * `isHealthy`, since a custom source may answer `false` for every name that it does not know.
+   *
+   * @internal
+   */
+  isMemberDown?(name: string): boolean;
   /** Calls the listener after each health check that a server passes. @internal */
   onPassedCheck?(listener: (node: string) => void): () => void;
 }
@@ -52,6 +59,7 @@ export function allOf(...sources: readonly HealthSource[]): HealthSource {
   };
   return {
     isHealthy,
+    isMemberDown: (name) => sources.some((source) => source.isMemberDown?.(name)),
     subscribe(listener) {
       const unsubscribe = sources.map((source) => source.subscribe((node) => listener(node, isHealthy(node))));
       return () => {
@@ -82,6 +90,7 @@ export function heartbeatHealth(heartbeats: Heartbeats): HealthSource {
   };
   return {
     isHealthy,
+    isMemberDown: (name) => !isHealthy(name),
     subscribe(listener) {
       const forward = ({ peer }: { readonly peer: string }): void => listener(peer, isHealthy(peer));
       for (const name of HEALTH_EVENTS) heartbeats.on(name, forward);

@@ -2,6 +2,7 @@
  * Client-side load balancing for `fetch`: picks a server for each request, enforces timeouts, and retries on another
  * server when that is safe.
  */
+import type { ReadyOptions } from '../../io/requests/ready-options.js';
 import { callListeners } from '../../base/core/call-listener.js';
 import { wasNotSent, wasNotSentTo } from '../../base/core/error-meaning.js';
 import { TimeoutError } from '../../base/core/errors.js';
@@ -32,7 +33,7 @@ import {
   readRequest,
   type BalancedRequest,
 } from './request.js';
-import { checkSticky, parseOrigin, SERVERS_KEYS, type HttpServer, type ServersOptions } from './server-options.js';
+import { checkSticky, parseOrigin, SERVERS_KEYS, type FixedServers, type ServersOptions } from './server-options.js';
 import { pathChecks, ServerPool } from './server-pool.js';
 import type { ServerStatus, ServerLease } from './server.js';
 
@@ -264,6 +265,16 @@ export class BalancedFetch implements AsyncDisposable {
     }
   }
 
+  /**
+   * Resolves when a request would find a server: the list is known, and one server is up. With `checks`, that server has
+   * passed a check. Without them, no server is contacted.
+   *
+   * @throws QuorateError with code `not-ready` after `timeoutMs`, whose message says why; ClosedError; the signal's reason
+   */
+  ready(options?: ReadyOptions): Promise<void> {
+    return this.#pool.ready(options);
+  }
+
   /** Returns the status of each server, in the order of the list. */
   status(): ServerStatus[] {
     return this.#pool.status();
@@ -275,7 +286,7 @@ export class BalancedFetch implements AsyncDisposable {
    *
    * @throws InvalidOptionError if an entry is invalid; the list then stays unchanged
    */
-  setServers(servers: Iterable<HttpServer>): void {
+  setServers(servers: FixedServers): void {
     this.#pool.setServers(servers);
   }
 

@@ -1,6 +1,7 @@
 /** The options that `balancedFetch` and `reverseProxy` share, and the parsing of their server lists. */
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
+import { isRecord } from '../../base/core/members.js';
 import { checkList, checkNumber } from '../../base/core/options.js';
 import type { LogOptions } from '../../base/core/report.js';
 import type { Balancer } from '../balancer/balancer.js';
@@ -29,7 +30,13 @@ export type HttpServer =
   | Endpoint;
 
 /** A checked entry of a server list. */
-export type ListedServer = Required<Omit<Endpoint, 'zone'>>;
+export interface ListedServer extends Required<Omit<Endpoint, 'zone'>> {
+  /** The name under which the program listed the server. */
+  readonly name: string;
+}
+
+/** Servers that do not change: a list, or a record of addresses by name. */
+export type FixedServers<Server = HttpServer> = Iterable<Server> | Readonly<Record<string, string>>;
 
 /** Checks the name of a server, and returns its canonical form. @throws InvalidOptionError */
 export type ParseName = (option: string, server: unknown) => string;
@@ -56,11 +63,19 @@ export function parseServers(
   });
 }
 
+/** Like {@link parseServers}, but also takes a record of addresses. A single server, such as `{ url }`, is not one. */
+export function parseFixedServers(servers: FixedServers, parseName: ParseName): ListedServer[] {
+  if (!isRecord(servers) || 'url' in servers || 'node' in servers)
+    return parseServers(servers as Iterable<HttpServer>, parseName);
+  return Object.entries(servers).map(([name, url]) => ({ ...parseServer(`servers.${name}`, url, parseName), name }));
+}
+
 function parseServer(option: string, server: HttpServer, parseName: ParseName): ListedServer {
   const { url, node, weight = 1, priority } = Object(server) as Partial<Endpoint & { url: string }>;
-  const origin = parseName(option, url ?? node ?? server);
+  const name = url ?? node ?? (server as string);
+  const origin = parseName(option, name);
   checkNumber(`weight of ${origin}`, weight, { min: 0, max: Number.MAX_VALUE, integer: false });
-  return { node: origin, weight, priority: priority ?? 0 };
+  return { node: origin, name, weight, priority: priority ?? 0 };
 }
 
 /**
@@ -94,11 +109,18 @@ export interface HttpChecks extends Partial<HealthChecksOptions> {
 /** The options that `balancedFetch` and `reverseProxy` share: the servers, and how to choose among them. */
 export interface ServersOptions extends LogOptions {
   /**
-   * The servers: a list, or an async iterable that yields the whole list on each change, such as `dnsEndpoints`. With
-   * an async iterable, requests wait for the first list, and an invalid or empty list is ignored. If the list comes
-   * from a registry, only its invalid entries are skipped.
+   * The servers: a list, a record of addresses by name, or a source that yields the whole list on each change, such as
+   * `dnsEndpoints`. With a source, requests wait for the first list, and an invalid or empty list is ignored. If the
+   * list comes from a registry, only its invalid entries are skipped.
    */
-  readonly servers: Iterable<HttpServer> | AsyncIterable<Iterable<HttpServer>>;
+  readonly servers: FixedServers | AsyncIterable<Iterable<HttpServer>>;
+  /**
+   * Whether an empty list from a source removes all servers. Set it if the source is authoritative, as
+   * `kubernetesEndpoints` is: the address of a pod that is gone may be given to another service.
+   *
+   * @defaultValue false: the last servers stay, since an empty list more often means that discovery failed
+   */
+  readonly allowEmpty?: boolean;
   /**
    * Checks each server regularly, and sends requests only to healthy ones. Pass a path such as `'/health'`, or an
    * object with a `path` or `isHealthy`, and other options of `HealthChecks`.
@@ -175,7 +197,7 @@ export interface ServersOptions extends LogOptions {
 }
 
 /** The keys of {@link ServersOptions}. */
-export const SERVERS_KEYS = `servers checks ejection balancer maxAttempts budget retryBudget timeoutMs attemptTimeoutMs
+export const SERVERS_KEYS = `servers allowEmpty checks ejection balancer maxAttempts budget retryBudget timeoutMs attemptTimeoutMs
   autoDrainMs onError log signal random clock`;
 
 /**

@@ -2,29 +2,27 @@
  * The server pool behind `balancedFetch` and the proxies. It assembles a balancer from the user's options, and keeps
  * its server list up to date.
  */
+import type { ReadyOptions } from '../../io/requests/ready-options.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reasonOf } from '../../base/core/reason.js';
-import { createWarnOnce, type Report, type WarnOnce } from '../../base/core/report.js';
+import { createWarnOnce, type WarnOnce } from '../../base/core/report.js';
 import { checkClock, systemRandom, isWorkerd } from '../../base/core/system.js';
 import { RendezvousHash } from '../../base/hashing/rendezvous.js';
 import { deferred, onAbort, waitAtMost } from '../../base/waiting/index.js';
 import type { Balancer, Lease } from '../balancer/balancer.js';
 import { ConsistentHashing } from '../balancer/consistent-hashing.js';
-import {
-  followEndpoints,
-  noServersReason,
-  skipsInvalid,
-  sourceReporter,
-  untilAborted,
-} from '../balancer/endpoints/follow-endpoints.js';
+import { noServersReason } from '../balancer/endpoints/follow-endpoints.js';
 import type { HttpRequest } from '../balancer/keys/http-request.js';
 import { resolveBudget, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.js';
 import { HealthGate } from '../balancer/layers/health-gate.js';
+import { walkLayers } from '../balancer/layers/layer.js';
 import { OutlierEjection } from '../balancer/layers/outlier-ejection.js';
 import { queues, type ServerQueue } from '../balancer/layers/server-queue.js';
 import { SessionTable } from '../balancer/layers/sessions/session-table.js';
+import { isMemberSource } from '../balancer/members/member-source.js';
+import { SourceFollower } from '../balancer/members/source-follower.js';
 import { replaceNodes } from '../balancer/replace-nodes.js';
 import type { Endpoint } from '../health/endpoint.js';
 import {
@@ -38,9 +36,11 @@ import { isRepeatable, type RetryableRequest } from './attempts.js';
 import { ByPriority } from './by-priority.js';
 import { underlyingCause, NoServerError } from './errors.js';
 import {
+  parseFixedServers,
   parseOrigin,
   parseServers,
   rotate,
+  type FixedServers,
   type HttpChecks,
   type HttpServer,
   type ListedServer,
@@ -115,10 +115,16 @@ export class ServerPool<Context = HttpRequest> {
   readonly #checks: HealthChecks | undefined;
   readonly #gate: HealthGate<Context> | undefined;
   readonly #servers: ServerSet;
-  readonly #shutdown = new AbortController();
+  readonly #source: SourceFollower;
+  /** The `HealthGate` layers in the user's balancer. */
+  readonly #userGates: readonly HealthGate<Context>[];
   readonly #unwatch: Cancel | undefined;
   readonly #warnOnce: WarnOnce;
   readonly #usesPriorities: boolean;
+  /** The last list that had servers. */
+  #listed: readonly ListedServer[] = [];
+  /** The names under which each server is listed. Kept only for the user's gates. */
+  #names = new Map<string, string[]>();
   #priorities = new Map<string, number>();
   #closed: Promise<void> | undefined;
   /**
@@ -126,8 +132,6 @@ export class ServerPool<Context = HttpRequest> {
    * is `undefined` afterwards, and for a fixed list.
    */
   firstList: Promise<void> | undefined;
-  /** The last error from service discovery: a failure of the source, or an invalid server list. */
-  #sourceError: unknown;
 
   /** @throws InvalidOptionError */
   constructor(options: PoolOptions<Context>, config: ServerPoolConfig<Context>) {
@@ -166,11 +170,13 @@ export class ServerPool<Context = HttpRequest> {
     this.balancer = balancer;
     this.queue = queues.get(balancer);
     this.#servers = new ServerSet(balancer, this.#checks, clock, autoDrainMs);
-    if (isSource(servers)) {
-      const report = sourceReporter(options, servers);
-      const onError = (error: unknown): void => report((this.#sourceError = error));
-      this.firstList = this.#watchSource(servers, onError).then(() => (this.firstList = undefined));
-    } else this.setServers(servers);
+    this.#source = new SourceFollower(name, clock, options);
+    this.#userGates = options.balancer === undefined ? [] : gatesIn(options.balancer as Balancer<Context>);
+    for (const gate of this.#userGates) gate.aliasesOf = (url) => aliasesOf(url, this.#names.get(url) ?? []);
+    const allowEmpty = checkBoolean('allowEmpty', options.allowEmpty ?? false);
+    if (isMemberSource<Iterable<HttpServer>>(servers))
+      this.firstList = this.#follow(servers, allowEmpty).then(() => (this.firstList = undefined));
+    else this.setServers(servers);
     this.#unwatch = signal && onAbort(signal, () => void this.close());
     if (signal?.aborted) void this.close();
   }
@@ -179,43 +185,39 @@ export class ServerPool<Context = HttpRequest> {
    * Applies each list from a source until the pool closes. Resolves after the first list or a timeout, and keeps the
    * process alive until then, since nothing else may be open.
    */
-  async #watchSource(source: Source, onError: Report): Promise<void> {
-    const { signal } = this.#shutdown;
+  async #follow(source: AsyncIterable<Iterable<HttpServer>>, allowEmpty: boolean): Promise<void> {
     const firstList = deferred();
-    const lists = Object.assign(this.#endpointsOf(source, onError), { skipInvalid: skipsInvalid(source) });
-    // Resolving in `onEndpoints` is safe: the list is applied right after it returns, before any waiting request
-    // resumes.
-    followEndpoints(this.#servers, lists, { signal, onError, onEndpoints: () => firstList.resolve() })
-      .catch((error: unknown) => {
-        if (!signal.aborted) onError(error);
-      })
-      .finally(firstList.resolve);
+    const read = (list: Iterable<HttpServer>, skipped: unknown[] | undefined): Endpoint[] => {
+      const parsed = parseServers(list, this.#parseName, skipped && ((error) => skipped.push(error)));
+      return parsed.length === 0 ? [] : this.#prepare(parsed).map(([node, weight]) => ({ node, weight }));
+    };
+    const onApplied = (): void => {
+      this.#servers.reorder(this.#listed);
+      firstList.resolve();
+    };
+    void this.#source
+      .follow(this.#servers, source, { read, allowsEmpty: () => allowEmpty, onApplied })
+      .then(firstList.resolve);
     await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, firstList.promise);
   }
 
-  /**
-   * Yields a source's lists with canonical server names. An invalid list is reported and skipped; with `skipInvalid`,
-   * only its invalid entries are.
-   */
-  async *#endpointsOf(source: Source, onError: Report): AsyncGenerator<readonly Endpoint[]> {
-    // `return()` cannot interrupt a waiting generator, so without the signal the source would run until its next list.
-    for await (const list of untilAborted(source, this.#shutdown.signal)) {
-      const errors: unknown[] = [];
-      let parsed: ListedServer[] = [];
-      try {
-        parsed = parseServers(list, this.#parseName, skipsInvalid(source) ? (error) => errors.push(error) : undefined);
-      } catch (error) {
-        errors.push(error);
-      }
-      for (const error of errors) onError(error);
-      if (parsed.length === 0 && errors.length > 0) continue;
-      yield this.#prepare(parsed).map(([node, weight]) => ({ node, weight }));
-      this.#servers.reorder(parsed); // the list has been applied by the time `yield` resumes
-    }
+  /** Resolves when the list is known, and one of its servers is up and has passed a check, if there are checks. */
+  ready(options?: ReadyOptions): Promise<void> {
+    const missing = (): string | undefined => {
+      const checked = this.#checks?.status().flatMap(({ node, checks, error }) => (checks && !error ? [node] : []));
+      const usable = this.status().filter(({ state, weight }) => state === 'up' && weight > 0);
+      if (usable.some(({ url }) => checked?.includes(url) ?? true)) return undefined;
+      return usable.length === 0 ? this.#noServerMessage() : 'no server has passed a health check';
+    };
+    return this.#source.ready(options, { missing, prepare: () => this.#startDueChecks?.() });
   }
 
   /** Records the priorities of a new list, and returns its servers in the order in which to add them. */
   #prepare(list: readonly ListedServer[]): [url: string, weight: number][] {
+    this.#listed = list;
+    this.#names = new Map();
+    if (this.#userGates.length > 0)
+      for (const { node, name } of list) this.#names.set(node, [...(this.#names.get(node) ?? []), name]);
     this.#priorities = new Map(list.map(({ node, priority }) => [node, priority]));
     // A lower-priority (standby) server gets requests only when no preferred server is usable. So with standbys,
     // outlier detection must be allowed to eject every server.
@@ -276,11 +278,12 @@ export class ServerPool<Context = HttpRequest> {
   }
 
   /** Replaces the list of servers. @throws InvalidOptionError, ClosedError */
-  setServers(servers: Iterable<HttpServer>): void {
+  setServers(servers: FixedServers): void {
     if (this.#closed !== undefined) throw new ClosedError(this.#name);
-    const list = parseServers(servers, this.#parseName);
+    const list = parseFixedServers(servers, this.#parseName);
     replaceNodes(this.#servers, this.#prepare(list));
     this.#servers.reorder(list);
+    this.#source.markKnown();
   }
 
   /** The status of each server, in list order. */
@@ -295,13 +298,13 @@ export class ServerPool<Context = HttpRequest> {
 
   #stateOf({ url, isDraining }: PooledServer): ServerStatus['state'] {
     if (isDraining) return 'draining';
-    if (this.#gate?.isHealthy(url) === false) return 'down';
+    if ([this.#gate, ...this.#userGates].some((gate) => gate?.isHealthy(url) === false)) return 'down';
     return this.#ejection?.isEjected(url) === true ? 'ejected' : 'up';
   }
 
   #noServerMessage(): string {
     if (this.#servers.nodes.length === 0)
-      return `there are no servers: ${noServersReason(this.#sourceError) ?? 'the list of servers is empty, or has not come yet'}`;
+      return `there are no servers: ${noServersReason(this.#source.error) ?? 'the list of servers is empty, or has not come yet'}`;
     const reasons = this.status().map(({ url, state, weight, lastError }) => {
       const condition = state === 'up' && weight === 0 ? 'is draining or has weight 0' : `is ${state}`;
       return `${url} ${condition}${state === 'draining' || lastError === null ? '' : ` (${reasonOf(underlyingCause(lastError))})`}`;
@@ -331,7 +334,7 @@ export class ServerPool<Context = HttpRequest> {
 
   async #close(): Promise<void> {
     this.#unwatch?.();
-    this.#shutdown.abort(new ClosedError(this.#name));
+    this.#source.close();
     this.#gate?.close();
     this.queue?.serveSoon(); // `pick` now rejects the waiting requests
     await this.#checks?.close();
@@ -368,9 +371,13 @@ export function pathChecks(
   return { check: check(path), ...options };
 }
 
-/** A discovery source, which yields the full server list on each change. */
-type Source = AsyncIterable<Iterable<HttpServer>>;
+function gatesIn<Context>(balancer: Balancer<Context>): HealthGate<Context>[] {
+  return [...walkLayers(balancer)].filter((layer): layer is HealthGate<Context> => 'aliasesOf' in layer);
+}
 
-function isSource(servers: ServersOptions['servers']): servers is Source {
-  return typeof (Object(servers) as Partial<Source>)[Symbol.asyncIterator] === 'function';
+/** The other names under which a source of health may know a server: as it was listed, and as `host:port`. */
+function aliasesOf(url: string, listedNames: readonly string[]): string[] {
+  const hostPort = url.replace(/^https?:\/\//, '');
+  const defaultPort = /:\d+$/.test(hostPort) ? '' : url.startsWith('https:') ? ':443' : ':80';
+  return [hostPort + defaultPort, ...listedNames];
 }

@@ -4,6 +4,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import { systemRandom } from '../../base/core/system.js';
 import { Feed, onAbort } from '../../base/waiting/index.js';
+import type { EndpointSource } from '../balancer/members/member-source.js';
 import type { Endpoint } from '../health/endpoint.js';
 import { checkLabel } from './calls.js';
 import { checkClient, type KubernetesClient } from './client.js';
@@ -72,9 +73,10 @@ const OPTION_KEYS = 'service port namespace family maxNodes watchMs backoffMs ma
 const ENDPOINT_SLICES = { group: 'discovery.k8s.io', version: 'v1', plural: 'endpointslices' };
 
 /**
- * The changing list of the servers of a Service, made by {@link kubernetesEndpoints}. Only one consumer may read it.
+ * The changing list of the servers of a Service, made by {@link kubernetesEndpoints}. Any number of consumers can
+ * share it.
  */
-export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDisposable {
+export class KubernetesEndpoints implements EndpointSource {
   readonly #selector: ServiceSelector;
   readonly #report: Report;
   readonly #feed: Feed<readonly Endpoint[]>;
@@ -106,7 +108,12 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
     const { signal } = options;
     const isAborted = signal?.aborted === true; // in that case `next` rejects, but the constructor does not throw
     this.#feed = new Feed({
-      newest: () => this.#resolved.servers,
+      newest: () => {
+        void this.#unstartedWatch?.run();
+        this.#unstartedWatch = undefined;
+        return this.#resolved.servers;
+      },
+      isKnown: () => this.#resolved.servers !== undefined,
       stop: () => stop.abort(),
       signal: isAborted ? undefined : signal,
     });
@@ -126,20 +133,34 @@ export class KubernetesEndpoints implements AsyncIterable<readonly Endpoint[]>, 
    * @throws the signal's reason if the option `signal` aborts
    */
   next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
-    void this.#unstartedWatch?.run();
-    this.#unstartedWatch = undefined;
     // Share the pending promise, so that an abandoned call does not consume a list that the next call needs.
     return (this.#next ??= this.#feed.next().finally(() => (this.#next = undefined)));
   }
 
-  /** Ends the watch. A `break` in a `for await` loop calls it. */
+  /** Ends the watch, unless other consumers remain. A `break` in a `for await` loop calls it. */
   return(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
     return this.#feed.return();
   }
 
-  /** Returns this object, for `for await`. */
-  [Symbol.asyncIterator](): this {
-    return this;
+  /** Returns an iterator for one `for await` loop. Each loop gets every list. */
+  [Symbol.asyncIterator](): AsyncIterableIterator<readonly Endpoint[]> {
+    const reader = this.#feed[Symbol.asyncIterator]();
+    return reader === this.#feed ? this : reader;
+  }
+
+  /** Whether a list has arrived. */
+  get isKnown(): boolean {
+    return this.#feed.isKnown;
+  }
+
+  /** @internal */
+  get isAbandoned(): boolean {
+    return this.#feed.isAbandoned;
+  }
+
+  /** @internal */
+  openReader(): AsyncIterableIterator<readonly Endpoint[]> {
+    return this.#feed.openReader();
   }
 
   /** Ends the watch, and leaves the client open. Closing twice is harmless. */

@@ -1,37 +1,33 @@
 /** The server list of an RPC client, whether static or from service discovery. */
+import type { ReadyOptions } from '../../io/requests/ready-options.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { InvalidOptionError } from '../../base/core/errors.js';
+import { listMembers, type ListedMember } from '../../base/core/members.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import { checkList } from '../../base/core/options.js';
-import type { Report, ReportOptions } from '../../base/core/report.js';
+import { checkBoolean } from '../../base/core/options.js';
+import type { ReportOptions } from '../../base/core/report.js';
 import { NoNodeError } from '../balancer/balancer.js';
-import {
-  followEndpoints,
-  noServersReason,
-  skipsInvalid,
-  sourceReporter,
-} from '../balancer/endpoints/follow-endpoints.js';
+import { noServersReason, skipsInvalid } from '../balancer/endpoints/follow-endpoints.js';
+import { isMemberSource, type Members, type MemberSource } from '../balancer/members/member-source.js';
+import { SourceFollower } from '../balancer/members/source-follower.js';
 import type { Endpoint } from '../health/endpoint.js';
 import type { AnyBalancer } from './attempts.js';
 import { markCallError } from './errors.js';
 import type { ClientSettings } from './service-client.js';
 
 /**
- * The servers of a client, in one of three forms: a list of node ids that the transport can reach, an object that maps
- * ids to addresses, or a source of changing lists, such as `registry.endpoints('stock')`. Each entry of a source is
- * both the address and the id of a server.
+ * The servers of a client: a list of node ids, a record of addresses by id, or a source of changing lists, such as
+ * `registry.endpoints('stock')`. An entry of a source is the id of a server, and also its address unless the transport
+ * has another.
  */
-export type RpcServers =
-  | Iterable<NodeId>
-  | Readonly<Record<NodeId, string>>
-  | AsyncIterable<readonly Endpoint[] | readonly string[]>;
+export type RpcServers = Members;
 
 /** Validates and tracks the addresses of a client's servers. */
 export interface ServerAddresses {
   /** Validates a server name and returns it. @throws InvalidOptionError */
   check(option: string, name: unknown): NodeId;
-  /** Sets a server's address, as given in the options. */
-  set?(id: NodeId, address: string): void;
+  /** Sets the addresses of fixed servers. */
+  set?(servers: readonly ListedMember[]): void;
   /** Replaces all servers with a list from discovery. If this throws, the list is ignored. */
   replace(ids: readonly NodeId[]): void;
 }
@@ -52,7 +48,7 @@ export class RpcServerList {
   readonly #balancer: AnyBalancer;
   readonly #addresses: ServerAddresses;
   readonly #clock: Clock;
-  readonly #stop = new AbortController();
+  readonly #source: SourceFollower;
   readonly #avoidedServers = new Map<NodeId, Cancel>();
   /**
    * The consecutive failures of each server. `undefined` if the user supplied the balancer, in which case failing
@@ -66,12 +62,14 @@ export class RpcServerList {
   #mayHaveNoServers = false;
   /** Whether all servers in the last list have weight 0, as draining servers in a registry do. */
   #areDraining = false;
-  /** Why the source last failed, or what was wrong with its list. */
-  #sourceError: unknown;
 
   /** @throws InvalidOptionError */
   constructor(
-    options: ReportOptions & { readonly servers: RpcServers; readonly balancer?: AnyBalancer },
+    options: ReportOptions & {
+      readonly servers: RpcServers;
+      readonly balancer?: AnyBalancer;
+      readonly allowEmpty?: boolean;
+    },
     addresses: ServerAddresses,
     balancer: AnyBalancer,
     clock: Clock,
@@ -84,33 +82,63 @@ export class RpcServerList {
     if (typeof servers !== 'object' || (servers as object | null) === null) {
       throw new InvalidOptionError('servers', servers, "a list of node ids, such as ['a'], or a source of servers");
     }
-    if (Symbol.asyncIterator in servers) {
-      this.#watchSource(servers, sourceReporter(options, servers));
+    this.#source = new SourceFollower('the RPC client', clock, options);
+    const allowEmpty = checkBoolean('allowEmpty', options.allowEmpty ?? false);
+    if (isMemberSource(servers)) {
+      this.#follow(servers, allowEmpty);
       return;
     }
-    const isList = Symbol.iterator in servers;
-    const ids = isList ? checkList('servers', servers as Iterable<NodeId>, 'node ids') : Object.keys(servers);
-    for (const id of ids) balancer.add(addresses.check('servers', id));
-    if (!isList)
-      for (const [id, address] of Object.entries(servers as Record<NodeId, string>)) addresses.set?.(id, address);
+    const listed = listMembers('servers', servers);
+    for (const { id } of listed) balancer.add(addresses.check('servers', id));
+    addresses.set?.(listed);
   }
 
   /** Applies each list from a discovery source. If the source fails, the last good list stays in use. */
-  #watchSource(source: AsyncIterable<readonly Endpoint[] | readonly string[]>, report: Report): void {
+  #follow(source: MemberSource, allowEmpty: boolean): void {
     const onEndpoints = (endpoints: readonly Endpoint[]): void => {
       const ids = endpoints.map(({ node }) => node);
       this.#addresses.replace(ids);
       for (const id of this.#failures?.keys() ?? []) if (!ids.includes(id)) this.#failures!.delete(id);
       this.#mayHaveNoServers = this.#areDraining = endpoints.every(({ weight }) => weight === 0);
     };
-    const onError = (error: unknown): void => {
-      if (this.#stop.signal.aborted) return;
-      report((this.#sourceError = error));
+    const handles = (): boolean => {
       this.#mayHaveNoServers ||= this.#balancer.nodes.length === 0;
+      return false;
     };
     this.#mayHaveNoServers = true;
     const balancer = skipsInvalid(source) ? validatingBalancer(this.#balancer, this.#addresses) : this.#balancer;
-    followEndpoints(balancer, source, { signal: this.#stop.signal, onEndpoints, onError }).catch(onError);
+    void this.#source.follow(balancer, source, { allowsEmpty: () => allowEmpty, onEndpoints, handles });
+  }
+
+  /**
+   * Resolves when the list is known, and `isUp` holds for a server that may get calls.
+   *
+   * @param contact - called for such servers until then. It must not start a second attempt while one is running
+   */
+  ready(
+    options: ReadyOptions | undefined,
+    isUp: (id: NodeId) => boolean,
+    contact: (id: NodeId) => void,
+  ): Promise<void> {
+    const usable = (): NodeId[] => this.#balancer.nodes.filter((id) => this.#balancer.stateOf?.(id)?.weight !== 0);
+    const missing = (): string | undefined => {
+      const ids = usable();
+      if (ids.some(isUp)) return undefined;
+      if (ids.length === 0) return noServersReason(this.#source.error) ?? 'it has no servers that take calls';
+      return `none of its ${ids.length} servers has answered; start one, or check the addresses and status()`;
+    };
+    return this.#source.ready(options, { missing, prepare: () => usable().forEach(contact) });
+  }
+
+  /** Checks the condition of `ready` again. */
+  wake(): void {
+    this.#source.wake();
+  }
+
+  /** The state of the list, for the client's status. */
+  status(): { readonly isKnown: boolean; readonly sourceError: unknown; readonly avoided: readonly NodeId[] } {
+    const { isKnown, error = null } = this.#source;
+    return { isKnown, sourceError: error, avoided: [...this.#avoidedServers.keys()] };
   }
 
   /**
@@ -130,7 +158,7 @@ export class RpcServerList {
   #explain(error: unknown, service: string): unknown {
     if (!(error instanceof NoNodeError)) return error;
     const nodes = this.#balancer.nodes.length;
-    const reason = noServersReason(this.#sourceError);
+    const reason = noServersReason(this.#source.error);
     if (nodes === 0 ? reason === undefined : !this.#areDraining) return error;
     const message =
       nodes === 0
@@ -151,7 +179,7 @@ export class RpcServerList {
    * failure ejects it again.
    */
   failed(id: NodeId): void {
-    if (this.#failures === undefined || this.#stop.signal.aborted || this.#avoidedServers.has(id)) return;
+    if (this.#failures === undefined || this.#source.isClosed || this.#avoidedServers.has(id)) return;
     const failures = (this.#failures.get(id) ?? 0) + 1;
     this.#failures.set(id, failures);
     if (failures < MAX_FAILURES) return;
@@ -181,7 +209,7 @@ export class RpcServerList {
   }
 
   close(): void {
-    this.#stop.abort();
+    this.#source.close();
     for (const cancel of this.#avoidedServers.values()) cancel();
   }
 }

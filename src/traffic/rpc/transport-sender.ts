@@ -1,9 +1,10 @@
 /** Connects an RPC client to a transport: sends each attempt of a call, and registers the addresses of the servers. */
 import type { Clock } from '../../base/core/clock.js';
+import type { ListedMember } from '../../base/core/members.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { redirectWarnings, type WarnOnce } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
-import { MemberAddresses } from '../../io/driver/member-addresses.js';
+import { dialMembers, MemberAddresses } from '../../io/driver/member-addresses.js';
 import type { Waiter } from '../../io/requests/request.js';
 import { tracesRequests } from '../../io/requests/traced.js';
 import { MIN_TIMEOUT_MS, toWireTimeout, type Attempt, type AttemptsOptions, type AttemptSender } from './attempts.js';
@@ -92,12 +93,16 @@ export class TransportAddresses implements ServerAddresses {
     this.#members = new MemberAddresses(transport);
   }
 
-  set(id: NodeId, address: string): void {
-    this.#transport.setAddress(id, address);
+  set(servers: readonly ListedMember[]): void {
+    dialMembers(this.#transport, servers);
   }
 
   replace(ids: readonly NodeId[]): void {
-    this.#members.add(ids.map((id) => ({ id, address: id, role: 'voter' })));
+    // Compatibility: any name from a source counts as an address, as custom transports have addresses in any form.
+    this.#members.addListed(
+      ids.map((id) => ({ id })),
+      () => true,
+    );
     this.#members.keep(ids);
   }
 

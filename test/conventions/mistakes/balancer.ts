@@ -119,7 +119,7 @@ export default {
     ['a promise of a report', () => agents().report('a', untyped(Promise.resolve('up'))), { refused: 'report' }],
     ['a promise as available', () => agents().setAvailable('a', untyped(Promise.resolve())), { refused: 'available' }],
   ],
-  followEndpoints: [['a list as a source', () => all.followEndpoints(agents(), untyped(nodes)), { refused: 'source' }]],
+  followEndpoints: [['a name as a source', () => all.followEndpoints(agents(), untyped('a')), { refused: 'source' }]],
   deterministicAperture: [
     [
       'a string as a number',

@@ -4,6 +4,7 @@
  */
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { Journal, JournalRecord } from '../../../base/core/journal.js';
+import type { FixedMembers } from '../../../base/core/members.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { isError } from '../../../base/core/reason.js';
@@ -29,7 +30,7 @@ export interface NewClusterOptions {
   /** The id of the member that will own the target journal. */
   readonly node: NodeId;
   /** The members of the new cluster with their addresses, `node` among them. Pass the same list for each new member. */
-  readonly members: Readonly<Record<NodeId, string | null>>;
+  readonly members: FixedMembers;
 }
 
 /** A log that was copied to start a new cluster. */

@@ -97,6 +97,7 @@ export class Seeds {
     for (const address of addresses) this.#statuses.set(address, 'no-answer');
     for (const address of this.#statuses.keys()) void this.#joinAndWatch(address);
     void this.#reportIfAlone();
+    this.#settleWaiters();
   }
 
   /**
@@ -143,6 +144,7 @@ export class Seeds {
 
   #settleWaiters(): void {
     const { isReady } = this;
+    if (isReady) this.#membership.markJoined();
     const error = [...this.#statuses.values()].find((status) => typeof status === 'object');
     for (const { resolve, reject } of this.#waiters) {
       if (isReady) resolve(true);

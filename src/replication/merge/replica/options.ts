@@ -1,16 +1,16 @@
 import type { Clock } from '../../../base/core/clock.js';
 import type { Journal } from '../../../base/core/journal.js';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
+import type { ListedMember } from '../../../base/core/members.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { resolveLogOption, resolveOnError, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
 import { checkMethods } from '../../../io/driver/check-methods.js';
 import { checkGroup, maxPayloadBytes } from '../../../io/driver/group.js';
-import type { Member } from '../../../io/driver/members.js';
 import type { NodeOptions } from '../../../io/driver/node-options.js';
-import { isMemberSource, type MemberSource } from '../../../traffic/balancer/members/member-list.js';
-import type { Endpoint } from '../../../traffic/health/endpoint.js';
+import { checkFixedMembers } from '../../../traffic/balancer/members/member-list.js';
+import { isMemberSource, type Members, type MemberSource } from '../../../traffic/balancer/members/member-source.js';
 import type { MergeShape } from '../state.js';
 
 /**
@@ -23,10 +23,10 @@ export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<Node
   /** The type of each value, by name. A replica whose shape has more values can join running replicas. */
   readonly shape: Shape;
   /**
-   * All replicas that share the values, with or without this replica: their addresses by id, or a source, such as a
-   * registry, that yields all ids on each change. A source's id of the form `host:port` or a URL is dialed.
+   * All replicas that share the values, with or without this replica: a list, a record of addresses, or a source such as
+   * a registry.
    */
-  readonly members: MergePeers | AsyncIterable<readonly NodeId[] | readonly Endpoint[]>;
+  readonly members: Members;
   /**
    * A journal that stores the values across restarts. It stays open when the replica closes.
    * @defaultValue none: after a restart, the replica gets the values from the other replicas
@@ -60,7 +60,7 @@ export interface ResolvedMergeOptions<Shape extends MergeShape> extends ReportOp
   readonly shape: Shape;
   readonly transport: Transport;
   readonly channel: Channel;
-  readonly peers: readonly Member[] | MemberSource;
+  readonly peers: readonly ListedMember[] | MemberSource;
   readonly journal: Journal | null;
   readonly group: string;
   readonly clock: Clock;
@@ -89,7 +89,7 @@ export function resolveMergeOptions<Shape extends MergeShape>(
     shape: options.shape,
     transport,
     channel,
-    peers: isMemberSource(members) ? members : checkPeers(members, transport.id),
+    peers: isMemberSource(members) ? members : checkFixedMembers(members),
     journal: journal ?? null,
     group,
     clock: checkClock(options.clock),
@@ -100,11 +100,4 @@ export function resolveMergeOptions<Shape extends MergeShape>(
     log: resolveLogOption(options),
     onError: resolveOnError(options),
   };
-}
-
-/** Validates the members, and returns all except `self`. @throws InvalidOptionError */
-export function checkPeers(members: MergePeers, self: NodeId): Member[] {
-  const entries = checkRecord('members', members, "a record of addresses by id, such as { b: '10.0.0.2:4100' }");
-  const peers = entries.map(([id, address]) => ({ id: checkNodeId('members', id), address }));
-  return peers.filter(({ id }) => id !== self);
 }

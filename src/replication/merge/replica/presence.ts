@@ -16,6 +16,9 @@ import type { MergePhase } from './messages.js';
  */
 const COLD_START_MS = 5000;
 
+/** The most peers that are remembered to tell whether any has vanished. */
+const MAX_RUNNING_PEERS = 1000;
+
 /** Decides when a starting replica has the group's values, and when a closing one has handed over its own. */
 export class JoinLeaveTracker {
   readonly #store: MergeStore;
@@ -26,6 +29,10 @@ export class JoinLeaveTracker {
   readonly #startingPeers = new Set<NodeId>();
   /** Peers that are closing or unreachable. */
   readonly #unavailablePeers = new Set<NodeId>();
+  /** Peers that have sent a message and have not said that they are closing, whether or not they are still listed. */
+  readonly #runningPeers = new Set<NodeId>();
+  /** Whether a listed peer has ever sent a message. */
+  hasHeardPeer = false;
   readonly #waits: PeerWaits;
   /** The other replicas; `null` until the first peer list arrives. */
   #peers: readonly NodeId[] | null = null;
@@ -66,6 +73,11 @@ export class JoinLeaveTracker {
     return this.#confirmedCount >= this.#lastChange;
   }
 
+  /** Whether a running peer has left the list without closing: it crashed, or this replica is cut off from it. */
+  get hasLostPeers(): boolean {
+    return [...this.#runningPeers].some((peer) => !this.#peers?.includes(peer));
+  }
+
   /** The sequence number of this incarnation's last write, not counting housekeeping writes. */
   get #lastChange(): number {
     const count = newestCount(this.#store.context, this.#incarnation);
@@ -82,8 +94,17 @@ export class JoinLeaveTracker {
 
   onMessage(peer: NodeId, phase: MergePhase | undefined): void {
     if (!this.#startingPeers.has(peer)) this.#quietSince = this.#clock.now();
-    if (phase === 'closing') this.onPeerLost(peer);
-    else this.#unavailablePeers.delete(peer);
+    this.hasHeardPeer = true;
+    if (phase === 'closing') {
+      this.#runningPeers.delete(peer);
+      return this.onPeerLost(peer);
+    }
+    this.#unavailablePeers.delete(peer);
+    if (this.#runningPeers.size < MAX_RUNNING_PEERS) this.#runningPeers.add(peer);
+  }
+
+  onUnlistedClosing(peer: NodeId): void {
+    this.#runningPeers.delete(peer);
   }
 
   onPeerLost(peer: NodeId): void {

@@ -1,6 +1,7 @@
 import { callListeners } from '../../../base/core/call-listener.js';
 import type { QuorateError } from '../../../base/core/errors.js';
 import type { JournalRecord } from '../../../base/core/journal.js';
+import type { FixedMembers } from '../../../base/core/members.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { seedRandom } from '../../../base/core/random.js';
@@ -14,7 +15,8 @@ import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { emitFailure } from '../../../io/driver/node-events.js';
 import { RecordCheckpoints, recordChunks } from '../../../io/driver/record-checkpoints.js';
 import { replayGroup } from '../../../io/driver/replay-group.js';
-import { isMemberSource, MemberList } from '../../../traffic/balancer/members/member-list.js';
+import { checkFixedMembers, MemberList } from '../../../traffic/balancer/members/member-list.js';
+import { isMemberSource } from '../../../traffic/balancer/members/member-source.js';
 import { isEmpty } from '../events.js';
 import { MergeState, type MergedData, type MergeShape } from '../state.js';
 import type { MergeStore } from '../store.js';
@@ -30,13 +32,7 @@ import {
   type MergeOutput,
 } from './machine.js';
 import { parseMergeMessage, type MergeMessage } from './messages.js';
-import {
-  checkPeers,
-  resolveMergeOptions,
-  type MergePeers,
-  type MergeReplicaOptions,
-  type ResolvedMergeOptions,
-} from './options.js';
+import { resolveMergeOptions, type MergeReplicaOptions, type ResolvedMergeOptions } from './options.js';
 import { Positions } from './positions.js';
 import { JoinLeaveTracker } from './presence.js';
 import {
@@ -138,7 +134,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   /** @internal */
   constructor(options: ResolvedMergeOptions<Shape>, { data, store, replica }: MergeState<Shape>, isFresh = false) {
     super();
-    const { transport, random } = options;
+    const { transport, random, clock, peers } = options;
     this.data = data;
     this.#options = options;
     this.#reportError = reporter(options, 'a replica of merged values has a problem');
@@ -147,9 +143,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#forgottenRuns = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
     const { actor } = replica;
     this.#state = { ...initialMergeState(actor, seedRandom(Math.floor(random() * 0x1_0000_0000))), isFresh };
-    this.#takeover = new CounterTakeover(replica, options.shape, (peer) =>
-      this.#driver.command({ type: 'compare', peer }),
-    );
+    const compareWith = (peer: NodeId): void => this.#driver.command({ type: 'compare', peer });
+    this.#takeover = new CounterTakeover(replica, options.shape, compareWith);
     this.#counterTombstones = new CounterTombstones(store, options.shape, actor);
     this.#joinLeave = new JoinLeaveTracker(store, actor, options.clock);
     this.#positions = new Positions(store, options.group, this.#forgottenRuns, () =>
@@ -195,14 +190,18 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       },
       failed: (error) => emitFailure(error, () => this.emit('failed', error), options.onError, options),
     });
-    this.#members = new MemberList({ id: transport.id, transport, onChange: (peers) => this.#setPeers(peers) });
-    if (isMemberSource(options.peers)) this.#members.follow(options.peers, options);
-    else this.#members.set(options.peers);
+    const onChange = (peers: readonly NodeId[]): void => this.#setPeers(peers);
+    this.#members = new MemberList({ name: 'the replica', clock, transport, reporting: options, onChange });
+    // A listed peer that has never answered may be the stale entry of a process that crashed.
+    const allowsEmpty = (): boolean => this.#members.peers.length > 0 && !this.#joinLeave.hasHeardPeer;
+    if (isMemberSource(peers)) this.#members.follow(peers, { allowsEmpty });
+    else this.#members.set(peers);
   }
 
   /**
    * Resolves once this replica has all values of one running peer. Await it before serving requests.
-   * If `members` is a source, it first waits for a list. The peers need not list this replica yet.
+   * If `members` is a source, it first waits for a list, and up to five seconds for a provisional list to become known.
+   * The peers need not list this replica yet.
    *
    * If the whole group is starting, it resolves once it has the values of all peers. If some stay silent for five
    * seconds, its journal's values or those of one starting peer are enough.
@@ -229,9 +228,9 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
    *
    * @throws InvalidOptionError
    */
-  setMembers(members: MergePeers): void {
+  setMembers(members: FixedMembers): void {
     this.#driver.requireOpen();
-    this.#members.set(checkPeers(members, this.#options.transport.id));
+    this.#members.set(checkFixedMembers(members));
   }
 
   #setPeers(peers: readonly NodeId[]): void {
@@ -316,8 +315,9 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       this.#driver.command({ type: 'leave' }); // Acknowledge the changes that peers sent during the wait.
       await flush();
     }
+    const isCutOff = isMemberSource(this.#options.peers) && this.#joinLeave.hasLostPeers;
     const isUnshared =
-      hasPeers &&
+      (hasPeers || isCutOff) &&
       !this.#joinLeave.isShared &&
       (hasWaited || this.#members.peers.every((id) => this.#laggingPeers.has(id)));
     if (isUnshared && this.#options.journal === null) this.#report(unsharedError(this.#options.transport.id));
@@ -371,7 +371,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   #onReceived(from: NodeId, message: MergeMessage): void {
     if (message.type === 'fetch' || message.type === 'ask') this.#laggingPeers.delete(from);
     if (this.#members.peers.includes(from)) this.#joinLeave.onMessage(from, message.phase);
-    else if (message.type === 'compare') this.#trackUnlisted(from, message.run);
+    else if (message.phase === 'closing') this.#joinLeave.onUnlistedClosing(from);
+    if (message.type === 'compare' && !this.#members.peers.includes(from)) this.#trackUnlisted(from, message.run);
   }
 
   #trackUnlisted(id: NodeId, run: NodeId | undefined): void {

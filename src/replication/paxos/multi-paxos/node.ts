@@ -1,3 +1,4 @@
+import type { EndpointSource } from '../../../traffic/balancer/members/member-source.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { trySend, type DropReason } from '../../../base/core/transport.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
@@ -11,6 +12,7 @@ import { divergedError } from '../../log/log-errors.js';
 import { LogHost } from '../../log/log-host.js';
 import type { Membership } from '../../log/membership.js';
 import { IdentityAnnouncer } from '../../log/identity-announcer.js';
+import type { LogEndpointsOptions } from '../../log/member-sources.js';
 import type { ReadyOptions } from '../../log/ready.js';
 import type {
   ChangeMembersOptions,
@@ -163,6 +165,11 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     await this.#host.ready(options);
   }
 
+  /** Returns the voters and learners as a source: see {@link LogNode.endpoints}. */
+  endpoints(options?: LogEndpointsOptions): EndpointSource {
+    return this.#host.endpoints(options);
+  }
+
   /**
    * Replicates a command, and resolves with the result from this node's state machine. You may change the command's
    * bytes after the call. Call it on the leader.
@@ -281,7 +288,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   #useMembership(membership: Membership): void {
     const members = membersOf(membership);
     this.#host.addresses.add(members);
-    this.#host.addresses.keep(idsOf(members));
+    this.#host.membersChanged(idsOf(members));
     this.#host.divergenceDetector.keep(idsOf(members));
     this.#announcer.votersChanged(membership.voters);
     callListeners(() => this.emit('members', membership));

@@ -1,5 +1,6 @@
 import { sizeOf } from '../../../base/codec/plain-size.js';
 import { ClosedError, InvalidOptionError } from '../../../base/core/errors.js';
+import type { FixedMembers } from '../../../base/core/members.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import { reporter, type ReportOptions } from '../../../base/core/report.js';
@@ -44,7 +45,7 @@ export interface RegisterNodeOptions<Changes extends ChangeFunctions = ChangeFun
    * All nodes that hold the registers, by id, with the addresses at which the others reach them (`null` when the
    * transport knows them already). Must be the same on every node, and never change.
    */
-  readonly members: Readonly<Record<NodeId, string | null>>;
+  readonly members: FixedMembers;
   /** The change functions, by name. A node needs only the functions that its own callers use. */
   readonly changes: Changes;
   /**

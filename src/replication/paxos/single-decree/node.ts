@@ -1,5 +1,6 @@
 import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
 import { ClosedError, isQuorateError, OverloadedError, QuorateError, type Outcome } from '../../../base/core/errors.js';
+import type { FixedMembers } from '../../../base/core/members.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkBoolean, checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import { reporter, type ReportOptions } from '../../../base/core/report.js';
@@ -40,7 +41,7 @@ export interface PaxosNodeOptions extends NodeOptions, ReportOptions, Omit<Paxos
    * All nodes by id, with the addresses at which the others reach them (`null` when the transport knows them already).
    * Must be the same on every node and at every start: if the members changed, two values could be chosen.
    */
-  readonly members: Readonly<Record<NodeId, string | null>>;
+  readonly members: FixedMembers;
   /**
    * Whether this is the very first start of all nodes. Normally a node with an empty journal waits until all others
    * have recorded its journal's identity, so all members must be up once. This keeps a node that lost its journal, and

@@ -1,3 +1,4 @@
+import { isList } from '../../../base/core/members.js';
 import { pickOptions } from '../../../base/core/options.js';
 import type { LeaderRoute } from '../../../replication/sessions/leader-route.js';
 import {
@@ -36,7 +37,8 @@ export function openAppClient<State extends AnyState, ExtraCalls extends object 
   options: AppOptionsOf<ClientOptions, State>,
   extraCalls: (admin: OperatorRoute) => ExtraCalls = () => ({}) as ExtraCalls,
 ): AppClient<State, ExtraCalls> {
-  const clientOptions = { ...pickOptions(options, `${CLIENT_KEYS} transport`), members: [...options.members] };
+  const members = isList(options.members) ? [...options.members] : options.members; // an iterator is read only once
+  const clientOptions = { ...pickOptions(options, `${CLIENT_KEYS} transport`), members };
   let route: LeaderRoute;
   const cluster = openClientWith({ ...clientOptions, group: GROUP, state: appState<State>(options) }, (admin) => {
     route = admin.route;

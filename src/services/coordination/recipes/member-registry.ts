@@ -1,8 +1,8 @@
+import type { EndpointSource } from '../../../traffic/balancer/members/member-source.js';
 import { sharedWeakMap } from '../../../base/core/copies.js';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { Feed, onAbort } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { MEMBER_CHANGE_EVENTS } from '../../../replication/membership/endpoints.js';
+import { followMembership } from '../../../replication/membership/endpoints.js';
 import type { Membership } from '../../../replication/membership/membership.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
 import { checkName } from '../checks.js';
@@ -83,17 +83,17 @@ export class MemberRegistry implements ServiceRegistry {
    */
   watch(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly RegisteredInstance[]> {
     const [prefix, cache] = [prefixOf(service), new Instances()];
-    return this.#follow(() => this.#instances(prefix, cache), signalOf('watch', options));
+    return followMembership(this.#membership, () => this.#instances(prefix, cache), signalOf('watch', options));
   }
 
   /**
    * Returns the instances of a service as a source of servers for balancers, `balancedFetch` and `rpcClient`. Draining
    * instances have weight 0.
    */
-  endpoints(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly Endpoint[]> {
+  endpoints(service: string, options: CallOptions = {}): EndpointSource {
     const [prefix, cache] = [prefixOf(service), new Instances()];
     const readLatest = (): Endpoint[] => this.#instances(prefix, cache).map(toEndpoint);
-    return skippingInvalid(this.#follow(readLatest, signalOf('endpoints', options)));
+    return skippingInvalid(followMembership(this.#membership, readLatest, signalOf('endpoints', options)));
   }
 
   #instances(prefix: string, cache = new Instances()): readonly RegisteredInstance[] {
@@ -107,20 +107,6 @@ export class MemberRegistry implements ServiceRegistry {
         .reverse(),
     );
     return cache.replace(entries).list();
-  }
-
-  #follow<List>(readLatest: () => List, signal: AbortSignal | undefined): Feed<List> {
-    const membership = this.#membership;
-    const stop = (): void => {
-      unwatch();
-      for (const name of MEMBER_CHANGE_EVENTS) membership.off(name, onChange);
-    };
-    const feed = new Feed({ newest: readLatest, signal, stop });
-    const onChange = (): void => feed.changed();
-    const unwatch = onAbort(membership.ended, () => feed.end());
-    for (const name of MEMBER_CHANGE_EVENTS) membership.on(name, onChange);
-    if (membership.ended.aborted) feed.end();
-    return feed;
   }
 }
 

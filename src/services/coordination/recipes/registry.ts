@@ -3,7 +3,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { Endpoint } from '../../../traffic/health/endpoint.js';
+import type { EndpointSource } from '../../../traffic/balancer/members/member-source.js';
 import { logOptionsOf, createStoreReporter, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';
@@ -93,7 +93,7 @@ export class Registry implements ServiceRegistry {
    *
    * @throws InvalidOptionError
    */
-  endpoints(service: string, options: RegistryEndpointsOptions = {}): AsyncIterableIterator<readonly Endpoint[]> {
+  endpoints(service: string, options: RegistryEndpointsOptions = {}): EndpointSource {
     const { graceMs = 15_000 } = checkOptionKeys(
       'endpoints',
       checkOptions('options', options),

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../base/core/node-id.js';
+import type { FixedMembers } from '../../../base/core/members.js';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import type { ReportOptions } from '../../../base/core/report.js';
 import { checkMethods } from '../../../io/driver/check-methods.js';
@@ -26,7 +26,7 @@ export interface CommitNodeOptions extends NodeOptions, ReportOptions {
    *
    * @defaultValue none: the transport must already know all addresses
    */
-  readonly members?: Readonly<Record<NodeId, string | null>>;
+  readonly members?: FixedMembers;
   /**
    * How long a call may take before it times out with outcome `unknown`, in milliseconds. The transaction continues.
    *

@@ -1,4 +1,5 @@
-import { describeValue, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { describeValue, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { namesOf } from '../../../base/core/members.js';
 import { checkNumber, checkOptionKeysLite, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import {
@@ -9,16 +10,18 @@ import {
   type Report,
   type ReportOptions,
 } from '../../../base/core/report.js';
-import { checkSignal, unlessAborted } from '../../../base/waiting/index.js';
+import { checkSignal, unlessAborted, type Feed } from '../../../base/waiting/index.js';
 import type { Endpoint } from '../../health/endpoint.js';
 import type { Balancer } from '../balancer.js';
 import { checkBalancer } from '../checks.js';
+import { isMemberSource, type Members } from '../members/member-source.js';
 import { replaceValidNodes } from '../replace-nodes.js';
 
 /** Options of {@link followEndpoints}. */
 export interface FollowEndpointsOptions extends LogOptions {
   /**
-   * When this signal aborts, `followEndpoints` rejects and ends the source. The balancer keeps its servers.
+   * When this signal aborts, `followEndpoints` rejects, and ends the source unless it has other consumers. The balancer
+   * keeps its servers.
    *
    * @defaultValue none
    */
@@ -53,7 +56,7 @@ export interface FollowEndpointsOptions extends LogOptions {
  * A weight that you set yourself, such as 0 to drain a server, stays until the source changes that server's weight.
  * That needs the balancer's `stateOf`: a bare hash, such as a `HashRing`, gets the source's weights with each list.
  * The source is `dnsEndpoints` from `quorate/health/node`, or any async iterable that yields the whole list each time,
- * as names or {@link Endpoint}s.
+ * as names or {@link Endpoint}s. A fixed list, or the names in a record of addresses, count as a source of one list.
  *
  * The last good list stays if the source fails, or yields an empty or invalid list. If the source has
  * `skipInvalid: true`, as registries and `memberEndpoints` do, only the invalid entries are skipped.
@@ -68,29 +71,63 @@ export interface FollowEndpointsOptions extends LogOptions {
  */
 export async function followEndpoints(
   balancer: Pick<Balancer, 'nodes' | 'add'> & { remove(node: string): unknown },
-  source: AsyncIterable<readonly Endpoint[] | readonly string[]>,
+  source: Members,
   options: FollowEndpointsOptions = {},
 ): Promise<void> {
   checkOptions('options', options);
   const warn = createWarnOnce(options);
   checkOptionKeysLite('followEndpoints', options, 'signal onEndpoints onError log allowEmpty maxNodes', warn);
   checkBalancer('balancer', balancer);
-  if (!(Symbol.asyncIterator in Object(source)))
-    throw new InvalidOptionError('source', source, 'an async iterable of lists; for one list, use replaceNodes');
   const { signal, onEndpoints, allowEmpty = false } = options;
   const onError = resolveOnError(options) ?? sourceReporter(options, source);
-  const maxNodes = checkNumber('maxNodes', options.maxNodes ?? 65_536, { min: 1 });
+  const maxNodes = checkNumber('maxNodes', options.maxNodes ?? MAX_NODES, { min: 1 });
+  const rules = { signal, maxNodes, onEndpoints, onError, allowsEmpty: () => allowEmpty };
+  await followSource(balancer, isMemberSource(source) ? source : once(namesOf('source', source)), rules);
+}
+
+async function* once(names: readonly string[]): AsyncGenerator<readonly string[], void> {
+  yield names;
+}
+
+const MAX_NODES = 65_536;
+
+/** A balancer, a hash ring, or anything else that holds a set of servers. */
+export type HasNodes = Pick<Balancer, 'nodes' | 'add' | 'stateOf'> & { remove(node: string): unknown };
+
+/** How {@link followSource} treats each list. */
+export interface FollowRules<List> {
+  readonly signal?: AbortSignal | undefined;
+  readonly maxNodes?: number;
+  /** Converts a list to endpoints. If `skipped` is given, the errors of invalid entries go there. */
+  readonly read?: (list: List, skipped: unknown[] | undefined) => unknown;
+  readonly allowsEmpty: () => boolean;
+  /** Called before a list is applied. If it throws, the list is not used. */
+  readonly onEndpoints?: ((endpoints: readonly Endpoint[]) => void) | undefined;
+  readonly onApplied?: () => void;
+  readonly onError: Report;
+}
+
+/** Applies each list of a source to a balancer, until the source ends. Every part that takes a source runs this loop. */
+export async function followSource<List>(
+  balancer: HasNodes,
+  source: AsyncIterable<List>,
+  { signal, maxNodes = MAX_NODES, read, allowsEmpty, onEndpoints, onApplied, onError }: FollowRules<List>,
+): Promise<void> {
+  const shared = source as Partial<Feed<List>>;
+  if (shared.isAbandoned === true) return onError(abandonedError());
+  checkSignal(signal);
   let lastWeights = new Map<string, SourceWeight>();
-  for await (const list of untilAborted(source, signal)) {
+  for await (const list of untilAborted(shared.openReader?.() ?? source, signal)) {
     const errors: unknown[] = [];
     const skipped = skipsInvalid(source) ? errors : undefined;
     try {
-      const endpoints = checkEndpoints(list, maxNodes, skipped);
+      const endpoints = checkEndpoints(read ? read(list, skipped) : list, maxNodes, skipped);
       if (endpoints.length === 0 && errors.length > 0) throw errors.pop();
-      if (endpoints.length === 0 && !allowEmpty) throw emptyListError();
+      if (endpoints.length === 0 && !allowsEmpty()) throw emptyListError();
       onEndpoints?.(endpoints);
       const weights = new Map(endpoints.map(({ node, weight = 1 }) => [node, weight]));
       lastWeights = applyWeights(balancer, weights, lastWeights, skipped);
+      onApplied?.();
     } catch (error) {
       errors.push(error);
     }
@@ -112,7 +149,7 @@ interface SourceWeight {
  * server, is kept until the source changes that server's weight.
  */
 function applyWeights(
-  balancer: Pick<Balancer, 'nodes' | 'add' | 'stateOf'> & { remove(node: string): unknown },
+  balancer: HasNodes,
   weights: ReadonlyMap<string, number>,
   lastWeights: ReadonlyMap<string, SourceWeight>,
   skipped: unknown[] | undefined,
@@ -146,11 +183,7 @@ export function sourceReporter(options: ReportOptions, source: object): Report {
 }
 
 /** Yields the values of `source`. Throws `signal.reason` as soon as the signal aborts, even if the source is stuck. */
-export async function* untilAborted<T>(
-  source: AsyncIterable<T>,
-  signal: AbortSignal | undefined,
-): AsyncGenerator<T, void> {
-  checkSignal(signal);
+async function* untilAborted<T>(source: AsyncIterable<T>, signal: AbortSignal | undefined): AsyncGenerator<T, void> {
   const iterator = source[Symbol.asyncIterator]();
   try {
     for (;;) {
@@ -199,6 +232,10 @@ function emptyListError(): EndpointsRefusedError {
   const error = new EndpointsRefusedError('it is empty; set allowEmpty to accept empty lists');
   error.isEmpty = true;
   return error;
+}
+
+function abandonedError(): EndpointsRefusedError {
+  return new EndpointsRefusedError('its source ended when its last consumer stopped; create a new source');
 }
 
 /** The hint for a user who passes registry instances instead of endpoints. */

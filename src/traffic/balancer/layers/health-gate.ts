@@ -37,7 +37,15 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   override readonly judgesHealth = true;
   /** The `OutlierEjection` inside or outside this layer. An outer one sets this itself. @internal */
   outlierEjection: OutlierEjection<Context> | undefined;
-  readonly #unhealthy = new Set<string>();
+  /**
+   * The other names of a server. A client that renames its servers sets this, as `balancedFetch` turns `host:port` into
+   * a URL.
+   *
+   * @internal
+   */
+  aliasesOf: ((node: string) => readonly string[]) | undefined = undefined;
+  /** For each unhealthy server, the names under which it was reported. */
+  readonly #unhealthy = new Map<string, Set<string>>();
   readonly #source: HealthSource | undefined;
   readonly #endsEjections: boolean;
   readonly #unsubscribe: readonly ((() => void) | undefined)[];
@@ -54,7 +62,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
     );
     this.#unsubscribe = [
       source?.subscribe((node, healthy) => this.setHealthy(node, healthy)),
-      source?.onRecovery?.((node) => this.#endEjection(node)),
+      source?.onRecovery?.((name) => this.#serversNamed(name).forEach((node) => this.#endEjection(node))),
       endsEjections ? source?.onPassedCheck?.((node) => this.outlierEjection?.recordPassedCheck(node)) : undefined,
     ];
   }
@@ -62,10 +70,19 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   /** Marks a server as healthy or unhealthy. Ignored for unknown servers. */
   setHealthy(node: string, healthy: boolean): void {
     const isHealthy = readFlag(healthy);
-    const recovers = isHealthy && this.#unhealthy.delete(node);
-    if (!isHealthy && this.has(node)) this.#unhealthy.add(node);
-    this.tell(node);
-    if (recovers) this.#endEjection(node);
+    for (const server of this.#serversNamed(node)) {
+      const names = this.#unhealthy.get(server) ?? new Set();
+      const recovers = isHealthy && names.delete(node) && names.size === 0 && this.#unhealthy.delete(server);
+      if (!isHealthy) this.#unhealthy.set(server, names.add(node));
+      this.tell(server);
+      if (recovers) this.#endEjection(server);
+    }
+  }
+
+  #serversNamed(name: string): readonly string[] {
+    if (this.has(name)) return [name];
+    const { aliasesOf } = this;
+    return aliasesOf === undefined ? [] : this.nodes.filter((node) => aliasesOf(node).includes(name));
   }
 
   /** Whether a server is healthy. Unknown servers count as healthy. */
@@ -88,7 +105,10 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   }
 
   protected override added(node: string): void {
-    if (ignoreRejection(this.#source?.isHealthy(node)) === false) this.#unhealthy.add(node);
+    const source = this.#source;
+    const names = ignoreRejection(source?.isHealthy(node)) === false ? [node] : [];
+    const aliases = this.aliasesOf?.(node).filter((name) => name !== node && source?.isMemberDown?.(name)) ?? [];
+    if (names.push(...aliases) > 0) this.#unhealthy.set(node, new Set(names));
   }
 
   protected override removed(node: string): void {

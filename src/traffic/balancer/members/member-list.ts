@@ -1,92 +1,120 @@
-/** The member list of a group without consensus: CRDT replicas, a fleet cache or a causal broadcast. */
+/** The member list of a group without consensus: CRDT replicas, a fleet cache, a causal broadcast or heartbeats. */
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { listMembers, type FixedMembers, type ListedMember } from '../../../base/core/members.js';
 import { checkNodeId, isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import type { ReportOptions } from '../../../base/core/report.js';
 import type { Transport } from '../../../base/core/transport.js';
 import type { HashRing } from '../../../base/hashing/ring.js';
 import { MemberAddresses } from '../../../io/driver/member-addresses.js';
-import type { Member } from '../../../io/driver/members.js';
 import type { Endpoint } from '../../health/endpoint.js';
-import { followEndpoints, noServersReason, sourceReporter } from '../endpoints/follow-endpoints.js';
-
-/** Service discovery: yields the whole list on each change. */
-export type MemberSource = AsyncIterable<readonly NodeId[] | readonly Endpoint[]>;
+import { noServersReason } from '../endpoints/follow-endpoints.js';
+import type { MemberSource } from './member-source.js';
+import { SourceFollower } from './source-follower.js';
 
 interface MemberListOptions {
-  readonly id: NodeId;
-  /** The transport whose peer addresses are kept in sync with the list; `null` if the user manages the addresses. */
-  readonly transport: Transport | null;
-  /** Called with the other members of each list. */
-  readonly onChange: (peers: readonly NodeId[]) => void;
+  /** Names the part in errors. */
+  readonly name: string;
+  readonly clock: Clock;
+  /** Its addresses are kept in sync with the list, unless it has no `setAddress`. */
+  readonly transport: Partial<Pick<Transport, 'id'>>;
+  readonly reporting: ReportOptions;
+  /** Called with the other members of each list, and with the whole list. */
+  readonly onChange: (peers: readonly NodeId[], endpoints: readonly Endpoint[]) => void;
 }
 
-/** Matches a member id that is also an address: `host:port`, or a URL. */
-const ADDRESS = /:\d+$|:\/\//;
+interface FollowOptions {
+  /** A hash ring to keep in sync. If it is given, an empty first list is reported as an error too. */
+  readonly ring?: HashRing;
+  /** Whether an empty list replaces the last one. @defaultValue no, since discovery has more likely failed */
+  readonly allowsEmpty?: () => boolean;
+}
 
-/** A stub that `followEndpoints` updates if the group has no hash ring. It only validates the member ids. */
+/**
+ * How long a provisional list is held back. After that the group works with the members that it has, so that the first
+ * process of a group does not wait for the others forever.
+ */
+const PROVISIONAL_MS = 5000;
+
+/** A stub that follows the source if the group has no hash ring. It only validates the member ids. */
 const ID_CHECKER = { nodes: [], add: (id: string): void => void checkNodeId('members', id), remove(): void {} };
 
-export function isMemberSource(members: unknown): members is MemberSource {
-  return typeof (Object(members) as Partial<MemberSource>)[Symbol.asyncIterator] === 'function';
+/** Validates a list or a record of members. @throws InvalidOptionError */
+export function checkFixedMembers(members: FixedMembers): ListedMember[] {
+  const listed = listMembers('members', members);
+  for (const { id } of listed) checkNodeId('members', id);
+  return listed;
 }
 
 /** Tracks the members from lists or from a source, and keeps the transport's addresses up to date. */
 export class MemberList {
   /** The other members. */
   peers: readonly NodeId[] = [];
-  /** Whether a list has arrived. Until then, an empty `peers` does not mean that this member is alone. */
+  /** Whether a list is in use. Until then, an empty `peers` does not mean that this member is alone. */
   isKnown = false;
+  readonly source: SourceFollower;
   readonly #options: MemberListOptions;
   readonly #addresses: MemberAddresses | null;
-  readonly #shutdown = new AbortController();
+  /** The provisional list that is held back. */
+  #held: readonly Endpoint[] = [];
+  #cancelHold: Cancel | undefined;
 
   constructor(options: MemberListOptions) {
-    this.#options = options;
-    this.#addresses = options.transport && new MemberAddresses(options.transport);
+    const { name, clock, transport, reporting } = (this.#options = options);
+    this.#addresses = 'setAddress' in transport ? new MemberAddresses(transport as Transport) : null;
+    this.source = new SourceFollower(name, clock, reporting);
   }
 
-  /** Replaces the list. */
-  set(members: readonly Member[]): void {
-    const ids = members.map(({ id }) => id);
-    this.#addresses?.keep(ids);
-    this.#addresses?.add(members);
-    this.peers = [...new Set(ids)].filter((id) => id !== this.#options.id);
-    this.isKnown = true;
-    this.#options.onChange(this.peers);
-  }
-
-  /** Like `set`, but if a member has no known address and its id looks like an address, connects to that id. */
-  setAndDial(members: readonly Member[]): void {
-    const idsWithAddress = new Set(
-      this.#options.transport?.status().peers.flatMap(({ id, address }) => (address ? [id] : [])),
+  /** Replaces the list, until a source yields its next list. */
+  set(members: readonly ListedMember[]): void {
+    this.#apply(
+      members,
+      members.map(({ id }) => ({ node: id })),
     );
-    const addressOf = (id: NodeId): string | null => (ADDRESS.test(id) && !idsWithAddress.has(id) ? id : null);
-    this.set(members.map(({ id, address }) => ({ id, address: address ?? addressOf(id) })));
+    this.source.markKnown();
   }
 
-  /**
-   * Follows a source until `close`. An empty first list means that no member has registered yet. A later empty list
-   * more likely means that discovery failed, so the last list stays.
-   *
-   * @param ring - a hash ring to keep in sync. If it is given, an empty first list is reported as an error too
-   */
-  follow(source: MemberSource, options: ReportOptions, ring?: HashRing): void {
-    const { signal } = this.#shutdown;
-    const report = sourceReporter(options, source);
-    const onEndpoints = (endpoints: readonly Endpoint[]): void =>
-      this.setAndDial(endpoints.flatMap(({ node: id }) => (isNodeId(id) ? [{ id, address: null }] : [])));
-    const onError = (error: unknown): void => {
-      const isEmptyStart = !this.isKnown && noServersReason(error) === undefined;
-      if (isEmptyStart) this.set([]);
-      if (!isEmptyStart || ring !== undefined) report(error);
-    };
-    followEndpoints(ring ?? ID_CHECKER, source, { signal, onError, onEndpoints }).catch((error: unknown) => {
-      if (!signal.aborted) report(error);
+  /** Follows a source until `close`. An empty first list means that no member has registered yet. */
+  follow(source: MemberSource, { ring, allowsEmpty = () => false }: FollowOptions = {}): void {
+    void this.source.follow(ring ?? ID_CHECKER, source, {
+      allowsEmpty,
+      onEndpoints: (endpoints) => this.#onList(endpoints),
+      handles: (error) => {
+        const isEmptyStart = !this.isKnown && noServersReason(error) === undefined;
+        if (isEmptyStart) this.#onList([]);
+        return isEmptyStart && ring === undefined;
+      },
     });
   }
 
-  /** Ends the source. */
+  #onList(endpoints: readonly Endpoint[]): void {
+    if (this.isKnown || this.source.isKnown) return this.#useList(endpoints);
+    this.#held = endpoints;
+    this.#cancelHold ??= this.#options.clock.after(PROVISIONAL_MS, () => this.#useList(this.#held));
+  }
+
+  #useList(endpoints: readonly Endpoint[]): void {
+    const valid = endpoints.filter(({ node }) => isNodeId(node));
+    this.#apply(
+      valid.map(({ node }) => ({ id: node })),
+      valid,
+    );
+  }
+
+  #apply(members: readonly ListedMember[], endpoints: readonly Endpoint[]): void {
+    const { transport, onChange } = this.#options;
+    const ids = members.map(({ id }) => id);
+    this.#cancelHold?.();
+    this.#addresses?.keep(ids);
+    this.#addresses?.addListed(members);
+    this.peers = [...new Set(ids)].filter((id) => id !== transport.id);
+    this.isKnown = true;
+    onChange(this.peers, endpoints);
+  }
+
+  /** Stops following the source. */
   close(): void {
-    this.#shutdown.abort();
+    this.#cancelHold?.();
+    this.source.close();
     this.#addresses?.close();
   }
 }

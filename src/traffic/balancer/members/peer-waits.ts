@@ -17,12 +17,14 @@ const PAUSED_CLOCK_MS = 50;
  */
 export class PeerWaits {
   readonly #clock: Clock;
+  readonly #pollMs: number;
   /** For each wait in progress, a function that ends the wait if its condition holds. */
   readonly #conditionChecks = new Set<() => void>();
   #isEnded = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, pollMs = POLL_INTERVAL_MS) {
     this.#clock = clock;
+    this.#pollMs = pollMs;
   }
 
   /** Asks the peers repeatedly until the condition holds. */
@@ -32,7 +34,7 @@ export class PeerWaits {
       const check = (): void => void ((this.#isEnded || isDone()) && done.resolve());
       this.#conditionChecks.add(check);
       askPeers();
-      const limit = { clock: this.#clock, timeoutMs: POLL_INTERVAL_MS, signal };
+      const limit = { clock: this.#clock, timeoutMs: this.#pollMs, signal };
       await waitAtMost(limit, done.promise).finally(() => this.#conditionChecks.delete(check));
     }
   }

@@ -2,31 +2,25 @@
  * A cache shared by several processes (members). Each key has one owner, which loads the value into its main cache.
  * Other members fetch the value from the owner, and keep a short-lived copy in their hot cache.
  */
+import type { ReadyOptions } from '../../../io/requests/ready-options.js';
 import { packTypes, unpackTypes } from '../../../base/codec/value-types.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
-import { isPlain } from '../../../base/core/is-plain.js';
+import { listMembers, type FixedMembers, type ListedMember } from '../../../base/core/members.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import {
-  checkFunction,
-  checkList,
-  checkNumber,
-  checkOptionKeys,
-  checkOptions,
-  pickOptions,
-} from '../../../base/core/options.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { resolveOnError, reporter, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import type { Transport } from '../../../base/core/transport.js';
 import { HashRing } from '../../../base/hashing/ring.js';
 import { deferred, onAbort } from '../../../base/waiting/index.js';
-import { checkMember, type Member } from '../../../io/driver/members.js';
+import { checkMember } from '../../../io/driver/members.js';
 import { ChannelRequests } from '../../../io/requests/request.js';
 import type { RequestContext } from '../../../io/requests/serve.js';
-import { isMemberSource, MemberList } from '../../balancer/members/member-list.js';
+import { MemberList } from '../../balancer/members/member-list.js';
+import { isMemberSource, type Members } from '../../balancer/members/member-source.js';
 import { PeerWaits } from '../../balancer/members/peer-waits.js';
-import type { Endpoint } from '../../health/endpoint.js';
 import { Cache } from '../cache.js';
 import {
   CACHE_KEYS,
@@ -50,10 +44,7 @@ export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Valu
    * whole list on each change. An id of the form `host:port` or a URL is dialed, unless the transport has an address
    * for it. Endpoint weights apply: a member of weight 2 owns twice as many keys.
    */
-  readonly members:
-    | readonly NodeId[]
-    | Readonly<Record<NodeId, string | null>>
-    | AsyncIterable<readonly NodeId[] | readonly Endpoint[]>;
+  readonly members: Members;
   /**
    * The name of the transport channel that the cache uses. Caches that share a transport need different names.
    *
@@ -190,9 +181,19 @@ export class FleetCache<Value> implements AsyncDisposable {
       this.#invalidator.setMembers(peers);
       this.#waits.wake();
     };
-    this.#members = new MemberList({ id: this.#id, transport, onChange });
-    if (isMemberSource(members)) this.#members.follow(members, options, this.#ring);
-    else this.#members.setAndDial(listed);
+    this.#members = new MemberList({ name: 'the cache', clock, transport, reporting: options, onChange });
+    if (isMemberSource(members)) this.#members.follow(members, { ring: this.#ring });
+    else this.#members.set(listed);
+  }
+
+  /**
+   * Resolves when the list of members is known. Until then, this member loads every key itself. It does not wait for
+   * the other members, which may be down.
+   *
+   * @throws QuorateError with code `not-ready` after `timeoutMs`; ClosedError; the signal's reason
+   */
+  ready(options?: ReadyOptions): Promise<void> {
+    return this.#members.source.ready(options);
   }
 
   /**
@@ -427,14 +428,11 @@ export class FleetCache<Value> implements AsyncDisposable {
   }
 }
 
-/** Validates a static `members` option, and converts it to a list. @throws InvalidOptionError */
-function readMembers(
-  members: readonly NodeId[] | Readonly<Record<NodeId, string | null>>,
-  transport: Transport,
-): Member[] {
-  if (typeof members === 'object' && members !== null && isPlain(members))
-    return Object.entries(members).map(([id, address]) => checkMember('members', { id, address }, transport));
-  return checkList('members', members as readonly NodeId[], 'ids').map((id) => ({ id, address: null }));
+/** Validates fixed members. Compatibility: a `null` address follows the rule for a name in a list. */
+function readMembers(members: FixedMembers, transport: Transport): ListedMember[] {
+  return listMembers('members', members).map(({ id, address }) =>
+    address === undefined || address === null ? { id } : checkMember('members', { id, address }, transport),
+  );
 }
 
 /**

@@ -22,6 +22,7 @@ import { deferred, holdProcessUntil } from '../../../base/waiting/index.js';
 import { Driver } from '../../../io/driver/driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { callListeners, emitFailure } from '../../../io/driver/node-events.js';
+import type { EndpointSource, Members, SourceOptions } from '../../balancer/members/member-source.js';
 import type {
   HeartbeatCommand,
   HeartbeatOutput,
@@ -32,6 +33,7 @@ import type {
   PeerSuspected,
   PeerTrusted,
 } from './commands.js';
+import { checkGroupMembers, HeartbeatGroup } from './group.js';
 import { HeartbeatLink } from './link.js';
 import { LinkedMachine } from './linked-machine.js';
 import type { HeartbeatMachine } from './machine.js';
@@ -49,6 +51,13 @@ export interface HeartbeatsOptions extends HeartbeatOptions, ReportOptions {
    * test the same connection. Closing the heartbeats leaves it open.
    */
   readonly transport: Pick<Transport, 'channel'> & Partial<Pick<Transport, 'id' | 'status'>>;
+  /**
+   * The processes to send heartbeats to and to watch, with or without this one: a list, a record of addresses, or a
+   * source, such as the `endpoints()` of a Raft node. A process that leaves the list is forgotten.
+   *
+   * @defaultValue none: call `beatTo` and `watch`
+   */
+  readonly members?: Members;
   /**
    * The name of the transport channel for heartbeats. All peers must use the same name.
    *
@@ -70,7 +79,7 @@ export interface HeartbeatsLogger {
 }
 
 const OPTION_KEYS = `gpid intervalMs progressTimeoutMs detector firstHeartbeatMs watchAll maxPeers suspectOnDisconnect
-  pauseToleranceMs transport channelName clock logger log onError`;
+  pauseToleranceMs transport members channelName clock logger log onError`;
 
 /** The events of {@link Heartbeats}, with the arguments of their listeners. */
 export interface HeartbeatsEvents {
@@ -130,6 +139,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   readonly #machine: HeartbeatMachine;
   readonly #driver: Driver<LinkMessage, HeartbeatCommand, HeartbeatOutput, never, HeartbeatState>;
   readonly #stopListening: () => void;
+  readonly #group: HeartbeatGroup;
   #malformed = 0;
   #dropped = 0;
   readonly #stopAnnounced = deferred();
@@ -153,6 +163,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#logger = logger;
     this.#log = resolveLogOption(options);
     this.#report = reporter(options, 'heartbeats have too many peers');
+    const members = checkGroupMembers(options.members);
     const fields = parseGpidFields(formatGpid(options.gpid));
     const gpid = { ...fields, startTimeUs: startTimeInThread(fields) };
     const incarnation = new LocalIncarnation(gpid, JSON.stringify([transport.id, channelName]), this.#clock);
@@ -183,6 +194,8 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
       timedOut: (from) => this.#driver.input({ type: 'message', from, message: { type: 'silence' } }),
     });
     this.#driver.start();
+    this.#group = new HeartbeatGroup(this, this.#clock, options);
+    if (members !== undefined) this.#group.follow(members);
   }
 
   /**
@@ -210,11 +223,13 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   watch(peer: NodeId): void {
     checkNodeId('peer', peer);
     if (peer !== this.#localId) this.#command({ type: 'watch', peer });
+    this.#group.setWatched(peer, true);
   }
 
   /** Stops watching a peer, and forgets its state. */
   unwatch(peer: NodeId): void {
     this.#driver.input({ type: 'command', command: { type: 'unwatch', peer } });
+    this.#group.setWatched(peer, false);
   }
 
   /**
@@ -246,6 +261,19 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   /** Returns the state of a peer; `undefined` if it is not watched. */
   peer(id: NodeId): HeartbeatPeer | undefined {
     return this.#machine.peer(id, this.#clock.now());
+  }
+
+  /**
+   * Returns the live members as a source, for `followEndpoints`, `rpcClient` and every other part that takes members. It
+   * lists each watched peer that is neither suspected nor stopped, so a peer is listed before its first heartbeat. It
+   * lists this process if that is in `members` or was passed to `watch`. Weights and zones from `members` are kept.
+   *
+   * The source ends when the heartbeats close. O(peers) for each list.
+   *
+   * @throws InvalidOptionError; the signal's reason if it has aborted
+   */
+  endpoints(options?: SourceOptions): EndpointSource {
+    return this.#group.endpoints(options);
   }
 
   /** Returns the counters. */
@@ -290,6 +318,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#driver.close();
     this.#stopAnnounced.resolve();
     this.#link.close();
+    this.#group.close();
   }
 
   #fail(cause: unknown, onError: ReportOptions['onError']): void {
@@ -309,6 +338,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   }
 
   #deliver(output: HeartbeatOutput): void {
+    this.#group.changed();
     switch (output.type) {
       case 'trusted':
         this.#logEvent('info', 'peer trusted', output, `${output.peer} is trusted, run ${output.run}`);

@@ -9,6 +9,7 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type LogOptions, type Report } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import { backOffMs, Feed } from '../../../base/waiting/index.js';
+import type { EndpointSource } from '../../balancer/members/member-source.js';
 import { checkRandom } from '../check-results.js';
 import type { Endpoint } from '../endpoint.js';
 import {
@@ -105,8 +106,8 @@ export class DnsError extends QuorateError {
   }
 }
 
-/** The server lists that {@link dnsEndpoints} gets from DNS. Only one consumer may iterate over it. */
-export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDisposable {
+/** The server lists that {@link dnsEndpoints} gets from DNS. Any number of consumers can share it. */
+export class DnsEndpoints implements EndpointSource {
   readonly #name: string;
   readonly #questions: readonly DnsQuestion[];
   readonly #queryOptions: DnsRoundOptions;
@@ -144,7 +145,11 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     this.#report = dnsReporter(options);
     const isAborted = signal?.aborted === true; // if so, `next` rejects instead of the constructor throwing
     this.#feed = new Feed({
-      newest: () => this.#latestEndpoints,
+      newest: () => {
+        if (this.#state === 'new') this.#query();
+        return this.#latestEndpoints;
+      },
+      isKnown: () => this.#latestEndpoints !== undefined,
       stop: () => {
         this.#state = 'closed';
         this.#cancel();
@@ -160,19 +165,34 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
    * @throws the reason of the `signal` option, if it aborts
    */
   next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
-    if (this.#state === 'new') this.#query();
     // Concurrent calls share one promise, so that an abandoned call does not swallow a list.
     return (this.#next ??= this.#feed.next().finally(() => (this.#next = undefined)));
   }
 
-  /** Ends all queries and timers. A `break` in a `for await` loop calls it. */
+  /** Ends all queries and timers, unless other consumers remain. A `break` in a `for await` loop calls it. */
   return(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
     return this.#feed.return();
   }
 
-  /** Returns this object, for `for await`. */
-  [Symbol.asyncIterator](): this {
-    return this;
+  /** Returns an iterator for one `for await` loop. Each loop gets every list. */
+  [Symbol.asyncIterator](): AsyncIterableIterator<readonly Endpoint[]> {
+    const reader = this.#feed[Symbol.asyncIterator]();
+    return reader === this.#feed ? this : reader;
+  }
+
+  /** Whether a list has arrived. */
+  get isKnown(): boolean {
+    return this.#feed.isKnown;
+  }
+
+  /** @internal */
+  get isAbandoned(): boolean {
+    return this.#feed.isAbandoned;
+  }
+
+  /** @internal */
+  openReader(): AsyncIterableIterator<readonly Endpoint[]> {
+    return this.#feed.openReader();
   }
 
   /**

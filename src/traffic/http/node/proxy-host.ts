@@ -25,7 +25,7 @@ import { CookieSessions } from '../../balancer/layers/sessions/cookie-sessions.j
 import { hmacSigner } from '../../balancer/node.js';
 import type { HealthCheck } from '../../health/health-checks.js';
 import { httpCheck } from '../../health/node/http-check.js';
-import { checkSticky, SERVERS_KEYS, type HttpServer } from '../server-options.js';
+import { checkSticky, SERVERS_KEYS, type FixedServers } from '../server-options.js';
 import { pathChecks, ServerPool } from '../server-pool.js';
 import { addressOf, Agents, type AgentSettings } from './agents.js';
 import { checkPage, errorPage, type ErrorPage, type ProxyFailure } from './error-page.js';
@@ -125,7 +125,7 @@ export class ProxyHost {
     if (signal?.aborted) void this.close();
   }
 
-  setServers(servers: Iterable<HttpServer>): void {
+  setServers(servers: FixedServers): void {
     this.pool.setServers(servers);
     this.#warnOfUnusedTls();
   }

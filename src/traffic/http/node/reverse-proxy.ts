@@ -1,7 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
 import type { Duplex } from 'node:stream';
-import type { HttpServer } from '../server-options.js';
+import type { ReadyOptions } from '../../../io/requests/ready-options.js';
+import type { FixedServers } from '../server-options.js';
 import type { ServerStatus } from '../server.js';
 import { ProxyHost } from './proxy-host.js';
 import type { ReverseProxyOptions } from './proxy-options.js';
@@ -15,10 +16,17 @@ export interface ReverseProxy extends AsyncDisposable {
   (request: IncomingMessage | Http2ServerRequest, response: ServerResponse | Http2ServerResponse): void;
   /** A listener that forwards WebSockets and other protocol upgrades: `server.on('upgrade', proxy.upgrade)`. */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
+  /**
+   * Resolves when a request would find a server: the list is known, and one server is up. With `checks`, that server has
+   * passed a check. Without them, no server is contacted.
+   *
+   * @throws QuorateError with code `not-ready` after `timeoutMs`, whose message says why; ClosedError; the signal's reason
+   */
+  ready(options?: ReadyOptions): Promise<void>;
   /** Returns the status of each server, in the order of the list. */
   status(): ServerStatus[];
   /** Replaces the list of servers. Open requests finish. @throws InvalidOptionError if an entry is invalid */
-  setServers(servers: Iterable<HttpServer>): void;
+  setServers(servers: FixedServers): void;
   /**
    * Stops sending requests to a server, even for sticky sessions. Resolves when the server has no requests in flight.
    * An open WebSocket counts as a request.
@@ -110,8 +118,9 @@ export function reverseProxy(options: ReverseProxyOptions): ReverseProxy {
   ): void => proxy.handleRequest(request as IncomingMessage, response as ServerResponse);
   return Object.assign(listener, {
     upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => proxy.upgrade(request, socket, head),
+    ready: (limit?: ReadyOptions) => proxy.pool.ready(limit),
     status: () => proxy.pool.status(),
-    setServers: (servers: Iterable<HttpServer>) => proxy.setServers(servers),
+    setServers: (servers: FixedServers) => proxy.setServers(servers),
     drain: (server: string, limit?: { readonly timeoutMs?: number }) => proxy.pool.drain(server, limit),
     resume: (server: string) => proxy.pool.resume(server),
     close: () => proxy.close(),

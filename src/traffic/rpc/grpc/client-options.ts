@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
-import type { Endpoint } from '../../health/endpoint.js';
+import type { MemberSource } from '../../balancer/members/member-source.js';
 import type { RpcClientOptions } from '../client.js';
 import type { CallCodec } from '../codecs.js';
 import { checkSharedOptions, TIMEOUT_RANGE, type SharedSettings } from './server-options.js';
@@ -10,8 +10,8 @@ import { checkGrpcTls, type GrpcTlsOptions } from './tls.js';
 
 /** Options of {@link grpcClient}. Options shared with `rpcClient` have the same meaning. */
 export interface GrpcClientOptions extends Omit<RpcClientOptions, 'transport' | 'servers' | 'codecs' | 'onError'> {
-  /** Addresses as `host:port`, or a source of changing lists, such as `dnsEndpoints` or a registry. */
-  readonly servers: Iterable<string> | AsyncIterable<readonly Endpoint[] | readonly string[]>;
+  /** Addresses as `host:port`: a list, a record of them by name, or a source such as `dnsEndpoints` or a registry. */
+  readonly servers: Iterable<string> | Readonly<Record<string, string>> | MemberSource;
   /**
    * Turns TLS on. `{}` trusts the system's certificate authorities; add `cert` and `key` for mutual TLS.
    *

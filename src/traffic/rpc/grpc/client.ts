@@ -1,6 +1,8 @@
+import type { ReadyOptions } from '../../../io/requests/ready-options.js';
 import { parseAddress } from '../../../base/core/address.js';
 import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { isRecord } from '../../../base/core/members.js';
+import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { reporter, redirectWarnings, type Report, type WarnOnce } from '../../../base/core/report.js';
 import { skipsInvalid } from '../../balancer/endpoints/follow-endpoints.js';
 import { Attempts, type Attempt, type AttemptsOptions } from '../attempts.js';
@@ -53,14 +55,32 @@ export class GrpcClient implements AsyncDisposable {
 
   /** @throws InvalidOptionError */
   constructor(options: GrpcClientOptions) {
-    const { servers } = checkOptions('options', options, 'an object with servers');
+    const given = checkOptions('options', options, 'an object with servers').servers;
+    const servers = isRecord(given) ? Object.values(given) : given;
     checkOptionKeys('grpcClient', options, OPTION_KEYS);
     const { clock, random, balancer } = (this.#options = checkClientOptions(options, this));
     const settings = (this.#settings = checkGrpcOptions(options));
     const report = (this.#report = reporter(options, 'the gRPC client has a problem'));
     this.#connections = new Connections({ settings, clock, report }, random);
     this.#streams = new OpenCalls(clock);
-    this.#servers = new RpcServerList(options, createAddressHooks(servers, this.#connections), balancer, clock);
+    const listOptions = { ...pickOptions(options, 'balancer onError log clock'), servers };
+    this.#servers = new RpcServerList(listOptions, createAddressHooks(servers, this.#connections), balancer, clock);
+  }
+
+  /**
+   * Connects to the servers, and resolves when the list is known and one connection is ready.
+   *
+   * @throws QuorateError with code `not-ready` after `timeoutMs`; ClosedError; the signal's reason
+   */
+  ready(options?: ReadyOptions): Promise<void> {
+    const connect = (address: string): void => {
+      try {
+        this.#connections.connectionTo(address);
+      } catch {
+        // The server is failing, which `status()` shows. It is dialed again after its backoff.
+      }
+    };
+    return this.#servers.ready(options, (address) => this.#connections.statusOf(address).state === 'ready', connect);
   }
 
   /**

@@ -11,7 +11,7 @@ import { formatProxyHeader } from '../../balancer/keys/proxy-header.js';
 import type { Endpoint } from '../../health/endpoint.js';
 import type { HealthChecksOptions, IsHealthyOptions } from '../../health/health-checks.js';
 import { connectCheck, createTargetResolver } from '../../health/node/checks.js';
-import type { ServersOptions } from '../../http/server-options.js';
+import type { FixedServers, ServersOptions } from '../../http/server-options.js';
 import { DURATION_RANGE, ServerPool } from '../../http/server-pool.js';
 import { DefaultTcpBalancer } from './default-balancer.js';
 import { plainIp } from './sockets.js';
@@ -30,13 +30,13 @@ export type TcpServer =
 /** Options of {@link tcpProxy}. */
 export interface TcpProxyOptions extends Pick<
   ServersOptions,
-  'ejection' | 'autoDrainMs' | 'log' | 'signal' | 'random' | 'clock'
+  'allowEmpty' | 'ejection' | 'autoDrainMs' | 'log' | 'signal' | 'random' | 'clock'
 > {
   /**
-   * The servers: a list, or an async iterable that yields the whole list on each change, such as `dnsEndpoints`.
-   * Clients wait for the first list.
+   * The servers: a list, a record of addresses by name, or a source that yields the whole list on each change, such as
+   * `dnsEndpoints`. Clients wait for the first list.
    */
-  readonly servers: Iterable<TcpServer> | AsyncIterable<Iterable<TcpServer>>;
+  readonly servers: FixedServers<TcpServer> | AsyncIterable<Iterable<TcpServer>>;
   /**
    * Checks regularly that each server accepts connections: `true`, or options of `HealthChecks`. Your `isHealthy` or
    * `check` gets `host:port`, and must send the PROXY header itself if the server needs one.
@@ -97,7 +97,8 @@ export interface TcpProxyOptions extends Pick<
 
 export const PROXY_NAME = 'this TCP proxy';
 const TIMEOUT_RANGE = { min: 1, max: Infinity, integer: false };
-const POOL_KEYS = 'servers ejection autoDrainMs maxAttempts timeoutMs connectTimeoutMs onError log random clock';
+const POOL_KEYS =
+  'servers allowEmpty ejection autoDrainMs maxAttempts timeoutMs connectTimeoutMs onError log random clock';
 const OPTION_KEYS = `${POOL_KEYS} signal checks balancer sticky proxyProtocol maxConnections idleTimeoutMs
   silenceTimeoutMs closeTimeoutMs` as const;
 

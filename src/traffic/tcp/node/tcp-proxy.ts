@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { FixedServers } from '../../http/server-options.js';
 import type { ServerStatus } from '../../http/server.js';
 import type { TcpProxyOptions, TcpServer } from './options.js';
 import { Tunnels } from './tunnels.js';
@@ -20,7 +21,7 @@ export interface TcpProxy extends AsyncDisposable {
    *
    * @throws InvalidOptionError if an entry is invalid
    */
-  setServers(servers: Iterable<TcpServer>): void;
+  setServers(servers: FixedServers<TcpServer>): void;
   /**
    * Stops sending new connections to a server, and resolves when it has none. Set `timeoutMs` if clients never
    * disconnect.
@@ -48,7 +49,7 @@ export function tcpProxy(options: TcpProxyOptions): TcpProxy {
   const tunnels = new Tunnels(options);
   return Object.assign((client: Socket) => tunnels.accept(client), {
     status: () => tunnels.pool.status(),
-    setServers: (servers: Iterable<TcpServer>) => tunnels.pool.setServers(servers),
+    setServers: (servers: FixedServers<TcpServer>) => tunnels.pool.setServers(servers),
     drain: (server: string, limit?: TcpDrainOptions) => tunnels.drain(server, limit),
     resume: (server: string) => tunnels.pool.resume(server),
     close: () => tunnels.close(),

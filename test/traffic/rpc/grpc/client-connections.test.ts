@@ -354,7 +354,7 @@ describe('closing', () => {
 
 it.each([
   { servers: 'stock:1' },
-  { servers: { a: 'stock:1' } },
+  { servers: { a: 'http://stock:1' } },
   { servers: ['http://stock:1'] },
   { authority: 'a b' },
   { compression: 'zstd' },

@@ -1,3 +1,4 @@
+import type { EndpointSource } from '../../../../traffic/balancer/members/member-source.js';
 import { ClosedError } from '../../../../base/core/errors.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { checkSignal, watchTimeout, holdProcessUntil } from '../../../../base/waiting/index.js';
@@ -9,6 +10,7 @@ import { silentSuccessorError } from '../../../log/log-errors.js';
 import { LogHost } from '../../../log/log-host.js';
 import { IdentityAnnouncer } from '../../../log/identity-announcer.js';
 import type { ProtocolMembers } from '../../../log/member-changes.js';
+import type { LogEndpointsOptions } from '../../../log/member-sources.js';
 import type { ProtocolDiagnostics } from '../../../log/problems.js';
 import type { OnAppended } from '../../../log/proposals.js';
 import type { ReadyOptions } from '../../../log/ready.js';
@@ -207,6 +209,11 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
 
   async ready(options?: ReadyOptions): Promise<void> {
     await this.#host.ready(options);
+  }
+
+  /** Returns the voters and learners as a source: see {@link LogNode.endpoints}. */
+  endpoints(options?: LogEndpointsOptions): EndpointSource {
+    return this.#host.endpoints(options);
   }
 
   /**
@@ -476,7 +483,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
 
   /** Forgets the addresses of servers that are in none of these configurations, and so can no longer be members. */
   #pruneAddresses(configurations: readonly Pick<ConfigurationAt, 'configuration'>[]): void {
-    this.#host.addresses.keep(configurations.flatMap(({ configuration }) => memberIdsIn(configuration)));
+    this.#host.membersChanged(configurations.flatMap(({ configuration }) => memberIdsIn(configuration)));
   }
 
   #handleInstalled(index: number, configuration: Configuration): void {

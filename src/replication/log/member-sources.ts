@@ -1,0 +1,40 @@
+import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { LogOptions } from '../../base/core/report.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { Member } from '../../io/driver/members.js';
+import type { EndpointSource, SourceOptions } from '../../traffic/balancer/members/member-source.js';
+import { toEndpoints, type Sources } from '../../traffic/balancer/members/sources.js';
+import type { Endpoint } from '../../traffic/health/endpoint.js';
+
+/** Options of {@link LogNode.endpoints}. */
+export interface LogEndpointsOptions extends SourceOptions {
+  /**
+   * Maps a member to its endpoint; `null` leaves the member out. For a client that does not use the log's transport,
+   * return an address: `({ address }) => address`.
+   *
+   * @defaultValue the member's id
+   */
+  readonly toEndpoint?: (member: Member) => Endpoint | string | null;
+}
+
+interface Log extends LogOptions {
+  readonly transport: { readonly id: NodeId };
+  currentMembers(): readonly Member[];
+}
+
+/** Opens a source of a log's voters and learners. */
+export function openMemberSource(sources: Sources, log: Log, options: LogEndpointsOptions = {}): EndpointSource {
+  checkOptionKeys('endpoints', checkOptions('options', options), 'toEndpoint signal', log);
+  const toEndpoint = checkFunction('toEndpoint', options.toEndpoint ?? (({ id }: Member) => id));
+  const newest = (): Endpoint[] | undefined => {
+    const members = log.currentMembers().map((member) => ({ ...member }));
+    return members.length === 0 ? undefined : toEndpoints(members, toEndpoint);
+  };
+  // A joining node replays the lists from before its own addition. A removed node keeps a list that it knows.
+  let isKnown = false;
+  return sources.open(
+    options,
+    newest,
+    () => (isKnown ||= log.currentMembers().some(({ id }) => id === log.transport.id)),
+  );
+}

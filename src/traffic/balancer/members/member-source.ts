@@ -1,0 +1,52 @@
+import type { FixedMembers } from '../../../base/core/members.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { Endpoint } from '../../health/endpoint.js';
+
+/**
+ * The members of a group, or the servers of a client, in one of three forms:
+ *
+ * - a list of names: `['a', 'b']`. A name that is an address, such as `10.0.0.1:4100` or a URL, is dialed unless the
+ *   transport has an address for it;
+ * - a record of addresses by name: `{ a: '10.0.0.1:4100' }`, with `null` where the transport knows the address;
+ * - a {@link MemberSource}, whose names follow the rule for a list.
+ */
+export type Members = FixedMembers | MemberSource;
+
+/**
+ * A changing list of members: an async iterable that yields the whole list on each change. Service discovery, gossip,
+ * heartbeats and replicated logs each give one. A custom source needs only the iterator.
+ */
+export interface MemberSource extends AsyncIterable<readonly NodeId[] | readonly Endpoint[]> {
+  /**
+   * `false` while the list is provisional, as that of a process that has not joined its group. Yield the list again
+   * when this becomes `true`.
+   *
+   * @defaultValue every list is known
+   */
+  readonly isKnown?: boolean | undefined;
+  /** Whether to skip an invalid entry, instead of rejecting its whole list. @defaultValue false */
+  readonly skipInvalid?: boolean | undefined;
+}
+
+/**
+ * A {@link MemberSource} of this library. Any number of consumers can share it, and each gets the current list and then
+ * every change. It ends when you close it, or when its last consumer stops.
+ */
+export interface EndpointSource extends AsyncIterableIterator<readonly Endpoint[]>, AsyncDisposable {
+  /** Whether the list is known yet. Until then, a short list does not mean that there are no other members. */
+  readonly isKnown: boolean;
+  /** Ends the source for all consumers, which keep their last list. Safe to call twice. */
+  close(): Promise<void>;
+}
+
+/** Options of a method that returns an {@link EndpointSource}. */
+export interface SourceOptions {
+  /** A signal that ends the source; a pending `next` rejects with the signal's reason. @defaultValue none */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export function isMemberSource<List = readonly NodeId[] | readonly Endpoint[]>(
+  members: unknown,
+): members is AsyncIterable<List> {
+  return typeof (Object(members) as Partial<MemberSource>)[Symbol.asyncIterator] === 'function';
+}

@@ -1,0 +1,37 @@
+import { ignoreRejection } from '../../../base/core/callback-results.js';
+import { checkSignal, Feed } from '../../../base/waiting/index.js';
+import type { Endpoint } from '../../health/endpoint.js';
+import type { EndpointSource, SourceOptions } from './member-source.js';
+
+/** The open sources of a part that publishes its members. They end with the part. */
+export class Sources {
+  readonly #feeds = new Set<Feed<readonly Endpoint[]>>();
+  #isClosed = false;
+
+  open({ signal }: SourceOptions, newest: () => Endpoint[] | undefined, isKnown: () => boolean): EndpointSource {
+    const stop = (): void => void this.#feeds.delete(feed);
+    const feed = new Feed<readonly Endpoint[]>({ newest, isKnown, signal: checkSignal(signal), stop });
+    this.#feeds.add(feed);
+    if (this.#isClosed) feed.end();
+    return feed;
+  }
+
+  changed(): void {
+    for (const feed of this.#feeds) feed.changed();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const feed of this.#feeds) feed.end();
+  }
+}
+
+/** Maps members with a user's `toEndpoint`. Like `null`, the results `undefined` and `false` leave a member out. */
+export function toEndpoints<Member>(
+  members: readonly Member[],
+  toEndpoint: (member: Member) => Endpoint | string | null,
+): Endpoint[] {
+  return members
+    .map(toEndpoint)
+    .flatMap((result) => (typeof result === 'string' ? { node: result } : ignoreRejection(result) || []));
+}
