@@ -87,7 +87,7 @@ try {
 
 ## Kinds
 
-Each code has a kind. Only errors that are the server's fault count against its health. An \`OverloadedError\` or \`RefusedError\` comes from a limit in your own process, so it counts as the caller's fault. A \`MalformedError\` means that your process could not parse what it received, so its kind is \`broken\`.
+Each code has a kind. RPC clients and HTTP balancers count only errors that are the server's fault against its health. Breakers, throttles and \`retrying\` also count refusals such as \`not-found\`, but never the kind \`not-yet\`. An \`OverloadedError\` or \`RefusedError\` comes from a limit in your own process, so it counts as the caller's fault. A \`MalformedError\` means that your process could not parse what it received, so its kind is \`broken\`.
 
 `;
 

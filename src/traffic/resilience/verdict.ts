@@ -34,6 +34,10 @@ quorums-too-(complex|many) result-not-kept row-changed settled (job|migration|si
 too-many-(registers|watches) transaction-aborted trimmed unattainable-quality undecided undo-refused
 unknown-(command|function|request|transaction) unsupported-platform version-differs wrong-cluster`);
 
+/** The error codes of the kind `not-yet`. They are copied from the error table too. */
+const NOT_YET_CODES = /* @__PURE__ */ anyOf(`branch-busy change-in-progress checkpoint-under-way not-leader opening
+proposal-lost replaced transfer(-timeout|ring)`);
+
 /** The first `QuorateError` in the chain of causes, which decides what an error means. */
 export function quorateCauseOf(error: unknown): QuorateError | undefined {
   return causesOf(error).find((cause) => isQuorateError(cause));
@@ -82,6 +86,17 @@ export function isOwnFault(error: unknown): boolean {
   return isOwnLimit || isSameEverywhere(error) || isQuorateError(error, 'too-large');
 }
 
+/**
+ * Whether the error has the kind `not-yet`, like `not-leader`: the server is healthy, and something else must finish
+ * first.
+ *
+ * Compatibility: the other errors whose `fault` is `neither`, such as `not-found`, `conflict` and `closed`, count as
+ * failures. A misconfigured, lagging or stopped server answers with them, and programs rely on leaving that server.
+ */
+export function isNotYet(error: unknown): boolean {
+  return NOT_YET_CODES.test(quorateCauseOf(error)?.code ?? '');
+}
+
 /** Whether the signal aborted because of a timeout, as with `AbortSignal.timeout`. */
 export function isOutOfTime(signal: AbortSignal | undefined): boolean {
   const reason = signal?.reason as { readonly name?: unknown } | null | undefined;
@@ -102,12 +117,12 @@ export function isCallersMistake(error: unknown): boolean {
 }
 
 /**
- * The default `judge` of throttles. Ignores an error if the caller is at fault or aborted, unless the abort was a
- * timeout.
+ * The default `judge` of throttles. Ignores the kind `not-yet`, and any error if the caller is at fault or aborted,
+ * unless the abort was a timeout.
  */
 export function verdictOf(error: unknown, signal: AbortSignal | undefined): Verdict {
   if (signal?.aborted === true) return isOutOfTime(signal) ? 'failed' : 'ignored';
-  return isCallersMistake(error) || isOwnFault(error) ? 'ignored' : 'failed';
+  return isCallersMistake(error) || isOwnFault(error) || isNotYet(error) ? 'ignored' : 'failed';
 }
 
 /**

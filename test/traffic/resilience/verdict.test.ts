@@ -10,7 +10,7 @@ import {
   Retry,
 } from 'quorate/resilience';
 import { ERRORS } from '../../../src/base/core/error-table.js';
-import { isCallersMistake, isFinalError, isSameEverywhere } from '../../../src/traffic/resilience/verdict.js';
+import { isCallersMistake, isFinalError, isNotYet, isSameEverywhere } from '../../../src/traffic/resilience/verdict.js';
 
 /** Creates an error as a server would return it. */
 const serverError = (code: string, outcome: 'failed' | 'unknown' = 'failed'): Error =>
@@ -80,6 +80,8 @@ describe('default error classification', () => {
       'counts repeats-if-idempotent fallback',
     ],
     ['a conflict', serverError('conflict'), 'counts repeats fallback'],
+    ['a follower', serverError('not-leader'), 'repeats fallback'],
+    ['a lost proposal', serverError('proposal-lost', 'unknown'), 'repeats-if-idempotent fallback'],
     ['an expired token', serverError('unauthenticated'), 'counts repeats fallback'],
     [
       'invalid input with an unknown outcome',
@@ -118,6 +120,7 @@ it('the error classifiers agree with the ERRORS table for every code and outcome
     const isCustom = own instanceof RequestError && outcome === 'failed' && !Object.hasOwn(ERRORS, own.code);
     const verdicts = [own.code, isSameEverywhere(error), isCallersMistake(error), isFinalError(error)];
     expect(verdicts).toEqual([own.code, isWrong, isWrong || isCustom, duration === 'final']);
+    expect([own.code, isNotYet(error)]).toEqual([own.code, kind === 'not-yet']);
   }
 });
 

@@ -11,7 +11,7 @@ import { afterEffects, hadNoEffect } from '../../../base/core/outcome.js';
 import { checkClock } from '../../../base/core/system.js';
 import { backOffMs, checkSignal, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.js';
 import { RetryBudget } from '../../resilience/retry-budget.js';
-import { isOutOfTime, isOwnFault } from '../../resilience/verdict.js';
+import { isNotYet, isOutOfTime, isOwnFault } from '../../resilience/verdict.js';
 import type { Balancer, Lease, RequestResult } from '../balancer.js';
 import { checkBalancer } from '../checks.js';
 import { withView, type PickView } from '../pick-view.js';
@@ -105,7 +105,8 @@ export const ABORTED: RequestResult = { failed: false, aborted: true };
  */
 export function resultOf(error: unknown, signal: AbortSignal | undefined, hadMostTime: boolean): RequestResult {
   if (signal?.aborted === true) return hadMostTime && isOutOfTime(signal) ? FAILED : ABORTED;
-  return isOwnFault(error) ? ABORTED : FAILED;
+  if (isOwnFault(error)) return ABORTED;
+  return isNotYet(error) ? ANSWERED : FAILED;
 }
 
 /** For each retry limit, whether it has its default value because the user did not set it. */

@@ -68,7 +68,8 @@ export interface CircuitBreakerOptions {
    * a `Response` with status 408, 429 or 5xx, this function gets an error with `status` and `response`.
    *
    * @defaultValue a function that returns `ignored` if the caller aborted, for a refusal by an inner policy, a refused
-   * input, a code that an RPC handler defines, and a returned 429; otherwise `failed`
+   * input, a code that an RPC handler defines, the error kind `not-yet` (such as `not-leader`), and a
+   * returned 429; otherwise `failed`
    */
   readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
   /** Called after each change of the circuit's state. */
