@@ -36,7 +36,7 @@ export function statement(dialect: SqlDialect, text: string): Statement {
   };
 }
 
-const ANY_PARAMETER_OR_QUOTED = new RegExp(`${PARAMETER_OR_QUOTED.source}|\\?`, 'g');
+const ANY_PARAMETER_OR_QUOTED = /* @__PURE__ */ (() => new RegExp(`${PARAMETER_OR_QUOTED.source}|\\?`, 'g'))();
 
 /**
  * Turns a function that runs SQL tagged templates, as most ORM transactions have, into a query for `Outbox.add`,

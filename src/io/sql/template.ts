@@ -64,7 +64,7 @@ export function toBatches<Item>(items: readonly Item[]): (readonly Item[])[] {
 
 const decoder = /* @__PURE__ */ createDecoder({ ignoreBOM: true });
 
-const DIGITS = encoder.encode('0123456789abcdef');
+const DIGITS = /* @__PURE__ */ encoder.encode('0123456789abcdef');
 
 function hexOf(text: string): string {
   const bytes = encoder.encode(text);
