@@ -3,7 +3,10 @@ import { readFileSync } from 'node:fs';
 
 const page = readFileSync(new URL('../docs/guide/stability.md', import.meta.url), 'utf8');
 
-const labels = new Map(Array.from(page.matchAll(/^\| `(.+)` +\| (\w+) +\|$/gm), ([, path, label]) => [path, label]));
+/** The label of each import path. */
+export const labels = new Map(
+  Array.from(page.matchAll(/^\| `(.+)` +\| (\w+) +\|$/gm), ([, path, label]) => [path, label]),
+);
 
 /** The known limits. Their links are relative to the guides, so only the link text is kept. */
 export const knownLimits = Array.from(page.matchAll(/^- (`[^:]+`): (.+)$/gm), ([, paths = '', text = '']) => ({
@@ -13,7 +16,8 @@ export const knownLimits = Array.from(page.matchAll(/^- (`[^:]+`): (.+)$/gm), ([
 
 /** @type {Record<string, string>} */
 const MEANINGS = {
-  stable: '**Stable.** Its last source audit was clean, and it passes the stress scenarios that apply to it.',
+  stable:
+    '**Stable.** Its last source audit found no silent wrong result and only rare outages, and it passes the stress scenarios that apply to it.',
   beta: '**Beta.** The compatibility promise applies, but there is less evidence of correctness than for a stable path.',
 };
 

@@ -38,3 +38,4 @@ export {
   pruneVector,
 } from '../base/clock/vector.js';
 export type { CausalOrder, VersionVector } from '../base/clock/vector.js';
+export { MalformedError } from '../base/core/errors.js';

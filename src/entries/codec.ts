@@ -8,3 +8,4 @@ export type { Codec } from '../base/core/codec.js';
 export { ByteReader, ByteWriter } from '../base/codec/bytes.js';
 export { NotEncodableError } from '../base/codec/encode-error.js';
 export { messagePackCodec, type MessagePackOptions } from '../base/codec/messagepack.js';
+export { MalformedError } from '../base/core/errors.js';

@@ -7,6 +7,7 @@
 export { AppliedLog, type AnyEntry, type AppliedLogOptions, type LogCommand } from '../replication/log/applied-log.js';
 export type { CallOptions } from '../io/requests/call-options.js';
 export { ChannelDriver, type ChannelDriverOptions, type NodeStatus } from '../io/driver/channel-driver.js';
+export { QuorateError } from '../base/core/errors.js';
 export { checkpoint } from '../io/driver/checkpoint.js';
 export { Driver, type DriverOptions } from '../io/driver/driver.js';
 export type { NodeEmitter } from '../io/driver/emitter.js';

@@ -8,3 +8,4 @@ export { compareGpids, formatGpid, isRestartOf, parseGpid, type Gpid, type WithG
 export { canonicalIp } from '../base/id/ip.js';
 export { compareMessageIds, formatMessageId, messageIds, parseMessageId } from '../base/id/message-id.js';
 export type { MessageId, MessageIdLike, MessageIds, MessageIdsOptions } from '../base/id/message-id.js';
+export { MalformedError } from '../base/core/errors.js';

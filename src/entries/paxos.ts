@@ -31,3 +31,4 @@ export type {
   RegisterValue,
 } from '../replication/paxos/register/node.js';
 export type { ChangeFunction, ChangeFunctions } from '../replication/paxos/register/options.js';
+export { isQuorateError, QuorateError } from '../base/core/errors.js';

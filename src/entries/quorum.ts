@@ -32,3 +32,4 @@ export type {
 export { readRepair, type ReadRepaired, type ReadRepairOptions } from '../base/quorum/read-repair.js';
 export { sloppyQuorum, type Held, type SloppyQuorumOptions } from '../base/quorum/sloppy.js';
 export { Hints, type Hint, type HintsOptions, type HintsStatus } from '../base/quorum/hints.js';
+export { OverloadedError } from '../base/core/errors.js';

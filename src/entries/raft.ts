@@ -26,3 +26,4 @@ export type {
   LeaderLogQueues,
   LeaderLogStatus,
 } from '../replication/consensus/leader-log/node/status.js';
+export { isQuorateError, QuorateError } from '../base/core/errors.js';

@@ -31,9 +31,12 @@ export type {
 } from '../../traffic/balancer/layers/sessions/cookie-sessions-options.js';
 export type { Signer } from '../../traffic/balancer/layers/sessions/cookie-token.js';
 export { ConnectionLimits, type ConnectionLimitsOptions } from '../../traffic/balancer/layers/connection-limits.js';
-export { RequestScheduler, type RequestSchedulerOptions } from '../../traffic/resilience/request-scheduler.js';
+export { RequestScheduler } from '../../traffic/resilience/request-scheduler.js';
+export type { RequestSchedulerOptions, RequestSchedulerStatus } from '../../traffic/resilience/request-scheduler.js';
 export { RetryBudget, type RetryBudgetOptions } from '../../traffic/resilience/retry-budget.js';
-export type { WaitOptions } from '../../traffic/resilience/policy.js';
+export type { CallOptions, Policy, PolicyKind, Task, WaitOptions } from '../../traffic/resilience/policy.js';
 export { retrying, type RetryOptions } from '../../traffic/balancer/layers/retry.js';
 export { hedged, type HedgeOptions } from '../../traffic/balancer/layers/hedge.js';
 export type { Attempt, CookieSend, Send } from '../../traffic/balancer/layers/attempts.js';
+export { OverloadedError, TimeoutError } from '../../base/core/errors.js';
+export type { RepeatRules } from '../../traffic/resilience/calls/repeating.js';

@@ -28,3 +28,4 @@ export type {
   Lost,
   Resumed,
 } from '../../replication/broadcast/state.js';
+export type { Transport } from '../../base/core/transport.js';

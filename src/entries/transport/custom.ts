@@ -7,3 +7,5 @@
 export type { CustomTransportOptions, Destination } from '../../io/transport/custom/options.js';
 export type { CustomTransport } from '../../io/transport/custom/transport.js';
 export { createTransport } from '../../io/transport/custom.js';
+export type { Transport } from '../../base/core/transport.js';
+export { QuorateError } from '../../base/core/errors.js';

@@ -11,3 +11,4 @@ export type { GossipTransportOptions } from '../../io/transport/gossip/options.j
 export type { GossipTransport } from '../../io/transport/gossip/transport.js';
 export type { Secret } from '../../io/transport/stream/prover.js';
 export { openGossipTransport } from '../../io/transport/gossip.js';
+export type { Transport } from '../../base/core/transport.js';

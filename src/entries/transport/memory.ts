@@ -4,3 +4,4 @@
  * @module transport/memory
  */
 export { MemoryNetwork, type MemoryNetworkOptions, type MemoryTransportOptions } from '../../io/transport/memory.js';
+export type { Transport } from '../../base/core/transport.js';

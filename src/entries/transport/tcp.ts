@@ -14,3 +14,4 @@ export type { TcpTransportOptions } from '../../io/transport/tcp/options.js';
 export type { SecureTransport } from '../../io/transport/tcp/secure-node.js';
 export type { Pem, TlsOptions } from '../../io/transport/tcp/tls-options.js';
 export { openTcpTransport, type TcpTransport } from '../../io/transport/tcp.js';
+export type { Transport } from '../../base/core/transport.js';

@@ -9,3 +9,4 @@ export type { HostPort } from '../../base/core/address.js';
 export type { UdpTransportOptions } from '../../io/transport/udp/options.js';
 export type { DatagramRefusal, UdpTransport } from '../../io/transport/udp/transport.js';
 export { openUdpTransport } from '../../io/transport/udp.js';
+export type { Transport } from '../../base/core/transport.js';

@@ -11,3 +11,4 @@ export type { Secret } from '../../io/transport/stream/prover.js';
 export { ConnectionRefusedError, type RefusalReason } from '../../io/transport/stream/refusal.js';
 export type { PlatformWebSocket, WebSocketConstructor } from '../../io/transport/websocket/platform-stream.js';
 export { openWebSocketTransport, type WebSocketTransportOptions } from '../../io/transport/websocket.js';
+export type { Transport } from '../../base/core/transport.js';

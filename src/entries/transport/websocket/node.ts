@@ -16,3 +16,4 @@ export type { WebSocketListen, WebSocketNodeTransportOptions } from '../../../io
 export type { WebSocketTransport } from '../../../io/transport/websocket/node/transport.js';
 export type { PlatformWebSocket, WebSocketConstructor } from '../../../io/transport/websocket/platform-stream.js';
 export { openWebSocketTransport } from '../../../io/transport/websocket/node.js';
+export type { Transport } from '../../../base/core/transport.js';
