@@ -38,6 +38,7 @@ export default {
           await time.clock.run(2000);
         },
         waits: {
+          ready: withoutPeer(openPaxos, (node) => (options) => node.ready(options)),
           propose: withoutPeer(openPaxos, (node) => (options) => node.propose(Uint8Array.of(1), options)),
           learn: withoutPeer(openPaxos, (node) => (options) => node.learn(options)),
         },
@@ -50,6 +51,7 @@ export default {
           await keep(await openRegisters({ ...parts, ...options, checkpointEveryBytes: 1 })).change('k', 'set');
         },
         waits: {
+          ready: withoutPeer(openRegisters, (node) => (options) => node.ready(options)),
           change: withoutPeer(openRegisters, (node) => (options) => node.change('k', 'set', undefined, options)),
           read: withoutPeer(openRegisters, (node) => (options) => node.read('k', options)),
           delete: withoutPeer(openRegisters, (node) => (options) => node.delete('k', options)),
