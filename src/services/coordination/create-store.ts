@@ -116,6 +116,10 @@ class EngineStore implements CoordinationStore {
     return this.#engine.hasAnswered ?? true;
   }
 
+  get watchDelayMs(): number | undefined {
+    return this.#engine.watchDelayMs;
+  }
+
   get caps(): StoreCapabilities {
     return this.#engine.caps;
   }

@@ -73,6 +73,8 @@ export interface StoreEngine {
    */
   readonly isInProcess?: boolean;
   readonly caps: StoreCapabilities;
+  /** The polling interval, if only polling shows a change to watches. @internal */
+  readonly watchDelayMs?: number | undefined;
   readonly clock: Clock;
   /** The shortest TTL that the engine grants, in milliseconds. @defaultValue 1000 */
   readonly minTtlMs?: number;

@@ -57,6 +57,9 @@ export function lazyEngine(
     get caps() {
       return (engine ?? outline).caps;
     },
+    get watchDelayMs() {
+      return engine?.watchDelayMs;
+    },
     get cluster() {
       return engine?.cluster;
     },

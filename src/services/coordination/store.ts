@@ -135,6 +135,8 @@ export interface CoordinationStore extends AsyncDisposable {
    * instead of waiting for an outage to end.
    */
   readonly hasAnswered?: boolean;
+  /** The polling interval, if only polling shows a change to watches. @internal */
+  readonly watchDelayMs?: number | undefined;
   /** The guarantees and features of the store's engine. */
   readonly caps: StoreCapabilities;
   /** The clock for sessions and backoff. */

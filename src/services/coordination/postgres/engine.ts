@@ -36,6 +36,10 @@ export class PostgresEngine implements StoreEngine {
     this.#poller = new RevisionPoller({ clock, pollMs, readRevision: () => this.#readRevision() });
   }
 
+  get watchDelayMs(): number | undefined {
+    return this.#settings.pool.lacksHints === true ? this.#settings.pollMs : undefined;
+  }
+
   get cluster(): string | undefined {
     return this.#tables.cluster;
   }

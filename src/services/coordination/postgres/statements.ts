@@ -51,6 +51,8 @@ export interface Pool {
   readonly lazyQuery?: LazyQuery;
   /** Starts listening for change hints, if the pool supports that. */
   listen(): void;
+  /** Whether `listen` has no effect. */
+  readonly lacksHints?: boolean;
   close(): Promise<void>;
 }
 

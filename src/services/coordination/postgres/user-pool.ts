@@ -12,7 +12,7 @@ import type { LazyQuery, Pool, PostgresQuery } from './statements.js';
  * nothing.
  */
 export function wrapUserQuery(query: PostgresQuery): Pool {
-  return { query, urgentQuery: query, listen: () => {}, close: async () => {} };
+  return { query, urgentQuery: query, listen: () => {}, lacksHints: true, close: async () => {} };
 }
 
 /**
@@ -42,6 +42,7 @@ export function listeningPool(
   };
   return {
     ...databasePool(database),
+    lacksHints: listen === undefined,
     listen() {
       if (!isOpen || listening !== undefined) return;
       listening = listen?.(channel, onNotification, stop);

@@ -21,6 +21,11 @@ import type { CoordinationStore } from '../store.js';
 import { backgroundRetryOptions, retryCall, retryWhenLost } from '../waits.js';
 import { checkOwnInstance, copyInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 
+/** How long a watch that compares listings needs to read a change, after it has learned that there is one. */
+const LISTING_MS = 250;
+/** The longest time that `deregister` waits for such watches, so that a long `pollMs` does not hold up a shutdown. */
+const MAX_NOTICE_MS = 5000;
+
 /** Options of {@link Registration.open}. */
 interface RegistrationOptions extends LogOptions {
   /** The key prefix of the service. */
@@ -42,6 +47,8 @@ export class Registration implements AsyncDisposable {
   #instance: RegisteredInstance;
   /** The instance as last written, or `null` if it is not in the store. */
   #writtenInstance: RegisteredInstance | null = null;
+  /** When the store first had the instance as draining; `null` if it does not have it so. */
+  #drainingSince: number | null = null;
   /** A dedicated session, so that closing it leaves no key behind, even from a delayed write. */
   #session: Session | null = null;
   #closing: Promise<void> | null = null;
@@ -176,6 +183,7 @@ export class Registration implements AsyncDisposable {
     const key = this.#keyOf(session);
     await this.#store.put(key, JSON.stringify(instance), { session, signal: this.#shutdown.signal });
     this.#writtenInstance = instance;
+    this.#drainingSince = instance.isDraining ? (this.#drainingSince ?? this.#store.clock.now()) : null;
     this.#notifyChange();
   }
 
@@ -192,7 +200,11 @@ export class Registration implements AsyncDisposable {
     return session;
   }
 
-  /** Removes the instance from the registry. Calling it twice is harmless. */
+  /**
+   * Removes the instance from the registry. Calling it twice is harmless. If the store's `caps.watch` is `poll`, the
+   * instance first stays as draining for a quarter of a second, or that much longer than `pollMs` on a store without
+   * change notifications, so that clients can tell it from a crash.
+   */
   deregister(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
@@ -201,7 +213,8 @@ export class Registration implements AsyncDisposable {
     this.#shutdown.abort(asInterruption(new ClosedError('the registration')));
     const session = this.#session;
     if (session === null) return;
-    if (this.isRegistered && !this.#instance.isDraining) await this.#markDraining(session);
+    if (this.isRegistered && this.#drainingSince === null) await this.#markDraining(session);
+    await this.#waitForWatches(session);
     await session.close();
   }
 
@@ -214,7 +227,15 @@ export class Registration implements AsyncDisposable {
     const value = JSON.stringify({ ...this.#instance, isDraining: true });
     await this.#store
       .put(key, value, { session, signal: session.signal })
-      .catch(reportUnlessOutage(this.#options.onError));
+      .then(() => (this.#drainingSince = this.#store.clock.now()), reportUnlessOutage(this.#options.onError));
+  }
+
+  /** Leaves the draining mark in the store for long enough that watches do not merge it with the deletion. */
+  async #waitForWatches({ signal }: Session): Promise<void> {
+    const { caps, clock, watchDelayMs = 0 } = this.#store;
+    if (caps.watch === 'push' || this.#drainingSince === null) return;
+    const ms = this.#drainingSince + Math.min(watchDelayMs + LISTING_MS, MAX_NOTICE_MS) - clock.now();
+    if (ms > 0) await holdProcessUntil(clock, sleepInBackground(clock, ms, signal));
   }
 
   /** Like {@link Registration.deregister}. */

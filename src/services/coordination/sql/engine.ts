@@ -56,6 +56,7 @@ interface SessionChange {
 export class SqlStoreEngine implements StoreEngine {
   readonly name: string;
   readonly caps = DEFAULT_CAPS;
+  readonly watchDelayMs: number;
   readonly clock: Clock;
   readonly access: TableAccess<StoreTables>;
   readonly #calls: EngineCalls;
@@ -73,6 +74,7 @@ export class SqlStoreEngine implements StoreEngine {
   ) {
     const { dialect } = connections.database;
     this.name = dialect;
+    this.watchDelayMs = pollMs;
     this.clock = clock;
     this.access = new TableAccess(connections, {
       what: 'store',

@@ -4,6 +4,7 @@ import { LeastOutstanding } from '../../../../src/entries/balancer.js';
 import { followEndpoints } from '../../../../src/entries/balancer/layers.js';
 import { memoryStore, Registry } from '../../../../src/entries/coordination.js';
 import type { Endpoint } from '../../../../src/entries/health.js';
+import { createStore } from '../../../../src/services/coordination/create-store.js';
 import { catchWarnings } from '../../../support/warnings.js';
 import { Owners } from '../owners.js';
 
@@ -287,4 +288,40 @@ it.each([
   await using store = memoryStore();
   await (await new Registry(store).register('api', { address })).deregister();
   expect(warnings).toHaveLength(count);
+});
+
+describe('on a store whose watches merge changes, a server that deregisters', () => {
+  async function start() {
+    const owners = new Owners();
+    const { caps, ...engine } = owners.client();
+    const open = (): Registry =>
+      new Registry(
+        createStore({
+          ...engine,
+          caps: { ...caps, watch: 'poll' },
+          watchDelayMs: 1000,
+          changed: (_prefix, _since, signal) => sleepInBackground(owners.clock, 1000, signal),
+        }),
+      );
+    const registration = await owners.settled(open().register('api', { address: 'a:1' }));
+    const lists = collect(open().endpoints('api'));
+    await owners.run(1100);
+    expect(nodes(lists.at(-1))).toEqual([['a:1', undefined]]);
+    return { owners, registration, lists };
+  }
+
+  it.each([false, true])('gets no grace period (drained just before: %s)', async (drains) => {
+    const { owners, registration, lists } = await start();
+    if (drains) await owners.settled(registration.drain());
+    await owners.settled(registration.deregister());
+    await owners.run(1100);
+    expect(lists.at(-1)).toEqual([]);
+  });
+
+  it('does not wait if it has been draining for long enough', async () => {
+    const { owners, registration } = await start();
+    await owners.settled(registration.drain());
+    await owners.run(2000);
+    await expect(registration.deregister()).resolves.toBeUndefined();
+  });
 });
