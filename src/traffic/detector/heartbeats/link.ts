@@ -9,6 +9,8 @@ import type { LinkMessage, LinkStatus, ControlMessage } from './signals.js';
 const STATUS_REUSE_MS_PER_PEER = 0.01;
 /** How many heartbeats in a row a full send queue may drop before a warning: the default detector's tolerance. */
 const MAX_DROPS_IN_A_ROW = 4;
+/** After this many heartbeats that never left for a new peer, its address is checked. It may connect until then. */
+const DROPS_BEFORE_ADDRESS_CHECK = 10;
 
 /**
  * The heartbeat channel of a transport.
@@ -19,17 +21,19 @@ const MAX_DROPS_IN_A_ROW = 4;
  */
 export class HeartbeatLink implements LinkStatus {
   readonly #channel: Channel;
-  readonly #transport: Partial<Pick<Transport, 'status'>>;
+  readonly #transport: Partial<Pick<Transport, 'id' | 'status'>>;
   /** The peers that were sent a heartbeat with `announcesSilence`, and no `silence` message since. */
   readonly #expectingPeers = new Set<NodeId>();
   /** The number of heartbeats in a row that a peer's full send queue has dropped. */
   readonly #dropsInARow = new Map<NodeId, number>();
+  /** The number of heartbeats that found a new peer unreachable; `Infinity` once it was reached. */
+  readonly #initialDrops = new Map<NodeId, number>();
   readonly #warnOnce: WarnOnce;
   /** A cache of the number of messages that the transport has received from each peer. */
   #receivedCounts = new Map<NodeId, number>();
   #receivedValidUntil = -Infinity;
 
-  constructor(channel: Channel, transport: Partial<Pick<Transport, 'status'>>, options: LogOptions = {}) {
+  constructor(channel: Channel, transport: Partial<Pick<Transport, 'id' | 'status'>>, options: LogOptions = {}) {
     this.#warnOnce = createWarnOnce(options);
     this.#channel = channel;
     this.#transport = transport;
@@ -45,7 +49,24 @@ export class HeartbeatLink implements LinkStatus {
     if (reason === null && message.announcesSilence === true) this.#expectingPeers.add(to);
     if (reason === 'queue-full') this.#countFullQueue(to);
     else this.#dropsInARow.delete(to);
+    if (reason === 'unreachable' || reason === 'dropped') this.#countUnreachable(to);
+    else this.#initialDrops.set(to, Infinity);
     return reason === null;
+  }
+
+  /** Warns if the transport cannot even try to reach a peer. Its status has no problem to show for such a peer. */
+  #countUnreachable(to: NodeId): void {
+    const drops = (this.#initialDrops.get(to) ?? 0) + 1;
+    this.#initialDrops.set(to, drops);
+    if (drops !== DROPS_BEFORE_ADDRESS_CHECK) return;
+    const status = this.#transport.status?.();
+    const isReachedById = status?.address === this.#transport.id; // like the in-memory transport
+    if (status === undefined || isReachedById || status.peers.some(({ id }) => id === to)) return;
+    const problem = `no heartbeat can be sent to ${to}: the transport has no address for it, and it has not connected`;
+    this.#warn(
+      `${problem}; give the transport its address, with the option addresses or with setAddress`,
+      'no-address',
+    );
   }
 
   /** Sends a heartbeat, without its metadata if it is too large otherwise, so that a live process is not suspected. */
@@ -81,6 +102,7 @@ export class HeartbeatLink implements LinkStatus {
   sendControl(to: NodeId, message: ControlMessage): void {
     if (message.type === 'request') return void this.#channel.send(to, message);
     this.#dropsInARow.delete(to);
+    this.#initialDrops.delete(to);
     if (!this.#expectingPeers.has(to)) return;
     // The peer still expects heartbeats if the message was dropped, unless the connection has ended.
     const reason = trySend(this.#channel, to, message);

@@ -1,7 +1,10 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { DropReason } from '../../../../src/entries/core.js';
+import type { DropReason, Transport } from '../../../../src/entries/core.js';
 import { Heartbeats, parseMessage, type HeartbeatsOptions } from '../../../../src/entries/detector/heartbeats.js';
 import { VirtualClock } from '../../../../src/entries/testing.js';
+import { createTransport } from '../../../../src/entries/transport/custom.js';
+import { openTcpTransport } from '../../../../src/entries/transport/tcp.js';
+import { openUdpTransport } from '../../../../src/entries/transport/udp.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { gpidOf } from './any-message.js';
 
@@ -69,4 +72,20 @@ describe('messages that the transport refuses', () => {
     }
     expect(monitor.peer('b')?.condition).toBe('suspected');
   });
+});
+
+const local = { id: 'a', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } };
+
+it.each<[string, () => Transport | Promise<Transport>]>([
+  ['custom', () => createTransport({ id: 'a', cluster: 'test', address: 'http://a', send: () => {} })],
+  ['TCP', () => openTcpTransport(local)],
+  ['UDP', () => openUdpTransport(local)],
+])('warns once if a %s transport has no address for a peer', async (_, open) => {
+  const [clock, log] = [new VirtualClock(), vi.fn()];
+  await using transport = await open();
+  await using heartbeats = new Heartbeats({ gpid: gpidOf(1, 1), transport, clock, log });
+  heartbeats.beatTo('b');
+  await clock.run(60_000);
+  const message = expect.stringContaining('to b: the transport has no address for it') as unknown;
+  expect(log.mock.calls).toEqual([['warn', message, { code: 'heartbeat-dropped' }]]);
 });
