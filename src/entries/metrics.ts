@@ -7,6 +7,8 @@ export type { Log, Logger, LogLevel } from '../base/core/log.js';
 export { consoleLog, countLines, logEvents, logMetrics, pinoLog, winstonLog } from '../tools/metrics/logs.js';
 export type { CountedLog } from '../tools/metrics/logs.js';
 export { appMetrics } from '../tools/metrics/collectors/app.js';
+export { balancerMetrics, type BalancerReading } from '../tools/metrics/collectors/balancer.js';
+export { heartbeatMetrics, type HeartbeatsReading } from '../tools/metrics/collectors/heartbeats.js';
 export { rpcMetrics, serverMetrics } from '../tools/metrics/collectors/calls.js';
 export { jobMetrics, workerMetrics } from '../tools/metrics/collectors/jobs.js';
 export type { JobsReading } from '../tools/metrics/collectors/jobs.js';

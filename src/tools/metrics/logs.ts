@@ -1,8 +1,10 @@
-/** Logging helpers: a console log, a metric of log lines by level, and logging of a replicated log node's events. */
+/** Logging helpers: a console log, a metric of log lines by level, and logging of the events of nodes and monitors. */
 import { consoleArgs, toLog, type Log, type Logger, type LogLevel } from '../../base/core/log.js';
 import type { NodeId } from '../../base/core/node-id.js';
+import type { Membership } from '../../replication/membership/membership.js';
 import type { MultiPaxosNode } from '../../replication/paxos/multi-paxos/node.js';
 import type { RaftNode } from '../../replication/raft/node.js';
+import type { Heartbeats } from '../../traffic/detector/heartbeats/heartbeats.js';
 import { collector, type Collector } from './metrics.js';
 import { counter } from './metric.js';
 
@@ -54,11 +56,37 @@ export function logEvents(
   node: { on(event: 'leader', listener: (leader: NodeId | null) => void): unknown },
   logger: Logger,
 ): void;
+/**
+ * Logs the changes of members or peers that a `Membership` or `Heartbeats` reports. It leaves errors and conflicts to
+ * your listeners and `onError`. `Heartbeats` with the option `log` write the same lines already.
+ */
+export function logEvents(
+  source: Pick<Membership, 'on' | 'locate'> | Pick<Heartbeats, 'on' | 'beatTo'>,
+  logger: Logger,
+): void;
 export function logEvents(node: object, logger: Logger): void {
   const log = toLog(logger);
+  if ('beatTo' in node) return logHeartbeats(node as Heartbeats, log);
+  if ('locate' in node) return logMembers(node as Membership, log);
   const events = node as Pick<RaftNode, 'on'>; // all node types have these events
   events.on('leader', (leader) => log(leader === null ? 'warn' : 'info', 'leader changed', { leader }));
   events.on('snapshotFailed', (error) => log('warn', 'snapshot failed', { error }));
   events.on('tooLarge', (entry) => log('warn', 'entry too large for a member', { ...entry }));
   events.on('installed', (index) => log('info', 'snapshot of another member installed', { index }));
+}
+
+function logHeartbeats(heartbeats: Heartbeats, log: Log): void {
+  heartbeats.on('trusted', ({ peer, run }) => log('info', 'peer trusted', { peer, run }));
+  heartbeats.on('suspected', ({ peer, run, reason }) => log('warn', 'peer suspected', { peer, run, reason }));
+  heartbeats.on('restarted', ({ peer, run, previous }) => log('info', 'peer restarted', { peer, run, previous }));
+  heartbeats.on('stopped', ({ peer, run }) => log('info', 'peer stopped', { peer, run }));
+  heartbeats.on('paused', ({ ms }) => log('warn', 'process paused', { ms }));
+}
+
+/** Metadata is not logged, because it is the user's data. */
+function logMembers(membership: Membership, log: Log): void {
+  for (const event of ['joined', 'suspected', 'recovered', 'failed', 'left', 'restarted', 'updated'] as const) {
+    const level = event === 'suspected' || event === 'failed' ? 'warn' : 'info';
+    membership.on(event, ({ name, address, run }) => log(level, `member ${event}`, { member: name, address, run }));
+  }
 }

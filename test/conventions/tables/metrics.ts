@@ -21,7 +21,7 @@ export default {
     plain: `breakerMetrics cacheMetrics collector commitMetrics consoleLog countLines counter gauge histogram
       limitMetrics logEvents logMetrics membershipMetrics pinoLog raftMetrics registerMetrics renderMetrics rpcMetrics
       primaryBackupMetrics serverMetrics sessionMetrics storeMetrics transactionMetrics transportMetrics winstonLog workerMetrics
-      capacityMetrics consumerMetrics shardMetrics replicaRouterMetrics`,
+      capacityMetrics consumerMetrics shardMetrics replicaRouterMetrics balancerMetrics heartbeatMetrics`,
     rows: {
       Metrics: {
         make: (more) => new Metrics(more),

@@ -2,13 +2,18 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { RoundRobin } from '../../../src/entries/balancer.js';
+import { ConnectionLimits, HealthGate } from '../../../src/entries/balancer/layers.js';
 import { Cache } from '../../../src/entries/cache.js';
 import { Mutex } from '../../../src/entries/coordination.js';
 import { openStore } from '../../../src/entries/coordination/node.js';
+import { Heartbeats } from '../../../src/entries/detector/heartbeats.js';
 import { balancedFetch } from '../../../src/entries/http.js';
 import {
+  balancerMetrics,
   breakerMetrics,
   cacheMetrics,
+  heartbeatMetrics,
   limitMetrics,
   membershipMetrics,
   raftMetrics,
@@ -20,6 +25,7 @@ import {
 import { CircuitBreaker, ConcurrencyLimiter, RateLimiter } from '../../../src/entries/resilience.js';
 import { callMetrics, type CallContext } from '../../../src/entries/rpc.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { freePorts } from '../../e2e/process/free-ports.js';
 import { groupOf } from '../../replication/membership/members.js';
 import { ids, StoreCluster } from '../../services/coordination/embedded/store-cluster.js';
@@ -99,6 +105,66 @@ it('membershipMetrics count members by state', async () => {
     'quorate_memberlist_node_instances{node_state="failed"}': 0,
     quorate_memberlist_health_score: 0,
   });
+});
+
+it('heartbeatMetrics counts peers by condition, and messages by their fate', async () => {
+  const clock = new VirtualClock();
+  const network = new MemoryNetwork({ clock });
+  await using a = new Heartbeats({ transport: network.transport('a'), gpid: '127.0.0.1:1:1:1', clock });
+  await using b = new Heartbeats({ transport: network.transport('b'), gpid: '127.0.0.1:2:1:2', clock });
+  for (const peer of ['b', 'c', 'd']) a.watch(peer);
+  a.beatTo('c');
+  b.beatTo('a');
+  network.transport('e').channel('heartbeats').send('a', 'nonsense');
+  await clock.run(12_500);
+  const { sent, received } = a.status();
+  expect(valuesOf(heartbeatMetrics(a))).toMatchObject({
+    'quorate_heartbeat_peers{condition="trusted"}': 1,
+    'quorate_heartbeat_peers{condition="suspected"}': 2,
+    'quorate_heartbeat_peers{condition="stopped"}': 0,
+    'quorate_heartbeat_ignored_total{reason="malformed"}': 1,
+    quorate_heartbeat_failed: 0,
+    quorate_heartbeat_sent_total: sent,
+    quorate_heartbeat_dropped_total: sent,
+    quorate_heartbeat_received_total: received,
+  });
+});
+
+it('balancerMetrics reports the current servers of a strategy', () => {
+  const balancer = new RoundRobin(['a', 'b', 'gone']);
+  balancer.setAvailable('b', false);
+  balancer.remove('gone');
+  const values = valuesOf(balancerMetrics(balancer));
+  expect(Object.keys(values).filter((series) => /gone|requests/.test(series))).toEqual([]);
+  expect(values).toMatchObject({
+    quorate_balancer_servers: 2,
+    'quorate_balancer_server_available{server="a"}': 1,
+    'quorate_balancer_server_available{server="b"}': 0,
+    'quorate_balancer_server_weight{server="a"}': 1,
+    'quorate_balancer_server_weight{server="b"}': 1,
+  });
+});
+
+it('balancerMetrics reports a server as unavailable if a layer keeps it from the strategy', () => {
+  const health = { isHealthy: (node: string) => node !== 'b', subscribe: () => () => {} };
+  const gate = new HealthGate(new RoundRobin(), { source: health });
+  for (const node of ['a', 'b', 'c']) gate.add(node);
+  expect(valuesOf(balancerMetrics(gate))).toMatchObject({
+    'quorate_balancer_server_available{server="a"}': 1,
+    'quorate_balancer_server_available{server="b"}': 0,
+  });
+});
+
+it('balancerMetrics reports the running and waiting requests of ConnectionLimits', async () => {
+  const limits = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1 });
+  limits.add('a');
+  const [first, second] = [limits.pick(), limits.acquire()];
+  expect(valuesOf(balancerMetrics(limits))).toMatchObject({
+    'quorate_balancer_requests_running{server="a"}': 1,
+    quorate_balancer_requests_queued: 1,
+  });
+  first.done();
+  (await second).done();
 });
 
 it('rpcMetrics reports calls, durations and errors by method', async () => {

@@ -2,6 +2,10 @@ import { EventEmitter } from 'node:events';
 import { Writable } from 'node:stream';
 import { Console } from 'node:console';
 import { describe, expect, it, vi } from 'vitest';
+import { Heartbeats } from '../../../src/entries/detector/heartbeats.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { groupOf } from '../../replication/membership/members.js';
 import {
   consoleLog,
   countLines,
@@ -115,4 +119,37 @@ it.each([
   logEvents(node, log);
   node.emit(event, value);
   expect(log.mock.calls).toEqual([[level, expect.any(String), fields]]);
+});
+
+it('`logEvents` writes the same lines for `Heartbeats` as their option `log`', async () => {
+  const clock = new VirtualClock();
+  const network = new MemoryNetwork({ clock });
+  const [own, log] = [vi.fn(), vi.fn()];
+  await using a = new Heartbeats({ transport: network.transport('a'), gpid: '127.0.0.1:1:1:1', clock, log: own });
+  await using b = new Heartbeats({ transport: network.transport('b'), gpid: '127.0.0.1:2:1:2', clock });
+  logEvents(a, log);
+  a.watch('b');
+  b.beatTo('a');
+  await clock.run(10);
+  b.stopBeatingTo('a');
+  await clock.run(10_000);
+  expect(log.mock.calls.map(([, event]) => event as string)).toEqual(['peer trusted', 'peer suspected']);
+  expect(log.mock.calls).toEqual(own.mock.calls);
+  expect([a.listenerCount('failed'), a.listenerCount('error')]).toEqual([0, 0]);
+});
+
+it('`logEvents` logs the changes of a `Membership`, and leaves its errors unhandled', async () => {
+  const [a] = await groupOf('a', 'b');
+  const log = vi.fn();
+  const errorListeners = a!.listenerCount('error');
+  logEvents(a!, log);
+  const member = a!.member('b')!;
+  a!.emit('failed', member);
+  a!.emit('recovered', member);
+  const fields = { member: 'b', address: member.address, run: member.run };
+  expect(log.mock.calls).toEqual([
+    ['warn', 'member failed', fields],
+    ['info', 'member recovered', fields],
+  ]);
+  expect(a!.listenerCount('error')).toBe(errorListeners);
 });
