@@ -29,11 +29,13 @@ export interface NodeOptions {
  * Checks the options, including `members`, and fills in the defaults.
  *
  * @param protocol - the default group name
+ * @param canJoin - whether a node can join the running cluster, as with a replicated log
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function resolveNodeOptions(
   options: NodeOptions & { readonly members?: FixedMembers },
   protocol: string,
+  canJoin = false,
 ): Required<NodeOptions> & { readonly members: readonly Member[] } {
   checkOptions('options', options, 'an object with a transport and a journal');
   const { transport, journal, group = protocol, members = {} } = options;
@@ -45,7 +47,7 @@ export function resolveNodeOptions(
     journal,
     clock: checkClock(options.clock),
     group,
-    members: checkMembers(members, transport.id, transport),
+    members: checkMembers(members, transport.id, transport, canJoin),
   };
 }
 

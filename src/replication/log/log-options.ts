@@ -86,7 +86,7 @@ export function resolveLogNodeOptions<Result>(
   options: LogNodeOptions<Result, AnyStateMachine<Result>> & { readonly electionTimeoutMs?: number },
   protocol: string,
 ): ResolvedLogNodeOptions<Result> {
-  const node = resolveNodeOptions(options, protocol);
+  const node = resolveNodeOptions(options, protocol, true);
   const { stateMachine } = options;
   checkStateMachine(stateMachine);
   routeWrapperWarnings(stateMachine, options);

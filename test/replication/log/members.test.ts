@@ -75,6 +75,10 @@ describe('member lists', () => {
     );
   });
 
+  it('a node that is missing from fixed members is not told to join', () => {
+    expect(() => checkMembers({ b: null }, 'a', null)).toThrow(/the same on all members from their first start$/);
+  });
+
   it('a member listed as both voter and learner in a `set` change becomes a voter', () => {
     const change = { type: 'set', voters: named('a', 'b'), learners: named('b', 'c') } as const;
     const target = { voters: named('a', 'b'), learners: named('c') };

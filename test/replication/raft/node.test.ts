@@ -155,6 +155,11 @@ describe('options', () => {
     ['snapshotEveryEntries', { snapshotEveryEntries: -1 }, 'snapshotEveryEntries is -1'],
     ['trailingEntries', { trailingEntries: 0.5 }, 'trailingEntries is 0.5'],
     ['members', { members: { b: null } }, 'members is "b"; it must be a record that includes this node, such as { a:'],
+    [
+      'members',
+      { members: { b: null } },
+      `members is "b"; it must be a record that includes this node, such as { a: 'host:port' } beside the others, and is the same on all initial members of a new cluster. To join a running cluster, omit members`,
+    ],
     ['members', { members: { a: null, 'b c': null } }, 'members is "b c"'],
     ['members.a', { members: { a: 5 } }, 'members.a is 5'],
     ['members.a', { members: { a: 'x'.repeat(1025) } }, 'members.a is "xxx'],
