@@ -71,11 +71,14 @@ export function followMembership<List>(
  * A health source based on membership: a server is unhealthy while its member is considered failed, and after it has
  * left. Use it for balancers whose servers are named after members and stay in the list while down. To remove such
  * servers instead, use {@link memberEndpoints}.
+ *
+ * A server stays unhealthy after `forgetAfterMs`. A process that joins later learns of it only while its peers still
+ * list it. Names that were never members are healthy.
  */
 export function memberHealth(membership: Membership): HealthSource {
   const isHealthy = (node: string): boolean => {
     const member = membership.member(node);
-    return member === undefined || isLive(member);
+    return member === undefined ? !membership.unlisted.has(node) : isLive(member);
   };
   return {
     isHealthy,
@@ -83,7 +86,9 @@ export function memberHealth(membership: Membership): HealthSource {
     subscribe(listener) {
       const notify = ({ name }: Member): void => listener(name, isHealthy(name));
       for (const name of HEALTH_EVENTS) membership.on(name, notify);
+      membership.unlisted.listeners.add(notify);
       return () => {
+        membership.unlisted.listeners.delete(notify);
         for (const name of HEALTH_EVENTS) membership.off(name, notify);
       };
     },

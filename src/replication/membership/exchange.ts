@@ -95,8 +95,11 @@ export class Exchange {
   requestSync(to: NodeId): void {
     const { self, members, size } = this.#group;
     const buckets = bucketCountFor(size, this.#payloadBytes - updateBytes({ member: self, accuser: null }));
-    if (buckets === 0) this.#send(to, true, [self, ...members.members()]);
-    else this.#send(to, true, [self], this.#digest(buckets));
+    if (buckets === 0) return this.#send(to, true, [self, ...members.members()]);
+    // Digests do not cover departed members. A joining member inverts its digest, so that every bucket differs and the
+    // answer lists those members too.
+    const digest = this.#digest(buckets);
+    this.#send(to, true, [self], this.#isJoining ? digest.map((byte) => ~byte) : digest);
   }
 
   /** Answers a sync request with the members whose buckets differ, or with all members if it had no digest. */

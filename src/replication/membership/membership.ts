@@ -27,6 +27,7 @@ import { addressOf } from './own-address.js';
 import { OwnMetadata } from './own-metadata.js';
 import { sendAt } from './send-at.js';
 import { initialState, type MembershipCounters, type MembershipState } from './state.js';
+import { UnlistedMembers } from './unlisted-members.js';
 
 /** Options of {@link Membership}. */
 export interface MembershipOptions extends MembershipProtocolOptions, ReportOptions {
@@ -124,6 +125,8 @@ export interface MembershipStatus extends MembershipCounters {
  * process may write: use a lock or a log for that.
  */
 export class Membership extends Emitter<MembershipEvents> {
+  /** @internal */
+  readonly unlisted: UnlistedMembers = new UnlistedMembers((name) => this.member(name) !== undefined);
   readonly #clock: Clock;
   readonly #transport: Transport;
   readonly #channel: Channel;
@@ -402,6 +405,7 @@ export class Membership extends Emitter<MembershipEvents> {
 
   #receive(from: NodeId, value: unknown): void {
     const message = parseMessage(value);
+    if (message?.type === 'sync') this.unlisted.observe(message.members);
     if (message === undefined) this.#malformedCount++;
     else this.#driver.input({ type: 'message', from, message });
   }
@@ -424,6 +428,7 @@ export class Membership extends Emitter<MembershipEvents> {
       case 'answered':
         return callListeners(() => this.emit('answered', output));
       case 'forgotten':
+        this.unlisted.observe([output.member]);
         return this.#updateAddress(output.member);
       case 'namesake': // notify an older process that a newer process has taken its name
         return sendAt(this.#transport, this.#channel, output.name, output.address, packMessage(output.message));

@@ -2,7 +2,9 @@ import { expect, it } from 'vitest';
 import { followEndpoints } from '../../../src/entries/balancer/layers.js';
 import { RendezvousHash } from '../../../src/entries/hashing.js';
 import { memberEndpoints, memberHealth } from '../../../src/entries/membership.js';
-import { groupOf } from './members.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { groupOf, member } from './members.js';
 
 it('`followEndpoints` removes a member from a hash ring when the member leaves the group', async () => {
   const [a, b, c] = await groupOf('a', 'b', 'c');
@@ -76,4 +78,36 @@ it.each([undefined, false])('a member whose endpoint is %s is left out', async (
   const [a] = await groupOf('a', 'b', 'c');
   const endpoints = memberEndpoints(a!, { toEndpoint: ({ name }) => (name === 'b' ? name : (none as never)) });
   expect((await endpoints.next()).value).toEqual([{ node: 'b' }]);
+});
+
+it('`memberHealth` reports a server that failed before the join, or was forgotten, until it is back', async () => {
+  const clock = new VirtualClock();
+  const network = new MemoryNetwork({ clock });
+  const options = { clock, gossipIntervalMs: 200, forgetAfterMs: 100_000 };
+  const transport = network.transport('b');
+  const [a, b] = [member(network, 'a', options), member(network, 'unused', { ...options, transport })];
+  await Promise.all([b.join(['a']), clock.run(2000)]);
+  await b.close();
+  await clock.run(60_000);
+
+  const late = member(network, 'late', options);
+  const changes: unknown[] = [];
+  memberHealth(late).subscribe((...change) => void (change[0] === 'b' && changes.push(change[1])));
+  await Promise.all([late.join(['a']), clock.run(2000)]);
+  expect([changes, late.member('b')]).toEqual([[false], undefined]);
+
+  await clock.run(100_000);
+  expect(a.member('b')).toBeUndefined();
+  const verdicts = (name: string): boolean[] => [a, late].map((one) => memberHealth(one).isHealthy(name));
+  expect([verdicts('b'), verdicts('stranger')]).toEqual([
+    [false, false],
+    [true, true],
+  ]);
+
+  const back = member(network, 'unused-2', { ...options, transport });
+  await Promise.all([back.join(['a']), clock.run(5000)]);
+  expect([verdicts('b'), changes]).toEqual([
+    [true, true],
+    [false, true],
+  ]);
 });
