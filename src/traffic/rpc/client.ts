@@ -9,6 +9,7 @@ import { checkClientOptions } from './client-options.js';
 import { preferredCodecs, type CallCodec } from './codecs.js';
 import type { Methods, ServiceDefinition } from './contract.js';
 import { Endpoint } from './endpoint.js';
+import { LoopbackSender } from './loopback-sender.js';
 import type { Middleware } from './middleware.js';
 import type { OutgoingCall } from './outgoing-call.js';
 import { RpcServerList, type RpcServers } from './servers.js';
@@ -21,6 +22,12 @@ export interface RpcClientOptions extends LogOptions {
   readonly transport: Transport;
   /** The servers to call: see {@link RpcServers}. */
   readonly servers: RpcServers;
+  /**
+   * Whether the client also calls the RPC server on its own transport, if `servers` has that node's id.
+   *
+   * @defaultValue false: that server counts as `unreachable`, so calls go to the others
+   */
+  readonly loopback?: boolean;
   /** Wraps each call, including all its attempts. The first middleware is the outermost. @defaultValue none */
   readonly middleware?: Iterable<Middleware<OutgoingCall>>;
   /**
@@ -71,7 +78,7 @@ export interface RpcClientOptions extends LogOptions {
 }
 
 const OPTION_KEYS =
-  'transport servers middleware timeoutMs maxAttempts hedgeMs budget balancer codecs onError log clock random';
+  'transport servers loopback middleware timeoutMs maxAttempts hedgeMs budget balancer codecs onError log clock random';
 
 /** A client that calls RPC services over a transport. Create one with {@link rpcClient}. */
 export class RpcClient implements AsyncDisposable {
@@ -96,12 +103,13 @@ export class RpcClient implements AsyncDisposable {
       throw error;
     }
     this.#endpoint.addClient(this);
-    const defaultSender = new TransportSender(this.#endpoint, codecs, settings);
+    const createSender = (preferred: readonly CallCodec[]): TransportSender =>
+      options.loopback === true
+        ? new LoopbackSender(transport.id, this.#endpoint, preferred, settings)
+        : new TransportSender(this.#endpoint, preferred, settings);
+    const defaultSender = createSender(codecs);
     this.#createSettings = (serviceCodec) => {
-      const sender =
-        serviceCodec === undefined
-          ? defaultSender
-          : new TransportSender(this.#endpoint, preferredCodecs(serviceCodec, codecs), settings);
+      const sender = serviceCodec === undefined ? defaultSender : createSender(preferredCodecs(serviceCodec, codecs));
       const shared = { ...settings, sender, health: this.#servers, onNoServer: this.#servers.restoreAll };
       const send: ClientSettings['send'] = (input, call) => new Attempts(shared, input, call).send();
       return { middleware, timeoutMs, codecs, warnOnce: settings.warnOnce, send: this.#servers.withDiagnostics(send) };

@@ -7,6 +7,7 @@ import { isCount } from '../../../base/core/parsing.js';
 import { systemRandom } from '../../../base/core/system.js';
 import type { PeerStatus, Transport } from '../../../base/core/transport.js';
 import { onAbort } from '../../../base/waiting/index.js';
+import { withLoopback } from '../../../io/requests/loopback.js';
 import type { Requests } from '../../../io/requests/request.js';
 import type { Attempt } from '../attempts.js';
 import type { MethodCodecs } from '../codecs.js';
@@ -54,15 +55,17 @@ function createItemLimit(
 export class Streams {
   readonly #options: LinkOptions;
   readonly #links = new Map<number, StreamLink>();
+  readonly #ownId: NodeId;
   readonly stop: () => void;
   #nextId = Math.floor(systemRandom() * 2 ** 52); // random, so that the ids of different clients do not collide
 
   /** @throws QuorateError with code `not-supported` when the transport does not keep messages in order */
   constructor(transport: Transport, clock: Clock) {
-    const channel = transport.channel(CHANNEL);
+    const channel = withLoopback(transport.channel(CHANNEL), transport.id, clock);
     if (!channel.supports.ordered) {
       throw new QuorateError('not-supported', 'streams need a transport that keeps the order of messages, such as TCP');
     }
+    this.#ownId = transport.id;
     this.#options = { channel, clock, codec: messagePack, admits: createItemLimit(transport, clock, this.#links) };
     this.stop = channel.listen({
       message: (from, message) => this.#receive(from, Object(message) as Record<string, unknown>),
@@ -70,8 +73,16 @@ export class Streams {
   }
 
   #receive(from: NodeId, message: Readonly<Record<string, unknown>>): void {
-    const link = this.#links.get(message.id as number);
+    const link = this.#links.get(this.#localId(from, message.id as number));
     if (link?.peer === from) link.receive(message);
+  }
+
+  /**
+   * The id of the link that talks to a peer's link `id`. Both ends of a stream have the same id, unless this node calls
+   * itself: then both are in one table, so the server's end has a negative id.
+   */
+  #localId(peer: NodeId, id: number): number {
+    return peer === this.#ownId ? -1 - id : id;
   }
 
   /** Sends a client's streaming call. Resolves with the output that is not streamed, if there is one. */
@@ -117,9 +128,10 @@ export class Streams {
    */
   accept(from: NodeId, stream: unknown, codecs?: MethodCodecs): StreamLink {
     const { id, window } = Object(stream) as Readonly<Record<string, unknown>>;
-    if (!isCount(id) || !isCount(window) || this.#links.has(id))
+    if (!isCount(id) || !isCount(window) || this.#links.has(this.#localId(from, id)))
       throw new MalformedError('the call has an invalid stream id or window');
-    return this.#add(new StreamLink(id, from, this.#optionsWith(codecs?.output, codecs?.input), { credit: window }));
+    const options = this.#optionsWith(codecs?.output, codecs?.input);
+    return this.#add(new StreamLink(this.#localId(from, id), from, options, { credit: window }));
   }
 
   #optionsWith(sent: Codec | undefined, received: Codec | undefined): LinkOptions {

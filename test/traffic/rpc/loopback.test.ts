@@ -1,0 +1,46 @@
+import { expect, it } from 'vitest';
+import { RoundRobin } from '../../../src/entries/balancer.js';
+import { rpcServer } from '../../../src/entries/rpc.js';
+import { math, services } from './math-service.js';
+import { Scene } from './scene.js';
+
+function start() {
+  const time = new Scene();
+  const transport = time.transport('self');
+  const server = rpcServer({ services, clock: time.clock });
+  server.listen(transport);
+  return { time, transport, server };
+}
+
+it('with `loopback`, a client calls the server on its own transport, also for streams', async () => {
+  const { time, transport, server } = start();
+  const { echo, halves } = (await time.client(['self'], { transport, loopback: true })).service(math);
+  expect(await time.settled(echo(1))).toBe(1);
+  expect(await time.settled(halves([4]).next())).toMatchObject({ value: 2 });
+  await time.settled(server.close());
+  expect(await time.rejection(echo(1, { timeoutMs: 50 }))).toMatchObject({ outcome: 'failed' });
+});
+
+it('a client without `loopback` skips its own server, even beside a client that has the option', async () => {
+  const { time, transport } = start();
+  const { echo } = (await time.client(['self'], { transport, loopback: true })).service(math);
+  expect(await time.settled(echo(1))).toBe(1);
+  const other = (await time.client(['self'], { transport })).service(math);
+  const error = await time.rejection(other.echo(1, { timeoutMs: 50 }));
+  expect(error).toMatchObject({ code: 'unreachable', message: expect.stringContaining('loopback: true') });
+});
+
+it('with `loopback`, a client shares its calls between its own server and the others of a source', async () => {
+  const { time, transport, server } = start();
+  await time.server('other', services);
+  async function* servers() {
+    yield ['self', 'other'];
+  }
+  const { echo } = (await time.client(servers(), { transport, loopback: true, balancer: new RoundRobin() })).service(
+    math,
+  );
+  for (let call = 0; call < 4; call++) expect(await time.settled(echo(call))).toBe(call);
+  expect(transport.status().peers).toMatchObject([{ id: 'other', sent: 2 }]);
+  await time.settled(server.close());
+  for (let call = 0; call < 4; call++) expect(await time.settled(echo(call))).toBe(call);
+});
