@@ -34,8 +34,8 @@ export const clockMutants: readonly Mutant[] = [
     name: 'a hybrid clock stores its bound only after it was passed',
     suite: 'test/base/clock/hybrid.test.ts',
     file: 'base/clock/hybrid.ts',
-    find: 'if (this.#ms >= this.#boundMs) this.#raiseBound();',
-    replace: 'if (this.#ms > this.#boundMs) this.#raiseBound();',
+    find: 'if (this.#ms >= this.#boundMs) this.#raiseBound(',
+    replace: 'if (this.#ms > this.#boundMs) this.#raiseBound(',
   },
   {
     name: 'vector comparison ignores a node that is missing from one vector',
