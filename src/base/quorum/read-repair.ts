@@ -1,3 +1,4 @@
+import { InvalidOptionError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.js';
 import { checkClock } from '../core/system.js';
@@ -14,7 +15,7 @@ import {
   type QuorumOptions,
 } from './gather.js';
 import { readWrite, type ReadWriteSystem } from './pairs.js';
-import { checkSystem, type QuorumSystem } from './system.js';
+import { checkSystem, isSystem, type QuorumSystem } from './system.js';
 
 const ANY_NUMBER = { min: -Infinity, max: Infinity, integer: false };
 
@@ -25,9 +26,9 @@ const LATE_READS_MS = 25;
 const pairs = /* @__PURE__ */ new WeakMap<QuorumSystem, ReadWriteSystem>();
 
 /** Options of {@link readRepair}. */
-export interface ReadRepairOptions<Answer, Systems = ReadWriteSystem> extends QuorumOptions {
-  /** The quorums to read from and to write to: a pair, or one system for both, such as `majority(members)`. */
-  readonly systems: Systems;
+export interface ReadRepairOptions<Answer> extends QuorumOptions {
+  /** The quorums to read from and to write to. To use one system for both, pass it as `system` instead. */
+  readonly systems: ReadWriteSystem;
   /** Reads the value of a member, with its version. For a missing key, return what `compare` ranks lowest. */
   readonly read: MemberRequest<Answer>;
   /**
@@ -57,6 +58,8 @@ export interface ReadRepaired<Answer> {
  * later read then finds an older value. With increasing versions, this gives a linearizable register (Attiya, Bar-Noy
  * and Dolev 1995; Lynch and Shvartsman 1997).
  *
+ * Pass either one `system` for both reads and writes, such as `majority(members)`, or a pair as `systems`.
+ *
  * Do not use it for read-modify-write: two callers may read the same old value. That needs consensus.
  *
  * Costs one round of reads, plus one round of writes if needed. `timeoutMs` covers both. Unless you set
@@ -66,14 +69,14 @@ export interface ReadRepaired<Answer> {
  *
  * @throws QuorumNotReachedError if the read or the write does not reach a quorum
  * @throws `signal.reason` if the signal aborts
- * @throws InvalidOptionError; DisjointQuorumsError if a single system has two quorums that share no member
+ * @throws InvalidOptionError; DisjointQuorumsError if `system` has two quorums that share no member
  */
 export async function readRepair<Answer>(
-  options: ReadRepairOptions<Answer, ReadWriteSystem | QuorumSystem>,
+  options: ReadRepairOptions<Answer> | (Omit<ReadRepairOptions<Answer>, 'systems'> & { readonly system: QuorumSystem }),
 ): Promise<ReadRepaired<Answer>> {
   const { read, write, compare, timeoutMs = DEFAULT_TIMEOUT_MS } = checkOptions('options', options);
-  checkOptionKeys('readRepair', options, `${QUORUM_KEYS} systems read write compare first`);
-  const systems = toPair(options.systems);
+  checkOptionKeys('readRepair', options, `${QUORUM_KEYS} system systems read write compare first`);
+  const systems = toPair(options);
   const gatherOptions = pickOptions(options, `${QUORUM_KEYS} first`);
   const clock = checkClock(options.clock);
   const deadline = clock.now() + timeoutMs;
@@ -143,14 +146,23 @@ async function confirmedMembers(
   return [...yes.keys()];
 }
 
-/** Checks the option `systems`. @throws InvalidOptionError; DisjointQuorumsError */
-function toPair(systems: ReadWriteSystem | QuorumSystem): ReadWriteSystem {
-  checkOptions('systems', systems, 'a quorum system, or a pair of systems from readWrite');
-  if (!('read' in systems)) {
-    if (!pairs.has(systems)) pairs.set(systems, readWrite({ read: checkSystem('systems', systems), write: systems }));
-    return pairs.get(systems)!;
+/** Checks the options `systems` and `system`. @throws InvalidOptionError; DisjointQuorumsError */
+function toPair({
+  system,
+  systems,
+}: {
+  readonly system?: QuorumSystem;
+  readonly systems?: ReadWriteSystem;
+}): ReadWriteSystem {
+  if (systems === undefined && system !== undefined) {
+    if (!pairs.has(system)) pairs.set(system, readWrite({ read: checkSystem('system', system), write: system }));
+    return pairs.get(system)!;
   }
-  checkSystem('systems.read', systems.read);
-  checkSystem('systems.write', systems.write);
-  return systems;
+  const allowed = 'a pair of systems from readWrite; to use one system for both, pass it as system instead';
+  const pair = checkOptions('systems', systems!, allowed);
+  if (isSystem(pair))
+    throw new InvalidOptionError('systems.read', undefined, `a quorum system, and systems ${allowed}`);
+  checkSystem('systems.read', pair.read);
+  checkSystem('systems.write', pair.write);
+  return pair;
 }

@@ -51,7 +51,17 @@ async function run(
     await after(member, ends === 'never' ? 1e9 : delay, signal, null);
     if (ends === 'fails') throw definiteError;
   };
-  const watched = watch(readRepair({ clock, systems, read, write, compare: (a, b) => a - b, ...options }), clock);
+  const watched = watch(
+    readRepair({
+      clock,
+      ...('read' in systems ? { systems } : { system: systems }),
+      read,
+      write,
+      compare: (a, b) => a - b,
+      ...options,
+    }),
+    clock,
+  );
   await clock.run(ms);
   return Object.assign(watched, { clock, written, aborted });
 }
@@ -202,6 +212,12 @@ describe('a single quorum system', () => {
 
   it('serves for both reads and writes', async () => {
     expect((await run(replicas, majority(['a', 'b', 'c']))).value).toEqual({ value: 2, repaired: ['a'] });
+  });
+
+  it('is refused as `systems`, with the name of the right option', async () => {
+    const system = majority(['a', 'b', 'c']);
+    const { error } = await run(replicas, system, { systems: system as never });
+    expect(String(error)).toContain('pass it as system instead');
   });
 
   it('is refused if two of its quorums share no member', async () => {
