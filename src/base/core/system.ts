@@ -11,7 +11,8 @@ export const isWorkerd: boolean = /* @__PURE__ */ (() =>
   'Cloudflare-Workers')();
 
 /** Whether a clock has the timers of `systemClock`, from any copy of this package. */
-export const hasRealTimers = (clock: Clock): boolean => clock.after === systemClock.after || 'real' in clock.after;
+export const hasRealTimers = (clock: { readonly after: object }): boolean =>
+  clock.after === systemClock.after || 'real' in clock.after;
 
 /**
  * The real clock. Works in Node.js, browsers and workers. Delays above 2^31 - 1 ms, which platforms treat as zero, are
