@@ -33,10 +33,10 @@ export class NotReadyError extends QuorateError {
 interface Readiness {
   readonly driver: { readonly over: Error | null; readonly failed: Error | null; requireOpen(): void };
   /** Whether a call could succeed now. An error ends the wait. */
-  probe(signal: AbortSignal): boolean | Promise<boolean>;
+  readonly probe: (signal: AbortSignal) => boolean | Promise<boolean>;
   /** Waits between two probes. Resolves early if the signal aborts. */
-  pause(signal: AbortSignal): Promise<unknown>;
-  problems(): readonly MemberProblem[];
+  readonly pause: (signal: AbortSignal) => Promise<unknown>;
+  readonly problems: () => readonly MemberProblem[];
 }
 
 /**
