@@ -10,7 +10,7 @@ export { DURATIONS_MS } from '../base/core/durations.js';
 export { RequestError } from '../io/requests/request.js';
 export type { AnyBalancer } from '../traffic/rpc/attempts.js';
 export type { ArrivedCall, CallContext, ServedStreams } from '../traffic/rpc/call-context.js';
-export { rpcClient, type RpcClient, type RpcClientOptions } from '../traffic/rpc/client.js';
+export { rpcClient, type RpcClient, type RpcClientOptions, type RpcClientStatus } from '../traffic/rpc/client.js';
 export { jsonCodec, type CallCodec, type MethodCodecs } from '../traffic/rpc/codecs.js';
 export { defineService, method, type } from '../traffic/rpc/contract.js';
 export type {

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import { closableNames } from './closing/rows.js';
+import { consumerNames } from './members/consumers.js';
+import { sourceNames } from './members/sources.js';
 import { readExports, type Export } from './required-checks.js';
 import type { Row } from './table.js';
 import { loadTables } from './tables.js';
@@ -32,7 +34,12 @@ it('every export is listed in a conventions table', () => {
 it('every export is covered by each convention check that applies to its type', () => {
   const untried = exported.flatMap((one) => {
     const row = rowOf(one) ?? {};
-    const defined = [...definedChecksOf(row), ...(closableNames.includes(one.name) ? ['closes'] : [])];
+    const defined = [
+      ...definedChecksOf(row),
+      ...(closableNames.includes(one.name) ? ['closes'] : []),
+      ...(consumerNames.includes(one.name) ? ['takesMembers'] : []),
+      ...(sourceNames.includes(one.name) ? ['givesMembers'] : []),
+    ];
     const isExcused = (duty: string): boolean => duty.startsWith('protects.') && typeof row.make === 'string';
     return one.duties
       .filter((duty) => !defined.includes(duty) && !isExcused(duty))

@@ -9,12 +9,13 @@ export interface Export {
   readonly subpaths: string[];
   /**
    * The checks that the export's table row must define: `make`, `fails`, `protects.OPTION` and `waits.METHOD`.
-   * `closes` is defined in the folder `closing` instead.
+   * `closes` is defined in the folder `closing` instead, and `takesMembers` and `givesMembers` in `members`.
    */
   readonly duties: readonly string[];
 }
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
+const MEMBERS_OPTIONS = ['members', 'servers', 'peers', 'seeds', 'targets'];
 const SECURITY_OPTIONS = ['secret', 'tls', 'token', 'keys', 'password', 'encryption'];
 
 /** Lists all exports with the TypeScript compiler. Takes a few seconds. */
@@ -72,7 +73,14 @@ function requiredChecksOf(checker: ts.TypeChecker, type: ts.Type): string[] {
     .filter((member) => !member.getJsDocTags().some(({ name }) => name === 'internal'));
   const isClosable = members.some(({ name }) => name === 'close');
   const isFactory = isClosable || (options.length > 0 && !factories.some(isWait));
+  const parameters = factories.flatMap((factory) => factory.parameters);
+  const optionObjects = parameters.filter(({ name }) => /options$/i.test(name));
+  const inputs = [...parameters, ...optionObjects.flatMap((parameter) => typeOf(parameter).getApparentProperties())];
+  const isMembers = (input: ts.Symbol): boolean =>
+    MEMBERS_OPTIONS.includes(input.name) && !(typeOf(input).flags & ts.TypeFlags.Number);
   const duties = [
+    ...(inputs.some(isMembers) ? ['takesMembers'] : []),
+    ...(members.some(({ name }) => name === 'isKnown' || name === 'endpoints') ? ['givesMembers'] : []),
     ...(isFactory ? ['make'] : []),
     ...(isClosable ? ['closes'] : []),
     ...(options.includes('onError') ? ['fails'] : []),

@@ -52,3 +52,16 @@ export interface Table {
 
 /** Tables by subpath, such as `quorate/raft`. */
 export type Tables = Readonly<Record<string, Table>>;
+
+/** A call of `ready` on a client that will never have a server. */
+export function blockedReady(
+  open: (options: object, fixture: RowFixture) => { ready(options: object): Promise<void>; close(): Promise<void> },
+): WaitCheck {
+  return {
+    timesOut: 'not-ready',
+    prepare(fixture) {
+      const client = fixture.keep(open({ clock: fixture.clock }, fixture));
+      return { call: (options) => client.ready(options) };
+    },
+  };
+}

@@ -1,4 +1,5 @@
 /** Pairs of quorum systems whose quorums must intersect: for reads and writes, and for the phases of Paxos. */
+import type { FixedMembers } from '../core/members.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkNumber } from '../core/options.js';
 import { requireIntersection } from './intersection.js';
@@ -60,7 +61,7 @@ function intersectingPair(
  * @throws InvalidOptionError; DisjointQuorumsError when read + write is too small
  */
 export function readWriteCounts(
-  members: readonly NodeId[],
+  members: FixedMembers,
   counts: { readonly read: number; readonly write: number },
 ): ReadWriteSystem {
   const list = checkMembers('members', members);
@@ -131,7 +132,7 @@ export function fastPaxosSizes(size: number, classic?: number): FastPaxosSizes {
 
 /** The Fast Paxos quorums for these members, with the sizes from {@link fastPaxosSizes}. @throws InvalidOptionError */
 export function fastPaxos(
-  members: readonly NodeId[],
+  members: FixedMembers,
   classic?: number,
 ): { readonly classic: QuorumSystem; readonly fast: QuorumSystem } {
   const list = checkMembers('members', members);

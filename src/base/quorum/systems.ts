@@ -2,6 +2,7 @@
  * Constructors for well-known quorum systems: weighted voting, grids, trees, walls, hierarchies and Byzantine systems.
  */
 import { InvalidOptionError } from '../core/errors.js';
+import type { FixedMembers } from '../core/members.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkList, checkNumber, checkRecord } from '../core/options.js';
 import { checkMembers, majoritySize } from './majority.js';
@@ -88,7 +89,7 @@ function checkRows(rows: Rows): Rows {
  * @param degree - how many children each member has. Default: 2
  * @throws InvalidOptionError
  */
-export function tree(members: readonly NodeId[], degree = 2): QuorumSystem {
+export function tree(members: FixedMembers, degree = 2): QuorumSystem {
   const list = checkMembers('members', members);
   if (list.length === 0) throw new InvalidOptionError('members', members, 'at least one member');
   checkNumber('degree', degree, { min: 2 });
@@ -160,7 +161,7 @@ export function joint(...systems: readonly QuorumSystem[]): QuorumSystem {
  * @param faults - how many members may be faulty or lie
  * @throws InvalidOptionError
  */
-export function dissemination(members: readonly NodeId[], faults: number): QuorumSystem {
+export function dissemination(members: FixedMembers, faults: number): QuorumSystem {
   return byzantine(members, faults, 3);
 }
 
@@ -171,12 +172,12 @@ export function dissemination(members: readonly NodeId[], faults: number): Quoru
  * @param faults - how many members may be faulty or lie
  * @throws InvalidOptionError
  */
-export function masking(members: readonly NodeId[], faults: number): QuorumSystem {
+export function masking(members: FixedMembers, faults: number): QuorumSystem {
   return byzantine(members, faults, 4);
 }
 
 /** A threshold system in which any two quorums share at least `(factor - 2) * faults + 1` members. */
-function byzantine(members: readonly NodeId[], faults: number, factor: number): QuorumSystem {
+function byzantine(members: FixedMembers, faults: number, factor: number): QuorumSystem {
   const list = checkMembers('members', members);
   checkNumber('faults', faults, { min: 0 });
   const needed = factor * faults + 1;

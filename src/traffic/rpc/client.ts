@@ -3,6 +3,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { LogOptions } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
+import type { ReadyOptions } from '../../io/requests/ready-options.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
 import { Attempts, type AnyBalancer } from './attempts.js';
 import { checkClientOptions } from './client-options.js';
@@ -12,6 +13,7 @@ import { Endpoint } from './endpoint.js';
 import { LoopbackSender } from './loopback-sender.js';
 import type { Middleware } from './middleware.js';
 import type { OutgoingCall } from './outgoing-call.js';
+import { ServerProbe } from './server-probe.js';
 import { RpcServerList, type RpcServers } from './servers.js';
 import { serviceClient, type ClientSettings, type ServiceClient } from './service-client.js';
 import { TransportAddresses, TransportSender } from './transport-sender.js';
@@ -22,6 +24,13 @@ export interface RpcClientOptions extends LogOptions {
   readonly transport: Transport;
   /** The servers to call: see {@link RpcServers}. */
   readonly servers: RpcServers;
+  /**
+   * Whether an empty list from a source removes all servers. Set it if the source is authoritative, as
+   * `kubernetesEndpoints` is: the address of a pod that is gone may be given to another service.
+   *
+   * @defaultValue false: the last servers stay, since an empty list more often means that discovery failed
+   */
+  readonly allowEmpty?: boolean;
   /**
    * Whether the client also calls the RPC server on its own transport, if `servers` has that node's id.
    *
@@ -78,13 +87,26 @@ export interface RpcClientOptions extends LogOptions {
 }
 
 const OPTION_KEYS =
-  'transport servers loopback middleware timeoutMs maxAttempts hedgeMs budget balancer codecs onError log clock random';
+  'transport servers allowEmpty loopback middleware timeoutMs maxAttempts hedgeMs budget balancer codecs onError log clock random';
+
+/** The servers of an {@link RpcClient}. */
+export interface RpcClientStatus {
+  /** Whether the list of servers is known. Until then, a short list does not mean that there are no other servers. */
+  readonly isKnown: boolean;
+  /** Why the source failed, or what was wrong with its last list; `null` if nothing was. */
+  readonly sourceError: unknown;
+  /** The listed servers. One is avoided for a while after it has announced its shutdown, or failed repeatedly. */
+  readonly servers: readonly { readonly id: NodeId; readonly isAvoided: boolean }[];
+}
 
 /** A client that calls RPC services over a transport. Create one with {@link rpcClient}. */
 export class RpcClient implements AsyncDisposable {
   readonly #endpoint: Endpoint;
   readonly #addresses: TransportAddresses;
   readonly #servers: RpcServerList;
+  readonly #clock: Clock;
+  /** The id of this node, if the client calls its server too. */
+  readonly #loopbackId: NodeId | undefined;
   /** Builds the call settings for a service, which may have its own codec. */
   readonly #createSettings: (serviceCodec: CallCodec | undefined) => ClientSettings;
 
@@ -95,6 +117,8 @@ export class RpcClient implements AsyncDisposable {
     const { middleware, timeoutMs, codecs, ...settings } = checkClientOptions(options, this);
     const { clock, balancer } = settings;
     this.#endpoint = Endpoint.of(transport, clock);
+    this.#clock = clock;
+    this.#loopbackId = options.loopback === true ? transport.id : undefined;
     this.#addresses = new TransportAddresses(transport);
     try {
       this.#servers = new RpcServerList(options, this.#addresses, balancer, clock);
@@ -122,6 +146,26 @@ export class RpcClient implements AsyncDisposable {
    */
   service<M extends Methods>(definition: ServiceDefinition<M>): ServiceClient<M> {
     return serviceClient(definition, this.#createSettings((Object(definition) as ServiceDefinition).codec));
+  }
+
+  /**
+   * Resolves when the list of servers is known, and one of them has answered. It calls no method of a service.
+   *
+   * @throws QuorateError with code `not-ready` after `timeoutMs`, whose message says why; ClosedError; the signal's reason
+   */
+  async ready(options?: ReadyOptions): Promise<void> {
+    const probe = new ServerProbe(this.#endpoint, this.#clock, () => this.#servers.wake());
+    const isUp = (id: NodeId): boolean => (id === this.#loopbackId ? this.#endpoint.isServing : probe.answered.has(id));
+    try {
+      await this.#servers.ready(options, isUp, (id) => void probe.probe(id));
+    } finally {
+      probe.stop();
+    }
+  }
+
+  /** Returns the state of the list of servers. The transport's `status()` says why a server is unreachable. */
+  status(): RpcClientStatus {
+    return this.#servers.status();
   }
 
   /** Called when a server announces that it stops soon and wants no further calls. @internal */

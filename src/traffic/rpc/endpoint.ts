@@ -82,6 +82,10 @@ export class Endpoint {
     throw new RequestError('not-served', 'this node has no RPC server; call server.listen(transport) on it');
   }
 
+  get isServing(): boolean {
+    return this.#server?.isClosed === false;
+  }
+
   /** Whether `server` is the current server of this transport. False once another server has replaced it. */
   isServedBy(server: RpcServer): boolean {
     return this.#server === server;
@@ -145,6 +149,8 @@ export class Endpoint {
   }
 
   #answer(body: unknown, context: RequestContext): unknown {
+    if (Array.isArray(body) && body.length === 0 && this.#server?.isClosed === true)
+      throw new RequestError('draining', 'the server has closed'); // the probe of a client's `ready`
     if (Array.isArray(body)) return this.server.answerRequest(body, context, this);
     if ((Object(body) as Partial<typeof LEAVING>).leaving !== true)
       throw new MalformedError('the request is not a call');

@@ -12,6 +12,7 @@ import { isMemberSource, type Members, type MemberSource } from '../balancer/mem
 import { SourceFollower } from '../balancer/members/source-follower.js';
 import type { Endpoint } from '../health/endpoint.js';
 import type { AnyBalancer } from './attempts.js';
+import type { RpcClientStatus } from './client.js';
 import { markCallError } from './errors.js';
 import type { ClientSettings } from './service-client.js';
 
@@ -125,7 +126,7 @@ export class RpcServerList {
       const ids = usable();
       if (ids.some(isUp)) return undefined;
       if (ids.length === 0) return noServersReason(this.#source.error) ?? 'it has no servers that take calls';
-      return `none of its ${ids.length} servers has answered; start one, or check the addresses and status()`;
+      return `none of its ${ids.length} servers has answered; start one, or check their addresses`;
     };
     return this.#source.ready(options, { missing, prepare: () => usable().forEach(contact) });
   }
@@ -135,10 +136,10 @@ export class RpcServerList {
     this.#source.wake();
   }
 
-  /** The state of the list, for the client's status. */
-  status(): { readonly isKnown: boolean; readonly sourceError: unknown; readonly avoided: readonly NodeId[] } {
+  status(): RpcClientStatus {
     const { isKnown, error = null } = this.#source;
-    return { isKnown, sourceError: error, avoided: [...this.#avoidedServers.keys()] };
+    const servers = this.#balancer.nodes.map((id) => ({ id, isAvoided: this.#avoidedServers.has(id) }));
+    return { isKnown, sourceError: error, servers };
   }
 
   /**

@@ -3,7 +3,7 @@ import { CausalBroadcast } from '../../../src/entries/clock/broadcast.js';
 import { Heartbeats } from '../../../src/entries/detector/heartbeats.js';
 import { openRequests, type ReplicatedLog } from '../../../src/entries/host.js';
 import { openSession, withSessions } from '../../../src/entries/host/sessions.js';
-import { Membership } from '../../../src/entries/membership.js';
+import { memberEndpoints, Membership } from '../../../src/entries/membership.js';
 import { counter } from '../../../src/entries/merge.js';
 import { openMergeReplica } from '../../../src/entries/merge/replica.js';
 import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.js';
@@ -131,6 +131,10 @@ export default {
   async openClient(scene) {
     scene.peer(await s.openReplica({ ...scene.server(), ...served }));
     return stateCalls(s.openClient({ ...scene.member('a'), members: ['b'], state }));
+  },
+  memberEndpoints(scene) {
+    const part = memberEndpoints(scene.under(new Membership({ ...scene.member('a'), gpid: gpidOf(1, 1) })));
+    return { part, mayResolve: { next: () => part.next() } };
   },
   async openMergeReplica(scene) {
     const part = await scene.cluster((options) => openMergeReplica({ ...options, shape }));

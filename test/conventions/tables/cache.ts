@@ -1,7 +1,7 @@
 import { BloomFilter, Cache } from '../../../src/entries/cache.js';
 import { FleetCache } from '../../../src/entries/cache/fleet.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import type { RowFixture, Tables, WaitCheck } from '../table.js';
+import { blockedReady, type RowFixture, type Tables, type WaitCheck } from '../table.js';
 
 type CacheFactory = (more: object, fixture: RowFixture) => Pick<Cache<string, string>, 'fetch'>;
 
@@ -16,6 +16,10 @@ const blockedFetch = (make: CacheFactory): WaitCheck => ({
     return { call: (options) => instance.fetch('key', options) };
   },
 });
+
+async function* silentSource(): AsyncGenerator<string[]> {
+  yield await new Promise<string[]>(() => {});
+}
 
 /** Triggers a background refresh whose load fails. */
 async function failRefresh(make: CacheFactory, options: object, fixture: RowFixture): Promise<void> {
@@ -38,7 +42,12 @@ export default {
     rows: {
       FleetCache: {
         make: fleet,
-        waits: { fetch: { ...blockedFetch(fleet), outlivesClose: 'a read goes to the source' } },
+        waits: {
+          fetch: { ...blockedFetch(fleet), outlivesClose: 'a read goes to the source' },
+          ready: blockedReady(
+            (options, fixture) => fleet({ members: silentSource(), ...options }, fixture) as FleetCache<string>,
+          ),
+        },
         fails: (...args) => failRefresh(fleet, ...args),
       },
     },

@@ -3,7 +3,7 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { balancedFetch } from '../../../src/entries/http.js';
 import { fetchListener, GracefulServer, reverseProxy } from '../../../src/entries/http/node.js';
-import type { RowFixture, Tables } from '../table.js';
+import { blockedReady, type RowFixture, type Tables } from '../table.js';
 
 async function* invalidServers(): AsyncGenerator<string[]> {
   yield ['ftp://a'];
@@ -24,9 +24,10 @@ export default {
     rows: {
       balancedFetch: {
         make: (more) => balancedFetch({ servers: [], ...more }),
+        waits: { ready: blockedReady((options) => balancedFetch({ servers: [], ...options })) },
         fails: (options, { keep }) => keep(balancedFetch({ servers: invalidServers(), ...options } as never)),
       },
-      BalancedFetch: { make: skipReason, fails: skipReason },
+      BalancedFetch: { make: skipReason, fails: skipReason, waits: { ready: skipReason } },
     },
   },
   'quorate/http/node': {
@@ -52,6 +53,7 @@ export default {
       reverseProxy: {
         make: (more) => reverseProxy({ servers: [], ...more }),
         protects: ['tls'],
+        waits: { ready: blockedReady((options) => reverseProxy({ servers: [], ...options })) },
         fails: (options, fixture) =>
           serveOneRequest(fixture.keep(reverseProxy({ servers: [], ...options } as never)), fixture),
       },

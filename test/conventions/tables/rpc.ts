@@ -4,7 +4,7 @@ import { deferred } from '../../../src/base/waiting/index.js';
 import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.js';
 import { httpClient, httpHandler, openApiOf } from '../../../src/entries/rpc/http.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import type { RowFixture, Tables, WaitCheck } from '../table.js';
+import { blockedReady, type RowFixture, type Tables, type WaitCheck } from '../table.js';
 import * as rpc from '../../../src/entries/rpc.js';
 
 const service = rpc.defineService('service', { run: rpc.method() });
@@ -58,6 +58,7 @@ export default {
         make: clientOf,
         fails: (options, { keep }) => keep(clientOf({ servers: invalidServers(), ...options })),
         waits: {
+          ready: blockedReady((options) => clientOf({ servers: ['server'], ...options })),
           service: blockedRpc((server, { clock, keep }) => {
             const network = new MemoryNetwork();
             server.listen(network.transport('server'));
@@ -79,6 +80,7 @@ export default {
         protects: ['tls'],
         fails: (options, { keep }) => keep(grpcClient({ servers: invalidServers(), ...options })),
         waits: {
+          ready: blockedReady((options) => grpcClient({ servers: [], ...options })),
           service: {
             timesOut: 'timeout',
             async prepare({ clock, keep }) {

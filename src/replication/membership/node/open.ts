@@ -20,14 +20,14 @@ export interface OpenMembershipOptions
   /** The name of the group. Messages from other groups are ignored. @defaultValue `'quorate'` */
   readonly cluster?: string;
   /**
-   * The addresses of some members, as `host:port`. Give all members the same list; names are not needed. One seed that
-   * answers is enough. Seeds are retried for as long as this member runs.
+   * The addresses of some members, as `host:port`. Give all members the same list. Names are not needed, and those in a
+   * record are ignored. One seed that answers is enough. Seeds are retried for as long as this member runs.
    *
    * A DNS name stands for all its addresses. It is looked up again regularly, and unknown members there are joined.
    *
    * @defaultValue none: this member waits for other members to join it
    */
-  readonly seeds?: readonly string[];
+  readonly seeds?: readonly string[] | Readonly<Record<string, string>>;
   /**
    * Whether this member leaves the group before SIGINT and SIGTERM end the process, so that it is not declared failed.
    *

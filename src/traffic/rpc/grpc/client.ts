@@ -41,7 +41,7 @@ export interface GrpcClientStatus {
 }
 
 const OPTION_KEYS =
-  'servers tls authority compression maxMessageBytes maxCalls connectTimeoutMs keepAliveMs keepAliveTimeoutMs middleware timeoutMs maxAttempts hedgeMs budget balancer codecs onError log clock random';
+  'servers allowEmpty tls authority compression maxMessageBytes maxCalls connectTimeoutMs keepAliveMs keepAliveTimeoutMs middleware timeoutMs maxAttempts hedgeMs budget balancer codecs onError log clock random';
 
 /** Calls services over gRPC: see {@link grpcClient}. */
 export class GrpcClient implements AsyncDisposable {
@@ -63,7 +63,7 @@ export class GrpcClient implements AsyncDisposable {
     const report = (this.#report = reporter(options, 'the gRPC client has a problem'));
     this.#connections = new Connections({ settings, clock, report }, random);
     this.#streams = new OpenCalls(clock);
-    const listOptions = { ...pickOptions(options, 'balancer onError log clock'), servers };
+    const listOptions = { ...pickOptions(options, 'balancer allowEmpty onError log clock'), servers };
     this.#servers = new RpcServerList(listOptions, createAddressHooks(servers, this.#connections), balancer, clock);
   }
 

@@ -1,0 +1,385 @@
+/** What sources and consumers do while a list is not known, is empty, or names servers differently. */
+import { describe, expect, it, vi } from 'vitest';
+import { RoundRobin } from '../../src/entries/balancer.js';
+import { HealthGate } from '../../src/entries/balancer/layers.js';
+import { FleetCache } from '../../src/entries/cache/fleet.js';
+import { CausalBroadcast } from '../../src/entries/clock/broadcast.js';
+import type { MemberSource } from '../../src/entries/core.js';
+import { Heartbeats } from '../../src/entries/detector/heartbeats.js';
+import { allOf, heartbeatHealth, type HealthSource } from '../../src/entries/health.js';
+import { balancedFetch, type BalancedFetchOptions } from '../../src/entries/http.js';
+import { memberEndpoints, Membership } from '../../src/entries/membership.js';
+import { openMembership } from '../../src/entries/membership/node.js';
+import { counter } from '../../src/entries/merge.js';
+import { openMergeReplica } from '../../src/entries/merge/replica.js';
+import { RaftNode } from '../../src/entries/raft.js';
+import { defineService, implement, method, rpcClient, rpcServer } from '../../src/entries/rpc.js';
+import { grpcClient, openGrpcServer } from '../../src/entries/rpc/grpc.js';
+import { MemoryJournal } from '../../src/entries/storage/memory.js';
+import { Feed } from '../../src/base/waiting/index.js';
+import { freePorts } from '../e2e/process/free-ports.js';
+import { consumers } from './members/consumers.js';
+import { A, B, C, Scene } from './members/scene.js';
+import { stateMachine } from './members/sources.js';
+
+const shape = { sales: counter() };
+const service = defineService('service', { run: method() });
+const server = () => rpcServer({ services: [implement(service, { run() {} })] });
+
+/** A source whose list the test sets. */
+function manualSource(names?: string[], isKnown = true) {
+  const state = { names, isKnown };
+  const feed = new Feed({ newest: () => state.names, isKnown: () => state.isKnown });
+  const set = (next: string[], isNowKnown = true): void => {
+    Object.assign(state, { names: next, isKnown: isNowKnown });
+    feed.changed();
+  };
+  return { source: feed as MemberSource, set };
+}
+
+function gossip(scene: Scene, id: string) {
+  const transport = scene.transport(id);
+  const member = scene.own(new Membership({ ...scene.options, transport, gpid: scene.gpid() }));
+  const open = async () =>
+    scene.own(await openMergeReplica({ ...scene.options, transport, shape, members: memberEndpoints(member) }));
+  return { transport, member, open };
+}
+
+describe('a source from gossip', () => {
+  it('is not known before `join`, while no seed answers, and is known once one has', async () => {
+    const scene = new Scene();
+    const { member } = gossip(scene, A);
+    const source = memberEndpoints(member);
+    expect([(await source.next()).value, source.isKnown]).toEqual([[{ node: A }], false]);
+    const joined = member.join([B]);
+    await scene.run(3000);
+    expect(source.isKnown).toBe(false);
+    const seed = gossip(scene, B).member;
+    await scene.settle(joined);
+    expect([source.isKnown, memberEndpoints(seed).isKnown]).toEqual([true, true]);
+  });
+
+  it.each([
+    ['no seeds', () => []],
+    ['only its own address as a seed', (address: string) => [address]],
+    ['a record of only its own address', (address: string) => ({ a: address })],
+  ])('is known for a member with %s', async (_, seeds) => {
+    const [port] = await freePorts(1);
+    const listen = { host: '127.0.0.1', port: port! };
+    await using member = await openMembership({ name: 'a', listen, seeds: seeds(`127.0.0.1:${port}`) });
+    const members = memberEndpoints(member);
+    await using cache = new FleetCache({ transport: member.transport, members, load: () => 1 });
+    await cache.ready();
+    expect(members.isKnown).toBe(true);
+  });
+
+  it("makes a replica's `ready` wait for the group's values when the member joins later", async () => {
+    const scene = new Scene();
+    const first = gossip(scene, A);
+    await first.member.join([A]);
+    (await first.open()).data.sales.add(3);
+    const second = gossip(scene, B);
+    const replica = await second.open();
+    const sales = replica.ready().then(() => replica.data.sales.value);
+    await scene.run(2000);
+    await scene.settle(second.member.join([A]));
+    expect(await scene.settle(sales)).toBe(3);
+  });
+
+  it('lets the first replica of a group start alone after five seconds', async () => {
+    const scene = new Scene();
+    const { member, open } = gossip(scene, A);
+    member.join([B]).catch(() => {});
+    const onReady = vi.fn();
+    void (await open()).ready().then(onReady);
+    await scene.run(4900);
+    expect(onReady).not.toHaveBeenCalled();
+    await scene.run(200);
+    expect(onReady).toHaveBeenCalled();
+  });
+});
+
+it('a broadcast keeps its values until a provisional list is known', async () => {
+  const scene = new Scene();
+  const { source, set } = manualSource([A], false);
+  const sender = scene.own(new CausalBroadcast({ ...scene.options, transport: scene.transport(A), members: source }));
+  const receiver = scene.own(new CausalBroadcast({ ...scene.options, transport: scene.transport(B), members: [A] }));
+  const onValue = vi.fn();
+  receiver.on('value', onValue);
+  await scene.run(1000);
+  sender.send('tea');
+  expect(sender.status()).toMatchObject({ id: A, isKnown: false, unsent: 1, peers: [], failed: null });
+  set([A, B]);
+  await scene.run(1000);
+  expect(onValue.mock.calls).toEqual([['tea', A]]);
+  expect(sender.status()).toMatchObject({ isKnown: true, unsent: 0, peers: [B] });
+});
+
+describe('a CRDT replica on a source', () => {
+  const open = async (scene: Scene, id: string, members: MemberSource | string[]) =>
+    scene.own(await openMergeReplica({ ...scene.options, transport: scene.transport(id), shape, members }));
+
+  it('becomes ready when the list of peers that never answered becomes empty', async () => {
+    const scene = new Scene();
+    const { source, set } = manualSource([B]);
+    const replica = await open(scene, A, source);
+    await scene.run(2000);
+    set([]);
+    await scene.settle(replica.ready());
+    expect(replica.status().peers).toEqual([]);
+  });
+
+  it('keeps a peer that has answered when the list becomes empty', async () => {
+    const scene = new Scene();
+    const { source, set } = manualSource([B]);
+    const [replica] = [await open(scene, A, source), await open(scene, B, [A])];
+    await scene.settle(replica.ready());
+    set([]);
+    await scene.run(100);
+    expect(replica.status().peers).toEqual([B]);
+  });
+
+  it.each([
+    ['reports its unshared changes at `close` if its peer vanished', 'crash', [{ code: 'unreachable' }]],
+    ['reports nothing at `close` if its peer closed before it was unlisted', 'close first', []],
+    ['reports nothing at `close` if its peer closed after it was unlisted', 'close last', []],
+  ])('%s', async (_, end, reports) => {
+    const scene = new Scene();
+    const { source, set } = manualSource([A, B]);
+    const replica = await open(scene, A, source);
+    const transport = scene.transport(B);
+    const peer = scene.own(
+      await openMergeReplica({ clock: scene.clock, onError() {}, transport, shape, members: [A] }),
+    );
+    await scene.settle(Promise.all([replica.ready(), peer.ready()]));
+    await scene.run(5000);
+    if (end !== 'close last') await scene.settle((end === 'crash' ? transport : peer).close());
+    await scene.run(100);
+    set([A]);
+    await scene.run(100);
+    if (end === 'close last') await scene.settle(peer.close());
+    await scene.run(100);
+    replica.data.sales.add(1);
+    await scene.settle(replica.close());
+    expect(scene.reports).toMatchObject(reports);
+  });
+});
+
+describe('the source of heartbeats', () => {
+  const start = (scene: Scene, id: string, more: object = {}) =>
+    scene.own(new Heartbeats({ ...scene.options, transport: scene.transport(id), gpid: scene.gpid(), ...more }));
+  const follow = async (scene: Scene, heartbeats: Heartbeats) => {
+    const ring = scene.own(await consumers['followEndpoints: a ring']!(heartbeats.endpoints(), scene));
+    return async (ms: number) => (await scene.run(ms), [...ring.names()].sort());
+  };
+
+  it('lists a member before its first heartbeat, drops it when it stops, and lists it after a restart', async () => {
+    const scene = new Scene();
+    const namesAfter = await follow(scene, start(scene, A, { members: [A, B] }));
+    expect(await namesAfter(0)).toEqual([A, B]);
+    const peer = start(scene, B, { members: [A] });
+    await scene.run(2000);
+    await scene.settle(peer.stop());
+    expect(await namesAfter(100)).toEqual([A]);
+    start(scene, B, { members: [A] });
+    expect(await namesAfter(2000)).toEqual([A, B]);
+  });
+
+  it('omits this process unless it is a member, and follows `watch` and `unwatch`', async () => {
+    const scene = new Scene();
+    const heartbeats = start(scene, A, { members: [B] });
+    const namesAfter = await follow(scene, heartbeats);
+    expect(await namesAfter(10)).toEqual([B]);
+    for (const id of [A, C]) heartbeats.watch(id);
+    heartbeats.unwatch(B);
+    expect(await namesAfter(10)).toEqual([A, C]);
+  });
+
+  it('lists the senders that `watchAll` adds, until `unwatch`', async () => {
+    const scene = new Scene();
+    const heartbeats = start(scene, A, { watchAll: true });
+    const namesAfter = await follow(scene, heartbeats);
+    for (const id of [B, C]) start(scene, id, { members: [A] });
+    expect(await namesAfter(1500)).toEqual([B, C]);
+    heartbeats.unwatch(B);
+    expect(await namesAfter(10)).toEqual([C]);
+  });
+
+  it('has no list before its members have one, then keeps their weights, and ends at `close`', async () => {
+    const scene = new Scene();
+    const members = (async function* () {
+      await new Promise<void>((resolve) => scene.clock.after(1000, resolve));
+      yield [{ node: B, weight: 3, zone: 'east' }];
+    })();
+    const heartbeats = start(scene, A, { members });
+    const source = heartbeats.endpoints();
+    expect(source.isKnown).toBe(false);
+    expect((await scene.settle(source.next())).value).toEqual([{ node: B, weight: 3, zone: 'east' }]);
+    expect(source.isKnown).toBe(true);
+    await heartbeats.close();
+    expect([(await source.next()).done, (await heartbeats.endpoints().next()).done]).toEqual([true, true]);
+  });
+
+  it('stops sending heartbeats to a process that leaves the members', async () => {
+    const scene = new Scene();
+    const { source, set } = manualSource([A, B]);
+    start(scene, A, { members: source });
+    const peer = start(scene, B, { members: [A] });
+    await scene.run(5000);
+    expect(peer.peer(A)?.condition).toBe('trusted');
+    set([A]);
+    await scene.run(60_000);
+    expect(peer.peer(A)?.condition).toBe('suspected');
+  });
+});
+
+describe('the source of a log', () => {
+  const open = async (scene: Scene, id: string, more: object = {}) => {
+    const options = { ...scene.options, transport: scene.transport(id), journal: new MemoryJournal(), stateMachine };
+    return scene.own(await RaftNode.open({ ...options, ...more }));
+  };
+
+  it('is not known on a joining node until that node is a member, and stays known after its removal', async () => {
+    const scene = new Scene();
+    const [leader, joining] = [await open(scene, A, { members: { [A]: A } }), await open(scene, B)];
+    const source = joining.endpoints();
+    expect(source.isKnown).toBe(false);
+    await scene.settle(leader.changeMembers({ type: 'add', member: { id: B, address: B }, role: 'learner' }));
+    await scene.run(1000);
+    expect([(await source.next()).value, source.isKnown]).toEqual([[{ node: A }, { node: B }], true]);
+    await scene.settle(leader.changeMembers({ type: 'remove', member: B }));
+    await scene.run(1000);
+    expect(source.isKnown).toBe(true);
+  });
+
+  it('maps members with `toEndpoint`, leaves out those mapped to `null`, and ends at `close`', async () => {
+    const scene = new Scene();
+    const node = await open(scene, 'a', { members: { a: 'http://a.example', b: null } });
+    const source = node.endpoints({ toEndpoint: ({ address }) => address });
+    expect((await source.next()).value).toEqual([{ node: 'http://a.example' }]);
+    await scene.settle(node.close());
+    expect((await source.next()).done).toBe(true);
+  });
+
+  it('a log refuses a list that names a member twice', async () => {
+    await expect(open(new Scene(), A, { members: [A, B, B] })).rejects.toThrow('without duplicates');
+  });
+});
+
+describe('`ready`', () => {
+  const fetch = async () => new Response();
+
+  it('of an RPC client waits until a listed node has a server, and `status` shows the list', async () => {
+    const scene = new Scene();
+    const { source, set } = manualSource();
+    const client = scene.own(rpcClient({ ...scene.options, transport: scene.transport(A), servers: source }));
+    const fails = (text: RegExp) => expect(scene.settle(client.ready({ timeoutMs: 3000 }))).rejects.toThrow(text);
+    await fails(/has not yielded/);
+    expect(client.status()).toEqual({ isKnown: false, sourceError: null, servers: [] });
+    set([B, C]);
+    const transport = scene.transport(B);
+    scene.own(rpcClient({ transport, servers: [A] }));
+    await fails(/none of its 2 servers has answered/);
+    const listening = scene.own(server());
+    listening.listen(transport);
+    await scene.settle(client.ready());
+    expect(client.status()).toMatchObject({ isKnown: true, servers: [{ id: B, isAvoided: false }, { id: C }] });
+    await scene.settle(listening.close());
+    await fails(/none of its 2 servers has answered/);
+  });
+
+  it('of a gRPC client connects, and resolves once a server that starts later is up', async () => {
+    const [port] = await freePorts(1);
+    await using client = grpcClient({ servers: { stock: `127.0.0.1:${port}` }, onError() {} });
+    const ready = client.ready();
+    await vi.waitUntil(() => client.status().servers[0]!.state === 'failing');
+    await using _ = await openGrpcServer(server(), { listen: { host: '127.0.0.1', port: port! } });
+    await ready;
+    expect(client.status().servers).toMatchObject([{ state: 'ready' }]);
+  });
+
+  it('of a balanced fetch waits for a provisional list to become known', async () => {
+    const scene = new Scene();
+    const { source, set } = manualSource([A], false);
+    const api = scene.own(balancedFetch({ ...scene.options, servers: source, fetch }));
+    await expect(scene.settle(api.ready({ timeoutMs: 1000 }))).rejects.toMatchObject({ code: 'not-ready' });
+    set([A]);
+    await scene.settle(api.ready({ timeoutMs: 1000 }));
+  });
+
+  it('of a balanced fetch with checks waits for a passed check', async () => {
+    const scene = new Scene();
+    let isUp = false;
+    const checks = { isHealthy: () => isUp };
+    const api = scene.own(balancedFetch({ ...scene.options, servers: [A], fetch, checks }));
+    await expect(scene.settle(api.ready({ timeoutMs: 1000 }))).rejects.toMatchObject({ code: 'not-ready' });
+    isUp = true;
+    await scene.settle(api.ready());
+  });
+
+  it('names the failure of the source', async () => {
+    const scene = new Scene();
+    const servers = { [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(new Error('no such service')) }) };
+    const api = scene.own(balancedFetch({ ...scene.options, servers, fetch }));
+    await expect(scene.settle(api.ready({ timeoutMs: 100 }))).rejects.toThrow('no such service');
+  });
+});
+
+it.each(['balancedFetch', 'reverseProxy', 'tcpProxy', 'rpcClient', 'grpcClient'])(
+  '%s removes its last server at an empty list only with `allowEmpty`',
+  async (name) => {
+    const scene = new Scene();
+    const { source, set } = manualSource([B]);
+    const usual = scene.own(await consumers[name]!(source, scene));
+    Object.assign(scene.options, { allowEmpty: true });
+    const allowing = scene.own(await consumers[name]!(source, scene));
+    await scene.run(10);
+    set([]);
+    await scene.run(10);
+    expect([usual.names(), allowing.names()]).toEqual([[B], []]);
+  },
+);
+
+describe('a health gate inside `balancedFetch`', () => {
+  const statesWith = (scene: Scene, source: HealthSource, servers: BalancedFetchOptions['servers']) => {
+    const api = scene.own(balancedFetch({ servers, balancer: new HealthGate(new RoundRobin(), { source }) }));
+    return () => api.status().map(({ state }) => state);
+  };
+
+  it.each([
+    ['`host:port`', [B, C], [B, C]],
+    ['URLs', [B, C], ['http://10.0.0.2', 'http://10.0.0.3']],
+    ['a record', ['b', 'c'], { b: B, c: C }],
+  ])('follows heartbeats when the servers are listed as %s', async (_, [up, down], servers) => {
+    const scene = new Scene();
+    const start = (id: string, members: object) =>
+      scene.own(
+        new Heartbeats({ clock: scene.clock, transport: scene.transport(id), gpid: scene.gpid(), members } as never),
+      );
+    const monitor = start(A, [up, down]);
+    start(up!, [A]);
+    const early = statesWith(scene, heartbeatHealth(monitor), servers);
+    await scene.run(60_000);
+    const late = statesWith(scene, allOf(heartbeatHealth(monitor)), servers);
+    expect([...early(), ...late()]).toEqual(['up', 'down', 'up', 'down']);
+    start(down!, [A]);
+    await scene.run(3000);
+    expect([...early(), ...late()]).toEqual(['up', 'up', 'up', 'up']);
+  });
+
+  it('asks a custom source only about URLs, since it may call every other name unhealthy', () => {
+    const source = { isHealthy: (node: string) => node === 'http://10.0.0.2', subscribe: () => () => {} };
+    expect(statesWith(new Scene(), source, [B, C])()).toEqual(['up', 'down']);
+  });
+
+  it('keeps a server down until it is healthy under each name that was reported', () => {
+    let report!: (node: string, isHealthy: boolean) => void;
+    const source = { isHealthy: () => true, subscribe: (listener: typeof report) => ((report = listener), () => {}) };
+    const states = statesWith(new Scene(), source, [B]);
+    for (const name of [B, 'http://10.0.0.2']) report(name, false);
+    report(B, true);
+    expect(states()).toEqual(['down']);
+    report('http://10.0.0.2', true);
+    expect(states()).toEqual(['up']);
+  });
+});
