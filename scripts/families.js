@@ -10,7 +10,14 @@ export const families = {
     ['driver', 'client'],
     ['requests', 'transport', 'storage', 'sql', 'redis'],
   ],
-  traffic: [['detector', 'resilience'], ['health'], ['balancer'], ['http'], ['tcp', 'rpc', 'cache', 'kubernetes']],
+  traffic: [
+    ['members'],
+    ['detector', 'resilience'],
+    ['health'],
+    ['balancer'],
+    ['http'],
+    ['tcp', 'rpc', 'cache', 'kubernetes'],
+  ],
   replication: [
     ['log'],
     ['consensus'],

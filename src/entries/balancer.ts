@@ -10,7 +10,8 @@ export type { Balancer, Lease, Nodes, NodesLike, NodeState, RequestResult } from
 export type { WaitOptions } from '../traffic/resilience/policy.js';
 export { EarliestDeadlineFirst } from '../traffic/balancer/earliest-deadline-first.js';
 export type { EarliestDeadlineFirstOptions } from '../traffic/balancer/earliest-deadline-first.js';
-export { EndpointsRefusedError, followEndpoints } from '../traffic/balancer/endpoints/follow-endpoints.js';
+export { followEndpoints } from '../traffic/balancer/endpoints/follow-endpoints.js';
+export { EndpointsRefusedError } from '../traffic/members/follow-source.js';
 export type { FollowEndpointsOptions } from '../traffic/balancer/endpoints/follow-endpoints.js';
 export type { LatencyOptions } from '../traffic/balancer/latency-choices.js';
 export { LatencyQuantile, type LatencyQuantileOptions } from '../traffic/balancer/latency-quantile.js';

@@ -66,12 +66,7 @@ export type {
   TransportStatus,
 } from '../base/core/transport.js';
 export type { FixedMembers } from '../base/core/members.js';
-export type {
-  EndpointSource,
-  Members,
-  MemberSource,
-  SourceOptions,
-} from '../traffic/balancer/members/member-source.js';
+export type { EndpointSource, Members, MemberSource, SourceOptions } from '../traffic/members/member-source.js';
 
 // Internal helpers that a release exported. They stay, for the programs that use them.
 export { /** @deprecated internal */ checkBytes } from '../base/core/bytes.js';

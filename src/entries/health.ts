@@ -4,7 +4,7 @@
  *
  * @module health
  */
-export type { Endpoint } from '../traffic/health/endpoint.js';
+export type { Endpoint } from '../traffic/members/endpoint.js';
 export { allOf, heartbeatHealth, type HealthSource } from '../traffic/health/health-source.js';
 export { HealthChecks, countResult } from '../traffic/health/health-checks.js';
 export type {

@@ -21,7 +21,8 @@ export { SessionTable } from '../../traffic/balancer/layers/sessions/session-tab
 export type { SessionTableOptions, SessionTableStatus } from '../../traffic/balancer/layers/sessions/session-table.js';
 export { SessionUnavailableError } from '../../traffic/balancer/layers/sessions/when-unavailable.js';
 export type { WhenUnavailable } from '../../traffic/balancer/layers/sessions/when-unavailable.js';
-export { EndpointsRefusedError, followEndpoints } from '../../traffic/balancer/endpoints/follow-endpoints.js';
+export { followEndpoints } from '../../traffic/balancer/endpoints/follow-endpoints.js';
+export { EndpointsRefusedError } from '../../traffic/members/follow-source.js';
 export type { FollowEndpointsOptions } from '../../traffic/balancer/endpoints/follow-endpoints.js';
 export { CookieSessions } from '../../traffic/balancer/layers/sessions/cookie-sessions.js';
 export type { CookiePick, CookieSessionsStatus } from '../../traffic/balancer/layers/sessions/cookie-sessions.js';

@@ -2,9 +2,9 @@ import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/op
 import type { LogOptions } from '../../base/core/report.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import type { Member } from '../../io/driver/members.js';
-import type { EndpointSource, SourceOptions } from '../../traffic/balancer/members/member-source.js';
-import { toEndpoints, type Sources } from '../../traffic/balancer/members/sources.js';
-import type { Endpoint } from '../../traffic/health/endpoint.js';
+import type { EndpointSource, SourceOptions } from '../../traffic/members/member-source.js';
+import { toEndpoints, type Sources } from '../../traffic/members/sources.js';
+import type { Endpoint } from '../../traffic/members/endpoint.js';
 
 /** Options of {@link LogNode.endpoints}. */
 export interface LogEndpointsOptions extends SourceOptions {

@@ -3,7 +3,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { NodeStatus } from '../../io/driver/channel-driver.js';
 import type { Member } from '../../io/driver/members.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
-import type { EndpointSource } from '../../traffic/balancer/members/member-source.js';
+import type { EndpointSource } from '../../traffic/members/member-source.js';
 import type { LogEndpointsOptions } from './member-sources.js';
 import type { Membership } from './membership.js';
 import type { MemberProblem } from './problems.js';

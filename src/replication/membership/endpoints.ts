@@ -1,9 +1,9 @@
 /** Adapts a gossip membership for load balancers, as a source of endpoints and of health information. */
-import type { EndpointSource } from '../../traffic/balancer/members/member-source.js';
+import type { EndpointSource } from '../../traffic/members/member-source.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { checkSignal, Feed, onAbort } from '../../base/waiting/index.js';
-import { toEndpoints } from '../../traffic/balancer/members/sources.js';
-import type { Endpoint } from '../../traffic/health/endpoint.js';
+import { toEndpoints } from '../../traffic/members/sources.js';
+import type { Endpoint } from '../../traffic/members/endpoint.js';
 import type { HealthSource } from '../../traffic/health/health-source.js';
 import type { Membership } from './membership.js';
 import { isLive, type Member } from './member.js';

@@ -13,7 +13,8 @@ import { RendezvousHash } from '../../base/hashing/rendezvous.js';
 import { deferred, onAbort, waitAtMost } from '../../base/waiting/index.js';
 import type { Balancer, Lease } from '../balancer/balancer.js';
 import { ConsistentHashing } from '../balancer/consistent-hashing.js';
-import { noServersReason } from '../balancer/endpoints/follow-endpoints.js';
+import { applyingTo } from '../balancer/endpoints/follow-endpoints.js';
+import { noServersReason, type ApplyList } from '../members/follow-source.js';
 import type { HttpRequest } from '../balancer/keys/http-request.js';
 import { resolveBudget, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.js';
 import { HealthGate } from '../balancer/layers/health-gate.js';
@@ -21,10 +22,10 @@ import { walkLayers } from '../balancer/layers/layer.js';
 import { OutlierEjection } from '../balancer/layers/outlier-ejection.js';
 import { queues, type ServerQueue } from '../balancer/layers/server-queue.js';
 import { SessionTable } from '../balancer/layers/sessions/session-table.js';
-import { isMemberSource } from '../balancer/members/member-source.js';
-import { SourceFollower } from '../balancer/members/source-follower.js';
+import { isMemberSource } from '../members/member-source.js';
+import { SourceFollower } from '../members/source-follower.js';
 import { replaceNodes } from '../balancer/replace-nodes.js';
-import type { Endpoint } from '../health/endpoint.js';
+import type { Endpoint } from '../members/endpoint.js';
 import {
   HealthChecks,
   type HealthCheck,
@@ -191,13 +192,13 @@ export class ServerPool<Context = HttpRequest> {
       const parsed = parseServers(list, this.#parseName, skipped && ((error) => skipped.push(error)));
       return parsed.length === 0 ? [] : this.#prepare(parsed).map(([node, weight]) => ({ node, weight }));
     };
-    const onApplied = (): void => {
+    const update = applyingTo(this.#servers);
+    const apply: ApplyList = (endpoints, skipped) => {
+      firstList.resolve(); // the list is applied before any waiting request resumes
+      update(endpoints, skipped);
       this.#servers.reorder(this.#listed);
-      firstList.resolve();
     };
-    void this.#source
-      .follow(this.#servers, source, { read, allowsEmpty: () => allowEmpty, onApplied })
-      .then(firstList.resolve);
+    void this.#source.follow(source, { read, allowsEmpty: () => allowEmpty, apply }).then(firstList.resolve);
     await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, firstList.promise);
   }
 

@@ -4,8 +4,8 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
 import { systemRandom } from '../../base/core/system.js';
 import { Feed, onAbort } from '../../base/waiting/index.js';
-import type { EndpointSource } from '../balancer/members/member-source.js';
-import type { Endpoint } from '../health/endpoint.js';
+import type { EndpointSource } from '../members/member-source.js';
+import type { Endpoint } from '../members/endpoint.js';
 import { checkLabel } from './calls.js';
 import { checkClient, type KubernetesClient } from './client.js';
 import { ListWatch } from './list-watch.js';

@@ -7,10 +7,10 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { checkBoolean } from '../../base/core/options.js';
 import type { ReportOptions } from '../../base/core/report.js';
 import { NoNodeError } from '../balancer/balancer.js';
-import { noServersReason, skipsInvalid } from '../balancer/endpoints/follow-endpoints.js';
-import { isMemberSource, type Members, type MemberSource } from '../balancer/members/member-source.js';
-import { SourceFollower } from '../balancer/members/source-follower.js';
-import type { Endpoint } from '../health/endpoint.js';
+import { applyingTo } from '../balancer/endpoints/follow-endpoints.js';
+import { noServersReason, skipsInvalid, type ApplyList } from '../members/follow-source.js';
+import { isMemberSource, type Members, type MemberSource } from '../members/member-source.js';
+import { SourceFollower } from '../members/source-follower.js';
 import type { AnyBalancer } from './attempts.js';
 import type { RpcClientStatus } from './client.js';
 import { markCallError } from './errors.js';
@@ -96,19 +96,22 @@ export class RpcServerList {
 
   /** Applies each list from a discovery source. If the source fails, the last good list stays in use. */
   #follow(source: MemberSource, allowEmpty: boolean): void {
-    const onEndpoints = (endpoints: readonly Endpoint[]): void => {
+    const update = applyingTo(
+      skipsInvalid(source) ? validatingBalancer(this.#balancer, this.#addresses) : this.#balancer,
+    );
+    const apply: ApplyList = (endpoints, skipped) => {
       const ids = endpoints.map(({ node }) => node);
       this.#addresses.replace(ids);
       for (const id of this.#failures?.keys() ?? []) if (!ids.includes(id)) this.#failures!.delete(id);
       this.#mayHaveNoServers = this.#areDraining = endpoints.every(({ weight }) => weight === 0);
+      update(endpoints, skipped);
     };
     const handles = (): boolean => {
       this.#mayHaveNoServers ||= this.#balancer.nodes.length === 0;
       return false;
     };
     this.#mayHaveNoServers = true;
-    const balancer = skipsInvalid(source) ? validatingBalancer(this.#balancer, this.#addresses) : this.#balancer;
-    void this.#source.follow(balancer, source, { allowsEmpty: () => allowEmpty, onEndpoints, handles });
+    void this.#source.follow(source, { allowsEmpty: () => allowEmpty, apply, handles });
   }
 
   /**

@@ -23,5 +23,6 @@ export const RENAMES: readonly Rename[] = [
     exports: { StallDetector: 'ResponseTimes' },
   },
   { file: 'replication/paxos/register/value.ts', movedTo: 'base/codec/plain-size.ts' },
+  { file: 'traffic/balancer/endpoints/follow-endpoints.ts', movedTo: 'traffic/members/follow-source.ts' },
   { file: 'base/core/json-loss.ts', removed: ['warnOfJsonLoss'] },
 ];

@@ -9,8 +9,8 @@ import type { Channel, Transport } from '../../../base/core/transport.js';
 import { checkMethods } from '../../../io/driver/check-methods.js';
 import { checkGroup, maxPayloadBytes } from '../../../io/driver/group.js';
 import type { NodeOptions } from '../../../io/driver/node-options.js';
-import { checkFixedMembers } from '../../../traffic/balancer/members/member-list.js';
-import { isMemberSource, type Members, type MemberSource } from '../../../traffic/balancer/members/member-source.js';
+import { checkFixedMembers } from '../../../traffic/members/member-list.js';
+import { isMemberSource, type Members, type MemberSource } from '../../../traffic/members/member-source.js';
 import type { MergeShape } from '../state.js';
 
 /**

@@ -5,7 +5,7 @@
 import { copyContext, newestCount, type CausalContext } from '../../../base/clock/context.js';
 import type { Clock } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import { PeerWaits } from '../../../traffic/balancer/members/peer-waits.js';
+import { PeerWaits } from '../../../traffic/members/peer-waits.js';
 import { isEmpty, without } from '../events.js';
 import type { MergeStore } from '../store.js';
 import type { MergePhase } from './messages.js';

@@ -1,4 +1,4 @@
-import type { EndpointSource } from '../../../traffic/balancer/members/member-source.js';
+import type { EndpointSource } from '../../../traffic/members/member-source.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { trySend, type DropReason } from '../../../base/core/transport.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';

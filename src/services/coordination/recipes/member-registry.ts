@@ -1,10 +1,10 @@
-import type { EndpointSource } from '../../../traffic/balancer/members/member-source.js';
+import type { EndpointSource } from '../../../traffic/members/member-source.js';
 import { sharedWeakMap } from '../../../base/core/copies.js';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { followMembership } from '../../../replication/membership/endpoints.js';
 import type { Membership } from '../../../replication/membership/membership.js';
-import type { Endpoint } from '../../../traffic/health/endpoint.js';
+import type { Endpoint } from '../../../traffic/members/endpoint.js';
 import { checkName } from '../checks.js';
 import { signalOf } from '../waits.js';
 import { Instances } from './instances.js';

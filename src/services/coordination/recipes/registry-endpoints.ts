@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError } from '../../../base/core/errors.js';
 import { Feed, onDeadline } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { Endpoint } from '../../../traffic/health/endpoint.js';
+import type { Endpoint } from '../../../traffic/members/endpoint.js';
 import type { WatchEvent } from '../store.js';
 import { hasMoreInBatch } from '../watches.js';
 import { byAddress, Instances } from './instances.js';

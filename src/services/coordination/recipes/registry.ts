@@ -3,7 +3,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { EndpointSource } from '../../../traffic/balancer/members/member-source.js';
+import type { EndpointSource } from '../../../traffic/members/member-source.js';
 import { logOptionsOf, createStoreReporter, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';

@@ -3,7 +3,7 @@ import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord }
 import { warn, type LogOptions } from '../../../base/core/report.js';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import type { Endpoint } from '../../../traffic/health/endpoint.js';
+import type { Endpoint } from '../../../traffic/members/endpoint.js';
 import { parseObject } from './json.js';
 
 /** A process that offers a service. */

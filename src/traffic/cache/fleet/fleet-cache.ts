@@ -18,9 +18,10 @@ import { deferred, onAbort } from '../../../base/waiting/index.js';
 import { checkMember } from '../../../io/driver/members.js';
 import { ChannelRequests } from '../../../io/requests/request.js';
 import type { RequestContext } from '../../../io/requests/serve.js';
-import { MemberList } from '../../balancer/members/member-list.js';
-import { isMemberSource, type Members } from '../../balancer/members/member-source.js';
-import { PeerWaits } from '../../balancer/members/peer-waits.js';
+import { applyingTo } from '../../balancer/endpoints/follow-endpoints.js';
+import { MemberList } from '../../members/member-list.js';
+import { isMemberSource, type Members } from '../../members/member-source.js';
+import { PeerWaits } from '../../members/peer-waits.js';
 import { Cache } from '../cache.js';
 import {
   CACHE_KEYS,
@@ -182,7 +183,7 @@ export class FleetCache<Value> implements AsyncDisposable {
       this.#waits.wake();
     };
     this.#members = new MemberList({ name: 'the cache', clock, transport, reporting: options, onChange });
-    if (isMemberSource(members)) this.#members.follow(members, { ring: this.#ring });
+    if (isMemberSource(members)) this.#members.follow(members, { updateRing: applyingTo(this.#ring) });
     else this.#members.set(listed);
   }
 

@@ -3,16 +3,16 @@ import type { ListedMember } from '../../../base/core/members.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { soon } from '../../../base/waiting/index.js';
-import { checkFixedMembers, MemberList } from '../../balancer/members/member-list.js';
+import { checkFixedMembers, MemberList } from '../../members/member-list.js';
 import {
   isMemberSource,
   type EndpointSource,
   type Members,
   type MemberSource,
   type SourceOptions,
-} from '../../balancer/members/member-source.js';
-import { Sources } from '../../balancer/members/sources.js';
-import type { Endpoint } from '../../health/endpoint.js';
+} from '../../members/member-source.js';
+import { Sources } from '../../members/sources.js';
+import type { Endpoint } from '../../members/endpoint.js';
 import type { Heartbeats, HeartbeatsOptions } from './heartbeats.js';
 
 type Options = Pick<HeartbeatsOptions, 'transport' | 'watchAll' | 'onError' | 'log'>;

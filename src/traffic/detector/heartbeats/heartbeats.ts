@@ -22,7 +22,7 @@ import { deferred, holdProcessUntil } from '../../../base/waiting/index.js';
 import { Driver } from '../../../io/driver/driver.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { callListeners, emitFailure } from '../../../io/driver/node-events.js';
-import type { EndpointSource, Members, SourceOptions } from '../../balancer/members/member-source.js';
+import type { EndpointSource, Members, SourceOptions } from '../../members/member-source.js';
 import type {
   HeartbeatCommand,
   HeartbeatOutput,

@@ -9,9 +9,9 @@ import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, type LogOptions, type Report } from '../../../base/core/report.js';
 import { checkClock } from '../../../base/core/system.js';
 import { backOffMs, Feed } from '../../../base/waiting/index.js';
-import type { EndpointSource } from '../../balancer/members/member-source.js';
+import type { EndpointSource } from '../../members/member-source.js';
 import { checkRandom } from '../check-results.js';
-import type { Endpoint } from '../endpoint.js';
+import type { Endpoint } from '../../members/endpoint.js';
 import {
   runQueryRound,
   checkHostName,

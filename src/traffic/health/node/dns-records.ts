@@ -9,7 +9,7 @@ import { formatAddress } from '../../../base/core/address.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, MalformedError, TimeoutError } from '../../../base/core/errors.js';
 import { canonicalIp } from '../../../base/id/ip.js';
-import type { Endpoint } from '../endpoint.js';
+import type { Endpoint } from '../../members/endpoint.js';
 import { onFairTimeout } from '../fair-timeout.js';
 
 /** Answers DNS queries, like a `Resolver` from `node:dns/promises`. */

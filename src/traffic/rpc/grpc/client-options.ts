@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber } from '../../../base/core/options.js';
-import type { MemberSource } from '../../balancer/members/member-source.js';
+import type { MemberSource } from '../../members/member-source.js';
 import type { RpcClientOptions } from '../client.js';
 import type { CallCodec } from '../codecs.js';
 import { checkSharedOptions, TIMEOUT_RANGE, type SharedSettings } from './server-options.js';

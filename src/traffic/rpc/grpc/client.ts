@@ -4,7 +4,7 @@ import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/
 import { isRecord } from '../../../base/core/members.js';
 import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { reporter, redirectWarnings, type Report, type WarnOnce } from '../../../base/core/report.js';
-import { skipsInvalid } from '../../balancer/endpoints/follow-endpoints.js';
+import { skipsInvalid } from '../../members/follow-source.js';
 import { Attempts, type Attempt, type AttemptsOptions } from '../attempts.js';
 import { checkClientOptions, type ResolvedClientOptions } from '../client-options.js';
 import { encodeMessage, withWarnings, preferredCodecs, type CallCodec } from '../codecs.js';

@@ -8,7 +8,7 @@ import type { Balancer } from '../../balancer/balancer.js';
 import { checkEmpty } from '../../balancer/checks.js';
 import { ConsistentHashing } from '../../balancer/consistent-hashing.js';
 import { formatProxyHeader } from '../../balancer/keys/proxy-header.js';
-import type { Endpoint } from '../../health/endpoint.js';
+import type { Endpoint } from '../../members/endpoint.js';
 import type { HealthChecksOptions, IsHealthyOptions } from '../../health/health-checks.js';
 import { connectCheck, createTargetResolver } from '../../health/node/checks.js';
 import type { FixedServers, ServersOptions } from '../../http/server-options.js';

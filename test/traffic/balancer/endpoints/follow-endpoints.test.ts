@@ -4,7 +4,7 @@ import { EarliestDeadlineFirst, RoundRobin, StaticRoundRobin, type Balancer } fr
 import { followEndpoints, PriorityLevels, type FollowEndpointsOptions } from 'quorate/balancer/layers';
 import { HealthChecks } from 'quorate/health';
 import { ClosedError } from 'quorate/core';
-import { sourceReporter } from '../../../../src/traffic/balancer/endpoints/follow-endpoints.js';
+import { sourceReporter } from '../../../../src/traffic/members/follow-source.js';
 import { catchWarnings } from '../../../support/warnings.js';
 import { follow, refusedError, settle, FakeEndpointSource, type EndpointList } from './follow-endpoints-fixtures.js';
 

@@ -1,4 +1,4 @@
-import type { EndpointSource } from '../../../../traffic/balancer/members/member-source.js';
+import type { EndpointSource } from '../../../../traffic/members/member-source.js';
 import { ClosedError } from '../../../../base/core/errors.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { checkSignal, watchTimeout, holdProcessUntil } from '../../../../base/waiting/index.js';

@@ -1,6 +1,6 @@
-import { ignoreRejection } from '../../../base/core/callback-results.js';
-import { checkSignal, Feed } from '../../../base/waiting/index.js';
-import type { Endpoint } from '../../health/endpoint.js';
+import { ignoreRejection } from '../../base/core/callback-results.js';
+import { checkSignal, Feed } from '../../base/waiting/index.js';
+import type { Endpoint } from './endpoint.js';
 import type { EndpointSource, SourceOptions } from './member-source.js';
 
 /** The open sources of a part that publishes its members. They end with the part. */

@@ -1,14 +1,8 @@
-import type { Clock } from '../../../base/core/clock.js';
-import { ClosedError, QuorateError } from '../../../base/core/errors.js';
-import type { Report, ReportOptions } from '../../../base/core/report.js';
-import { checkReadyOptions, type ReadyOptions } from '../../../io/requests/ready-options.js';
-import {
-  followSource,
-  noServersReason,
-  sourceReporter,
-  type FollowRules,
-  type HasNodes,
-} from '../endpoints/follow-endpoints.js';
+import type { Clock } from '../../base/core/clock.js';
+import { ClosedError, QuorateError } from '../../base/core/errors.js';
+import type { Report, ReportOptions } from '../../base/core/report.js';
+import { checkReadyOptions, type ReadyOptions } from '../../io/requests/ready-options.js';
+import { followSource, noServersReason, sourceReporter, type ApplyList, type FollowRules } from './follow-source.js';
 import type { MemberSource } from './member-source.js';
 import { PeerWaits } from './peer-waits.js';
 
@@ -52,8 +46,8 @@ export class SourceFollower {
     return this.#shutdown.signal.aborted;
   }
 
-  /** Applies each list to `target`. Resolves when the source has ended or failed, or the part has closed. */
-  async follow<List>(target: HasNodes, source: AsyncIterable<List>, rules: FollowerRules<List>): Promise<void> {
+  /** Applies each list. Resolves when the source has ended or failed, or the part has closed. */
+  async follow<List>(source: AsyncIterable<List>, rules: FollowerRules<List>): Promise<void> {
     const report = sourceReporter(this.#options, source);
     const isProvisional = (): boolean => (source as Partial<MemberSource>).isKnown === false;
     const onError: Report = (error) => {
@@ -63,24 +57,15 @@ export class SourceFollower {
       if (rules.handles?.(error) !== true) report(error);
       this.#waits.wake();
     };
-    const onApplied = (): void => {
+    const apply: ApplyList = (endpoints, skipped) => {
+      rules.apply(endpoints, skipped);
       this.error = undefined;
-      rules.onApplied?.();
-      this.#waits.wake();
-    };
-    const onEndpoints: FollowRules<List>['onEndpoints'] = (endpoints) => {
-      const wasKnown = this.isKnown;
       this.isKnown ||= !isProvisional();
-      try {
-        rules.onEndpoints?.(endpoints);
-      } catch (error) {
-        this.isKnown = wasKnown;
-        throw error;
-      }
+      this.#waits.wake();
     };
     this.isKnown = false;
     const { signal } = this.#shutdown;
-    await followSource(target, source, { ...rules, signal, onEndpoints, onApplied, onError }).catch(onError);
+    await followSource(source, { ...rules, signal, apply, onError }).catch(onError);
   }
 
   /** Replaces the source's list by one that the program has set. */

@@ -1,13 +1,12 @@
 /** The member list of a group without consensus: CRDT replicas, a fleet cache, a causal broadcast or heartbeats. */
-import type { Cancel, Clock } from '../../../base/core/clock.js';
-import { listMembers, type FixedMembers, type ListedMember } from '../../../base/core/members.js';
-import { checkNodeId, isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import type { ReportOptions } from '../../../base/core/report.js';
-import type { Transport } from '../../../base/core/transport.js';
-import type { HashRing } from '../../../base/hashing/ring.js';
-import { MemberAddresses } from '../../../io/driver/member-addresses.js';
-import type { Endpoint } from '../../health/endpoint.js';
-import { noServersReason } from '../endpoints/follow-endpoints.js';
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { listMembers, type FixedMembers, type ListedMember } from '../../base/core/members.js';
+import { checkNodeId, isNodeId, type NodeId } from '../../base/core/node-id.js';
+import type { ReportOptions } from '../../base/core/report.js';
+import type { Transport } from '../../base/core/transport.js';
+import { MemberAddresses } from '../../io/driver/member-addresses.js';
+import type { Endpoint } from './endpoint.js';
+import { noServersReason, type ApplyList } from './follow-source.js';
 import type { MemberSource } from './member-source.js';
 import { SourceFollower } from './source-follower.js';
 
@@ -23,8 +22,8 @@ interface MemberListOptions {
 }
 
 interface FollowOptions {
-  /** A hash ring to keep in sync. If it is given, an empty first list is reported as an error too. */
-  readonly ring?: HashRing;
+  /** Keeps a hash ring in sync. If it is given, an empty first list is reported as an error too. */
+  readonly updateRing?: ApplyList;
   /** Whether an empty list replaces the last one. @defaultValue no, since discovery has more likely failed */
   readonly allowsEmpty?: () => boolean;
 }
@@ -35,8 +34,17 @@ interface FollowOptions {
  */
 const PROVISIONAL_MS = 5000;
 
-/** A stub that follows the source if the group has no hash ring. It only validates the member ids. */
-const ID_CHECKER = { nodes: [], add: (id: string): void => void checkNodeId('members', id), remove(): void {} };
+/** Reports the entries that are left out of a list because their names are not node ids. */
+const checkIds: ApplyList = (endpoints, skipped) => {
+  for (const { node } of endpoints) {
+    try {
+      checkNodeId('members', node);
+    } catch (error) {
+      if (skipped === undefined) throw error;
+      skipped.push(error);
+    }
+  }
+};
 
 /** Validates a list or a record of members. @throws InvalidOptionError */
 export function checkFixedMembers(members: FixedMembers): ListedMember[] {
@@ -74,20 +82,23 @@ export class MemberList {
   }
 
   /** Follows a source until `close`. An empty first list means that no member has registered yet. */
-  follow(source: MemberSource, { ring, allowsEmpty = () => false }: FollowOptions = {}): void {
-    void this.source.follow(ring ?? ID_CHECKER, source, {
+  follow(source: MemberSource, { updateRing, allowsEmpty = () => false }: FollowOptions = {}): void {
+    void this.source.follow(source, {
       allowsEmpty,
-      onEndpoints: (endpoints) => this.#onList(endpoints),
+      apply: (endpoints, skipped) => {
+        this.#onList(endpoints, source);
+        (updateRing ?? checkIds)(endpoints, skipped);
+      },
       handles: (error) => {
         const isEmptyStart = !this.isKnown && noServersReason(error) === undefined;
-        if (isEmptyStart) this.#onList([]);
-        return isEmptyStart && ring === undefined;
+        if (isEmptyStart) this.#onList([], source);
+        return isEmptyStart && updateRing === undefined;
       },
     });
   }
 
-  #onList(endpoints: readonly Endpoint[]): void {
-    if (this.isKnown || this.source.isKnown) return this.#useList(endpoints);
+  #onList(endpoints: readonly Endpoint[], source: MemberSource): void {
+    if (this.isKnown || source.isKnown !== false) return this.#useList(endpoints);
     this.#held = endpoints;
     this.#cancelHold ??= this.#options.clock.after(PROVISIONAL_MS, () => this.#useList(this.#held));
   }

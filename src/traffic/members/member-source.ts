@@ -1,6 +1,6 @@
-import type { FixedMembers } from '../../../base/core/members.js';
-import type { NodeId } from '../../../base/core/node-id.js';
-import type { Endpoint } from '../../health/endpoint.js';
+import type { FixedMembers } from '../../base/core/members.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { Endpoint } from './endpoint.js';
 
 /**
  * The members of a group, or the servers of a client, in one of three forms:
