@@ -1,9 +1,7 @@
 import { VirtualClock } from 'quorate/testing';
-import { openStoreClient, openStoreReplica } from 'quorate/coordination/embedded';
-import { Fence, Mutex, type CoordinationStore, type Grant } from 'quorate/coordination';
-import { pause, seededRandom } from 'quorate/core';
-import { MemoryJournal } from 'quorate/storage/memory';
-import { MemoryNetwork } from 'quorate/transport/memory';
+import { Fence, memoryStore, Mutex, type CoordinationStore, type Grant } from 'quorate/coordination';
+import { pause } from 'quorate/core';
+import { clientOf } from './client.js';
 import { PausingClock } from './pausing-clock.js';
 
 /** How long an unresponsive owner keeps the lock. */
@@ -56,36 +54,13 @@ export class Sale {
   /** Opens a store and starts the sellers. */
   static open(sellers: readonly string[], fenced: boolean): Sale {
     const sale = new Sale(fenced);
-    void sale.#begin(sellers);
-    return sale;
-  }
-
-  async #begin(sellers: readonly string[]): Promise<void> {
-    const clock = this.#clock;
-    const network = new MemoryNetwork({ clock, latencyMs: 5 });
-    const random = seededRandom(1);
-    const transport = network.transport('store');
-    const members = { store: null };
-    for (const seller of sellers) this.#clocks.set(seller, new PausingClock(clock));
-    const replica = await openStoreReplica({
-      transport,
-      journal: new MemoryJournal(),
-      members,
-      clock,
-      random,
-      seed: 1,
-    });
-    await replica.ready();
+    const server = memoryStore({ clock: sale.#clock });
     for (const seller of sellers) {
-      const sellerClock = this.#clocks.get(seller)!;
-      const store = openStoreClient({
-        transport: network.transport(seller),
-        members: ['store'],
-        clock: sellerClock,
-        random,
-      });
-      void this.#sell(seller, store);
+      const clock = new PausingClock(sale.#clock);
+      sale.#clocks.set(seller, clock);
+      void sale.#sell(seller, clientOf(server, clock));
     }
+    return sale;
   }
 
   /** The correct ticket count, had no update been lost. */

@@ -18,8 +18,12 @@ export function majoritySize(size: number): number {
  * @throws InvalidOptionError for invalid ids, or a member that is named twice
  */
 export function majority(members: FixedMembers): QuorumSystem {
-  const list = checkMembers('members', members);
-  return makeSystem(majoritySize(list.length), list);
+  return majorityOf(checkMembers('members', members));
+}
+
+/** Like {@link majority}, for ids that are known to be distinct. */
+export function majorityOf(ids: readonly NodeId[]): QuorumSystem {
+  return makeSystem(majoritySize(ids.length), ids);
 }
 
 /** Validates a list of members, and returns it. @throws InvalidOptionError when a member is named twice */

@@ -3,7 +3,7 @@
  * (`outgoing`) voters.
  */
 import type { NodeId } from '../../../base/core/node-id.js';
-import { majority } from '../../../base/quorum/majority.js';
+import { majorityOf } from '../../../base/quorum/majority.js';
 import { makeSystem, type QuorumSystem } from '../../../base/quorum/system.js';
 import { idsOf, inOrder } from '../../../io/driver/members.js';
 import type { Configuration, Member } from './entry.js';
@@ -38,9 +38,9 @@ function summaryOf(configuration: Configuration): MemberSummary {
 
 function summarize(configuration: Configuration): MemberSummary {
   const { voters, outgoing, learners } = configuration;
-  const incoming = majority(idsOf(voters));
+  const incoming = majorityOf(idsOf(voters));
   // Require both majorities. The `joint` helper does the same, but its argument checks would increase the bundle size.
-  const quorum = outgoing.length === 0 ? incoming : makeSystem(2, [incoming, majority(idsOf(outgoing))]);
+  const quorum = outgoing.length === 0 ? incoming : makeSystem(2, [incoming, majorityOf(idsOf(outgoing))]);
   const byId = new Map([...outgoing, ...learners, ...voters].map((member) => [member.id, member]));
   const members = inOrder([...byId.values()]);
   const summary = { quorum, ids: idsOf(members), members };
