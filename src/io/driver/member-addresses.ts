@@ -121,11 +121,15 @@ export class MemberAddresses {
 /** A transport's groups with fixed members share one instance, so that opening and closing nodes leaks no memory. */
 const fixedMemberAddresses = /* @__PURE__ */ sharedWeakMap<Transport, MemberAddresses>('fixedMemberAddresses');
 
-/** Gives a transport the addresses of a fixed set of members: see {@link MemberAddresses.addListed}. */
-export function setAddresses(transport: Transport, members: readonly ListedMember[]): void {
+function fixedAddressesOf(transport: Transport): MemberAddresses {
   const addresses = fixedMemberAddresses.get(transport) ?? new MemberAddresses(transport);
   fixedMemberAddresses.set(transport, addresses);
-  addresses.addListed(members);
+  return addresses;
+}
+
+/** Gives a transport the addresses of a fixed set of members: see {@link MemberAddresses.add}. */
+export function setAddresses(transport: Transport, members: readonly Member[]): void {
+  fixedAddressesOf(transport).add(members);
 }
 
 /**
@@ -138,5 +142,5 @@ export function dialMembers(transport: Transport, members: readonly ListedMember
   for (const { id, address } of members)
     if (address !== undefined && address !== null) transport.setAddress(id, address);
   const named = members.filter(({ id, address }) => address === undefined && looksLikeAddress(id));
-  if (named.length > 0) setAddresses(transport, named);
+  if (named.length > 0) fixedAddressesOf(transport).addListed(named);
 }

@@ -51,7 +51,7 @@ export function tryClassify<T>(judge: () => T): T | undefined {
     return judge();
   } catch {
     const remedy = 'let it accept errors with only status and response';
-    warnOnce(remedy, 'invalid-option', () => `an error predicate threw for a returned Response; ${remedy}`);
+    warnOnce(remedy, 'invalid-option', () => `an error predicate threw for a Response; ${remedy}`);
     return undefined;
   }
 }

@@ -261,15 +261,15 @@ export const raftMutants: readonly Mutant[] = [
     name: 'a joint configuration needs the new majority only',
     suite: 'test/replication/raft/joint.test.ts',
     file: 'replication/consensus/leader-log/configuration.ts',
-    find: 'outgoing.length === 0 ? incoming : makeSystem(2, [incoming, majority(idsOf(outgoing))])',
+    find: 'outgoing.length === 0 ? incoming : makeSystem(2, [incoming, majorityOf(idsOf(outgoing))])',
     replace: 'incoming',
   },
   {
     name: 'counts learners',
     suite: 'test/replication/raft/learners.test.ts',
     file: 'replication/consensus/leader-log/configuration.ts',
-    find: 'const incoming = majority(idsOf(voters));',
-    replace: 'const incoming = majority(idsOf(voters, learners));',
+    find: 'const incoming = majorityOf(idsOf(voters));',
+    replace: 'const incoming = majorityOf(idsOf(voters, learners));',
   },
   {
     name: 'a learner that is asked to vote does not',

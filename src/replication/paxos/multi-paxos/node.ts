@@ -165,7 +165,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     await this.#host.ready(options);
   }
 
-  /** Returns the voters and learners as a source: see {@link LogNode.endpoints}. */
+  /** Returns the voters and learners as a source for other parts. It is known once it includes this node. */
   endpoints(options?: LogEndpointsOptions): EndpointSource {
     return this.#host.endpoints(options);
   }

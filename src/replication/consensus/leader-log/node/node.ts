@@ -211,7 +211,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     await this.#host.ready(options);
   }
 
-  /** Returns the voters and learners as a source: see {@link LogNode.endpoints}. */
+  /** Returns the voters and learners as a source for other parts. It is known once it includes this node. */
   endpoints(options?: LogEndpointsOptions): EndpointSource {
     return this.#host.endpoints(options);
   }
