@@ -29,7 +29,7 @@ export interface Quote {
 
 /** A change, and the tests that it makes fail. A file that does not load needs a row in `renames.ts` instead. */
 export type Accepted = { readonly change: string; readonly tests: readonly AcceptedFailure[] } & (
-  | { readonly reason: 'warns less' | 'internal or wording' }
+  | { readonly reason: 'accepts more' | 'warns less' | 'internal or wording' }
   | {
       readonly reason: 'removes a pitfall';
       /** The pitfall or limit, as the release lists it. A program may rely on a refusal that is not listed. */

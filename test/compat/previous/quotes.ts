@@ -36,7 +36,8 @@ export function findUnquoted(accepted: readonly Accepted[], read: ReadReleased):
     let problem: string | undefined;
     if (entry.reason === 'corrected wrong result') problem = problemOf(entry.promise, 'promise', read);
     else if (entry.reason === 'removes a pitfall') problem = problemOf(entry.pitfall, 'pitfall', read);
-    else if (!['warns less', 'internal or wording'].includes(entry.reason)) problem = 'has an unknown reason';
+    else if (!['accepts more', 'warns less', 'internal or wording'].includes(entry.reason))
+      problem = 'has an unknown reason';
     return problem === undefined ? [] : [`"${entry.change}" ${problem}`];
   });
 }
