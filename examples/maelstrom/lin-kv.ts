@@ -1,7 +1,6 @@
 /** The lin-kv workload: a linearizable key-value store on Raft. Any node accepts any request. */
 import { isDeepStrictEqual } from 'node:util';
-import type { CommittedCommand } from 'quorate/host';
-import { RaftNode } from 'quorate/raft';
+import { RaftNode, type CommittedCommand } from 'quorate/raft';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { runNode } from './node.js';
 import { CODES, MaelstromError, type Body } from './protocol.js';

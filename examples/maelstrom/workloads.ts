@@ -115,11 +115,14 @@ const REQUESTS_PER_KEY = 50;
 function linearizableStore(network: Network, pick: Pick): Workload {
   const recorders: HistoryRecorder<CasRegisterInput, unknown>[] = [];
   let requests = 0;
+  let lastValue = 0;
 
+  /** Each value is written at most once, so that a read shows which request took effect. */
   function nextInput(): CasRegisterInput {
     const kind = pick(3);
     if (kind === 0) return { op: 'read' };
-    return kind === 1 ? { op: 'write', value: pick(5) } : { op: 'cas', from: pick(5), to: pick(5) };
+    const value = ++lastValue;
+    return kind === 1 ? { op: 'write', value } : { op: 'cas', from: value - 1 - pick(3), to: value };
   }
 
   /** Returns the output that the model expects. A missing key and a failed comparison are answers, not failures. */
