@@ -7,7 +7,8 @@ import { parse } from 'yaml';
 /** The files of `docs/guide`, in reading order. */
 const SECTIONS = {
   Primitives: 'balancer hashing detector quorum raft paxos id transport custom-transports custom-storage combining',
-  Tutorials: 'tutorials/raft-store tutorials/quorum-store tutorials/redis-failover tutorials/http-client',
+  Tutorials:
+    'tutorials/sharded-service tutorials/raft-store tutorials/quorum-store tutorials/redis-failover tutorials/http-client',
   Basics:
     'getting-started app engines/app-sql choosing guarantees glossary core requirements stability replicated-kv how-it-is-tested',
   'Route traffic': 'http tcp-proxy health resilience layers rate-limits cache',

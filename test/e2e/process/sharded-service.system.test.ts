@@ -35,17 +35,18 @@ class Clients implements AsyncDisposable {
   constructor(service: ShardedService) {
     this.#service = service;
     const calls = [() => this.writeNewKey(this.#anyServer()), () => this.#useSharedKey(), () => this.#useSharedKey()];
-    const step = async (call: () => Promise<void>): Promise<boolean> => {
+    const step = async (call: () => Promise<unknown>): Promise<boolean> => {
       await call().catch(() => {}); // an unacknowledged write may or may not take effect
       return this.#isStopped;
     };
     this.#loops = calls.map((call) => vi.waitUntil(() => step(call), { interval: 100, timeout: TIMEOUT_MS }));
   }
 
-  async writeNewKey(server: string, timeoutMs?: number): Promise<void> {
+  async writeNewKey(server: string, timeoutMs?: number): Promise<string> {
     const key = `key-${this.#newKeys++}`;
     await this.#service.request(server, 'PUT', `/keys/${key}`, `value of ${key}`, timeoutMs);
     this.acknowledged.push(key);
+    return key;
   }
 
   /** Waits until more writes have been acknowledged. */
@@ -54,9 +55,9 @@ class Clients implements AsyncDisposable {
     await expect.poll(() => this.acknowledged.length, PATIENT).toBeGreaterThanOrEqual(wanted);
   }
 
-  /** Reads each acknowledged key through one of the servers, and returns the keys that lack their value. */
-  async findLost(servers: readonly string[]): Promise<string[]> {
-    const [unread, lost]: [string[], string[]] = [[...this.acknowledged], []];
+  /** Reads each key through one of the servers, and returns the keys that lack their value. */
+  async findLost(servers: readonly string[], keys = this.acknowledged): Promise<string[]> {
+    const [unread, lost]: [string[], string[]] = [[...keys], []];
     const readAll = async (server: string): Promise<void> => {
       for (let key = unread.pop(); key !== undefined; key = unread.pop()) {
         const read = () => this.#service.request(server, 'GET', `/keys/${key}`);
@@ -134,7 +135,13 @@ async function addServersBehindPausedFollower(service: ShardedService, clients: 
   await expectSettled(service, clients);
   for (const id of LEARNERS) await expect.poll(async () => (await service.status(id)).keys).toBeGreaterThan(0);
   service.resume(follower);
-  await staleWrites;
+  const keys = (await staleWrites).flatMap((write) => (write.status === 'fulfilled' ? [write.value] : []));
+  // A write that reached only its shard's former replicas is missed once the last of them in the new map is silent.
+  for (const voter of VOTERS) {
+    service.pause(voter);
+    expect(await clients.findLost(LEARNERS, keys)).toEqual([]);
+    service.resume(voter);
+  }
   await expectSettled(service, clients);
 }
 
