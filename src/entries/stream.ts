@@ -53,6 +53,7 @@ export type {
   ProjectionStatus,
   ProjectOptions,
   Projector,
+  ProjectorStatus,
 } from '../services/stream/events/projection.js';
 
 // For engines of your own.

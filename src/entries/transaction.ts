@@ -68,7 +68,7 @@ export type {
   OutboxRelayOptions,
   SendMessage,
 } from '../services/transaction/messages/outbox.js';
-export type { Relay, RelayOptions } from '../services/transaction/messages/relay.js';
+export type { Relay, RelayOptions, RelayStatus } from '../services/transaction/messages/relay.js';
 export { Database } from '../io/sql/database.js';
 export type { DatabaseOptions, SqlConnection, SqlDialect, TransactionBounds } from '../io/sql/database.js';
 export { mysqlDatabase, postgresDatabase, sqliteDatabase } from '../io/sql/drivers.js';

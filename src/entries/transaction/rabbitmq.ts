@@ -14,6 +14,7 @@ export type {
   FailedDelivery,
   RabbitMqConsumer,
   RabbitMqConsumerOptions,
+  RabbitMqConsumerStatus,
   RabbitMqHandler,
   RabbitMqMessage,
 } from '../../services/transaction/rabbitmq/consumer.js';

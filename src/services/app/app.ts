@@ -37,6 +37,19 @@ export interface AppSettings extends ReportOptions {
 /** The options that every part takes. */
 export const COMMON_KEYS = 'clock random onError log';
 
+/** The state of an {@link App}, and the problems that it knows of. */
+export interface AppStatus {
+  /** `draining` from the call of `close` until the engine has closed. */
+  readonly state: 'open' | 'draining' | 'closed';
+  /** The error that stopped this process's cluster member; open the app again. Always `null` without a member. */
+  readonly failed: Error | null;
+  /**
+   * Why the store, jobs, streams, sagas or a rate limiter could not use the engine, and what is wrong with the cluster.
+   * The problem of a part clears when the engine next answers that part. Empty when all is well, and after `close`.
+   */
+  readonly problems: readonly string[];
+}
+
 /**
  * An application's store, jobs, streams, sagas and state, all on one engine. Made by `openApp`. Close the app, not its
  * parts.
@@ -85,6 +98,11 @@ export interface App<State extends AnyState = AnyState> extends AsyncDisposable 
    * @throws QuorateError with code `not-ready`, whose message gives the cause
    */
   readonly ready: Replica['ready'];
+  /**
+   * Returns what the app has learned from its latest requests. It makes no request, so an idle app does not notice an
+   * outage: use `ready` to ask the engine. For failing handlers, see `status()` of the worker or consumer.
+   */
+  readonly status: () => AppStatus;
   /**
    * Shuts down gracefully: drains all workers, consumers, sagas and functions running under a lock's `run`, and then
    * closes the engine. Closing twice is harmless.

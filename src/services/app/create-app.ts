@@ -2,12 +2,14 @@ import { evictOldest } from '../../base/collections/evict.js';
 import { sharedWeakMap } from '../../base/core/copies.js';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkOptions, pickOptions } from '../../base/core/options.js';
+import { reasonOf } from '../../base/core/reason.js';
+import { outageOf } from '../../io/client/outage.js';
 import type { AnyState } from '../../replication/state/define.js';
 import { isValidName, VALID_NAME } from '../../traffic/resilience/fleet/limit-store.js';
 import type { SharedRateLimiter } from '../../traffic/resilience/fleet/shared-rate-limiter.js';
 import { holdersOf } from '../coordination/drain.js';
 import { openCoordinator, type Coordinator } from '../transaction/coordinator/coordinator.js';
-import { COMMON_KEYS, type App, type AppEngine, type AppSettings } from './app.js';
+import { COMMON_KEYS, type App, type AppEngine, type AppSettings, type AppStatus } from './app.js';
 import { closeSagas, drainApp } from './drain.js';
 import { waitForEngine } from './ready.js';
 
@@ -40,6 +42,7 @@ export const partsOf = (app: object): AppParts | undefined => partsByApp.get(app
 export function createApp<State extends AnyState>(engine: AppEngine<State>, settings: AppSettings): App<State> {
   const parts: AppParts = { engine: engine as unknown as AppEngine, limiters: new Map() };
   let closing: Promise<void> | undefined;
+  let state: AppStatus['state'] = 'open';
   const startSagas = (): Coordinator => {
     if (engine.transactions === undefined) throw sagasUnsupportedError();
     if (parts.isDrained === true) throw new ClosedError('the app');
@@ -61,10 +64,12 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
     },
     rateLimiter: (name, rule) => getOrCreateLimiter(parts, settings, name, rule),
     ready: (options) => engine.member?.ready(options) ?? waitForEngine(engine, settings, options),
+    status: () => appStatusOf(parts, state),
     close: () => {
       // If `close` is called from code that holds a lock, do not wait for that code: it may be awaiting `close`.
       holdersOf(engine.store).exemptCaller();
-      return (closing ??= close(parts));
+      if (state === 'open') state = 'draining';
+      return (closing ??= close(parts).finally(() => (state = 'closed')));
     },
     [Symbol.asyncDispose]: () => app.close(),
   };
@@ -94,6 +99,27 @@ function getOrCreateLimiter(
   limiters.set(key, { name, limiter });
   evictOldest(limiters, MAX_LIMITERS);
   return limiter;
+}
+
+function appStatusOf({ engine, coordinator, limiters }: AppParts, state: AppStatus['state']): AppStatus {
+  const { failed = null, problems: memberProblems = [] } = engine.member?.status() ?? {};
+  if (state === 'closed') return { state, failed, problems: [] };
+  const reasons = {
+    store: outageOf(engine.store).reason,
+    jobs: outageOf(engine.jobs.engine).reason,
+    streams: outageOf(engine.streams.engine).reason,
+    sagas: coordinator?.status().storeProblem ?? null,
+  };
+  const problems = [
+    ...memberProblems.map(({ member, message, remedy }) => `${member}: ${message}; ${remedy}`),
+    ...(engine.connectionProblems?.() ?? []),
+    ...Object.entries(reasons).flatMap(([part, reason]) => (reason === null ? [] : `${part}: ${reason}`)),
+  ];
+  for (const { name, limiter } of limiters.values()) {
+    const { isAway, lastError } = limiter.status();
+    if (isAway) problems.push(`the rate limiter ${name}: ${reasonOf(lastError)}`);
+  }
+  return { state, failed, problems };
 }
 
 async function close(parts: AppParts): Promise<void> {

@@ -7,6 +7,7 @@ import { afterEffects } from '../../base/core/outcome.js';
 import type { Report } from '../../base/core/report.js';
 import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal } from '../../base/waiting/index.js';
 import { closeAfterDrain } from '../../base/waiting/work.js';
+import { outageOf } from '../../io/client/outage.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import {
   setStoreOptions,
@@ -89,6 +90,7 @@ class EngineStore implements CoordinationStore {
   readonly #engine: StoreEngine;
   readonly #sessions = new Set<Session>();
   readonly #shutdown = closingOf(this).closed;
+  readonly #outage = outageOf(this);
   #closing: Promise<void> | null = null;
   #isClosed = false;
 
@@ -136,11 +138,18 @@ class EngineStore implements CoordinationStore {
     const ttlMs = checkTtl(options, minTtlMs);
     const report = createStoreReporter(this, options, SESSION_FAILED);
     const requestedAt = clock.now();
-    const opened = await this.#engine.openSession(ttlMs, signal);
+    const opened = await this.#outage.observe(this.#engine.openSession(ttlMs, signal), signal);
     // The TTL counts from the request. If opening has used up much of it, renew the session before returning it.
     const wasSlowToOpen = clock.now() - requestedAt >= opened.ttlMs * SLOW_OPEN_FRACTION;
     const openedAt = (wasSlowToOpen ? await renewEarly(opened, clock) : null) ?? requestedAt;
-    const session = new RenewingSession({ clock, openedAt, session: opened, report, random: randomOf(this) });
+    const session = new RenewingSession({
+      clock,
+      openedAt,
+      session: opened,
+      report,
+      random: randomOf(this),
+      storeOutage: this.#outage,
+    });
     this.#sessions.add(session);
     onAbort(session.signal, () => void this.#removeSessionWhenEnded(session));
     if (this.#shutdown.signal.aborted) await session.close();
@@ -158,7 +167,8 @@ class EngineStore implements CoordinationStore {
 
   async get(key: string, options: CallOptions = {}): Promise<Entry | null> {
     checkKey(this, key);
-    return this.#engine.get(key, this.#checkCall(checkOptionKeys('get', options, 'signal', logOptionsOf(this))));
+    const signal = this.#checkCall(checkOptionKeys('get', options, 'signal', logOptionsOf(this)));
+    return this.#outage.observe(this.#engine.get(key, signal), signal);
   }
 
   /** Not `async`, to save a stack frame and a promise per put. */
@@ -170,7 +180,9 @@ class EngineStore implements CoordinationStore {
         checkOptionKeys('put', options, 'ifRevision guard session signal', logOptionsOf(this)),
       );
       const { ifRevision, guard, session } = checkWriteOptions(this, options);
-      const written = this.#engine.put(key, copyValue(value), { ifRevision, guard, session: session?.id }, signal);
+      const request = this.#engine.put(key, copyValue(value), { ifRevision, guard, session: session?.id }, signal);
+      // Observed only during an outage, to save a promise per put. The caller sees a failure anyway.
+      const written = this.#outage.reason === null ? request : this.#outage.observe(request, signal);
       return session === undefined
         ? written
         : written.catch((error: unknown) => Promise.reject(handleWriteError(error, session)));
@@ -182,15 +194,16 @@ class EngineStore implements CoordinationStore {
   async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
     checkKey(this, key);
     const signal = this.#checkCall(checkOptionKeys('delete', options, 'ifRevision guard signal', logOptionsOf(this)));
-    return this.#engine.delete(key, checkWriteOptions(this, options), signal);
+    return this.#outage.observe(this.#engine.delete(key, checkWriteOptions(this, options), signal), signal);
   }
 
   async list(prefix: string, options: ListOptions = {}): Promise<Listing> {
     checkPrefix(this, prefix);
     const signal = this.#checkCall(checkOptionKeys('list', options, 'limit signal', logOptionsOf(this)));
     const { limit } = options;
-    if (limit === undefined) return this.#engine.list(prefix, signal);
-    const { entries, revision } = await this.#engine.list(prefix, signal, checkNumber('limit', limit, { min: 1 }));
+    if (limit === undefined) return this.#outage.observe(this.#engine.list(prefix, signal), signal);
+    const listing = this.#engine.list(prefix, signal, checkNumber('limit', limit, { min: 1 }));
+    const { entries, revision } = await this.#outage.observe(listing, signal);
     return { entries: entries.slice(0, limit), revision };
   }
 

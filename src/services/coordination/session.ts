@@ -9,6 +9,7 @@ import { backOffMs, onDeadline, waitAtMost, holdProcessUntil, withTimeout } from
 import { outsideTrace } from '../../io/requests/traced.js';
 import { markAsMaintenance } from '../../io/client/engine-calls.js';
 import { throttleReports } from '../../io/client/errors.js';
+import type { Outage } from '../../io/client/outage.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { reportUnlessOutage } from './background.js';
 import type { EngineSession } from './engine.js';
@@ -58,6 +59,8 @@ export interface Session extends AsyncDisposable {
 
 /** Options of {@link RenewingSession}. */
 interface RenewingSessionOptions {
+  /** Records whether the store answers the renewals. */
+  readonly storeOutage?: Outage;
   readonly session: EngineSession;
   readonly clock: Clock;
   /** When the request to open the session was sent, by `clock`. */
@@ -123,12 +126,14 @@ export class RenewingSession implements Session {
   readonly #random: (() => number) | undefined;
   /** The latest error since the last successful renewal, and its throttled reporter. */
   #outage: { readonly error: unknown; readonly report: Report } | null = null;
+  readonly #storeOutage: Outage | undefined;
   #validUntil = 0;
   #cancelRenewal: Cancel;
   #cancelExpiry: Cancel = () => {};
   #ending: Promise<void> | null = null;
 
-  constructor({ session, clock, openedAt, report, random }: RenewingSessionOptions) {
+  constructor({ session, clock, openedAt, report, random, storeOutage }: RenewingSessionOptions) {
+    this.#storeOutage = storeOutage;
     this.#report = report;
     this.#random = random;
     this.id = session.id;
@@ -179,7 +184,9 @@ export class RenewingSession implements Session {
     let delayMs = backOffMs({ backoffMs: intervalMs / 10, maxBackoffMs: Infinity }, 1, this.#random);
     const timeoutOptions = { clock, timeoutMs: intervalMs, what: 'a renewal of the session', letsProcessExit: true };
     try {
-      const isAlive = await withTimeout(timeoutOptions, (signal) => this.#session.renew(markAsMaintenance(signal)));
+      const renewal = withTimeout(timeoutOptions, (signal) => this.#session.renew(markAsMaintenance(signal)));
+      void this.#storeOutage?.observe(renewal, this.#ended.signal);
+      const isAlive = await renewal;
       if (this.#ended.signal.aborted) return;
       if (!isAlive) return this.lose(ENDED_BY_ENGINE);
       const countedAt = this.#session.countedAt?.() ?? sentAt;

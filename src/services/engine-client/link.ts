@@ -28,6 +28,7 @@ import {
 import { closeAfterDrain, CLOSE_MS } from '../../base/waiting/work.js';
 import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.js';
 import { UnconfirmedError, throttleReports } from '../../io/client/errors.js';
+import { outageOf, type Outage } from '../../io/client/outage.js';
 
 /** The part of an engine that a {@link Link} uses. `caps.wakes` is true if the engine sends change notifications. */
 interface LinkedEngine {
@@ -101,6 +102,7 @@ export class Link<Engine extends LinkedEngine> {
   readonly #closed = new AbortController();
   readonly #idPrefix: string;
   readonly #backgroundTimeout: AdaptiveTimeout;
+  readonly #outage: Outage;
   readonly #outageReports = new WeakMap<object, Report>();
   #idCount = 0;
   /** When the engine last answered. Tracked only while the link is closing. */
@@ -115,6 +117,7 @@ export class Link<Engine extends LinkedEngine> {
     const { timeoutMs = 30_000, pollMs = engine.caps.wakes ? 5000 : 250, random } = options;
     this.#ownerName = owner;
     this.engine = engine;
+    this.#outage = outageOf(engine);
     this.clock = checkClock(options.clock);
     this.random = checkFunction('random', random ?? systemRandom);
     this.reporting = pickOptions(options, 'onError log');
@@ -196,7 +199,7 @@ export class Link<Engine extends LinkedEngine> {
     const { clock, engine } = this;
     const answer = withTimeout({ clock, signal, what: engine.name, timeoutMs, letsProcessExit: true }, request);
     if (this.isClosing) answer.then(() => (this.#answeredAt = clock.now())).catch(() => {});
-    return answer;
+    return this.#outage.observe(answer, signal);
   }
 
   /**
@@ -231,6 +234,7 @@ export class Link<Engine extends LinkedEngine> {
         ),
       );
     } catch (error) {
+      if (isQuorateError(error, 'timeout') && callerSignal?.aborted !== true) this.#outage.record(error);
       throw mayHaveHappened && error !== callerSignal?.reason ? withUnknownOutcome(error) : error;
     }
   }

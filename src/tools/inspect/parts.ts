@@ -7,6 +7,7 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/cor
 import { checkRecord } from '../../base/core/options.js';
 import { isError, reasonOf } from '../../base/core/reason.js';
 import type { Report } from '../../base/core/report.js';
+import { partsOf } from '../../services/app/create-app.js';
 import type { CoordinationStore } from '../../services/coordination/store.js';
 import type { Jobs } from '../../services/jobs/jobs.js';
 import type { Streams } from '../../services/stream/streams.js';
@@ -59,6 +60,9 @@ const kinds: readonly Kind[] = [
 function extendPart(name: string, part: Part | Jobs | Streams, { clock, hidesPayloads }: PartListeners): ExtendedPart {
   if (isJobs(part)) return withExtensions(jobsPart(part, clock, hidesPayloads), { views: jobViews(part) });
   if (isStreams(part)) return withExtensions(streamsPart(part, clock, hidesPayloads), { views: streamViews(part) });
+  // Only a promise brings an app here. As a single part, it would pass the probes without the checks of its parts.
+  if (partsOf(part) !== undefined)
+    throw new InvalidOptionError(`parts.${name}`, 'a promise of an app', 'the app itself; await openApp first');
   if (!hasMethods<Part>(part, 'status')) {
     if (hasMethods<CoordinationStore>(part, 'list', 'openSession')) return withExtensions(coordinationPart(part), {});
     throw new InvalidOptionError(`parts.${name}`, part, 'an object with status(), or a promise of one');

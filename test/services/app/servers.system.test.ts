@@ -9,6 +9,7 @@ import { postgresDatabase } from '../../../src/entries/sql.js';
 import { missingPackageError } from '../../../src/base/core/optional-package.js';
 import { drivers } from '../../../src/services/app/node/databases.js';
 import { isThorough } from '../../support/budget.js';
+import { Relay } from '../../support/relay.js';
 import { isInstalled } from '../../support/servers/installed.js';
 import { startMariadb } from '../../support/servers/mariadb.js';
 import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../support/servers/postgres.js';
@@ -27,6 +28,25 @@ async function expectAllParts(url: string): Promise<void> {
   await expectSharedParts(one, other);
   await expectSharedSagas(one, other);
   expect(onError.mock.calls).toEqual([]);
+}
+
+/** Breaks the connection of an app that has a worker, and checks that `status()` shows the outage and its end. */
+async function expectStatusOfOutage(port: number, urlAt: (port: number) => string): Promise<void> {
+  let isDown = false;
+  const filter = () => (): boolean => {
+    if (isDown) relay.cut();
+    return !isDown;
+  };
+  const relay = await Relay.open(port, { filter });
+  onTestFinished(() => relay.close());
+  await using app = await openApp(urlAt(relay.port), { pollMs: 50, timeoutMs: 3000, onError() {} });
+  app.jobs.queue('status').work(() => {});
+  expect(app.status()).toEqual({ state: 'open', failed: null, problems: [] });
+  isDown = true;
+  relay.cut();
+  await expect.poll(() => app.status().problems).toEqual([expect.stringMatching(/^jobs: /)]);
+  isDown = false;
+  await expect.poll(() => app.status().problems).toEqual([]);
 }
 
 describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
@@ -71,6 +91,8 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     expect(await new Mutex(app.store, 'billing').tryLock()).toBeNull();
   });
 
+  it('`status()` shows an outage until it ends', () => expectStatusOfOutage(server.port, postgresUrl));
+
   it('is notified of a released lock', async () => {
     await using one = await openApp(url);
     await using other = await openApp(url, { pollMs: 3_600_000 });
@@ -114,6 +136,12 @@ describe.runIf(isInstalled('redis'))('an app on Redis', () => {
     await expectSharedParts(one, other);
     expect(() => one.sagas).toThrow('Redis cannot keep sagas');
   }
+
+  it('`status()` shows an outage until it ends', async () => {
+    const server = await startRedis('appendonly yes');
+    onTestFinished(() => server.stop());
+    await expectStatusOfOutage(server.port, (port) => `redis://127.0.0.1:${port}`);
+  });
 
   it('supports all parts except sagas, with or without a prefix', async () => {
     const server = await startRedis();

@@ -92,3 +92,10 @@ it('/status lists a lock whose key has an invalid percent escape', async () => {
   await store.put('locks/100%/a', 'ann');
   expect(await reader({ store })('status')).toContain('locks/100%');
 });
+
+it('a promise of an app fails the probes, although an app has `status()`', async () => {
+  const opening = open();
+  const read = reader({ app: opening }, { onError() {} });
+  await opening;
+  expect(await read('status')).toContain('await openApp first');
+});

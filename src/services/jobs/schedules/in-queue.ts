@@ -20,12 +20,28 @@ import type { ScheduleInfo } from './record.js';
 import { ScheduleQuota } from './quota.js';
 import { createScheduleChange, checkSize, createScheduleSnapshot, readPage } from './stored.js';
 
+/** What this process knows about its work on a schedule. */
+export interface ScheduleStatus {
+  /**
+   * `delegated` with `runBy: 'workers'`: the handle runs nothing, and the queue's workers report the problems. Only a
+   * schedule in a store is ever `draining`. A schedule also closes with its engine.
+   */
+  readonly state: 'scheduling' | 'delegated' | 'draining' | 'closed';
+  /**
+   * Why the schedule cannot start runs, for example because the engine is unavailable or another process removed the
+   * schedule. Missed and skipped slots are listed until the next slot. Empty when all is well, and after `close`.
+   */
+  readonly problems: readonly string[];
+}
+
 /**
  * A handle for a schedule that this process takes part in running. It keeps the process alive until it is closed. With
  * `runBy: 'workers'` the handle holds nothing, and need not be closed.
  */
 export interface Schedule extends AsyncDisposable {
   readonly name: string;
+  /** Returns the state of the schedule in this process, as of its latest poll. This makes no request. */
+  status(): ScheduleStatus;
   /**
    * Stops running the schedule in this process. The schedule stays stored, and other replicas continue. Closing twice
    * is harmless.
@@ -92,8 +108,7 @@ export class QueueSchedules {
     return asOneCall(signal, async (write) => {
       const now = await write(this.#store(name, definition, signal));
       evictOldest(this.#shared.definedChecksums.set(name, checksumOf(definition)), MAX_POLLED);
-      const close = definition.runBy === 'workers' ? () => Promise.resolve() : this.#joinLoop(name, definition, now);
-      return { name, close, [Symbol.asyncDispose]: close };
+      return definition.runBy === 'workers' ? this.#delegate(name) : this.#joinLoop(name, definition, now);
     });
   }
 
@@ -179,14 +194,28 @@ export class QueueSchedules {
     throw new QuorateError('too-large', `the queue ${queue} has reached its limit of ${limits}; ${remedy}`);
   }
 
-  /**
-   * Starts or joins the schedule's loop: a process runs one per name. Returns the `close` function of the new handle.
-   */
-  #joinLoop(name: string, definition: Definition, now: number): () => Promise<void> {
+  /** Creates the handle of a schedule that the workers run. */
+  #delegate(name: string): Schedule {
+    let isClosed = false;
+    const close = async (): Promise<void> => void (isClosed = true);
+    const status = (): ScheduleStatus => ({
+      state: isClosed || this.#link.isClosing ? 'closed' : 'delegated',
+      problems: [],
+    });
+    return { name, status, close, [Symbol.asyncDispose]: close };
+  }
+
+  /** Starts or joins the schedule's loop, and returns a new handle. A process runs one loop per name. */
+  #joinLoop(name: string, definition: Definition, now: number): Schedule {
     const entry = this.#shared.loops.get(name) ?? this.#start(name, definition, now);
     if (entry.handles++ > 0) entry.loop.wake(definition);
     let closing: Promise<void> | undefined;
-    return () => (closing ??= --entry.handles === 0 ? entry.loop.close() : Promise.resolve());
+    const close = (): Promise<void> => (closing ??= --entry.handles === 0 ? entry.loop.close() : Promise.resolve());
+    const status = (): ScheduleStatus =>
+      closing !== undefined || entry.loop.isClosed
+        ? { state: 'closed', problems: [] }
+        : { state: 'scheduling', problems: entry.loop.problems };
+    return { name, status, close, [Symbol.asyncDispose]: close };
   }
 
   #start(name: string, definition: Definition, startedAt: number): { readonly loop: ScheduleLoop; handles: number } {

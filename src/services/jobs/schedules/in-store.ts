@@ -17,7 +17,7 @@ import type { CoordinationStore } from '../../coordination/store.js';
 import { retryCall, signalOf } from '../../coordination/waits.js';
 import { checkName } from '../../engine-client/strings.js';
 import { checkDefinition, DEFINITION_KEYS, type ScheduleDefinition } from './definition.js';
-import type { Schedule } from './in-queue.js';
+import type { Schedule, ScheduleStatus } from './in-queue.js';
 import { ScheduleLoop, type ScheduleSnapshot } from './loop.js';
 import { redefine } from './plan.js';
 import { scheduleInfoOf, type ScheduleInfo } from './record.js';
@@ -26,11 +26,23 @@ import { keyOf, putRecord, RUN_KEYS, SlotRuns, type SlotHandler, type SlotRunOpt
 /** Options of {@link openSchedule}. `signal` aborts only the opening call, not the schedule. */
 export interface StoreScheduleOptions extends SlotRunOptions, CallOptions {}
 
+/** What this process knows about its work on a {@link StoreSchedule}. */
+export interface StoreScheduleStatus extends ScheduleStatus {
+  readonly state: 'scheduling' | 'draining' | 'closed';
+  /** The number of handlers that are running in this process. */
+  readonly running: number;
+}
+
 /**
  * A schedule that is kept in a coordination store, and calls its handler directly, without a job queue. Created by
  * {@link openSchedule}.
  */
 export interface StoreSchedule<Input = unknown> extends Schedule {
+  /**
+   * Returns the state of the schedule in this process. This makes no request. `problems` also has the error of a failed
+   * run, until a later run succeeds in this process.
+   */
+  status(): StoreScheduleStatus;
   /** Returns the stored schedule, or `null` if it was removed. */
   info(options?: CallOptions): Promise<ScheduleInfo<Input> | null>;
   /** Removes the schedule for all replicas, and closes it in this process. Returns whether it existed. */
@@ -108,6 +120,7 @@ export async function openSchedule<Input = undefined>(
   const close = async (): Promise<void> => void (await Promise.all([loop.close(), runs.close()]));
   return {
     name,
+    status: () => statusOf(loop, runs),
     async info(callOptions) {
       const entry = await store.get(key, { signal: signalOf('info', callOptions, logging) });
       return entry && scheduleInfoOf(name, entry.text, Math.floor(clock.wall()));
@@ -120,6 +133,10 @@ export async function openSchedule<Input = undefined>(
     close,
     [Symbol.asyncDispose]: close,
   };
+}
+
+function statusOf(loop: ScheduleLoop, { state, running, problems }: SlotRuns): StoreScheduleStatus {
+  return { state, running, problems: state === 'closed' ? [] : [...new Set([...loop.problems, ...problems])] };
 }
 
 async function readSnapshot(

@@ -4,6 +4,7 @@
  */
 import type { Clock } from '../../../base/core/clock.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
 import type { Report } from '../../../base/core/report.js';
 import { backOffMs, expectWork, holdProcess, WakeablePause } from '../../../base/waiting/index.js';
 import { outsideTrace } from '../../../io/requests/traced.js';
@@ -79,6 +80,11 @@ export class ScheduleLoop {
   /** A step that was sent, but whose outcome is still unknown. */
   #unconfirmedStep: Step | undefined;
   #lastProblem: QuorateError | undefined;
+  #pollFailure: string | undefined;
+  /** What was wrong with the record that was last read. */
+  #recordProblem: string | undefined;
+  /** The errors of the last write, such as missed slots. They apply until the schedule advances past `next`. */
+  #writeProblems: { readonly next: number | null; readonly messages: readonly string[] } | undefined;
 
   constructor(options: LoopOptions) {
     this.#options = options;
@@ -86,6 +92,15 @@ export class ScheduleLoop {
     this.#contest = new DefinitionContest(options.name, options.definition, options.clock);
     this.#wakeUp = new WakeablePause(options.clock);
     this.#running = outsideTrace(() => this.#run()).finally(holdProcess(options.clock));
+  }
+
+  get isClosed(): boolean {
+    return this.#closed.signal.aborted;
+  }
+
+  get problems(): string[] {
+    const problems = [this.#pollFailure, this.#recordProblem, ...(this.#writeProblems?.messages ?? [])];
+    return problems.filter((problem) => problem !== undefined);
   }
 
   /** Takes a new definition from this process, and polls at once. */
@@ -112,8 +127,10 @@ export class ScheduleLoop {
         const dueInMs = Math.min(await this.#poll(signal), this.#contest.isOpen ? MAX_POLL_MS : Infinity);
         waitMs = expectWork(clock, dueInMs, MAX_POLL_MS * (1 - random() / 4));
         failures = 0;
+        this.#pollFailure = undefined;
       } catch (error) {
         if (signal.aborted || isQuorateError(error, 'closed')) return void this.close();
+        this.#pollFailure = reasonOf(error);
         report(error);
         this.#contest.reset();
         waitMs = backOffMs(BACK_OFF, ++failures, random);
@@ -162,7 +179,7 @@ export class ScheduleLoop {
   async #reconcileDefinition(snapshot: ScheduleSnapshot, stored: ScheduleRecord): Promise<boolean> {
     const { record, warning } = this.#contest.step(stored, snapshot.now);
     if (record === undefined) return false;
-    if ((await snapshot.replace(record, [])) && warning !== undefined) this.#options.report(warning);
+    if ((await snapshot.replace(record, [])) && warning !== undefined) this.#reportWrite(record, [warning]);
     return true;
   }
 
@@ -170,6 +187,7 @@ export class ScheduleLoop {
   #parseRecord({ now, text }: ScheduleSnapshot): ScheduleRecord | null {
     const { name, onRecord } = this.#options;
     const record = text === null ? null : readRecord(name, text);
+    this.#recordProblem = undefined;
     if (record === null) {
       const why = 'it was removed, or the engine has lost its data';
       const message = `the schedule ${name} is no longer stored, and does not run: ${why}; to go on, define it again`;
@@ -178,6 +196,7 @@ export class ScheduleLoop {
     if (this.#lastProblem?.code === 'not-found') this.#lastProblem = undefined;
     if (record instanceof QuorateError) return (this.#reportOnce(record), null);
     onRecord?.(record);
+    if (this.#writeProblems?.next !== record.next) this.#writeProblems = undefined;
     if (this.#unconfirmedStep?.record.next === record.next) this.#reportLostSlots(this.#unconfirmedStep);
     this.#unconfirmedStep = undefined;
     const reached = Math.max(record.since, record.last ?? 0);
@@ -210,10 +229,16 @@ export class ScheduleLoop {
   }
 
   #reportLostSlots(step: Step): void {
-    for (const loss of lostSlotErrors(this.#options.name, step)) this.#options.report(loss);
+    this.#reportWrite(step.record, lostSlotErrors(this.#options.name, step));
+  }
+
+  #reportWrite({ next }: ScheduleRecord, errors: readonly QuorateError[]): void {
+    this.#writeProblems = { next, messages: errors.map(reasonOf) };
+    for (const error of errors) this.#options.report(error);
   }
 
   #reportOnce(error: QuorateError): void {
+    this.#recordProblem = error.message;
     if (error.message !== this.#lastProblem?.message) this.#options.report(error);
     this.#lastProblem = error;
   }

@@ -1,5 +1,6 @@
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, pickOptions } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
 import { createWarnOnce, type Report } from '../../../base/core/report.js';
 import { retryForever, withAnySignal } from '../../../base/waiting/index.js';
 import { Attempt, checkMaxStuck, drain, Runner } from '../../../base/waiting/runner.js';
@@ -91,6 +92,11 @@ export class SlotRuns {
   readonly #reportStore: Report;
   readonly #reportRun: Report<[{ readonly slot: number }]>;
   readonly #pendingSlots = new Map<number, Promise<void>>();
+  /** The last error of the store for each pending slot. */
+  readonly #storeProblems = new Map<number, string>();
+  /** Why the latest run in this process failed. */
+  #runProblem: string | undefined;
+  #running = 0;
   /** The three stages of `close`, in order: start no more runs, abort the handlers, abandon pending writes. */
   readonly #draining = new AbortController();
   readonly #stopping = new AbortController();
@@ -124,11 +130,27 @@ export class SlotRuns {
     this.#release = addWork({ kind: 'handlers', owner: store, isBusy, drain: () => this.close() });
   }
 
+  get state(): 'scheduling' | 'draining' | 'closed' {
+    return this.#ended.signal.aborted ? 'closed' : this.#draining.signal.aborted ? 'draining' : 'scheduling';
+  }
+
+  /** The number of handlers that are running. */
+  get running(): number {
+    return this.#running;
+  }
+
+  get problems(): string[] {
+    return [...this.#storeProblems.values(), this.#runProblem].filter((problem) => problem !== undefined);
+  }
+
   /** Queues for the lock of each slot that may run now. */
   runOpenSlots({ definition, open }: ScheduleRecord): void {
     for (const [slot] of definition.overlap === 'allow' ? open : open.slice(0, 1)) {
       if (this.#pendingSlots.has(slot) || this.#draining.signal.aborted) continue;
-      const pending = this.#lockAndRun(slot).finally(() => this.#pendingSlots.delete(slot));
+      const pending = this.#lockAndRun(slot).finally(() => {
+        this.#pendingSlots.delete(slot);
+        this.#storeProblems.delete(slot);
+      });
       this.#pendingSlots.set(slot, pending);
     }
   }
@@ -154,8 +176,21 @@ export class SlotRuns {
   async #lockAndRun(slot: number): Promise<void> {
     const { signal } = this.#draining;
     const attempt = (): Promise<void> => this.#lockOf(slot).run((grant) => this.#runIfOpen(slot, grant), { signal });
+    const report = this.#storeReporterOf(slot);
     // Rejects only on close.
-    await retryForever(backgroundRetryOptions(this.#store, signal), attempt, this.#reportStore).catch(() => {});
+    await retryForever(backgroundRetryOptions(this.#store, signal), attempt, report).catch(() => {});
+  }
+
+  #storeReporterOf(slot: number): Report {
+    return (error) => {
+      this.#storeProblems.set(slot, reasonOf(error));
+      this.#reportStore(error);
+    };
+  }
+
+  #reportFailedRun(slot: number, error: unknown): void {
+    this.#runProblem = `the run of ${isoOf(slot)}: ${reasonOf(error)}`;
+    this.#reportRun(error, { slot });
   }
 
   /**
@@ -179,7 +214,7 @@ export class SlotRuns {
     if (attempt > MAX_ATTEMPTS) {
       const why = `its replica died or lost its lock ${MAX_ATTEMPTS} times; check the handler, or raise ttlMs`;
       const message = `the slot ${isoOf(slot)} of the schedule ${this.#name} was abandoned: ${why}`;
-      this.#reportRun(new QuorateError('job-failed', message, { outcome: 'unknown' }), { slot });
+      this.#reportFailedRun(slot, new QuorateError('job-failed', message, { outcome: 'unknown' }));
     } else if (!(await this.#run(record!, slot, attempt, grant))) finalEntry = [slot, 1, attempt - 1];
     // This write does not require the lock: a finished run should be recorded even if the lock was just lost. The token
     // comparison skips the write if another attempt has started.
@@ -200,14 +235,18 @@ export class SlotRuns {
     const handle = (): Promise<unknown> => holdersOf(this.#store).runHandler(() => this.#handler(slotRun));
     grant.requireHeld();
     if (this.#draining.signal.aborted) return false;
+    this.#running++;
     try {
       await withAnySignal([grant.signal, this.#stopping.signal], (signal) =>
         this.#runner.run({ ...runOptions, signal, holdUntil: signal }, handle, run),
       );
+      this.#runProblem = undefined;
     } catch (error) {
       if (grant.signal.aborted && error === grant.signal.reason) throw error;
       if (this.#stopping.signal.aborted && error === this.#stopping.signal.reason) return false;
-      this.#reportRun(error, { slot });
+      this.#reportFailedRun(slot, error);
+    } finally {
+      this.#running--;
     }
     return true;
   }
@@ -230,7 +269,8 @@ export class SlotRuns {
         if (await putRecord(store, key, record, { ...options, ifRevision: entry!.revision, signal })) return record;
       }
     };
-    const record = await retryWatch(store, signal, this.#reportStore, attempt);
+    const record = await retryWatch(store, signal, this.#storeReporterOf(slot), attempt);
+    this.#storeProblems.delete(slot);
     if (record !== null) this.runOpenSlots(record);
     return record;
   }

@@ -2,14 +2,16 @@ import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/cor
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkHandler } from '../../../base/core/callback-results.js';
 import { asOneCall } from '../../../base/core/outcome.js';
+import { reasonOf } from '../../../base/core/reason.js';
 import { reporter } from '../../../base/core/report.js';
 import { checkSignal, retryForever, WakeablePause, withAnySignal } from '../../../base/waiting/index.js';
+import { outageOf } from '../../../io/client/outage.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import type { Database } from '../../../io/sql/database.js';
 import { signalOf } from '../../coordination/waits.js';
 import { BACK_OFF } from '../../engine-client/link.js';
 import type { StreamInfo } from '../engine.js';
-import { Consumer } from '../groups/consumer.js';
+import { Consumer, type ConsumerStatus } from '../groups/consumer.js';
 import { Group, pollUntilFound, withWaitOptions, type GroupStatus, type GroupWaitOptions } from '../groups/group.js';
 import type { PositionTable } from '../groups/position-table.js';
 import { hasRolledBack, hasReached, readGroupProgress, type GroupRef } from '../groups/progress.js';
@@ -52,12 +54,23 @@ export interface ProjectInOptions extends ProjectOptions {
   readonly table?: string;
 }
 
+/** A projector's current activity, and its counters since it started. */
+export interface ProjectorStatus extends Pick<ConsumerStatus, 'state' | 'running' | 'handled' | 'retried'> {
+  /**
+   * Why the projector cannot reach the engine, work on a partition or mark its version as ready, and the error of the
+   * first failing record of each partition. Empty when all is well, and after `close`.
+   */
+  readonly problems: readonly string[];
+}
+
 /**
  * A handle to the work of this process on one version of a projection. It keeps the process alive until it is closed.
  */
 export interface Projector extends AsyncDisposable {
-  /** The underlying consumer, for `status`. Close the projector rather than this consumer. */
+  /** The underlying consumer, for the lag of each partition. Close the projector rather than this consumer. */
   readonly consumer: Consumer;
+  /** Returns the projector's current activity and counters. This makes no request. */
+  status(): ProjectorStatus;
   /** Stops the projector, as `close` of a consumer does. Closing twice is harmless. */
   close(): Promise<void>;
 }
@@ -158,16 +171,13 @@ export class Projection<Written = unknown, Event = Written> {
     };
     const consumer = new Consumer(this.#stream.parts, group, handler, rules, { mayGiveUp: false, onClaim });
     const closing = new AbortController();
+    let markProblem: string | null = null;
     const publishReadiness = async (): Promise<never> => {
       const { signal } = closing;
-      if (!ready.has(version)) {
-        const start = await this.#log.call(signal, (info, signal) => this.#log.resolveOffsets(info, 'start', signal));
-        warnIfTrimmed(this.#log, start, options);
-      }
-      if (ready.has(version) && latest !== version)
-        await this.#appendStatusChange({ mark: 'started', version }, signal);
+      if (!ready.has(version)) await this.#warnIfTrimmed(options, signal);
+      else if (latest !== version) await this.#appendStatusChange({ mark: 'started', version }, signal);
       for (;;) {
-        await this.#markWhenReady(version, maxLagMs, signal);
+        await this.#markWhenReady(version, maxLagMs, signal, () => (markProblem = null));
         await claimWakeUp.wait(Infinity, signal);
       }
     };
@@ -175,7 +185,10 @@ export class Projection<Written = unknown, Event = Written> {
     const publishing = retryForever(
       { ...BACK_OFF, clock, random, signal: closing.signal },
       publishReadiness,
-      report,
+      (error) => {
+        markProblem = `version ${version} is not yet marked as ready: ${reasonOf(error)}`;
+        report(error);
+      },
     ).catch(() => null);
     const close = async (): Promise<void> => {
       closing.abort(new ClosedError('the projector'));
@@ -191,7 +204,8 @@ export class Projection<Written = unknown, Event = Written> {
       await withAnySignal([signal, closing.signal], (combined) =>
         link.attempt(combined, check, RESTORE_CHECK_MS),
       ).catch(() => null);
-    return { consumer, close, [Symbol.asyncDispose]: close };
+    const status = (): ProjectorStatus => projectorStatusOf(consumer, [outageOf(link.engine).reason, markProblem]);
+    return { consumer, status, close, [Symbol.asyncDispose]: close };
   }
 
   /**
@@ -285,12 +299,20 @@ export class Projection<Written = unknown, Event = Written> {
     });
   }
 
-  /** Marks a version as ready once it catches up with the end of the stream within `maxLagMs`. */
-  async #markWhenReady(version: number, maxLagMs: number, signal: AbortSignal): Promise<void> {
+  async #warnIfTrimmed(options: ProjectOptions, signal: AbortSignal): Promise<void> {
+    const start = await this.#log.call(signal, (info, signal) => this.#log.resolveOffsets(info, 'start', signal));
+    warnIfTrimmed(this.#log, start, options);
+  }
+
+  /** Marks a version as ready once it catches up with the end of the stream within `maxLagMs`. `onRead` is called after each successful read of the statuses. */
+  async #markWhenReady(version: number, maxLagMs: number, signal: AbortSignal, onRead: () => void): Promise<void> {
     const { clock } = this.#log.link;
     const group = this.#stream.group(this.#groupNameOf(version));
     const info = await this.#readStreamInfo(signal);
-    while (!(await this.#versions.readStatuses(info, signal)).ready.has(version)) {
+    for (;;) {
+      const { ready } = await this.#versions.readStatuses(info, signal);
+      onRead();
+      if (ready.has(version)) return;
       const since = clock.now();
       await group.untilCaughtUp({ signal });
       if (clock.now() - since <= maxLagMs)
@@ -375,4 +397,10 @@ export class Projection<Written = unknown, Event = Written> {
   #groupNameOf(version: number): string {
     return `${this.name}-v${checkNumber('version', version, { min: 1, max: 999_999 })}`;
   }
+}
+
+function projectorStatusOf(consumer: Consumer, otherProblems: readonly (string | null)[]): ProjectorStatus {
+  const { state, running, handled, retried, problems } = consumer.status();
+  const all = state === 'closed' ? [] : [...otherProblems, ...problems, ...consumer.describeFailingRecords()];
+  return { state, running, handled, retried, problems: [...new Set(all)].filter((problem) => problem !== null) };
 }

@@ -168,6 +168,13 @@ export class Consumer implements AsyncDisposable {
     };
   }
 
+  /** Describes the first record of each partition that waits for a retry. @internal */
+  describeFailingRecords(): string[] {
+    return Array.from(this.#runs, ({ failures }) => failures?.first).flatMap((record) =>
+      record === undefined ? [] : `partition ${record.partition}: the record ${record.id}: ${record.error}`,
+    );
+  }
+
   /**
    * Passes the group's dead letters to this handler again, and resolves when all of them have been tried. Records that
    * fail again become dead letters again. Replay is out of order: later records of the same keys were already handled.

@@ -67,6 +67,11 @@ export class FailureTracker {
     this.#publish();
   }
 
+  /** The first of the unfinished records that have failed. */
+  get first(): StuckRecord | undefined {
+    return this.#failingRecords.values().next().value;
+  }
+
   /** Forgets a record that was handled or dead-lettered. */
   finish(offset: number): void {
     if (this.#failingRecords.delete(offset) && this.#stuckOffsets.delete(offset)) this.#publish();

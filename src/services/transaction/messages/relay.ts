@@ -6,6 +6,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
 import { reporter, warn, createWarnOnce, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { backOffMs, holdProcess, sleepInBackground, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
 import { Batch } from '../../../base/waiting/batch.js';
@@ -47,6 +48,19 @@ export interface RelayOptions extends ReportOptions {
 /** The keys of {@link RelayOptions}. */
 export const RELAY_KEYS = 'concurrency timeoutMs pollMs ttlMs onError log';
 
+/** A relay's current activity, and its counters since it started. */
+export interface RelayStatus {
+  readonly state: 'sending' | 'draining' | 'closed';
+  readonly sent: number;
+  /** The number of attempts that failed. `failing()` of the outbox lists the messages that still wait for a retry. */
+  readonly failures: number;
+  /**
+   * Why the relay cannot read or write its table, and why the latest send failed. Each clears when the next such call
+   * succeeds. Empty when all is well, and after `close`.
+   */
+  readonly problems: readonly string[];
+}
+
 /** What a {@link Relay} does with messages. */
 export interface RelayWork {
   /** Rejects if the message must be sent again later. */
@@ -72,6 +86,9 @@ export interface RelayWork {
    */
   readonly start?: (closing: AbortSignal) => (() => Promise<void>) | undefined;
 }
+
+/** The source of a problem. A write is identified by its function. */
+type Activity = 'poll' | 'send' | (() => Promise<void>);
 
 /** How many messages are read, and deleted, at once. */
 const BATCH_SIZE = 100;
@@ -126,6 +143,10 @@ export class Relay implements AsyncDisposable {
   readonly #databaseCalls: StoreCalls;
   #idleWaiters: (() => void)[] = [];
   readonly #end: Promise<void>;
+  #hasEnded = false;
+  readonly #counts = { sent: 0, failures: 0 };
+  /** The latest failure of polls, of sends, and of each write that is being retried. */
+  readonly #problems = new Map<Activity, string>();
 
   /** @throws InvalidOptionError */
   constructor(table: MessageTable, work: RelayWork, options: RelayOptions & { readonly maxStuckMs?: number }) {
@@ -173,6 +194,13 @@ export class Relay implements AsyncDisposable {
   /** Checks for messages now. Call it when you learn of new messages another way, such as PostgreSQL's LISTEN. */
   readonly wake = (): void => this.#wakeUp.wake();
 
+  /** Returns the relay's current activity and counters. This makes no request. */
+  status(): RelayStatus {
+    if (this.#hasEnded) return { state: 'closed', ...this.#counts, problems: [] };
+    const state = this.#closing.signal.aborted ? 'draining' : 'sending';
+    return { state, ...this.#counts, problems: [...new Set(this.#problems.values())] };
+  }
+
   /**
    * Resolves when no message is left that this relay could send now. Those that failed, and wait to be sent again, do
    * not count.
@@ -215,8 +243,8 @@ export class Relay implements AsyncDisposable {
     while (!this.#closing.signal.aborted) {
       const idleWaiters = this.#idleWaiters.splice(0);
       let delayMs = this.#pollMs;
-      const isIdle = await this.#awaitDatabase(this.#poll()).catch((error: unknown) => {
-        delayMs = this.#reportFailure(error);
+      const isIdle = await this.#awaitDatabase('poll', this.#poll()).catch((error: unknown) => {
+        delayMs = this.#reportFailure('poll', error);
         return false;
       });
       if (isIdle) for (const resolve of idleWaiters) resolve();
@@ -224,13 +252,15 @@ export class Relay implements AsyncDisposable {
       await this.#wakeUp.wait(delayMs, this.#closing.signal);
     }
     this.#table.listeners.delete(this.wake);
+    const report = (error: unknown): void => this.#reportProblem('poll', error);
     while (this.#groups.size > 0) {
       await this.#wakeUp.wait(this.#pollMs);
       // Keep renewing the leases while closing, or another relay could overtake the sends in progress.
-      if (this.#groups.size > 0) await this.#awaitDatabase(this.#renew()).catch(this.#report);
+      if (this.#groups.size > 0) await this.#awaitDatabase('poll', this.#renew()).catch(report);
     }
-    await this.#awaitDatabase(this.#leases.release()).catch(this.#report);
+    await this.#awaitDatabase('poll', this.#leases.release()).catch(report);
     await end?.();
+    this.#hasEnded = true;
     for (const resolve of this.#idleWaiters) resolve();
     release();
   }
@@ -239,15 +269,18 @@ export class Relay implements AsyncDisposable {
    * Awaits a database call, and reports a timeout after every `ttlMs` without a response. A closing relay throws
    * instead.
    */
-  async #awaitDatabase<Result>(call: Promise<Result>): Promise<Result> {
+  async #awaitDatabase<Result>(activity: Activity, call: Promise<Result>): Promise<Result> {
     const limit = { clock: this.#clock, timeoutMs: this.#ttlMs };
     const answer = this.#databaseCalls.track(call).then((result) => ({ result }));
     for (;;) {
       const answered = await waitAtMost(limit, answer);
-      if (answered !== undefined) return answered.result;
+      if (answered !== undefined) {
+        this.#problems.delete(activity);
+        return answered.result;
+      }
       const error = new TimeoutError(`a statement on ${this.#table.name} or ${this.#table.leases}`, this.#ttlMs);
       if (this.#closing.signal.aborted) throw error;
-      this.#report(error);
+      this.#reportProblem(activity, error);
     }
   }
 
@@ -364,12 +397,18 @@ export class Relay implements AsyncDisposable {
       const delayMs =
         receiver === undefined ? 0 : this.#receivers.delayMs(receiver, () => this.#scheduler.markSuspect(group));
       if (delayMs > 0) await this.#write(() => this.#table.setAside(message, delayMs));
-      else await this.#call(message, group.key, receiver);
+      else {
+        await this.#call(message, group.key, receiver);
+        this.#counts.sent++;
+        this.#problems.delete('send');
+      }
       // Wake up when the delayed message is due. The receiver's slots would otherwise stay idle until the next poll.
       if (delayMs > 0 && delayMs < this.#pollMs)
         void sleepInBackground(this.#clock, Math.ceil(delayMs), this.#closing.signal).then(this.wake);
       return delayMs === 0;
     } catch (error) {
+      this.#counts.failures++;
+      this.#problems.set('send', `the message ${message.id}: ${reasonOf(error)}`);
       await this.#write(() => this.#work.fail(message, error));
       return false;
     }
@@ -411,16 +450,21 @@ export class Relay implements AsyncDisposable {
     const { signal } = this.#closing;
     do {
       try {
-        return await this.#awaitDatabase(write());
+        return await this.#awaitDatabase(write, write());
       } catch (error) {
-        await sleepInBackground(this.#clock, this.#reportFailure(error), signal);
+        await sleepInBackground(this.#clock, this.#reportFailure(write, error), signal);
       }
     } while (!signal.aborted);
   }
 
   /** Reports a database error. @returns the backoff, which is at most `pollMs` so that the leases do not expire */
-  #reportFailure(error: unknown): number {
-    this.#report(error);
+  #reportFailure(activity: Activity, error: unknown): number {
+    this.#reportProblem(activity, error);
     return backOffMs({ backoffMs: this.#pollMs, maxBackoffMs: this.#pollMs }, 1);
+  }
+
+  #reportProblem(activity: Activity, error: unknown): void {
+    this.#problems.set(activity, reasonOf(error));
+    this.#report(error);
   }
 }

@@ -100,11 +100,37 @@ export interface RabbitMqConsumerOptions extends LogOptions {
   readonly clock?: Clock;
 }
 
+/** A RabbitMQ consumer's current activity, and its counters since it started. */
+export interface RabbitMqConsumerStatus {
+  /** `connecting` until the consumer has subscribed, and again after it has lost its subscription. */
+  readonly state: 'connecting' | 'consuming' | 'draining' | 'closed';
+  /** The number of messages that were handled, including duplicates that the inbox skipped. */
+  readonly handled: number;
+  /** The number of attempts that failed and led to a retry. */
+  readonly retried: number;
+  /** The number of rejected messages. */
+  readonly dead: number;
+  /**
+   * Why the consumer is not subscribed, and the last error of each message that it is retrying. The error of a rejected
+   * message stays until the next message is handled. Empty when all is well, and after `close`.
+   */
+  readonly problems: readonly string[];
+}
+
+/** The state behind `status()`, which outlives each subscription. */
+interface ConsumerActivity {
+  isSubscribed: boolean;
+  readonly counts: { handled: number; retried: number; dead: number };
+  readonly problems: Map<'connection' | 'rejected' | AmqpMessage, string>;
+}
+
 /**
  * A consumer of a RabbitMQ queue. It continues after each failure until it is closed, and keeps the process alive. Made
  * by {@link consumeRabbitMq}.
  */
 export interface RabbitMqConsumer extends AsyncDisposable {
+  /** Returns the consumer's current activity and counters. This makes no request. */
+  status(): RabbitMqConsumerStatus;
   /**
    * Stops handling new messages, waits up to `drainMs` for handlers, and disconnects. Unfinished messages return to the
    * queue. Closing twice is harmless.
@@ -130,14 +156,27 @@ export function consumeRabbitMq<Body = unknown>(
   const settings = resolveSettings(options, checkHandler('handler', handler) as RabbitMqHandler);
   const closing = new AbortController();
   let current: Subscription | undefined;
-  const ended = consume(connect, settings, closing.signal, (subscription) => (current = subscription))
+  let hasEnded = false;
+  const activity: ConsumerActivity = {
+    isSubscribed: false,
+    counts: { handled: 0, retried: 0, dead: 0 },
+    problems: new Map(),
+  };
+  const ended = consume(connect, settings, activity, closing.signal, (subscription) => (current = subscription))
+    .finally(() => (hasEnded = true))
     .finally(holdProcess(settings.clock))
     .finally(addWork({ kind: 'handlers', isBusy: () => current?.isBusy === true, drain: () => close() }));
   const close = (): Promise<void> => {
     closing.abort(new ClosedError('the RabbitMQ consumer'));
     return ended;
   };
-  return { close, [Symbol.asyncDispose]: close };
+  const status = (): RabbitMqConsumerStatus => {
+    const { isSubscribed, counts, problems } = activity;
+    if (hasEnded) return { state: 'closed', ...counts, problems: [] };
+    const state = closing.signal.aborted ? 'draining' : isSubscribed ? 'consuming' : 'connecting';
+    return { state, ...counts, problems: [...problems.values()] };
+  };
+  return { status, close, [Symbol.asyncDispose]: close };
 }
 
 /** The validated options, with defaults. */
@@ -176,6 +215,7 @@ function resolveSettings(options: RabbitMqConsumerOptions, handler: RabbitMqHand
 async function consume(
   connect: ConnectAmqp,
   settings: ConsumerSettings,
+  activity: ConsumerActivity,
   closing: AbortSignal,
   onSubscribed: (subscription: Subscription) => void,
 ): Promise<void> {
@@ -185,14 +225,21 @@ async function consume(
       subscription = new Subscription(
         await AmqpSession.open(connect, settings.clock, CONNECT_TIMEOUT_MS, closing),
         settings,
+        activity,
         closing,
       );
       onSubscribed(subscription);
       await subscription.begin();
       failures = 1;
+      activity.isSubscribed = true;
+      activity.problems.delete('connection');
       await subscription.untilStopped();
     } catch (error) {
-      if (!closing.aborted) settings.report(error);
+      activity.isSubscribed = false;
+      if (!closing.aborted) {
+        activity.problems.set('connection', reasonOf(error));
+        settings.report(error);
+      }
     }
     await subscription?.end();
     await sleepInBackground(settings.clock, backOffMs(RECONNECT_BACKOFF, failures), closing);
@@ -208,6 +255,7 @@ type ParsedMessage = Omit<RabbitMqMessage, 'attempt'> & { readonly traceparent: 
 class Subscription {
   readonly #session: AmqpSession;
   readonly #settings: ConsumerSettings;
+  readonly #activity: ConsumerActivity;
   /** Aborts when no more attempts may begin. */
   readonly #stopping = new AbortController();
   /** Aborts when running attempts must no longer commit. */
@@ -220,7 +268,8 @@ class Subscription {
   readonly #keyLocks = new KeyedMutex<unknown>('messages of one key', Infinity);
   readonly #unfinished = new Set<Promise<unknown>>();
 
-  constructor(session: AmqpSession, settings: ConsumerSettings, closing: AbortSignal) {
+  constructor(session: AmqpSession, settings: ConsumerSettings, activity: ConsumerActivity, closing: AbortSignal) {
+    this.#activity = activity;
     this.#session = session;
     this.#settings = settings;
     this.#runner = new Runner({ ...settings, name: `the handler of the queue ${settings.queue}`, timeoutMs: Infinity });
@@ -277,7 +326,10 @@ class Subscription {
     }
     const handled: Promise<unknown> = this.#keyLocks
       .run(message.key ?? delivery, undefined, () => this.#handle(delivery, message))
-      .then(() => this.#unfinished.delete(handled));
+      .then(() => {
+        this.#activity.problems.delete(delivery);
+        this.#unfinished.delete(handled);
+      });
     this.#unfinished.add(handled);
   }
 
@@ -303,6 +355,8 @@ class Subscription {
           await this.#runner.run(runOptions, () => handler({ ...message, attempt }, { query, signal }));
           signal.throwIfAborted(); // an aborted handler may have returned early, so do not commit
         });
+        this.#activity.counts.handled++;
+        this.#activity.problems.delete('rejected');
         return this.#settle(() => this.#session.channel.ack(delivery));
       } catch (error) {
         if (signal.aborted) return;
@@ -319,7 +373,12 @@ class Subscription {
 
   #fail(delivery: AmqpMessage, error: unknown, { attempt, isDead }: Pick<FailedDelivery, 'attempt' | 'isDead'>): void {
     const { content, properties } = delivery;
-    this.#settings.reportMessage(error, { id: textOf(properties.messageId) ?? null, attempt, isDead, content });
+    const { counts, problems } = this.#activity;
+    const id = textOf(properties.messageId) ?? null;
+    counts[isDead ? 'dead' : 'retried']++;
+    problems.delete(delivery);
+    problems.set(isDead ? 'rejected' : delivery, `the message ${id || 'without an id'}: ${reasonOf(error)}`);
+    this.#settings.reportMessage(error, { id, attempt, isDead, content });
     if (isDead) this.#settle(() => this.#session.channel.reject(delivery, false));
   }
 

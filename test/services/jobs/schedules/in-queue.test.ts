@@ -584,3 +584,53 @@ it('an outage does not count toward the time limit for confirming a contested de
     expect((await info()).definition!.input).toBe(input);
   }
 });
+
+describe('`status()` of a schedule', () => {
+  it('shows an outage until a poll succeeds', async () => {
+    const { replica, clock, engine } = world();
+    const schedule = await replica().schedule('s', { cron: '@yearly' });
+    await clock.run(MINUTE);
+    expect(schedule.status()).toEqual({ state: 'scheduling', problems: [] });
+    const read = vi.spyOn(engine, 'schedules').mockRejectedValue(new QuorateError('unavailable', 'no route'));
+    await clock.run(MINUTE);
+    expect(schedule.status()).toEqual({ state: 'scheduling', problems: ['no route'] });
+    read.mockRestore();
+    await clock.run(5 * SECOND);
+    expect(schedule.status().problems).toEqual([]);
+  });
+
+  it('shows that another process removed the schedule, until it is defined again', async () => {
+    const { replica, clock } = world();
+    const schedule = await replica().schedule('s', { cron: '@yearly' });
+    await replica().unschedule('s');
+    await clock.run(MINUTE);
+    expect(schedule.status().problems).toEqual([expect.stringContaining('is no longer stored')]);
+    await replica().schedule('s', { cron: '@yearly' });
+    await clock.run(MINUTE);
+    expect(schedule.status().problems).toEqual([]);
+  });
+
+  it('lists missed slots until the next slot', async () => {
+    const { replica, clock, jump, errors } = world();
+    const schedule = await replica().schedule('s', { everyMs: MINUTE });
+    await clock.run(0);
+    jump(HOUR);
+    await clock.run(45 * SECOND);
+    expect([errors.length, schedule.status().problems]).toEqual([1, [errors[0]!.message]]);
+    await clock.run(30 * SECOND);
+    expect(schedule.status().problems).toEqual([]);
+  });
+
+  it.each([
+    ['definers', 'scheduling'],
+    ['workers', 'delegated'],
+  ] as const)('with `runBy: %s` is %s until that handle or the engine closes', async (runBy, state) => {
+    const queue = world((clock) => memoryJobs({ clock }).engine).replica();
+    const define = () => queue.schedule('s', { cron: '@yearly', runBy });
+    const [first, second] = [await define(), await define()];
+    await first.close();
+    expect([first.status().state, second.status().state]).toEqual(['closed', state]);
+    await queue.stop();
+    expect(second.status()).toEqual({ state: 'closed', problems: [] });
+  });
+});

@@ -290,3 +290,45 @@ it.each(['before', 'after'])(
     expect(runs.map(({ by, attempt }) => [by === other, attempt])).toEqual([[true, 1]]);
   },
 );
+
+describe('`status()` of a store-backed schedule', () => {
+  it('shows an outage of the store until it ends', async () => {
+    const { owners, replica } = world({ everyMs: 10_000 }, 100);
+    let isDown = false;
+    const { schedule } = await replica({}, (call) =>
+      isDown ? Promise.reject(unavailableError('memory', 'it is away')) : call(),
+    );
+    await owners.run(10_050, 50);
+    expect(schedule.status()).toEqual({ state: 'scheduling', running: 1, problems: [] });
+    isDown = true;
+    await owners.run(5000, 50);
+    expect(schedule.status()).toMatchObject({ running: 0, problems: [expect.stringContaining('it is away')] });
+    isDown = false;
+    await owners.run(4000, 50);
+    expect(schedule.status().problems).toEqual([]);
+  });
+
+  it('has the error of a failed run until a run succeeds, and is `closed` with its store', async () => {
+    const clock = new VirtualClock();
+    const store = memoryStore({ clock, onError() {} });
+    const failOnce = vi.fn().mockRejectedValueOnce(new Error('a bug'));
+    const schedule = await openSchedule(store, 's', { everyMs: 1000 }, failOnce);
+    await clock.run(1500);
+    expect(schedule.status().problems).toEqual([expect.stringMatching(/^the run of .*: a bug$/)]);
+    await clock.run(1000);
+    expect(schedule.status().problems).toEqual([]);
+    await store.close();
+    expect(schedule.status()).toEqual({ state: 'closed', running: 0, problems: [] });
+  });
+
+  it('is `draining` while `close` waits for a run', async () => {
+    const { owners, replica } = world({ everyMs: 1000 }, 500);
+    const { schedule } = await replica();
+    await owners.run(1100, 50);
+    const closed = schedule.close();
+    expect(schedule.status()).toMatchObject({ state: 'draining', running: 1 });
+    await owners.run(1000, 50);
+    await closed;
+    expect(schedule.status()).toEqual({ state: 'closed', running: 0, problems: [] });
+  });
+});

@@ -364,3 +364,49 @@ it.each(['before', 'during'])(
     expect(await world.end(projection.current())).toBeNull();
   },
 );
+
+describe('`status()` of a projector', () => {
+  it.each(['without', 'with'])('lists a failing record until it is handled, %s a database', async (mode) => {
+    const world = new World();
+    const stream = accountsIn(world.open());
+    const database = sqliteDatabase(new Sqlite(':memory:'), { clock: world.clock });
+    const handler = vi.fn().mockRejectedValue(new Error('a bug'));
+    const options = { maxBackoffMs: 1000, ...(mode === 'with' && { database }) };
+    const projector = await world.end(new Projection(stream, 'totals').run(1, handler, options));
+    await world.run(1000);
+    expect(projector.status()).toEqual({ state: 'consuming', running: 0, handled: 0, retried: 0, problems: [] });
+    await world.end(stream.append(ones(1)));
+    await world.run(3000);
+    expect(projector.status().problems).toEqual([expect.stringMatching(/^partition \d+: the record .*a bug$/)]);
+    handler.mockResolvedValue(undefined);
+    await world.run(3000);
+    expect(projector.status()).toMatchObject({ handled: 1, problems: [] });
+    await world.end(projector.close());
+    expect(projector.status()).toMatchObject({ state: 'closed', handled: 1, problems: [] });
+  });
+
+  it('shows an outage of the engine until it ends', async () => {
+    const world = new World();
+    const changes: Partial<StreamEngine> = {};
+    const projector = await world.end(new Projection(accountsIn(world.open(changes)), 'totals').run(1, () => {}));
+    await world.run(1000);
+    changes.read = () => Promise.reject(unavailable());
+    await world.end(accountsIn(world.open()).append(ones(1)));
+    await world.run(10_000);
+    expect(projector.status().problems).toEqual([unavailable().message]);
+    delete changes.read;
+    await world.run(10_000);
+    expect(projector.status()).toMatchObject({ handled: 1, problems: [] });
+  });
+
+  it('shows that the version cannot be marked as ready', async () => {
+    const world = new World();
+    const changes: Partial<StreamEngine> = { append: () => Promise.reject(new FinalError('read only')) };
+    const projector = await world.end(new Projection(accountsIn(world.open(changes)), 'totals').run(1, () => {}));
+    await world.run(10_000);
+    expect(projector.status().problems).toContain('version 1 is not yet marked as ready: read only');
+    delete changes.append;
+    await world.run(10_000);
+    expect(projector.status().problems).toEqual([]);
+  });
+});

@@ -389,3 +389,54 @@ it('a notification whose send ignores its timeout is retried without waiting for
   expect(sent).toEqual([1]);
   await relay.close();
 });
+
+it.each([
+  ['read', /FROM quorate_outbox /],
+  ['renew its leases', /_owners/],
+  ['delete a sent message', /^DELETE FROM quorate_outbox /],
+])('`status()` has a problem while the relay cannot %s, even with `onError`', async (_, statements) => {
+  await using relay = outbox.relay(send, { onError() {} });
+  await advance(0);
+  expect(relay.status()).toEqual({ state: 'sending', sent: 0, failures: 0, problems: [] });
+  await add('a');
+  failing = statements;
+  await advance(5000);
+  expect(relay.status()).toMatchObject({ state: 'sending', problems: [expect.any(String)] });
+  failing = null;
+  await advance(2000);
+  expect(relay.status()).toEqual({ state: 'sending', sent: 1, failures: 0, problems: [] });
+});
+
+it('`status()` has the error of the latest send until a send succeeds, even with `onAlarm`', async () => {
+  await add('a');
+  const failOnce = vi.fn().mockRejectedValueOnce(new Error('no route'));
+  await using relay = outbox.relay(failOnce, { onAlarm() {} });
+  await relay.idle();
+  expect(relay.status()).toMatchObject({ sent: 0, failures: 1, problems: [expect.stringMatching(/: no route$/)] });
+  await advance(2000);
+  expect(relay.status()).toMatchObject({ sent: 1, failures: 1, problems: [] });
+});
+
+it('`status()` shows a database that does not answer', async () => {
+  const answer = new Latch();
+  const slow = new Outbox(intercept(outbox.database, (_, run) => answer.comes.then(run), clock));
+  await using relay = slow.relay(send, { ttlMs: 1000, onError() {} });
+  await advance(1100);
+  expect(relay.status().problems).toEqual([expect.stringContaining('had no answer')]);
+  answer.come();
+  await advance(0);
+  expect(relay.status().problems).toEqual([]);
+});
+
+it('`status()` is `draining` while a closing relay waits for a send, and then `closed`', async () => {
+  const received = new Latch();
+  await add('a');
+  const relay = outbox.relay(() => received.comes);
+  await advance(0);
+  const closed = relay.close();
+  await advance(0);
+  expect(relay.status().state).toBe('draining');
+  received.come();
+  await closed;
+  expect(relay.status()).toEqual({ state: 'closed', sent: 1, failures: 0, problems: [] });
+});

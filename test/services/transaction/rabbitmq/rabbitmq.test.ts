@@ -224,6 +224,53 @@ describe('a RabbitMQ consumer', () => {
     expect(connections[0]!.calls).toEqual(['prefetch 32', 'reject ', 'reject a1']);
   });
 
+  it('`status()` shows a lost connection until the consumer has subscribed again', async () => {
+    const consumer = await consume(record);
+    expect(consumer.status()).toEqual({ state: 'consuming', handled: 0, retried: 0, dead: 0, problems: [] });
+    connections[0]!.emit('close');
+    await advance();
+    expect(consumer.status()).toMatchObject({ state: 'connecting', problems: [onError.mock.lastCall![0].message] });
+    await advance(2000);
+    expect(consumer.status()).toMatchObject({ state: 'consuming', problems: [] });
+  });
+
+  it('`status()` lists a failing message while others pass, and a rejected one until the next is handled', async () => {
+    const consumer = await consume(({ id }) => id === 'a1' && Promise.reject(new Error('poison')), { maxAttempts: 2 });
+    connections[0]!.deliver('a1', 'b1');
+    await advance();
+    const problems = ['the message a1: poison'];
+    expect(consumer.status()).toMatchObject({ handled: 1, retried: 1, dead: 0, problems });
+    await advance(1100);
+    expect(consumer.status()).toMatchObject({ handled: 1, retried: 1, dead: 1, problems });
+    connections[0]!.deliver('a2');
+    await advance();
+    expect(consumer.status()).toMatchObject({ handled: 2, problems: [] });
+  });
+
+  it('`status()` shows an outage of the database until the message is handled', async () => {
+    const consumer = await consume(record);
+    failing = /./;
+    connections[0]!.deliver('a1');
+    await advance();
+    expect(consumer.status().problems).toEqual([expect.stringMatching(/^the message a1: /)]);
+    failing = null;
+    await advance(1100);
+    expect(consumer.status()).toMatchObject({ handled: 1, problems: [] });
+  });
+
+  it('`status()` is `draining` while `close` waits for a handler, and then `closed`', async () => {
+    const finished = new Latch();
+    const consumer = await consume(() => finished.comes);
+    connections[0]!.deliver('a1');
+    await advance();
+    const closed = consumer.close();
+    await advance();
+    expect(consumer.status().state).toBe('draining');
+    finished.come();
+    await closed;
+    expect(consumer.status()).toEqual({ state: 'closed', handled: 1, retried: 0, dead: 0, problems: [] });
+  });
+
   it('dead-letters no message while the database is unavailable', async () => {
     await consume(record, { maxAttempts: 1, maxBackoffMs: 1000 });
     failing = /./;
