@@ -1,4 +1,5 @@
 // The instances and arguments with which `values.system.test.ts` reads each property and method that returns data.
+import Sqlite from 'libsql';
 import { ketamaRing } from '../../../src/entries/hashing/node.js';
 import * as balancer from '../../../src/entries/balancer.js';
 import * as c from '../../../src/entries/coordination.js';
@@ -11,6 +12,7 @@ import { Membership } from '../../../src/entries/membership.js';
 import { RangeSet } from '../../../src/entries/merge/ranges.js';
 import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { Outbox, sqliteDatabase } from '../../../src/entries/transaction.js';
 import { CommitNode } from '../../../src/entries/transaction/commit.js';
 import { memoryNodeOptions, noopStateMachine } from '../../replication/log/house-scenes.js';
 import type { RowFixture } from '../table.js';
@@ -44,6 +46,11 @@ export const INSTANCES: Readonly<Record<string, (fixture: RowFixture) => unknown
   Stream: (fixture) => streamOf(fixture),
   Consumer: async (fixture) => (await streamOf(fixture)).consume('a', () => {}),
   Group: async (fixture) => (await streamOf(fixture)).group('a'),
+  async Relay() {
+    const outbox = new Outbox(sqliteDatabase(new Sqlite(':memory:')));
+    await outbox.createTable();
+    return outbox.relay(() => {});
+  },
   MergedDocument() {
     const { data } = new MergeState({ text: document((updates) => updates[0]!) }, { id: 'a' });
     return used(data.text, (text) => text.update(bytes));
@@ -120,7 +127,7 @@ export const EXEMPT_GETTERS: Readonly<Record<string, string>> = {
     sqlStore connectPostgresJobs`,
   'another row reads the same code': `
     Config DnsEndpoints SharedRateLimiter WrappedPolicy KubernetesEndpoints GroupMember Agent RpcServer GrpcServer
-    GrpcClient SqlJobs Shards SqlStreams FileJournal Ring Layer newerMap MergeReplica BalancedFetch wrap openStreamsClient openStreamsReplica connectStreams
+    RpcClient GrpcClient SqlJobs Shards SqlStreams FileJournal Ring Layer newerMap MergeReplica BalancedFetch wrap openStreamsClient openStreamsReplica connectStreams
     sqlStreams.streams connectPostgresStreams connectRedisStreams connectNatsStreams`,
   'it returns the values of users, and has a row in values.test.ts': `
     Settings Aggregate MergedMultiRegister .query .run inDatabase Tasks.get`,
