@@ -51,7 +51,7 @@ describe('a source from gossip', () => {
     const { member } = gossip(scene, A);
     const source = memberEndpoints(member);
     expect([(await source.next()).value, source.isKnown]).toEqual([[{ node: A }], false]);
-    const joined = member.join([B]);
+    const joined = member.join({ [B]: B });
     await scene.run(3000);
     expect(source.isKnown).toBe(false);
     const seed = gossip(scene, B).member;
@@ -76,20 +76,24 @@ describe('a source from gossip', () => {
   it("makes a replica's `ready` wait for the group's values when the member joins later", async () => {
     const scene = new Scene();
     const first = gossip(scene, A);
-    await first.member.join([A]);
+    await first.member.join({ [A]: A });
     (await first.open()).data.sales.add(3);
     const second = gossip(scene, B);
     const replica = await second.open();
+    await scene.run(10_000);
     const sales = replica.ready().then(() => replica.data.sales.value);
-    await scene.run(2000);
-    await scene.settle(second.member.join([A]));
-    expect(await scene.settle(sales)).toBe(3);
+    expect(await scene.settle(Promise.all([sales, second.member.join({ [A]: A })]))).toEqual([3, undefined]);
+  });
+
+  it('lets the replica of a first member that joins nobody start at once', async () => {
+    const replica = await gossip(new Scene(), A).open();
+    await expect(replica.ready()).resolves.toBeUndefined(); // the clock stands still
   });
 
   it('lets the first replica of a group start alone after five seconds', async () => {
     const scene = new Scene();
     const { member, open } = gossip(scene, A);
-    member.join([B]).catch(() => {});
+    member.join({ [B]: B }).catch(() => {});
     const onReady = vi.fn();
     void (await open()).ready().then(onReady);
     await scene.run(4900);
@@ -129,13 +133,24 @@ describe('a CRDT replica on a source', () => {
     expect(replica.status().peers).toEqual([]);
   });
 
+  it('keeps waiting for its peers when the list is empty only briefly', async () => {
+    const scene = new Scene();
+    const { source, set } = manualSource([B]);
+    const replica = await open(scene, A, source);
+    await scene.run(100);
+    set([]);
+    await scene.run(4000);
+    set([B]);
+    await expect(scene.settle(replica.ready({ timeoutMs: 20_000 }))).rejects.toMatchObject({ code: 'timeout' });
+  });
+
   it('keeps a peer that has answered when the list becomes empty', async () => {
     const scene = new Scene();
     const { source, set } = manualSource([B]);
     const [replica] = [await open(scene, A, source), await open(scene, B, [A])];
     await scene.settle(replica.ready());
     set([]);
-    await scene.run(100);
+    await scene.run(10_000);
     expect(replica.status().peers).toEqual([B]);
   });
 

@@ -52,6 +52,21 @@ describe.each(Object.entries(sources))('the source of %s', (_, openSource) => {
     await expectMembers(scene, parts, [A, B]);
   });
 
+  it("continues in a loop over an iterator where its `next` has stopped, and ends at that loop's `break`", async () => {
+    const scene = new Scene();
+    const { source, add } = await openSource(scene);
+    await scene.run(2000);
+    const iterator = source[Symbol.asyncIterator]();
+    await scene.settle(iterator.next());
+    const change = (async () => {
+      for await (const list of iterator) return list.length;
+      return -1;
+    })();
+    await scene.settle(add());
+    expect(await scene.settle(change)).toBe(3);
+    expect((await source.next()).done).toBe(true);
+  });
+
   it('gives its current list to a consumer after the program has read that list with `next`', async () => {
     const scene = new Scene();
     const { source } = await openSource(scene);
@@ -77,7 +92,18 @@ describe.each(Object.entries({ ...consumers, ...fixedConsumers }))('%s', (name, 
   const list = async function* () {
     yield [A, B, C];
   };
-  it.each([['a list', () => [A, B, C]], ...(name in consumers ? [['a source', list] as const] : [])] as const)(
+  const hasListOfIds = /^(rpcClient|CausalBroadcast|openClient|LeaderRoute)$/.test(name);
+  if (hasListOfIds)
+    it('does not dial a name from a list, since it may only look like an address', async () => {
+      const scene = new Scene();
+      const transport = scene.transport(A);
+      scene.consumerTransport = () => transport;
+      scene.own(await open([A, 'worker:1'], scene));
+      expect(transport.status().peers).toEqual([]);
+    });
+  const forms: [string, () => unknown][] = hasListOfIds ? [] : [['a list', () => [A, B, C]]];
+  if (name in consumers) forms.push(['a source', list]);
+  it.each(forms)(
     'dials a name from %s that is an address, and keeps an address that the transport has',
     async (_, members) => {
       const scene = new Scene();

@@ -6,8 +6,7 @@ import { checkRecord } from './options.js';
 
 /**
  * Members that do not change: a list of names, or a record of addresses by name, with `null` where the transport knows
- * the address. A name in a list that is an address, such as `10.0.0.1:4100`, is dialed unless the transport has an
- * address for it.
+ * the address.
  */
 export type FixedMembers = Iterable<NodeId> | Readonly<Record<NodeId, string | null>>;
 

@@ -8,18 +8,25 @@ interface FeedOptions<Value> {
   readonly newest: () => Value | undefined;
   /** Whether there is a value, and it is not provisional. @defaultValue whether a reader has got a value */
   readonly isKnown?: () => boolean;
+  /** Whether concurrent calls of `next` share one promise, so that an abandoned call swallows no value. */
+  readonly sharesPendingRead?: boolean;
   /** Stops the source. Called once, however the feed ends. */
   readonly stop?: () => void;
   /** Ends the feed: `next` rejects with its reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The position of one reader. */
-interface Cursor {
-  /** The last value that was read, as JSON. */
-  json?: string;
+/** What a part of this library asks of its reader. */
+export interface Follower {
   /** Whether the reader gets a provisional value again once that value is known. */
   readonly awaitsKnown?: boolean;
+}
+
+/** The position of one reader. */
+interface Cursor<Value> extends Follower {
+  /** The last value that was read, as JSON. */
+  json?: string;
+  pending?: Promise<Step<Value>> | undefined;
   isDone?: boolean;
 }
 
@@ -36,9 +43,9 @@ export class Feed<Value> implements AsyncIterableIterator<Value>, AsyncDisposabl
   readonly #options: FeedOptions<Value>;
   readonly #unwatch: Cancel | undefined;
   /** The cursors of the running loops. */
-  readonly #cursors = new Set<Cursor>();
+  readonly #cursors = new Set<Cursor<Value>>();
   /** The cursor of `next`. The first `for await` loop continues from it. */
-  #own: Cursor = {};
+  #own: Cursor<Value> = {};
   #hasValue = false;
   #state: 'open' | 'ended' | { readonly reason: unknown } = 'open';
   #nextChange: Deferred | undefined;
@@ -78,39 +85,33 @@ export class Feed<Value> implements AsyncIterableIterator<Value>, AsyncDisposabl
   }
 
   next(): Promise<Step<Value>> {
-    return this.#read(this.#own);
+    return this.#next(this.#own);
   }
 
-  /** Ends the loop that iterates over this object, or the feed if there is no such loop. */
-  return(): Promise<Step<Value>> {
-    const cursor = this.#own;
-    this.#own = {};
-    if (!this.#cursors.has(cursor)) this.end();
-    return this.#release(cursor);
+  /** Ends the feed for all readers. */
+  async return(): Promise<Step<Value>> {
+    this.end();
+    return { done: true, value: undefined };
   }
 
-  [Symbol.asyncIterator](): AsyncIterableIterator<Value> {
-    if (this.#cursors.has(this.#own)) return this.#open({});
-    this.#cursors.add(this.#own);
-    return this;
-  }
-
-  /** Opens a reader for a part of this library. It starts at the current value, whatever `next` has returned. */
-  openReader(): AsyncIterableIterator<Value> {
-    return this.#open({ awaitsKnown: true });
-  }
-
-  #open(cursor: Cursor): AsyncIterableIterator<Value> {
+  /** Opens a reader. @param follower - set by the parts of this library, which always begin with the current value */
+  [Symbol.asyncIterator](follower?: Follower): AsyncIterableIterator<Value> {
+    const cursor = follower === undefined && !this.#cursors.has(this.#own) ? this.#own : { ...follower };
     this.#cursors.add(cursor);
     const reader: AsyncIterableIterator<Value> = {
-      next: () => this.#read(cursor),
+      next: () => this.#next(cursor),
       return: () => this.#release(cursor),
       [Symbol.asyncIterator]: () => reader,
     };
     return reader;
   }
 
-  async #read(cursor: Cursor): Promise<Step<Value>> {
+  #next(cursor: Cursor<Value>): Promise<Step<Value>> {
+    if (this.#options.sharesPendingRead !== true) return this.#read(cursor);
+    return (cursor.pending ??= this.#read(cursor).finally(() => (cursor.pending = undefined)));
+  }
+
+  async #read(cursor: Cursor<Value>): Promise<Step<Value>> {
     while (this.#state === 'open' && !cursor.isDone) {
       const value = this.#options.newest();
       if (value !== undefined) {
@@ -128,8 +129,9 @@ export class Feed<Value> implements AsyncIterableIterator<Value>, AsyncDisposabl
     return { done: true, value: undefined };
   }
 
-  async #release(cursor: Cursor): Promise<Step<Value>> {
+  async #release(cursor: Cursor<Value>): Promise<Step<Value>> {
     cursor.isDone = true;
+    if (cursor === this.#own) this.#own = {};
     if (this.#cursors.delete(cursor) && this.#cursors.size === 0) {
       this.isAbandoned ||= this.#state === 'open';
       this.end();

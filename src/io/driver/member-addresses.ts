@@ -132,15 +132,18 @@ export function setAddresses(transport: Transport, members: readonly Member[]): 
   fixedAddressesOf(transport).add(members);
 }
 
+/** Applies the rule of {@link MemberAddresses.addListed} to the names of initial members. */
+export function dialNames(transport: Transport, names: readonly NodeId[]): void {
+  const addresses = names.filter(looksLikeAddress).map((id) => ({ id }));
+  if (addresses.length > 0) fixedAddressesOf(transport).addListed(addresses);
+}
+
 /**
- * Gives a transport the addresses of a client's fixed servers. An address in a record stays set like the user's own,
- * and an invalid one is an error. A name in a list follows the rule of {@link MemberAddresses.addListed}.
+ * Gives a transport the addresses in a client's record of servers, or of seeds. They stay set like the user's own.
+ * Compatibility: the names in a list are not dialed. They may only look like addresses, as `worker:1` does.
  *
  * @throws InvalidOptionError
  */
-export function dialMembers(transport: Transport, members: readonly ListedMember[]): void {
-  for (const { id, address } of members)
-    if (address !== undefined && address !== null) transport.setAddress(id, address);
-  const named = members.filter(({ id, address }) => address === undefined && looksLikeAddress(id));
-  if (named.length > 0) fixedAddressesOf(transport).addListed(named);
+export function dialRecord(transport: Transport, members: readonly ListedMember[]): void {
+  for (const { id, address = null } of members) if (address !== null) transport.setAddress(id, address);
 }

@@ -3,7 +3,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { isList, listMembers, type FixedMembers } from '../../base/core/members.js';
 import { checkNodeId, isNodeId, type NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';
-import { dialMembers } from './member-addresses.js';
+import { dialNames } from './member-addresses.js';
 
 /** A member of a cluster and where it is reached. */
 export interface Member {
@@ -60,8 +60,9 @@ export function checkMembers(
   transport: Transport | null,
   canJoin = false,
 ): Member[] {
-  const listed = listMembers('members', members);
-  const list = listed.map((member) => checkMember('members', { address: null, ...member }, transport));
+  const list = listMembers('members', members).map((member) =>
+    checkMember('members', { address: null, ...member }, transport),
+  );
   const ids = list.map(({ id }) => id);
   if (new Set(ids).size < ids.length) throw new InvalidOptionError('members', ids.join(), 'a list without duplicates');
   if (list.length > MAX_MEMBERS) {
@@ -75,7 +76,7 @@ export function checkMembers(
         : 'members from their first start');
     throw new InvalidOptionError('members', ids.join(), allowed);
   }
-  if (transport !== null && isList(members)) dialMembers(transport, listed);
+  if (transport !== null && isList(members)) dialNames(transport, ids);
   return list;
 }
 

@@ -4,7 +4,7 @@ import type { Clock } from '../../base/core/clock.js';
 import type { Codec } from '../../base/core/codec.js';
 import { copyData } from '../../base/core/copy-data.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
-import type { FixedMembers } from '../../base/core/members.js';
+import type { FixedMembers, ListedMember } from '../../base/core/members.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { resolveOnError, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
@@ -111,7 +111,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     const checkedClock = checkClock(clock ?? systemClock);
-    const memberIds = isMemberSource(members) ? [] : checkFixedMembers(members);
+    const memberIds = isMemberSource(members) ? [] : readMembers(members);
     // Sequence numbers start at the current time in microseconds, which also serves as the incarnation number. So a
     // restarted process never reuses a sequence number, unless it sent a million values a second.
     const state = initialState(transport.id, Math.max(0, Math.floor(checkedClock.wall() * 1000)));
@@ -145,6 +145,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
       reporting: options,
       onChange: (peers) => {
         this.#driver.command({ type: 'members', members: peers });
+        if (this.#unsent.length === 0 || !this.#members.isKnown) return;
         for (const value of this.#unsent.splice(0)) this.#driver.command({ type: 'send', value });
       },
     });
@@ -184,7 +185,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
    */
   setMembers(members: FixedMembers): void {
     this.#driver.requireOpen();
-    this.#members.set(checkFixedMembers(members));
+    this.#members.set(readMembers(members));
   }
 
   /** Returns the current status of the broadcast. */
@@ -249,6 +250,11 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     const { failed } = this.#driver;
     emitFailure(failed, () => this.emit('error', failed as QuorateError), onError);
   }
+}
+
+/** Compatibility: the names in a list are not dialed. They may only look like addresses, as `worker:1` does. */
+function readMembers(members: FixedMembers): ListedMember[] {
+  return checkFixedMembers(members).map(({ id, address = null }) => ({ id, address }));
 }
 
 function lostError(sender: NodeId, count: number): QuorateError {

@@ -5,6 +5,7 @@ import { checkSignal, Feed, onAbort } from '../../base/waiting/index.js';
 import { toEndpoints } from '../../traffic/members/sources.js';
 import type { Endpoint } from '../../traffic/members/endpoint.js';
 import type { HealthSource } from '../../traffic/health/health-source.js';
+import { joinProgressOf } from './join-progress.js';
 import type { Membership } from './membership.js';
 import { isLive, type Member } from './member.js';
 
@@ -54,17 +55,20 @@ export function followMembership<List>(
   newest: () => List,
   signal: AbortSignal | undefined,
 ): Feed<List> {
-  const { joined, ended } = membership;
+  const { ended } = membership;
+  const progress = joinProgressOf(membership);
   const stop = (): void => {
-    for (const cancel of unwatch) cancel();
+    unwatch();
+    progress.listeners.delete(onChange);
     for (const name of MEMBER_CHANGE_EVENTS) membership.off(name, onChange);
   };
-  const feed = new Feed({ newest, isKnown: () => joined.aborted, signal, stop });
+  const feed = new Feed({ newest, isKnown: () => progress.state === 'joined', signal, stop });
   const onChange = (): void => feed.changed();
-  const unwatch = [onAbort(ended, () => feed.end()), onAbort(joined, onChange)];
+  const unwatch = onAbort(ended, () => feed.end());
+  progress.listeners.add(onChange);
   for (const name of MEMBER_CHANGE_EVENTS) membership.on(name, onChange);
   if (ended.aborted) feed.end();
-  return feed;
+  return Object.assign(feed, { isWorthAwaiting: () => progress.state === 'joining' });
 }
 
 /**

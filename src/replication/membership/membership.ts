@@ -15,10 +15,11 @@ import type { WithGpidOrText } from '../../base/id/gpid.js';
 import { checkSignal, deferred, soon, waitAtMost, holdProcessUntil, type Deferred } from '../../base/waiting/index.js';
 import { Driver } from '../../io/driver/driver.js';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.js';
-import { dialMembers, MemberAddresses } from '../../io/driver/member-addresses.js';
+import { dialRecord, MemberAddresses } from '../../io/driver/member-addresses.js';
 import { Broadcasts, type Broadcast, type QueryHandler, type QueryOptions, type QueryResult } from './broadcasts.js';
 import type { MembershipCommand, MembershipOutput, PingAnswered } from './commands.js';
 import { nameTakenError, noSeedError } from './join-errors.js';
+import { joinProgressOf } from './join-progress.js';
 import { MembershipMachine } from './machine.js';
 import type { Member, MemberMetadata } from './member.js';
 import { packMessage, parseMessage, type GroupEvent, type MembershipMessage } from './messages.js';
@@ -149,7 +150,6 @@ export class Membership extends Emitter<MembershipEvents> {
   #droppedCount = 0;
   #isClosed = false;
   readonly #endController = new AbortController();
-  readonly #joinController = new AbortController();
   #hasLeft = false;
   #failure: QuorateError | null = null;
 
@@ -214,26 +214,17 @@ export class Membership extends Emitter<MembershipEvents> {
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, integer: false });
     const listed = listMembers('seeds', seeds);
     const names = listed.map(({ id }) => checkNodeId('seeds', id)).filter((name) => name !== this.#transport.id);
-    dialMembers(this.#transport, listed);
+    dialRecord(this.#transport, listed);
     void this.#announce({ type: 'join', seeds: names });
     this.#hasLeft = false;
-    if (names.length === 0) return this.markJoined();
+    if (names.length === 0) return joinProgressOf(this).complete();
+    joinProgressOf(this).begin();
     await this.#waitForSeed(names, timeoutMs, signal);
   }
 
   /** Aborts with a {@link ClosedError} when the membership is closed or has failed. @internal */
   get ended(): AbortSignal {
     return this.#endController.signal;
-  }
-
-  /** Aborts once this member knows its group: it has met another member, or is the only seed. @internal */
-  get joined(): AbortSignal {
-    return this.#joinController.signal;
-  }
-
-  /** @internal */
-  markJoined(): void {
-    this.#joinController.abort();
   }
 
   /** Whether `leave` was called, with no `join` after it. @internal */
@@ -414,7 +405,7 @@ export class Membership extends Emitter<MembershipEvents> {
     switch (output.type) {
       case 'synced':
         for (const { resolve } of this.#joinWaiters) resolve(true);
-        return this.markJoined();
+        return joinProgressOf(this).complete();
       case 'departed':
         this.#leaving?.resolve();
         this.#leaving = null;
@@ -439,7 +430,7 @@ export class Membership extends Emitter<MembershipEvents> {
       case 'updated':
       case 'left':
         this.#updateAddress(output.member);
-        if (this.living > 1) this.markJoined();
+        if (this.living > 1) joinProgressOf(this).complete();
         break;
       case 'suspected':
       case 'recovered':

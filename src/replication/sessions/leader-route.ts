@@ -12,7 +12,7 @@ import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkList, checkOptionKeys } from '../../base/core/options.js';
 import { systemClock } from '../../base/core/system.js';
 import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
-import { dialMembers } from '../../io/driver/member-addresses.js';
+import { dialRecord } from '../../io/driver/member-addresses.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import type { RequestHooks } from '../../io/requests/late-requests.js';
 import { ChannelRequests, RequestError, type RequestOptions, type Requests } from '../../io/requests/request.js';
@@ -154,7 +154,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     this.#options = options;
     this.#leader = members[0]!;
     const { transport, requests, sibling } = options;
-    if (sibling === undefined) dialMembers(transport, listed);
+    if (sibling === undefined) dialRecord(transport, listed);
     this.#siblings = sibling ? sibling.#siblings.add(this) : new Set([this]);
     this.#members = sibling ? sibling.#members : new Set(members);
     this.#addresses = sibling ? sibling.#addresses : new RouteAddresses(transport, clockOf(requests));

@@ -1,4 +1,5 @@
 /** Service discovery on Kubernetes: watches the EndpointSlices of a Service, and yields the addresses of its pods. */
+import type { Follower } from '../../base/waiting/feed.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
@@ -83,7 +84,6 @@ export class KubernetesEndpoints implements EndpointSource {
   /** The watch, until the first `next` starts it. */
   #unstartedWatch: ListWatch<EndpointSlices> | undefined;
   #resolved: ResolvedService = { servers: undefined, faults: [] };
-  #next: Promise<IteratorResult<readonly Endpoint[], undefined>> | undefined;
 
   /** @internal */
   constructor(client: KubernetesClient, options: KubernetesEndpointsOptions) {
@@ -113,6 +113,7 @@ export class KubernetesEndpoints implements EndpointSource {
         this.#unstartedWatch = undefined;
         return this.#resolved.servers;
       },
+      sharesPendingRead: true,
       isKnown: () => this.#resolved.servers !== undefined,
       stop: () => stop.abort(),
       signal: isAborted ? undefined : signal,
@@ -133,19 +134,20 @@ export class KubernetesEndpoints implements EndpointSource {
    * @throws the signal's reason if the option `signal` aborts
    */
   next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
-    // Share the pending promise, so that an abandoned call does not consume a list that the next call needs.
-    return (this.#next ??= this.#feed.next().finally(() => (this.#next = undefined)));
+    return this.#feed.next();
   }
 
-  /** Ends the watch, unless other consumers remain. A `break` in a `for await` loop calls it. */
+  /** Ends the watch, like `close`. So does a `break` from the last `for await` loop. */
   return(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
     return this.#feed.return();
   }
 
   /** Returns an iterator for one `for await` loop. Each loop gets every list. */
-  [Symbol.asyncIterator](): AsyncIterableIterator<readonly Endpoint[]> {
-    const reader = this.#feed[Symbol.asyncIterator]();
-    return reader === this.#feed ? this : reader;
+  [Symbol.asyncIterator](): AsyncIterableIterator<readonly Endpoint[]>;
+  /** @internal */
+  [Symbol.asyncIterator](follower: Follower | undefined): AsyncIterableIterator<readonly Endpoint[]>;
+  [Symbol.asyncIterator](follower?: Follower): AsyncIterableIterator<readonly Endpoint[]> {
+    return this.#feed[Symbol.asyncIterator](follower);
   }
 
   /** Whether a list has arrived. */
@@ -156,11 +158,6 @@ export class KubernetesEndpoints implements EndpointSource {
   /** @internal */
   get isAbandoned(): boolean {
     return this.#feed.isAbandoned;
-  }
-
-  /** @internal */
-  openReader(): AsyncIterableIterator<readonly Endpoint[]> {
-    return this.#feed.openReader();
   }
 
   /** Ends the watch, and leaves the client open. Closing twice is harmless. */

@@ -15,6 +15,8 @@ export type ApplyList = (endpoints: readonly Endpoint[], skipped: unknown[] | un
 export interface FollowRules<List> {
   readonly signal?: AbortSignal | undefined;
   readonly maxNodes?: number;
+  /** Whether a provisional list is applied again once it is known. */
+  readonly awaitsKnown?: boolean;
   /** Converts a list to endpoints. If `skipped` is given, the errors of invalid entries go there. */
   readonly read?: (list: List, skipped: unknown[] | undefined) => unknown;
   readonly allowsEmpty: () => boolean;
@@ -25,12 +27,14 @@ export interface FollowRules<List> {
 /** Applies each list of a source, until the source ends. Every part that takes a source runs this loop. */
 export async function followSource<List>(
   source: AsyncIterable<List>,
-  { signal, maxNodes = MAX_NODES, read, allowsEmpty, apply, onError }: FollowRules<List>,
+  { signal, maxNodes = MAX_NODES, awaitsKnown = false, read, allowsEmpty, apply, onError }: FollowRules<List>,
 ): Promise<void> {
   const shared = source as Partial<Feed<List>>;
   if (shared.isAbandoned === true) return onError(abandonedError());
   checkSignal(signal);
-  for await (const list of untilAborted(shared.openReader?.() ?? source, signal)) {
+  const iterator =
+    shared.isAbandoned === false ? shared[Symbol.asyncIterator]!({ awaitsKnown }) : source[Symbol.asyncIterator]();
+  for await (const list of untilAborted(iterator, signal)) {
     const errors: unknown[] = [];
     const skipped = skipsInvalid(source) ? errors : undefined;
     try {
@@ -58,9 +62,8 @@ export function sourceReporter(options: ReportOptions, source: object): Report {
   };
 }
 
-/** Yields the values of `source`. Throws `signal.reason` as soon as the signal aborts, even if the source is stuck. */
-async function* untilAborted<T>(source: AsyncIterable<T>, signal: AbortSignal | undefined): AsyncGenerator<T, void> {
-  const iterator = source[Symbol.asyncIterator]();
+/** Yields the values of an iterator. Throws `signal.reason` as soon as the signal aborts, even if the source is stuck. */
+async function* untilAborted<T>(iterator: AsyncIterator<T>, signal: AbortSignal | undefined): AsyncGenerator<T, void> {
   try {
     for (;;) {
       const result = await unlessAborted(Promise.resolve(iterator.next()), signal);

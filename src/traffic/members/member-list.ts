@@ -17,22 +17,26 @@ interface MemberListOptions {
   /** Its addresses are kept in sync with the list, unless it has no `setAddress`. */
   readonly transport: Partial<Pick<Transport, 'id'>>;
   readonly reporting: ReportOptions;
-  /** Called with the other members of each list, and with the whole list. */
+  /** Called with the other members of each list, and with the whole list. Also called when `isKnown` turns true. */
   readonly onChange: (peers: readonly NodeId[], endpoints: readonly Endpoint[]) => void;
 }
 
 interface FollowOptions {
   /** Keeps a hash ring in sync. If it is given, an empty first list is reported as an error too. */
   readonly updateRing?: ApplyList;
-  /** Whether an empty list replaces the last one. @defaultValue no, since discovery has more likely failed */
-  readonly allowsEmpty?: () => boolean;
+  /**
+   * Whether the last list may have only the entries of crashed processes. An empty list then replaces it, if it lasts.
+   *
+   * @defaultValue never, since an empty list more likely means that discovery has failed
+   */
+  readonly mayBeStale?: () => boolean;
 }
 
 /**
- * How long a provisional list is held back. After that the group works with the members that it has, so that the first
- * process of a group does not wait for the others forever.
+ * How long a group doubts a provisional or an empty list. After that it works with the list, so that the first process
+ * of a group does not wait for the others forever.
  */
-const PROVISIONAL_MS = 5000;
+const GRACE_MS = 5000;
 
 /** Reports the entries that are left out of a list because their names are not node ids. */
 const checkIds: ApplyList = (endpoints, skipped) => {
@@ -57,14 +61,16 @@ export function checkFixedMembers(members: FixedMembers): ListedMember[] {
 export class MemberList {
   /** The other members. */
   peers: readonly NodeId[] = [];
-  /** Whether a list is in use. Until then, an empty `peers` does not mean that this member is alone. */
-  isKnown = false;
   readonly source: SourceFollower;
   readonly #options: MemberListOptions;
   readonly #addresses: MemberAddresses | null;
-  /** The provisional list that is held back. */
-  #held: readonly Endpoint[] = [];
-  #cancelHold: Cancel | undefined;
+  #followed: MemberSource | undefined;
+  #endpoints: readonly Endpoint[] = [];
+  #hasList = false;
+  /** Whether the wait for a provisional list has timed out. */
+  #hasWaited = false;
+  #cancelWait: Cancel | undefined;
+  #cancelEmptying: Cancel | undefined;
 
   constructor(options: MemberListOptions) {
     const { name, clock, transport, reporting } = (this.#options = options);
@@ -72,39 +78,56 @@ export class MemberList {
     this.source = new SourceFollower(name, clock, reporting);
   }
 
+  /**
+   * Whether the part can rely on its list. Until then, an empty `peers` does not mean that this member is alone. The
+   * first call that finds a provisional list starts the wait for it.
+   */
+  get isKnown(): boolean {
+    const source = this.#followed;
+    if (!this.#hasList) return false;
+    if (this.source.isKnown || this.#hasWaited || source === undefined) return true;
+    if (source.isKnown === false && source.isWorthAwaiting?.() === false) return true;
+    this.#cancelWait ??= this.#options.clock.after(GRACE_MS, () => {
+      this.#hasWaited = true;
+      this.#options.onChange(this.peers, this.#endpoints);
+    });
+    return false;
+  }
+
   /** Replaces the list, until a source yields its next list. */
   set(members: readonly ListedMember[]): void {
+    this.source.markKnown();
     this.#apply(
       members,
       members.map(({ id }) => ({ node: id })),
     );
-    this.source.markKnown();
   }
 
   /** Follows a source until `close`. An empty first list means that no member has registered yet. */
-  follow(source: MemberSource, { updateRing, allowsEmpty = () => false }: FollowOptions = {}): void {
+  follow(source: MemberSource, { updateRing, mayBeStale }: FollowOptions = {}): void {
+    this.#followed = source;
     void this.source.follow(source, {
-      allowsEmpty,
+      allowsEmpty: () => false,
       apply: (endpoints, skipped) => {
-        this.#onList(endpoints, source);
+        this.#useList(endpoints);
         (updateRing ?? checkIds)(endpoints, skipped);
       },
       handles: (error) => {
-        const isEmptyStart = !this.isKnown && noServersReason(error) === undefined;
-        if (isEmptyStart) this.#onList([], source);
-        return isEmptyStart && updateRing === undefined;
+        if (noServersReason(error) !== undefined) return false;
+        if (this.#endpoints.length === 0) {
+          this.#useList([]);
+          return updateRing === undefined;
+        }
+        if (mayBeStale?.() === true)
+          this.#cancelEmptying ??= this.#options.clock.after(GRACE_MS, () => mayBeStale() && this.#useList([]));
+        return false;
       },
     });
   }
 
-  #onList(endpoints: readonly Endpoint[], source: MemberSource): void {
-    if (this.isKnown || source.isKnown !== false) return this.#useList(endpoints);
-    this.#held = endpoints;
-    this.#cancelHold ??= this.#options.clock.after(PROVISIONAL_MS, () => this.#useList(this.#held));
-  }
-
   #useList(endpoints: readonly Endpoint[]): void {
     const valid = endpoints.filter(({ node }) => isNodeId(node));
+    if (this.#followed!.isKnown !== false) this.source.markKnown();
     this.#apply(
       valid.map(({ node }) => ({ id: node })),
       valid,
@@ -114,17 +137,21 @@ export class MemberList {
   #apply(members: readonly ListedMember[], endpoints: readonly Endpoint[]): void {
     const { transport, onChange } = this.#options;
     const ids = members.map(({ id }) => id);
-    this.#cancelHold?.();
+    this.#cancelEmptying?.();
+    this.#cancelEmptying = undefined;
     this.#addresses?.keep(ids);
     this.#addresses?.addListed(members);
     this.peers = [...new Set(ids)].filter((id) => id !== transport.id);
-    this.isKnown = true;
+    this.#endpoints = endpoints;
+    this.#hasList = true;
     onChange(this.peers, endpoints);
   }
 
   /** Stops following the source. */
   close(): void {
-    this.#cancelHold?.();
+    this.#cancelWait?.();
+    this.#cancelWait = () => {}; // no wait starts afterwards
+    this.#cancelEmptying?.();
     this.source.close();
     this.#addresses?.close();
   }

@@ -5,10 +5,10 @@ import type { Endpoint } from './endpoint.js';
 /**
  * The members of a group, or the servers of a client, in one of three forms:
  *
- * - a list of names: `['a', 'b']`. A name that is an address, such as `10.0.0.1:4100` or a URL, is dialed unless the
- *   transport has an address for it;
+ * - a list of names: `['a', 'b']`;
  * - a record of addresses by name: `{ a: '10.0.0.1:4100' }`, with `null` where the transport knows the address;
- * - a {@link MemberSource}, whose names follow the rule for a list.
+ * - a {@link MemberSource}. A name in it that is an address, such as `10.0.0.1:4100` or a URL, is dialed unless the
+ *   transport has an address for it.
  */
 export type Members = FixedMembers | MemberSource;
 
@@ -24,6 +24,13 @@ export interface MemberSource extends AsyncIterable<readonly NodeId[] | readonly
    * @defaultValue every list is known
    */
   readonly isKnown?: boolean | undefined;
+  /**
+   * Whether a group should wait for the provisional list to become known. Compatibility: not before a gossip member has
+   * begun to join, since the first member of a group need not call `join`.
+   *
+   * @internal
+   */
+  readonly isWorthAwaiting?: () => boolean;
   /** Whether to skip an invalid entry, instead of rejecting its whole list. @defaultValue false */
   readonly skipInvalid?: boolean | undefined;
 }

@@ -4,7 +4,7 @@ import type { ListedMember } from '../../base/core/members.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { redirectWarnings, type WarnOnce } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
-import { dialMembers, MemberAddresses } from '../../io/driver/member-addresses.js';
+import { dialRecord, MemberAddresses } from '../../io/driver/member-addresses.js';
 import type { Waiter } from '../../io/requests/request.js';
 import { tracesRequests } from '../../io/requests/traced.js';
 import { MIN_TIMEOUT_MS, toWireTimeout, type Attempt, type AttemptsOptions, type AttemptSender } from './attempts.js';
@@ -94,7 +94,7 @@ export class TransportAddresses implements ServerAddresses {
   }
 
   set(servers: readonly ListedMember[]): void {
-    dialMembers(this.#transport, servers);
+    dialRecord(this.#transport, servers);
   }
 
   replace(ids: readonly NodeId[]): void {

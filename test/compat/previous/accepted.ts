@@ -29,7 +29,12 @@ export interface Quote {
 
 /** A change, and the tests that it makes fail. A file that does not load needs a row in `renames.ts` instead. */
 export type Accepted = { readonly change: string; readonly tests: readonly AcceptedFailure[] } & (
-  | { readonly reason: 'accepts more' | 'warns less' | 'internal or wording' }
+  | { readonly reason: 'warns less' | 'internal or wording' }
+  | {
+      readonly reason: 'widens a type';
+      /** The release's declaration that rejects the test's argument, so that no program that compiled passes it. */
+      readonly declaration: Quote;
+    }
   | {
       readonly reason: 'removes a pitfall';
       /** The pitfall or limit, as the release lists it. A program may rely on a refusal that is not listed. */
@@ -46,6 +51,36 @@ export type Accepted = { readonly change: string; readonly tests: readonly Accep
 
 /** A failure that fits none of the reasons is a break: restore the behaviour, and add an option for the new one. */
 export const ACCEPTED: readonly Accepted[] = [
+  {
+    reason: 'widens a type',
+    change: '`grpcClient` takes a record of addresses.',
+    declaration: {
+      file: 'src/traffic/rpc/grpc/client-options.ts',
+      sentence: 'readonly servers: Iterable<string> | AsyncIterable<readonly Endpoint[] | readonly string[]>;',
+    },
+    tests: [
+      {
+        file: 'traffic/rpc/grpc/client-connections.test.ts',
+        name: "`grpcClient` throws on the invalid option { servers: { a: 'stock:1' } }",
+        failsWith: 'to throw an error',
+      },
+    ],
+  },
+  {
+    reason: 'widens a type',
+    change: '`followEndpoints` takes a fixed list.',
+    declaration: {
+      file: 'src/traffic/balancer/endpoints/follow-endpoints.ts',
+      sentence: 'source: AsyncIterable<readonly Endpoint[] | readonly string[]>,',
+    },
+    tests: [
+      {
+        file: 'conventions/mistakes.test.ts',
+        name: 'balancer: followEndpoints a list as a source',
+        failsWith: 'instead of rejecting',
+      },
+    ],
+  },
   {
     reason: 'corrected wrong result',
     change: 'A forwarded proposal no longer times out after the leader has confirmed its commit.',

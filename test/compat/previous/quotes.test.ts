@@ -33,6 +33,12 @@ it.each([
 it.each([
   ['no promise', { reason: 'corrected wrong result' }, 'quotes no promise'],
   ['no pitfall', { reason: 'removes a pitfall' }, 'quotes no pitfall'],
+  ['no declaration', { reason: 'widens a type' }, 'quotes no declaration'],
+  [
+    'a declaration that the release lacks',
+    { reason: 'widens a type', declaration: { file: 'src/private.ts', sentence: 'names: string[]' } },
+    'not in the release',
+  ],
   ['nothing, for another reason', { reason: 'accepts more' }, 'unknown reason'],
   [
     'a sentence that the release lacks',

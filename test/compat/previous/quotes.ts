@@ -30,14 +30,20 @@ function problemOf(quote: Quote | undefined, kind: 'promise' | 'pitfall', read: 
   return `quotes a sentence that is not among the ${kind}s in the release's ${quote.file}`;
 }
 
+function problemOfType(declaration: Quote | undefined, read: ReadReleased): string | undefined {
+  if (declaration === undefined) return 'quotes no declaration';
+  if (normalize(read(declaration.file) ?? '').includes(normalize(declaration.sentence))) return undefined;
+  return `quotes a declaration that is not in the release's ${declaration.file}`;
+}
+
 /** Describes each entry that lacks its quote. Such a change is a break, and needs an option instead. */
 export function findUnquoted(accepted: readonly Accepted[], read: ReadReleased): string[] {
   return accepted.flatMap((entry) => {
     let problem: string | undefined;
     if (entry.reason === 'corrected wrong result') problem = problemOf(entry.promise, 'promise', read);
     else if (entry.reason === 'removes a pitfall') problem = problemOf(entry.pitfall, 'pitfall', read);
-    else if (!['accepts more', 'warns less', 'internal or wording'].includes(entry.reason))
-      problem = 'has an unknown reason';
+    else if (entry.reason === 'widens a type') problem = problemOfType(entry.declaration, read);
+    else if (!['warns less', 'internal or wording'].includes(entry.reason)) problem = 'has an unknown reason';
     return problem === undefined ? [] : [`"${entry.change}" ${problem}`];
   });
 }

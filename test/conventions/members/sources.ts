@@ -18,7 +18,7 @@ const ipOf = (name: string): string => name.split(':')[0]!;
 
 async function joinGroup(scene: Scene, name: string): Promise<Membership> {
   const member = scene.own(new Membership({ ...scene.options, transport: scene.transport(name), gpid: scene.gpid() }));
-  await scene.settle(member.join([A]));
+  await scene.settle(member.join({ [A]: A }));
   return member;
 }
 

@@ -138,6 +138,19 @@ describe('a member that has answered `not-leader` for long', () => {
     expect(await failover.run(answer('a'))).toBe('a');
   });
 
+  it('costs `retrying` neither attempts nor budget under the default limits', async () => {
+    const balancer = new RoundRobin([...'abcde']);
+    for (let call = 0; call < 200; call++) expect(await retrying(balancer, answer('e'), { backoffMs: 0 })).toBe('e');
+  });
+
+  it('ends `retrying` after one round if no member leads, and counts against a limit that the user has set', async () => {
+    const asked: string[] = [];
+    const send = (id: string) => (asked.push(id), answer('z')(id));
+    await expect(retrying(new RoundRobin([...'abcde']), send, { backoffMs: 0 })).rejects.toThrow(NotLeaderError);
+    await expect(retrying(new RoundRobin([...'vwxy']), send, { backoffMs: 0, maxAttempts: 2 })).rejects.toThrow();
+    expect(asked.join('')).toBe('abcdevw');
+  });
+
   it('is not ejected from a balancer by `retrying`', async () => {
     const balancer = new OutlierEjection(new RoundRobin());
     for (const id of IDS) balancer.add(id);

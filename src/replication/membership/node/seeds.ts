@@ -20,6 +20,7 @@ import {
   type Deferred,
 } from '../../../base/waiting/index.js';
 import type { GossipTransport } from '../../../io/transport/gossip/transport.js';
+import { joinProgressOf } from '../join-progress.js';
 import type { Membership } from '../membership.js';
 import { isLive } from '../member.js';
 
@@ -98,6 +99,7 @@ export class Seeds {
     for (const address of addresses) this.#statuses.set(address, 'no-answer');
     for (const address of this.#statuses.keys()) void this.#joinAndWatch(address);
     void this.#reportIfAlone();
+    joinProgressOf(membership).begin();
     this.#settleWaiters();
   }
 
@@ -145,7 +147,7 @@ export class Seeds {
 
   #settleWaiters(): void {
     const { isReady } = this;
-    if (isReady) this.#membership.markJoined();
+    if (isReady) joinProgressOf(this.#membership).complete();
     const error = [...this.#statuses.values()].find((status) => typeof status === 'object');
     for (const { resolve, reject } of this.#waiters) {
       if (isReady) resolve(true);

@@ -25,6 +25,7 @@ export class JoinLeaveTracker {
   readonly #incarnation: NodeId;
   readonly #clock: Clock;
   readonly #isRestored: boolean;
+  readonly #isListKnown: () => boolean;
   /** Peers whose values this replica got while they were starting too. */
   readonly #startingPeers = new Set<NodeId>();
   /** Peers that are closing or unreachable. */
@@ -52,7 +53,8 @@ export class JoinLeaveTracker {
   /** The events that no remaining peer has confirmed yet; `null` until the replica closes. */
   #unconfirmedEvents: CausalContext | null = null;
 
-  constructor(store: MergeStore, incarnation: NodeId, clock: Clock) {
+  constructor(store: MergeStore, incarnation: NodeId, clock: Clock, isListKnown: () => boolean = () => true) {
+    this.#isListKnown = isListKnown;
     this.#store = store;
     this.#incarnation = incarnation;
     this.#clock = clock;
@@ -137,7 +139,8 @@ export class JoinLeaveTracker {
     this.#waits.end();
   }
 
-  ready(askPeers: () => void, signal: AbortSignal): Promise<void> {
+  async ready(askPeers: () => void, signal: AbortSignal): Promise<void> {
+    await Promise.resolve(); // a gossip member's `join` may be the next call in the same `Promise.all`
     // Restart the cold-start timeout if no request was sent recently: peers that were not asked had no reason to
     // answer.
     if (this.#clock.now() - this.#lastSyncRequestAt > COLD_START_MS / 2) this.#quietSince = this.#clock.now();
@@ -159,6 +162,7 @@ export class JoinLeaveTracker {
   }
 
   #checkReady(): boolean {
+    if (!this.#isReady && this.#peers !== null && !this.#isListKnown()) return false;
     if (!this.#isReady) this.#startedAlone = this.#peers?.length === 0;
     return (this.#isReady ||= this.#peers !== null && this.#peers.every((peer) => this.#startingPeers.has(peer)));
   }

@@ -146,7 +146,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     const compareWith = (peer: NodeId): void => this.#driver.command({ type: 'compare', peer });
     this.#takeover = new CounterTakeover(replica, options.shape, compareWith);
     this.#counterTombstones = new CounterTombstones(store, options.shape, actor);
-    this.#joinLeave = new JoinLeaveTracker(store, actor, options.clock);
+    this.#joinLeave = new JoinLeaveTracker(store, actor, clock, () => this.#members.isKnown);
     this.#positions = new Positions(store, options.group, this.#forgottenRuns, () =>
       this.#runHousekeeping(() => store.addEvent(actor)),
     );
@@ -193,8 +193,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     const onChange = (peers: readonly NodeId[]): void => this.#setPeers(peers);
     this.#members = new MemberList({ name: 'the replica', clock, transport, reporting: options, onChange });
     // A listed peer that has never answered may be the stale entry of a process that crashed.
-    const allowsEmpty = (): boolean => this.#members.peers.length > 0 && !this.#joinLeave.hasHeardPeer;
-    if (isMemberSource(peers)) this.#members.follow(peers, { allowsEmpty });
+    const mayBeStale = (): boolean => this.#members.peers.length > 0 && !this.#joinLeave.hasHeardPeer;
+    if (isMemberSource(peers)) this.#members.follow(peers, { mayBeStale });
     else this.#members.set(peers);
   }
 

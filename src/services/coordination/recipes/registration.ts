@@ -1,3 +1,4 @@
+import { PeerWaits } from '../../../traffic/members/peer-waits.js';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { asInterruption, throwIfInterrupted } from '../../../base/core/interruption.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
@@ -235,7 +236,8 @@ export class Registration implements AsyncDisposable {
     const { caps, clock, watchDelayMs = 0 } = this.#store;
     if (caps.watch === 'push' || this.#drainingSince === null) return;
     const ms = this.#drainingSince + Math.min(watchDelayMs + LISTING_MS, MAX_NOTICE_MS) - clock.now();
-    if (ms > 0) await holdProcessUntil(clock, sleepInBackground(clock, ms, signal));
+    const isOver = (): boolean => signal.aborted;
+    if (ms > 0) await new PeerWaits(clock, LISTING_MS / 5).untilOrTimeout(isOver, () => {}, ms);
   }
 
   /** Like {@link Registration.deregister}. */

@@ -175,6 +175,8 @@ export class AttemptTracker<Context> {
   readonly #balancer: Balancer<Context>;
   readonly #context: Context;
   readonly #triedNodes = new Set<string>();
+  /** The servers that have answered `not-leader`. They are healthy, so every request may meet them again. */
+  #followers: Set<string> | undefined;
   readonly #startedAt: number;
   readonly #queueTime: QueueTime;
   #lastNode = '';
@@ -303,6 +305,7 @@ export class AttemptTracker<Context> {
       this.unreachable.add(lease.node);
       this.#mayBeOtherHost ||= !wasNotSentTo(error, lease.node);
     }
+    if (isQuorateError(error, 'not-leader')) (this.#followers ??= new Set()).add(lease.node);
     const wasMostlyQueued = this.#queueTime.exceedsServerTime;
     const ranOutOfTime = wasMostlyQueued && isQuorateError(error, 'timeout') && this.remainingMs < 1;
     const result = ranOutOfTime ? ABORTED : resultOf(error, signal, isFirst && !wasMostlyQueued);
@@ -324,11 +327,19 @@ export class AttemptTracker<Context> {
 
   #mayTryAgain(): boolean {
     const { maxAttempts, budget } = this.rules;
-    const counted = this.#countedAttempts - (this.#ignoresUnreachable('maxAttempts') ? this.unreachable.size : 0);
+    const unreachable = this.#ignoresUnreachable('maxAttempts') ? this.unreachable.size : 0;
+    const counted = this.#countedAttempts - unreachable - (this.#ignoredFollowers('maxAttempts')?.size ?? 0);
     return counted < maxAttempts && this.remainingMs > 0 && (budget.balance >= 1 || !this.#needsBudget());
   }
 
+  /** A default limit ignores the search for a leader, as long as an untried server may lead. */
+  #ignoredFollowers(limit: keyof DefaultLimits): ReadonlySet<string> | undefined {
+    const isIgnored = this.#followers && this.rules.defaults?.[limit];
+    return isIgnored && this.#triedNodes.size < this.#balancer.nodes.length ? this.#followers : undefined;
+  }
+
   #needsBudget(): boolean {
+    if (this.#ignoredFollowers('budget')?.has(this.#lastNode)) return false;
     return !(this.unreachable.has(this.#lastNode) && this.#ignoresUnreachable('budget'));
   }
 

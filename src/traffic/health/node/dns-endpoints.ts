@@ -2,6 +2,7 @@
  * Service discovery through DNS: queries A, AAAA or SRV records again as they expire, and yields the server list
  * whenever it changes.
  */
+import type { Follower } from '../../../base/waiting/feed.js';
 import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.js';
@@ -127,7 +128,6 @@ export class DnsEndpoints implements EndpointSource {
   #failures = 0;
   /** The last good answer to each question. */
   readonly #answers = new Map<DnsQuestion, readonly Endpoint[]>();
-  #next: Promise<IteratorResult<readonly Endpoint[], undefined>> | undefined;
   #latestEndpoints: readonly Endpoint[] | undefined;
 
   /** @throws InvalidOptionError */
@@ -149,6 +149,7 @@ export class DnsEndpoints implements EndpointSource {
         if (this.#state === 'new') this.#query();
         return this.#latestEndpoints;
       },
+      sharesPendingRead: true,
       isKnown: () => this.#latestEndpoints !== undefined,
       stop: () => {
         this.#state = 'closed';
@@ -165,19 +166,20 @@ export class DnsEndpoints implements EndpointSource {
    * @throws the reason of the `signal` option, if it aborts
    */
   next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
-    // Concurrent calls share one promise, so that an abandoned call does not swallow a list.
-    return (this.#next ??= this.#feed.next().finally(() => (this.#next = undefined)));
+    return this.#feed.next();
   }
 
-  /** Ends all queries and timers, unless other consumers remain. A `break` in a `for await` loop calls it. */
+  /** Ends all queries and timers, like `close`. So does a `break` from the last `for await` loop. */
   return(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
     return this.#feed.return();
   }
 
   /** Returns an iterator for one `for await` loop. Each loop gets every list. */
-  [Symbol.asyncIterator](): AsyncIterableIterator<readonly Endpoint[]> {
-    const reader = this.#feed[Symbol.asyncIterator]();
-    return reader === this.#feed ? this : reader;
+  [Symbol.asyncIterator](): AsyncIterableIterator<readonly Endpoint[]>;
+  /** @internal */
+  [Symbol.asyncIterator](follower: Follower | undefined): AsyncIterableIterator<readonly Endpoint[]>;
+  [Symbol.asyncIterator](follower?: Follower): AsyncIterableIterator<readonly Endpoint[]> {
+    return this.#feed[Symbol.asyncIterator](follower);
   }
 
   /** Whether a list has arrived. */
@@ -188,11 +190,6 @@ export class DnsEndpoints implements EndpointSource {
   /** @internal */
   get isAbandoned(): boolean {
     return this.#feed.isAbandoned;
-  }
-
-  /** @internal */
-  openReader(): AsyncIterableIterator<readonly Endpoint[]> {
-    return this.#feed.openReader();
   }
 
   /**
