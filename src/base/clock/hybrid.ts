@@ -18,6 +18,9 @@ const MAX_MS = 2 ** 48 - 1;
 
 const TIMESTAMP_BYTES = 8;
 
+/** How far a bound may lead a received timestamp. A peer whose clock is far ahead then costs one write a second. */
+const MAX_BOUND_STEP_MS = 1000;
+
 const ASYNC_BOUND_WARNING =
   'storeBound is not awaited, so timestamps can go back after a crash; write the bound synchronously';
 
@@ -158,16 +161,16 @@ export class HybridClock {
       this.#ms++;
       this.#counter = 0;
     }
-    if (this.#ms >= this.#boundMs) this.#raiseBound(Math.max(wall, receivedMs));
+    if (this.#ms >= this.#boundMs) this.#raiseBound(wall, receivedMs);
     return { ms: this.#ms, counter: this.#counter };
   }
 
-  /** @param observedMs - the later of wall-clock time and the received timestamp */
-  #raiseBound(observedMs: number): void {
+  #raiseBound(wall: number, receivedMs: number): void {
     // After a restart the clock resumes from this bound. Peers reject timestamps that are more than `maxOffsetMs`
-    // ahead, so advance by only half of that. Do not count from `#ms`: after a restart it is the previous bound, so
-    // quick restarts would add up.
-    const ms = Math.max(observedMs + Math.ceil(this.#maxOffsetMs / 2), this.#ms + 1);
+    // ahead, so advance by only half of that. Count it from wall-clock time. After a restart, `#ms` is the previous
+    // bound, and a received timestamp may be its echo, so quick restarts would add up.
+    const half = Math.ceil(this.#maxOffsetMs / 2);
+    const ms = Math.max(wall + half, receivedMs + Math.min(half, MAX_BOUND_STEP_MS), this.#ms + 1);
     const returned: unknown = this.#storeBound!({ ms, counter: 0 });
     if (isPromise(returned)) warnOnce(ASYNC_BOUND_WARNING, 'invalid-option', () => ASYNC_BOUND_WARNING);
     this.#boundMs = ms;

@@ -103,6 +103,8 @@ export interface LocalEnd {
   readonly codec?: Codec | null | undefined;
   /** Whether the transport is closed. */
   readonly isClosed?: boolean | undefined;
+  /** Whether the transport reaches every peer by its id. @internal */
+  readonly needsNoAddresses?: boolean | undefined;
 }
 
 /**

@@ -1,5 +1,6 @@
 /**
- * TCP and HTTP health checks, and DNS service discovery. Needs Node.js; `quorate/health` runs anywhere.
+ * TCP and HTTP health checks, DNS service discovery, and graceful shutdown on signals. Needs Node.js; `quorate/health`
+ * runs anywhere.
  *
  * @module health/node
  */
@@ -9,3 +10,4 @@ export type { AddressRecord, DnsResolver } from '../../traffic/health/node/dns-r
 export { HealthCheckError, tcpCheck, type TcpCheckOptions } from '../../traffic/health/node/checks.js';
 export type { HostPort } from '../../base/core/address.js';
 export { httpCheck, type HttpCheckOptions, type HttpExpectation } from '../../traffic/health/node/http-check.js';
+export { stopOnSignals, type StopOnSignalsOptions } from '../../base/waiting/shutdown.js';

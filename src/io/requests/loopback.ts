@@ -1,7 +1,9 @@
 /** Delivers a node's messages to itself, which transports do not. */
 import type { Clock } from '../../base/core/clock.js';
 import { copyData } from '../../base/core/copy-data.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
+import { captureAsyncContext } from '../../base/core/system.js';
 import { trySend, type Channel, type ChannelListener, type DropReason } from '../../base/core/transport.js';
 import { soon } from '../../base/waiting/timers.js';
 
@@ -11,7 +13,7 @@ import { soon } from '../../base/waiting/timers.js';
  *
  * @throws whatever the codec throws for a value that it cannot encode
  */
-export function sendToSelf(
+function sendToSelf(
   channel: Channel,
   clock: Clock,
   message: unknown,
@@ -28,6 +30,52 @@ export function sendToSelf(
     // A peer also drops a message that it cannot decode.
   }
   return null;
+}
+
+/** How often a node that waits for its own answers checks whether its transport has closed. */
+const CLOSE_CHECK_MS = 100;
+
+/** A node's connection to itself. Like one to a peer, it carries no async context, and is lost with the transport. */
+export class SelfConnection {
+  readonly #channel: Channel;
+  readonly #clock: Clock;
+  readonly #listener: SelfListener;
+  readonly #context = captureAsyncContext();
+  #isChecking = false;
+
+  constructor(channel: Channel, clock: Clock, listener: SelfListener) {
+    this.#channel = channel;
+    this.#clock = clock;
+    this.#listener = listener;
+  }
+
+  /** @throws whatever the codec throws for a value that it cannot encode */
+  send(message: unknown): DropReason | null {
+    this.#checkLater();
+    return sendToSelf(this.#channel, this.#clock, message, (copy) => {
+      const receive = (): void => this.#listener.receive(copy);
+      if (this.#context === undefined) receive();
+      else this.#context.runInAsyncScope(receive);
+    });
+  }
+
+  /** A transport tells its listeners only of peers, and a stream may send nothing for long, so the close is polled. */
+  #checkLater(): void {
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    this.#clock.after(CLOSE_CHECK_MS, () => {
+      this.#isChecking = false;
+      if (this.#channel.localEnd?.()?.isClosed === true) this.#listener.lost();
+      else if (this.#listener.isWaiting()) this.#checkLater();
+    });
+  }
+}
+
+interface SelfListener {
+  receive(message: unknown): void;
+  /** Whether a request to this node is pending. */
+  isWaiting(): boolean;
+  lost(): void;
 }
 
 /** Wraps a channel, so that its listener also gets the messages to `id`, the id of its own node. */
@@ -52,4 +100,11 @@ export function withLoopback(channel: Channel, id: NodeId, clock: Clock): Channe
       };
     },
   };
+}
+
+/** The id of a channel's own node. @throws InvalidOptionError if the channel does not tell it */
+export function localIdOf(channel: Channel): NodeId {
+  const id = channel.localEnd?.()?.id;
+  if (id !== undefined) return id;
+  throw new InvalidOptionError('loopback', true, 'false, unless the channel has the method localEnd');
 }

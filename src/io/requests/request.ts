@@ -6,13 +6,7 @@ import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stac
 import { NumberMap } from '../../base/collections/number-map.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import { sharedSymbol } from '../../base/core/copies.js';
-import {
-  ClosedError,
-  InvalidOptionError,
-  OverloadedError,
-  QuorateError,
-  TimeoutError,
-} from '../../base/core/errors.js';
+import { ClosedError, OverloadedError, QuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import { isCount } from '../../base/core/parsing.js';
@@ -22,7 +16,7 @@ import { trySend, type Channel, type DropReason } from '../../base/core/transpor
 import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
 import { checkCallOptions } from './call-options.js';
 import { LateRequests, type RequestHooks } from './late-requests.js';
-import { sendToSelf } from './loopback.js';
+import { localIdOf, SelfConnection } from './loopback.js';
 import { notSentError } from './not-sent.js';
 import {
   addClusterId,
@@ -231,6 +225,7 @@ export class ChannelRequests implements Requests {
   #loopbackId: NodeId | undefined;
   /** This node's id, once it has sent a request to itself. Answers and cancellations then take the same way. */
   #ownId: NodeId | undefined;
+  readonly #self: SelfConnection;
   #releaseProcess: Cancel = () => {};
   #lastId = 0;
   #lateReplies = 0;
@@ -266,6 +261,11 @@ export class ChannelRequests implements Requests {
       count: () => this.#pending.size,
       isOpen: ({ id }) => this.#pending.get(id) !== undefined,
       expire: (pending) => this.#expire(pending),
+    });
+    this.#self = new SelfConnection(channel, clock, {
+      receive: (message) => void (this.#closed || this.#receive(this.#ownId!, message)),
+      isWaiting: () => this.#pending.values().some(({ to }) => to === this.#ownId),
+      lost: () => this.#onPeerChange(this.#ownId!, false),
     });
     this.#stopListening = channel.listen({
       message: (from, message) => this.#receive(from, message),
@@ -323,8 +323,7 @@ export class ChannelRequests implements Requests {
 
   #send(to: NodeId, envelope: object): DropReason | null {
     if (this.#closed) return 'closed';
-    if (to !== this.#ownId) return trySend(this.#channel, to, envelope);
-    return sendToSelf(this.#channel, this.#clock, envelope, (copy) => this.#closed || this.#receive(to, copy));
+    return to === this.#ownId ? this.#self.send(envelope) : trySend(this.#channel, to, envelope);
   }
 
   /** Runs `action`. Requests that it makes synchronously to `id`, this node's id, go to this node's own handler. */
@@ -471,12 +470,6 @@ export class ChannelRequests implements Requests {
     if (hooks?.trackLate === undefined) cancel();
     else hooks.trackLate(this.#late.add(to, id, cancel));
   }
-}
-
-function localIdOf(channel: Channel): NodeId {
-  const id = channel.localEnd?.()?.id;
-  if (id !== undefined) return id;
-  throw new InvalidOptionError('loopback', true, 'false, unless the channel has the method localEnd');
 }
 
 function checkHandler(handler: RequestHandler): RequestHandler {

@@ -48,8 +48,7 @@ const IS_OLD: Readonly<Record<SqlDialect, string>> = {
 /** Validates a table name, which may be schema-qualified. @throws InvalidOptionError */
 export function checkTable(option: string, table: string): string {
   if (typeof table === 'string' && /^([a-z_]\w{0,62}\.)?[a-z_]\w{0,46}$/i.test(table)) return table;
-  const allowed =
-    'at most 47 letters, digits and _, not beginning with a digit, after an optional schema and a dot';
+  const allowed = 'at most 47 letters, digits and _, not beginning with a digit, after an optional schema and a dot';
   throw new InvalidOptionError(option, table, allowed);
 }
 

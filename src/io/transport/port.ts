@@ -9,6 +9,7 @@ import { inMicrotask } from '../../base/core/microtask.js';
 export interface ChannelHost {
   readonly id: NodeId;
   readonly isOpen: boolean;
+  readonly needsNoAddresses?: boolean;
   /** The registry of channels that have a listener. See `Channels`. */
   readonly channels: {
     attach(channel: LocalChannel): void;
@@ -75,7 +76,8 @@ export class LocalChannel implements Channel {
   }
 
   localEnd(this: LocalChannel & { readonly codec?: Codec | null }): LocalEnd {
-    return { id: this.#host.id, codec: this.codec, isClosed: !this.#host.isOpen };
+    const { id, isOpen, needsNoAddresses } = this.#host;
+    return { id, codec: this.codec, isClosed: !isOpen, needsNoAddresses };
   }
 
   listen(listener: ChannelListener): () => void {

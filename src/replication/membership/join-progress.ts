@@ -1,7 +1,7 @@
 import { sharedWeakMap } from '../../base/core/copies.js';
 
 /** How far a member is with joining its group. The sources of members derive from it whether their list is known. */
-export class JoinProgress {
+class JoinProgress {
   /** `joining` from the first attempt to reach a seed. `joined` once the member has met another, or is the only seed. */
   state: 'idle' | 'joining' | 'joined' = 'idle';
   /** Called when the member has joined. */

@@ -156,8 +156,10 @@ export class RpcClient implements AsyncDisposable {
   async ready(options?: ReadyOptions): Promise<void> {
     const probe = new ServerProbe(this.#endpoint, this.#clock, () => this.#servers.wake());
     const isUp = (id: NodeId): boolean => (id === this.#loopbackId ? this.#endpoint.isServing : probe.answered.has(id));
+    const hint =
+      this.#loopbackId === undefined && this.#endpoint.isServing ? ', or set loopback to call this node' : '';
     try {
-      await this.#servers.ready(options, isUp, (id) => void probe.probe(id));
+      await this.#servers.ready(options, isUp, (id) => void probe.probe(id), hint);
     } finally {
       probe.stop();
     }

@@ -108,6 +108,19 @@ describe('HybridClock', () => {
     }
   });
 
+  it('is not pushed ahead by quick restarts when a peer echoes its timestamps', () => {
+    let wallMs = 1_000_000;
+    let after = { ms: 0, counter: 0 };
+    const options = { clock: { ...systemClock, wall: () => wallMs }, maxOffsetMs: 300_000 };
+    const server = new HybridClock(options);
+    for (let load = 0; load < 20; load++, wallMs += 10_000) {
+      const page = new HybridClock({ ...options, after, storeBound: (bound) => void (after = bound) });
+      page.receive(server.now());
+      server.receive(page.now());
+      expect(after.ms - wallMs).toBeLessThanOrEqual(151_000);
+    }
+  });
+
   it('issues no timestamp while `storeBound` throws', () => {
     let isFull = true;
     const storeBound = (): void => {

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import type { Channel, Transport } from '../../../src/entries/core.js';
@@ -35,6 +36,28 @@ describe.each(Object.entries(transports))('a request to the own id on the %s tra
     expect(answer).not.toBe(stored);
     await transport.close();
     await expect(requests.request('a', 1)).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
+  });
+
+  it('is lost when the transport closes, and the signal of its handler aborts', async () => {
+    const clock = new VirtualClock();
+    await using transport = await open();
+    const signals: AbortSignal[] = [];
+    const handler = (_: unknown, { signal }: RequestContext) => (signals.push(signal), new Promise(() => {}));
+    await using requests = openRequests(transport.channel('c'), { handler, loopback: true, clock });
+    const result = requests.request('a', 1).catch((error: unknown) => error);
+    await clock.run(1000);
+    await transport.close();
+    await clock.run(100);
+    expect(signals).toMatchObject([{ aborted: true }]);
+    expect(await result).toMatchObject({ code: 'connection-lost', outcome: 'unknown' });
+  });
+
+  it("does not pass the caller's async context to the handler", async () => {
+    const tenant = new AsyncLocalStorage<string>();
+    await using transport = await open();
+    const handler = () => tenant.getStore() ?? 'none';
+    await using requests = openRequests(transport.channel('c'), { handler, loopback: true });
+    expect(await tenant.run('caller', () => requests.request('a', 1))).toBe('none');
   });
 
   it('is unreachable without the option, and the error names it', async () => {

@@ -46,6 +46,12 @@ const clients = {
     const failover = new Failover({ targets: IDS, breaker: { maxOpenMs: 500, clock } });
     return (command) => retry.run(() => failover.run((id) => requests.request(id, command)));
   },
+  balancer({ clock, requests }: Client): Propose {
+    const cluster = new RoundRobin(IDS);
+    const budget = new RetryBudget({ ratio: 50, now: () => clock.now() });
+    const options = { maxAttempts: 50, backoffMs: 100, maxBackoffMs: 500, budget, clock };
+    return (command) => retrying(cluster, (id, { signal }) => requests.request(id, command, { signal }), options);
+  },
   session({ clock, transport, requests }: Client): Propose {
     const route = new LeaderRoute({ transport, requests, members: IDS });
     const session = openSession(route, { callTimeoutMs: 30_000, clock });
@@ -111,7 +117,9 @@ describe.each(seedsFor(1, 10))('with seed %i', (seed) => {
   it.each([
     ['Raft', 'forwarding'],
     ['Raft', 'failover'],
+    ['Raft', 'balancer'],
     ['Raft', 'session'],
+    ['Multi-Paxos', 'balancer'],
     ['Multi-Paxos', 'failover'],
     ['Multi-Paxos', 'session'],
   ] as const)('a client of %s with %s lasts through elections', async (protocol, kind) => {

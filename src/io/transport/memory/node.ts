@@ -164,6 +164,8 @@ export class MemoryNode implements Transport, ChannelHost {
     channel.deliver(from, message);
   }
 
+  readonly needsNoAddresses = true;
+
   get isOpen(): boolean {
     return this.#network.nodes.get(this.id) === this;
   }

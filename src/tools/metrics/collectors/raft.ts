@@ -2,6 +2,7 @@
  * Metric collectors for a member of a replicated log (Raft, Multi-Paxos, Zab or primary-backup), its client sessions
  * and its store.
  */
+import type { LogNode } from '../../../replication/log/replicated-log.js';
 import type { HistogramStatus } from '../../../base/core/histogram.js';
 import type { PeerStatus, Transport } from '../../../base/core/transport.js';
 import type { LeaderLogStatus } from '../../../replication/consensus/leader-log/node/status.js';
@@ -151,7 +152,12 @@ const metrics: readonly Metric<LogReading<AnyStatus>>[] = [
 export function raftMetrics(source: ObservedNode | ObservedMember): Collector<MemberReading>;
 /** Collects the metrics of a Zab or primary-backup log, under the same names as for Raft. */
 export function raftMetrics<Status extends LeaderLogStatus>(source: ObservedLog<Status>): Collector<LogReading<Status>>;
-export function raftMetrics<Status extends AnyStatus>(source: ObservedLog<Status>): Collector<LogReading<Status>> {
+/** Collects the metrics of a log whose protocol is chosen at run time. */
+export function raftMetrics(
+  source: LogNode | (Omit<ObservedMember, 'node'> & { readonly node: LogNode }),
+): Collector<MemberReading>;
+export function raftMetrics<Status extends AnyStatus>(given: object): Collector<LogReading<Status>> {
+  const source = given as ObservedLog<Status>; // the nodes of all protocols have such a status
   const { node, transport, journal } = 'node' in source ? source : { node: source };
   const read = (): LogReading<Status> => {
     const status = node.status();

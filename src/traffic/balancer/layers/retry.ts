@@ -23,7 +23,8 @@ export interface RetryOptions extends RepeatRules {
   /**
    * The maximum number of attempts, including the first.
    *
-   * @defaultValue 3, not counting failed connects that name the picked server, while an untried server remains
+   * @defaultValue 3, not counting `not-leader` and failed connects that name the picked server, while an untried server
+   * remains
    */
   readonly maxAttempts?: number;
   /**

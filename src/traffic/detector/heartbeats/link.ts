@@ -60,7 +60,8 @@ export class HeartbeatLink implements LinkStatus {
     this.#initialDrops.set(to, drops);
     if (drops !== DROPS_BEFORE_ADDRESS_CHECK) return;
     const status = this.#transport.status?.();
-    const isReachedById = status?.address === this.#transport.id; // like the in-memory transport
+    const end = this.#channel.localEnd?.();
+    const isReachedById = end === undefined || end.needsNoAddresses === true; // a hand-written transport may be so too
     if (status === undefined || isReachedById || status.peers.some(({ id }) => id === to)) return;
     const problem = `no heartbeat can be sent to ${to}: the transport has no address for it, and it has not connected`;
     this.#warn(

@@ -78,6 +78,7 @@ const local = { id: 'a', cluster: 'test', listen: { host: '127.0.0.1', port: 0 }
 
 it.each<[string, () => Transport | Promise<Transport>]>([
   ['custom', () => createTransport({ id: 'a', cluster: 'test', address: 'http://a', send: () => {} })],
+  ['self-addressed', () => createTransport({ id: 'a', cluster: 'test', address: 'a', send: () => {} })],
   ['TCP', () => openTcpTransport(local)],
   ['UDP', () => openUdpTransport(local)],
 ])('warns once if a %s transport has no address for a peer', async (_, open) => {
