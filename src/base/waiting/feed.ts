@@ -5,7 +5,7 @@ import { onAbort } from './signals.js';
 /** Options of a {@link Feed}. */
 interface FeedOptions<Value> {
   /** Returns the current value, as plain data; `undefined` while there is none. */
-  readonly newest: () => Value | undefined;
+  readonly newest: (follower: Follower) => Value | undefined;
   /** Whether there is a value, and it is not provisional. @defaultValue whether a reader has got a value */
   readonly isKnown?: () => boolean;
   /** Whether concurrent calls of `next` share one promise, so that an abandoned call swallows no value. */
@@ -20,6 +20,8 @@ interface FeedOptions<Value> {
 export interface Follower {
   /** Whether the reader gets a provisional value again once that value is known. */
   readonly awaitsKnown?: boolean;
+  /** Whether a list of heartbeat peers includes the suspected ones. */
+  readonly keepsSuspected?: boolean;
 }
 
 /** The position of one reader. */
@@ -113,7 +115,7 @@ export class Feed<Value> implements AsyncIterableIterator<Value>, AsyncDisposabl
 
   async #read(cursor: Cursor<Value>): Promise<Step<Value>> {
     while (this.#state === 'open' && !cursor.isDone) {
-      const value = this.#options.newest();
+      const value = this.#options.newest(cursor);
       if (value !== undefined) {
         this.#hasValue = true;
         const json = JSON.stringify([value, cursor.awaitsKnown && this.isKnown]);

@@ -6,7 +6,7 @@ import { sharedWeakMap } from '../../base/core/copies.js';
 import { isQuorateError } from '../../base/core/errors.js';
 import type { ListedMember } from '../../base/core/members.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import type { Transport } from '../../base/core/transport.js';
+import type { PeerStatus, Transport } from '../../base/core/transport.js';
 import type { Member } from './members.js';
 
 /** The state shared by all groups that use one transport. */
@@ -40,7 +40,7 @@ export function applyRedirect(transport: Transport, stored: readonly Member[]): 
 }
 
 /** Matches a name that is also an address: `host:port`, or a URL. */
-const looksLikeAddress = (name: NodeId): boolean => /:\d+$|:\/\//.test(name);
+export const looksLikeAddress = (name: NodeId): boolean => /:\d+$|:\/\//.test(name);
 
 /** Keeps a transport's addresses up to date as the members of a group change. */
 export class MemberAddresses {
@@ -146,4 +146,10 @@ export function dialNames(transport: Transport, names: readonly NodeId[]): void 
  */
 export function dialRecord(transport: Transport, members: readonly ListedMember[]): void {
   for (const { id, address = null } of members) if (address !== null) transport.setAddress(id, address);
+}
+
+/** Whether all names are addresses, and the transport, if it is open, has no other address for any of them. */
+export function areAddresses(names: readonly NodeId[], transport: Transport | null): boolean {
+  const hasOtherAddress = ({ id, address }: PeerStatus): boolean => names.includes(id) && (address || id) !== id;
+  return names.every(looksLikeAddress) && transport?.status().peers.some(hasOtherAddress) !== true;
 }

@@ -3,7 +3,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { isList, listMembers, type FixedMembers } from '../../base/core/members.js';
 import { checkNodeId, isNodeId, type NodeId } from '../../base/core/node-id.js';
 import type { Transport } from '../../base/core/transport.js';
-import { dialNames } from './member-addresses.js';
+import { areAddresses, dialNames } from './member-addresses.js';
 
 /** A member of a cluster and where it is reached. */
 export interface Member {
@@ -60,10 +60,13 @@ export function checkMembers(
   transport: Transport | null,
   canJoin = false,
 ): Member[] {
-  const list = listMembers('members', members).map((member) =>
-    checkMember('members', { address: null, ...member }, transport),
+  const listed = listMembers('members', members);
+  const ids = listed.map(({ id }) => checkNodeId('members', id));
+  // A log stores these addresses, so that a restarted member, a new member and a client learn them too.
+  const storesNames = isList(members) && areAddresses(ids, transport);
+  const list = listed.map((member) =>
+    checkMember('members', { address: storesNames ? member.id : null, ...member }, transport),
   );
-  const ids = list.map(({ id }) => id);
   if (new Set(ids).size < ids.length) throw new InvalidOptionError('members', ids.join(), 'a list without duplicates');
   if (list.length > MAX_MEMBERS) {
     throw new InvalidOptionError('members', list.length, `a record of at most ${MAX_MEMBERS} members`);
@@ -76,7 +79,7 @@ export function checkMembers(
         : 'members from their first start');
     throw new InvalidOptionError('members', ids.join(), allowed);
   }
-  if (transport !== null && isList(members)) dialNames(transport, ids);
+  if (transport !== null && isList(members) && !storesNames) dialNames(transport, ids);
   return list;
 }
 

@@ -149,7 +149,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
         for (const value of this.#unsent.splice(0)) this.#driver.command({ type: 'send', value });
       },
     });
-    if (isMemberSource(members)) this.#members.follow(members);
+    if (isMemberSource(members)) this.#members.follow(members, { keepsSuspected: true });
     else this.#members.set(memberIds);
   }
 

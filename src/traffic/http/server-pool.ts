@@ -196,7 +196,7 @@ export class ServerPool<Context = HttpRequest> {
     const apply: ApplyList = (endpoints, skipped) => {
       firstList.resolve(); // the list is applied before any waiting request resumes
       update(endpoints, skipped);
-      this.#servers.reorder(this.#listed);
+      this.#onApplied(this.#listed);
     };
     void this.#source.follow(source, { read, allowsEmpty: () => allowEmpty, apply }).then(firstList.resolve);
     await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, firstList.promise);
@@ -225,6 +225,11 @@ export class ServerPool<Context = HttpRequest> {
     const hasStandby = this.#usesPriorities && new Set(this.#priorities.values()).size > 1;
     if (this.#hasDefaultMaxEjected) this.#ejection!.outlierDetector.maxEjected = hasStandby ? 1 : MAX_EJECTED;
     return rotate(list, this.#random).map(({ node, weight }) => [node, weight]);
+  }
+
+  #onApplied(list: readonly ListedServer[]): void {
+    this.#servers.reorder(list);
+    for (const gate of this.#userGates) for (const url of gate.nodes) gate.renamed(url);
   }
 
   get isClosed(): boolean {
@@ -283,7 +288,7 @@ export class ServerPool<Context = HttpRequest> {
     if (this.#closed !== undefined) throw new ClosedError(this.#name);
     const list = parseFixedServers(servers, this.#parseName);
     replaceNodes(this.#servers, this.#prepare(list));
-    this.#servers.reorder(list);
+    this.#onApplied(list);
     this.#source.markKnown();
   }
 

@@ -2,6 +2,7 @@
 import { describeValue, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { reasonOf } from '../../base/core/reason.js';
 import { resolveOnError, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import type { Follower } from '../../base/waiting/feed.js';
 import { checkSignal, unlessAborted, type Feed } from '../../base/waiting/index.js';
 import type { Endpoint } from './endpoint.js';
 
@@ -15,8 +16,7 @@ export type ApplyList = (endpoints: readonly Endpoint[], skipped: unknown[] | un
 export interface FollowRules<List> {
   readonly signal?: AbortSignal | undefined;
   readonly maxNodes?: number;
-  /** Whether a provisional list is applied again once it is known. */
-  readonly awaitsKnown?: boolean;
+  readonly follower?: Follower;
   /** Converts a list to endpoints. If `skipped` is given, the errors of invalid entries go there. */
   readonly read?: (list: List, skipped: unknown[] | undefined) => unknown;
   readonly allowsEmpty: () => boolean;
@@ -27,14 +27,14 @@ export interface FollowRules<List> {
 /** Applies each list of a source, until the source ends. Every part that takes a source runs this loop. */
 export async function followSource<List>(
   source: AsyncIterable<List>,
-  { signal, maxNodes = MAX_NODES, awaitsKnown = false, read, allowsEmpty, apply, onError }: FollowRules<List>,
+  { signal, maxNodes = MAX_NODES, follower = {}, read, allowsEmpty, apply, onError }: FollowRules<List>,
 ): Promise<void> {
   const shared = source as Partial<Feed<List>>;
   if (shared.isAbandoned === true) return onError(abandonedError());
   checkSignal(signal);
   const iterator =
-    shared.isAbandoned === false ? shared[Symbol.asyncIterator]!({ awaitsKnown }) : source[Symbol.asyncIterator]();
-  for await (const list of untilAborted(iterator, signal)) {
+    shared.isAbandoned === false ? shared[Symbol.asyncIterator]!(follower) : source[Symbol.asyncIterator]();
+  for await (const list of readShared(iterator, signal)) {
     const errors: unknown[] = [];
     const skipped = skipsInvalid(source) ? errors : undefined;
     try {
@@ -62,17 +62,38 @@ export function sourceReporter(options: ReportOptions, source: object): Report {
   };
 }
 
-/** Yields the values of an iterator. Throws `signal.reason` as soon as the signal aborts, even if the source is stuck. */
-async function* untilAborted<T>(iterator: AsyncIterator<T>, signal: AbortSignal | undefined): AsyncGenerator<T, void> {
+/** One result of an iterator, and the read that follows it. */
+interface Link<T> {
+  readonly result: IteratorResult<T>;
+  next?: Promise<Link<T>>;
+}
+
+/** The consumers of each iterator. A generator is its own iterator, so all its consumers have to share the reads. */
+const readings = /* @__PURE__ */ new WeakMap<object, { consumers: number; latest: Promise<Link<unknown>> }>();
+
+/**
+ * Yields the latest value of an iterator and all later ones. Throws `signal.reason` as soon as the signal aborts, even
+ * if the iterator is stuck. The last consumer to stop ends the iterator.
+ */
+async function* readShared<T>(iterator: AsyncIterator<T>, signal: AbortSignal | undefined): AsyncGenerator<T, void> {
+  const read = async (): Promise<Link<T>> => ({ result: await iterator.next() });
+  const reading = readings.get(iterator) ?? { consumers: 0, latest: read() };
+  readings.set(iterator, reading);
+  reading.consumers++;
   try {
-    for (;;) {
-      const result = await unlessAborted(Promise.resolve(iterator.next()), signal);
+    for (let pending = reading.latest as Promise<Link<T>>; ;) {
+      const link = await unlessAborted(pending, signal);
       checkSignal(signal);
-      if (result.done === true) return;
-      yield result.value;
+      if (link.result.done === true) return;
+      reading.latest = pending;
+      yield link.result.value;
+      pending = link.next ??= read();
     }
   } finally {
-    void closeIterator(iterator); // not awaited, since the generator may be stuck
+    if (--reading.consumers === 0) {
+      readings.delete(iterator);
+      void closeIterator(iterator); // not awaited, since a generator may be stuck
+    }
   }
 }
 

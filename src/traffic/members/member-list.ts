@@ -22,6 +22,11 @@ interface MemberListOptions {
 }
 
 interface FollowOptions {
+  /**
+   * Whether members stay listed while heartbeats suspect them. A part that replicates data needs that: a brief
+   * disconnect must neither remove a member nor leave this one alone.
+   */
+  readonly keepsSuspected?: boolean;
   /** Keeps a hash ring in sync. If it is given, an empty first list is reported as an error too. */
   readonly updateRing?: ApplyList;
   /**
@@ -104,9 +109,10 @@ export class MemberList {
   }
 
   /** Follows a source until `close`. An empty first list means that no member has registered yet. */
-  follow(source: MemberSource, { updateRing, mayBeStale }: FollowOptions = {}): void {
+  follow(source: MemberSource, { updateRing, mayBeStale, keepsSuspected = false }: FollowOptions = {}): void {
     this.#followed = source;
     void this.source.follow(source, {
+      follower: { keepsSuspected },
       allowsEmpty: () => false,
       apply: (endpoints, skipped) => {
         this.#useList(endpoints);

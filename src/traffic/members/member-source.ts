@@ -40,7 +40,10 @@ export interface MemberSource extends AsyncIterable<readonly NodeId[] | readonly
  * every change. It ends when you close it, or when its last consumer stops.
  */
 export interface EndpointSource extends AsyncIterableIterator<readonly Endpoint[]>, AsyncDisposable {
-  /** Whether the list is known yet. Until then, a short list does not mean that there are no other members. */
+  /**
+   * Whether the list is known yet. Until then, a short list does not mean that there are no other members. Your own loop
+   * gets a list only when the list changes, and not when only this does.
+   */
   readonly isKnown: boolean;
   /** Ends the source for all consumers, which keep their last list. Safe to call twice. */
   close(): Promise<void>;

@@ -65,7 +65,13 @@ export class SourceFollower {
     };
     this.isKnown = false;
     const { signal } = this.#shutdown;
-    await followSource(source, { ...rules, signal, awaitsKnown: true, apply, onError }).catch(onError);
+    await followSource(source, {
+      ...rules,
+      signal,
+      follower: { ...rules.follower, awaitsKnown: true },
+      apply,
+      onError,
+    }).catch(onError);
   }
 
   /** Replaces the source's list by one that the program has set. */

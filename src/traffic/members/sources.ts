@@ -1,4 +1,5 @@
 import { ignoreRejection } from '../../base/core/callback-results.js';
+import type { Follower } from '../../base/waiting/feed.js';
 import { checkSignal, Feed } from '../../base/waiting/index.js';
 import type { Endpoint } from './endpoint.js';
 import type { EndpointSource, SourceOptions } from './member-source.js';
@@ -8,7 +9,11 @@ export class Sources {
   readonly #feeds = new Set<Feed<readonly Endpoint[]>>();
   #isClosed = false;
 
-  open({ signal }: SourceOptions, newest: () => Endpoint[] | undefined, isKnown: () => boolean): EndpointSource {
+  open(
+    { signal }: SourceOptions,
+    newest: (follower: Follower) => Endpoint[] | undefined,
+    isKnown: () => boolean,
+  ): EndpointSource {
     const stop = (): void => void this.#feeds.delete(feed);
     const feed = new Feed<readonly Endpoint[]>({ newest, isKnown, signal: checkSignal(signal), stop });
     this.#feeds.add(feed);

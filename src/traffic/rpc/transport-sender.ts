@@ -4,7 +4,7 @@ import type { ListedMember } from '../../base/core/members.js';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { redirectWarnings, type WarnOnce } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
-import { dialRecord, MemberAddresses } from '../../io/driver/member-addresses.js';
+import { dialRecord, looksLikeAddress, MemberAddresses } from '../../io/driver/member-addresses.js';
 import type { Waiter } from '../../io/requests/request.js';
 import { tracesRequests } from '../../io/requests/traced.js';
 import { MIN_TIMEOUT_MS, toWireTimeout, type Attempt, type AttemptsOptions, type AttemptSender } from './attempts.js';
@@ -98,10 +98,13 @@ export class TransportAddresses implements ServerAddresses {
   }
 
   replace(ids: readonly NodeId[]): void {
-    // Compatibility: any name from a source counts as an address, as custom transports have addresses in any form.
+    // Compatibility: any name from a source counts as an address, as custom transports have addresses in any form. The
+    // exception is a peer whose packets have told such a transport its address.
+    const { address, peers } = this.#transport.status();
+    const heard = new Set(peers.flatMap(({ id, received }) => (address !== null && received > 0 ? [id] : [])));
     this.#members.addListed(
       ids.map((id) => ({ id })),
-      () => true,
+      (id) => looksLikeAddress(id) || !heard.has(id),
     );
     this.#members.keep(ids);
   }

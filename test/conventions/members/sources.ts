@@ -84,13 +84,12 @@ export const sources: Record<string, (scene: Scene) => SourceRow | Promise<Sourc
       remove: () => third.deregister(),
     };
   },
-  async Heartbeats(scene) {
+  Heartbeats(scene) {
     const start = (id: string, transport = scene.transport(id)): Heartbeats =>
-      scene.own(new Heartbeats({ ...scene.options, transport, gpid: scene.gpid(), members: [A, B, C] }));
+      scene.own(new Heartbeats({ ...scene.options, transport, gpid: scene.gpid(), members: [A, B], watchAll: true }));
     const [first] = [start(A), start(B)];
-    await scene.runUntil(() => first.peer(C)?.condition === 'suspected');
     let third: Heartbeats;
-    return { source: first.endpoints(), add: () => (third = start(C)), remove: () => third.close() };
+    return { source: first.endpoints(), add: () => (third = start(C)), remove: () => third.stop() };
   },
   RaftNode: (scene) => openLog(scene, (options) => RaftNode.open(options)),
   MultiPaxosNode: (scene) => openLog(scene, (options) => MultiPaxosNode.open(options)),

@@ -32,7 +32,7 @@ interface Client {
 
 /** Retries for at least ten seconds, with a budget that lets every call wait for the election. */
 function electionRetry(clock: Clock): Retry {
-  const budget = new RetryBudget({ ratio: 40, now: () => clock.now() });
+  const budget = new RetryBudget({ ratio: 40, windowMs: 30_000, now: () => clock.now() });
   return new Retry({ maxAttempts: 40, maxBackoffMs: 500, budget, isRetryable: isTemporary, clock });
 }
 
@@ -48,7 +48,7 @@ const clients = {
   },
   balancer({ clock, requests }: Client): Propose {
     const cluster = new RoundRobin(IDS);
-    const budget = new RetryBudget({ ratio: 50, now: () => clock.now() });
+    const budget = new RetryBudget({ ratio: 50, windowMs: 30_000, now: () => clock.now() });
     const options = { maxAttempts: 50, backoffMs: 100, maxBackoffMs: 500, budget, clock };
     return (command) => retrying(cluster, (id, { signal }) => requests.request(id, command, { signal }), options);
   },

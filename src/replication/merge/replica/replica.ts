@@ -194,7 +194,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#members = new MemberList({ name: 'the replica', clock, transport, reporting: options, onChange });
     // A listed peer that has never answered may be the stale entry of a process that crashed.
     const mayBeStale = (): boolean => this.#members.peers.length > 0 && !this.#joinLeave.hasHeardPeer;
-    if (isMemberSource(peers)) this.#members.follow(peers, { mayBeStale });
+    if (isMemberSource(peers)) this.#members.follow(peers, { mayBeStale, keepsSuspected: true });
     else this.#members.set(peers);
   }
 

@@ -1,5 +1,5 @@
-import { namesOf } from '../../../base/core/members.js';
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../../../base/core/options.js';
+import { isList, type FixedMembers } from '../../../base/core/members.js';
+import { checkNumber, checkOptionKeysLite, checkOptions, checkRecord } from '../../../base/core/options.js';
 import { createWarnOnce, resolveOnError, type LogOptions } from '../../../base/core/report.js';
 import type { Endpoint } from '../../members/endpoint.js';
 import { followSource, MAX_NODES, sourceReporter, type ApplyList } from '../../members/follow-source.js';
@@ -78,7 +78,14 @@ export async function followEndpoints(
     update(endpoints, skipped);
   };
   const rules = { signal, maxNodes, apply, onError, allowsEmpty: () => allowEmpty };
-  await followSource(isMemberSource(source) ? source : once(namesOf('source', source)), rules);
+  await followSource(isMemberSource(source) ? source : once(namesIn(source)), rules);
+}
+
+/** A short form of `listMembers`, whose messages would not fit into the size limit of `quorate/balancer`. */
+function namesIn(members: FixedMembers): string[] {
+  return isList(members)
+    ? [...members]
+    : checkRecord('source', members, 'a list, a record or a source').map(([name]) => name);
 }
 
 async function* once(names: readonly string[]): AsyncGenerator<readonly string[], void> {

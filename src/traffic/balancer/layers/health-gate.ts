@@ -79,6 +79,16 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
     }
   }
 
+  /** Applies a change of a server's aliases. @internal */
+  renamed(node: string): void {
+    const aliases = this.aliasesOf?.(node).filter((name) => name !== node) ?? [];
+    const names = [...(this.#unhealthy.get(node) ?? [])].filter((name) => name === node || aliases.includes(name));
+    names.push(...aliases.filter((name) => this.#source?.isMemberDown?.(name)));
+    if (names.length > 0) this.#unhealthy.set(node, new Set(names));
+    else this.#unhealthy.delete(node);
+    this.tell(node);
+  }
+
   #serversNamed(name: string): readonly string[] {
     if (this.has(name)) return [name];
     const { aliasesOf } = this;
@@ -105,10 +115,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   }
 
   protected override added(node: string): void {
-    const source = this.#source;
-    const names = ignoreRejection(source?.isHealthy(node)) === false ? [node] : [];
-    const aliases = this.aliasesOf?.(node).filter((name) => name !== node && source?.isMemberDown?.(name)) ?? [];
-    if (names.push(...aliases) > 0) this.#unhealthy.set(node, new Set(names));
+    if (ignoreRejection(this.#source?.isHealthy(node)) === false) this.#unhealthy.set(node, new Set([node]));
   }
 
   protected override removed(node: string): void {

@@ -2,6 +2,7 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { ListedMember } from '../../../base/core/members.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { Follower } from '../../../base/waiting/feed.js';
 import { soon } from '../../../base/waiting/index.js';
 import { checkFixedMembers, MemberList } from '../../members/member-list.js';
 import {
@@ -91,11 +92,11 @@ export class HeartbeatGroup {
   endpoints(options: SourceOptions = {}): EndpointSource {
     checkOptionKeys('endpoints', checkOptions('options', options), 'signal', this.#options);
     const members = this.#members;
-    const newest = (): Endpoint[] | undefined => {
+    const newest = ({ keepsSuspected }: Follower): Endpoint[] | undefined => {
       if (members?.isKnown === false) return undefined;
       const ids = new Set(this.#watched);
       for (const { id, condition } of this.#heartbeats.peers()) {
-        if (condition === 'suspected' || condition === 'stopped') ids.delete(id);
+        if (condition === 'stopped' || (condition === 'suspected' && keepsSuspected !== true)) ids.delete(id);
         else if (this.#options.watchAll === true) ids.add(id);
       }
       return [...ids].sort().map((node) => ({ node, ...this.#listed.get(node) }));

@@ -268,6 +268,8 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
    * lists each watched peer that is neither suspected nor stopped, so a peer is listed before its first heartbeat. It
    * lists this process if that is in `members` or was passed to `watch`. Weights and zones from `members` are kept.
    *
+   * CRDT replicas and `CausalBroadcast` also get the suspected peers, since they must outlast a brief disconnect.
+   *
    * The source ends when the heartbeats close. O(peers) for each list.
    *
    * @throws InvalidOptionError; the signal's reason if it has aborted
