@@ -9,6 +9,7 @@ import { balancedFetch } from '../../src/entries/http.js';
 import { RaftNode } from '../../src/entries/raft.js';
 import { rpcClient } from '../../src/entries/rpc.js';
 import { MemoryJournal } from '../../src/entries/storage/memory.js';
+import { createTransport } from '../../src/entries/transport/custom.js';
 import { consumers } from './members/consumers.js';
 import { A, B, C, Scene } from './members/scene.js';
 import { stateMachine } from './members/sources.js';
@@ -70,13 +71,17 @@ it.each([
 });
 
 it.each([
-  ['keeps the address that a transport has learned from a peer', true, undefined],
-  ['dials a plain name if the peer has sent nothing', false, 'worker'],
-])('an RPC client on a source %s', async (_, hasSent, address) => {
+  ['keeps the address that a transport has learned from a peer', 'with an address', undefined],
+  ['dials a plain name if the peer has sent nothing', 'nothing', 'worker'],
+  ['dials a plain name if the packets of the peer have no address', 'without an address', 'worker'],
+])('an RPC client on a source %s', async (_, sent, address) => {
   const scene = new Scene();
   const transport = scene.transport(A);
   const heartbeats = startHeartbeats(scene, A, { members: ['worker'], log() {} }, transport);
-  if (hasSent) startHeartbeats(scene, 'worker', { members: [A] }, scene.transport('worker', 'http://worker.example'));
+  const send = (packet: Uint8Array) => (transport as ReturnType<typeof createTransport>).receive(packet);
+  const own = sent === 'with an address' ? { address: 'http://worker.example' } : {};
+  const worker = scene.own(createTransport({ id: 'worker', send, ...own }));
+  if (sent !== 'nothing') startHeartbeats(scene, 'worker', { members: [A] }, worker);
   await scene.run(100);
   scene.own(rpcClient({ transport, servers: heartbeats.endpoints() }));
   await scene.run(100);

@@ -85,6 +85,27 @@ describe('a source from gossip', () => {
     expect(await scene.settle(Promise.all([sales, second.member.join({ [A]: A })]))).toEqual([3, undefined]);
   });
 
+  it('lets a replica start at once if the attempt to join has failed long ago', async () => {
+    const scene = new Scene();
+    const { member, open } = gossip(scene, A);
+    await expect(scene.settle(member.join({ [B]: B }))).rejects.toMatchObject({ code: 'no-seed' });
+    await expect((await open()).ready()).resolves.toBeUndefined(); // the clock stands still
+  });
+
+  it('makes a broadcast queue a later value behind an earlier one when the attempt to join ends in between', async () => {
+    const scene = new Scene();
+    const { member, transport } = gossip(scene, A);
+    const broadcast = scene.own(new CausalBroadcast({ ...scene.options, transport, members: memberEndpoints(member) }));
+    member.join({ [B]: B }).catch(() => {});
+    for (const ms of [9000, 2000]) {
+      await scene.run(ms);
+      broadcast.send(ms);
+    }
+    expect(broadcast.status().unsent).toBe(2);
+    await scene.run(3100);
+    expect(broadcast.status().unsent).toBe(0);
+  });
+
   it('lets the replica of a first member that joins nobody start at once', async () => {
     const replica = await gossip(new Scene(), A).open();
     await expect(replica.ready()).resolves.toBeUndefined(); // the clock stands still

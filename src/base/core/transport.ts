@@ -23,6 +23,8 @@ export interface Transport extends AsyncDisposable {
   setAddress(id: NodeId, address: string | null, options?: { readonly stored?: boolean }): void;
   /** Counters and queue sizes, as of now. */
   status(): TransportStatus;
+  /** Whether a peer's packets have told this transport where to reach it. @internal */
+  hasLearnedAddress?(id: NodeId): boolean;
   /** Stops listening, closes connections, frees the port. Closing twice is harmless. */
   close(): Promise<void>;
 }

@@ -148,8 +148,14 @@ export function dialRecord(transport: Transport, members: readonly ListedMember[
   for (const { id, address = null } of members) if (address !== null) transport.setAddress(id, address);
 }
 
-/** Whether all names are addresses, and the transport, if it is open, has no other address for any of them. */
+/** Whether all names are addresses that the transport, if it is open, accepts, and it has no other for any of them. */
 export function areAddresses(names: readonly NodeId[], transport: Transport | null): boolean {
   const hasOtherAddress = ({ id, address }: PeerStatus): boolean => names.includes(id) && (address || id) !== id;
-  return names.every(looksLikeAddress) && transport?.status().peers.some(hasOtherAddress) !== true;
+  if (!names.every(looksLikeAddress)) return false;
+  try {
+    for (const name of names) transport?.setAddress(transport.id, name); // with its own id, this only validates
+  } catch {
+    return false;
+  }
+  return transport?.status().peers.some(hasOtherAddress) !== true;
 }

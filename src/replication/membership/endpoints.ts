@@ -62,13 +62,13 @@ export function followMembership<List>(
     progress.listeners.delete(onChange);
     for (const name of MEMBER_CHANGE_EVENTS) membership.off(name, onChange);
   };
-  const feed = new Feed({ newest, isKnown: () => progress.state === 'joined', signal, stop });
+  const feed = new Feed({ newest, isKnown: () => progress.isComplete, signal, stop });
   const onChange = (): void => feed.changed();
   const unwatch = onAbort(ended, () => feed.end());
   progress.listeners.add(onChange);
   for (const name of MEMBER_CHANGE_EVENTS) membership.on(name, onChange);
   if (ended.aborted) feed.end();
-  return Object.assign(feed, { isWorthAwaiting: () => progress.state === 'joining' });
+  return Object.assign(feed, { isWorthAwaiting: () => progress.isUnderWay() });
 }
 
 /**

@@ -1,19 +1,27 @@
+import type { Clock } from '../../base/core/clock.js';
 import { sharedWeakMap } from '../../base/core/copies.js';
+
+/** How long an attempt to join lasts: the default timeout of `join` and `ready`. */
+const ATTEMPT_MS = 10_000;
 
 /** How far a member is with joining its group. The sources of members derive from it whether their list is known. */
 class JoinProgress {
-  /** `joining` from the first attempt to reach a seed. `joined` once the member has met another, or is the only seed. */
-  state: 'idle' | 'joining' | 'joined' = 'idle';
+  /** Whether the member has met another, or is the only seed. */
+  isComplete = false;
   /** Called when the member has joined. */
   readonly listeners = new Set<() => void>();
 
-  begin(): void {
-    if (this.state === 'idle') this.state = 'joining';
+  /** Whether the latest attempt to join is recent enough to wait for. The member keeps trying afterwards. */
+  isUnderWay = (): boolean => false;
+
+  begin(clock: Clock): void {
+    const until = clock.now() + ATTEMPT_MS;
+    this.isUnderWay = () => !this.isComplete && clock.now() < until;
   }
 
   complete(): void {
-    if (this.state === 'joined') return;
-    this.state = 'joined';
+    if (this.isComplete) return;
+    this.isComplete = true;
     for (const listener of this.listeners) listener();
   }
 }

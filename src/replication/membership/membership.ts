@@ -218,7 +218,7 @@ export class Membership extends Emitter<MembershipEvents> {
     void this.#announce({ type: 'join', seeds: names });
     this.#hasLeft = false;
     if (names.length === 0) return joinProgressOf(this).complete();
-    joinProgressOf(this).begin();
+    joinProgressOf(this).begin(this.#clock);
     await this.#waitForSeed(names, timeoutMs, signal);
   }
 

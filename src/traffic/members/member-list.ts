@@ -91,7 +91,8 @@ export class MemberList {
     const source = this.#followed;
     if (!this.#hasList) return false;
     if (this.source.isKnown || this.#hasWaited || source === undefined) return true;
-    if (source.isKnown === false && source.isWorthAwaiting?.() === false) return true;
+    const isWaiting = this.#cancelWait !== undefined; // a wait ends only with `onChange`, which releases what has waited
+    if (!isWaiting && source.isKnown === false && source.isWorthAwaiting?.() === false) return true;
     this.#cancelWait ??= this.#options.clock.after(GRACE_MS, () => {
       this.#hasWaited = true;
       this.#options.onChange(this.peers, this.#endpoints);

@@ -25,8 +25,8 @@ export interface MemberSource extends AsyncIterable<readonly NodeId[] | readonly
    */
   readonly isKnown?: boolean | undefined;
   /**
-   * Whether a group should wait for the provisional list to become known. Compatibility: not before a gossip member has
-   * begun to join, since the first member of a group need not call `join`.
+   * Whether a group should wait for the provisional list to become known. Compatibility: only while a gossip member tries
+   * to join, since the first member of a group need not call `join`, and may stay alone.
    *
    * @internal
    */

@@ -100,11 +100,9 @@ export class TransportAddresses implements ServerAddresses {
   replace(ids: readonly NodeId[]): void {
     // Compatibility: any name from a source counts as an address, as custom transports have addresses in any form. The
     // exception is a peer whose packets have told such a transport its address.
-    const { address, peers } = this.#transport.status();
-    const heard = new Set(peers.flatMap(({ id, received }) => (address !== null && received > 0 ? [id] : [])));
     this.#members.addListed(
       ids.map((id) => ({ id })),
-      (id) => looksLikeAddress(id) || !heard.has(id),
+      (id) => looksLikeAddress(id) || this.#transport.hasLearnedAddress?.(id) !== true,
     );
     this.#members.keep(ids);
   }

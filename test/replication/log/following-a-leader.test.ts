@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { RoundRobin } from '../../../src/entries/balancer.js';
-import { OutlierEjection, retrying } from '../../../src/entries/balancer/layers.js';
+import { CookieSessions, HealthGate, OutlierEjection, retrying } from '../../../src/entries/balancer/layers.js';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { isTemporary, type Clock, type QuorateError, type Transport } from '../../../src/entries/core.js';
 import { openRequests, type Requests } from '../../../src/entries/host.js';
@@ -157,6 +157,21 @@ describe('a member that has answered `not-leader` for long', () => {
     await expect(retrying(new RoundRobin([...'abcde']), send, { backoffMs: 0 })).rejects.toThrow(NotLeaderError);
     await expect(retrying(new RoundRobin([...'vwxy']), send, { backoffMs: 0, maxAttempts: 2 })).rejects.toThrow();
     expect(asked.join('')).toBe('abcdevw');
+  });
+
+  it('uses up the default budget of `retrying` when the only untried member is down', async () => {
+    const balancer = new HealthGate(new RoundRobin());
+    for (const id of IDS) balancer.add(id);
+    balancer.setHealthy('c', false);
+    const [asked, clock] = [[] as string[], new VirtualClock()];
+    const send = (id: string) => (asked.push(id), answer('c')(id));
+    await Promise.allSettled(Array.from({ length: 1000 }, () => retrying(balancer, send, { clock, maxAttempts: 10 })));
+    expect(asked.length).toBe(2 * 1000 + 100 + 1000 / 5); // one round each, and the budget's retries
+  });
+
+  it('is passed over by `retrying` on cookie sessions', async () => {
+    const sessions = new CookieSessions(new RoundRobin(IDS), { name: 'server' });
+    expect(await retrying(sessions, { headers: {} }, answer('c'))).toBe('c');
   });
 
   it('is not ejected from a balancer by `retrying`', async () => {

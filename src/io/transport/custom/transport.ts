@@ -209,6 +209,10 @@ export class CustomNode implements CustomTransport, ChannelHost {
     };
   }
 
+  hasLearnedAddress(id: NodeId): boolean {
+    return Boolean(this.#peers.get(id)?.replyTo);
+  }
+
   close(): Promise<void> {
     return (this.#closing ??= Promise.resolve().then(async () => void (await this.#options.close())));
   }

@@ -99,7 +99,7 @@ export class Seeds {
     for (const address of addresses) this.#statuses.set(address, 'no-answer');
     for (const address of this.#statuses.keys()) void this.#joinAndWatch(address);
     void this.#reportIfAlone();
-    joinProgressOf(membership).begin();
+    joinProgressOf(membership).begin(platform.clock);
     this.#settleWaiters();
   }
 

@@ -15,7 +15,7 @@ import { isNotYet, isOutOfTime, isOwnFault } from '../../resilience/verdict.js';
 import type { Balancer, Lease, RequestResult } from '../balancer.js';
 import { checkBalancer } from '../checks.js';
 import { withView, type PickView } from '../pick-view.js';
-import { mayReachAnother } from './outage.js';
+import { hasUntried, mayReachAnother } from './outage.js';
 import { QueueTime } from './queue-time.js';
 import { queues } from './server-queue.js';
 import type { CookiePick } from './sessions/cookie-sessions.js';
@@ -335,7 +335,7 @@ export class AttemptTracker<Context> {
   /** A default limit ignores the search for a leader, as long as an untried server may lead. */
   #ignoredFollowers(limit: keyof DefaultLimits): ReadonlySet<string> | undefined {
     const isIgnored = this.#followers && this.rules.defaults?.[limit];
-    return isIgnored && this.#triedNodes.size < this.#balancer.nodes.length ? this.#followers : undefined;
+    return isIgnored && hasUntried(this.#balancer, this.#triedNodes) ? this.#followers : undefined;
   }
 
   #needsBudget(): boolean {

@@ -24,14 +24,24 @@ interface Search {
   readonly startedAt: number;
 }
 
+/** The outermost layer that lists the servers. `CookieSessions` does not. */
+function outermostOf(balancer: Balancer<never>): Partial<Balancer<never>> | undefined {
+  return [...walkLayers(balancer)].find((layer) => 'nodes' in layer);
+}
+
+/** Whether a server that has not been tried is up. */
+export function hasUntried(balancer: Balancer<never>, tried: ReadonlySet<string>): boolean {
+  const outermost = outermostOf(balancer);
+  return outermost?.nodes?.some((node) => !tried.has(node) && isUsable(outermost, node)) ?? false;
+}
+
 /**
  * Whether an untried server may accept a connection. Requests that fail to reach many servers pool their findings, so
  * that in an outage of a large fleet they do not each try every server.
  */
 export function mayReachAnother(balancer: Balancer<never>, search: Search, now: number): boolean {
   const { tried, unreachable, startedAt } = search;
-  const layers: Partial<Balancer<never>>[] = [...walkLayers(balancer)];
-  const outermost = layers.find((layer) => 'nodes' in layer); // `CookieSessions` has no `nodes`
+  const outermost = outermostOf(balancer);
   const nodes = outermost?.nodes ?? [];
   if (unreachable.size < MAX_INDEPENDENT_CONNECTS) return nodes.some((node) => !tried.has(node));
   let window = windows.get(balancer);
