@@ -6,7 +6,7 @@ import { FleetCache } from '../../src/entries/cache/fleet.js';
 import { CausalBroadcast } from '../../src/entries/clock/broadcast.js';
 import type { MemberSource } from '../../src/entries/core.js';
 import { Heartbeats } from '../../src/entries/detector/heartbeats.js';
-import { allOf, heartbeatHealth, type HealthSource } from '../../src/entries/health.js';
+import { allOf, heartbeatHealth, type Endpoint, type HealthSource } from '../../src/entries/health.js';
 import { balancedFetch, type BalancedFetchOptions } from '../../src/entries/http.js';
 import { memberEndpoints, Membership } from '../../src/entries/membership.js';
 import { openMembership } from '../../src/entries/membership/node.js';
@@ -17,6 +17,8 @@ import { defineService, implement, method, rpcClient, rpcServer } from '../../sr
 import { grpcClient, openGrpcServer } from '../../src/entries/rpc/grpc.js';
 import { MemoryJournal } from '../../src/entries/storage/memory.js';
 import { Feed } from '../../src/base/waiting/index.js';
+import { openMemberSource } from '../../src/replication/log/member-sources.js';
+import { Sources } from '../../src/traffic/members/sources.js';
 import { freePorts } from '../e2e/process/free-ports.js';
 import { consumers } from './members/consumers.js';
 import { A, B, C, Scene } from './members/scene.js';
@@ -27,7 +29,7 @@ const service = defineService('service', { run: method() });
 const server = () => rpcServer({ services: [implement(service, { run() {} })] });
 
 /** A source whose list the test sets. */
-function manualSource(names?: string[], isKnown = true) {
+function manualSource(names?: (string | Endpoint)[], isKnown = true) {
   const state = { names, isKnown };
   const feed = new Feed({ newest: () => state.names, isKnown: () => state.isKnown });
   const set = (next: string[], isNowKnown = true): void => {
@@ -140,6 +142,16 @@ it('a broadcast keeps its values until a provisional list is known', async () =>
   expect(sender.status()).toMatchObject({ isKnown: true, unsent: 0, peers: [B] });
 });
 
+it('a broadcast does not send its kept values to a list that is still provisional', async () => {
+  const scene = new Scene();
+  const { source, set } = manualSource(undefined, false);
+  const sender = scene.own(new CausalBroadcast({ ...scene.options, transport: scene.transport(A), members: source }));
+  sender.send('tea');
+  set([A], false);
+  await scene.run(1000);
+  expect(sender.status().unsent).toBe(1);
+});
+
 describe('a CRDT replica on a source', () => {
   const open = async (scene: Scene, id: string, members: MemberSource | string[]) =>
     scene.own(await openMergeReplica({ ...scene.options, transport: scene.transport(id), shape, members }));
@@ -241,6 +253,34 @@ describe('the source of heartbeats', () => {
     expect(await namesAfter(10)).toEqual([C]);
   });
 
+  it('lists only the members, not the other senders, without `watchAll`', async () => {
+    const scene = new Scene();
+    const heartbeats = start(scene, A, { members: [B, C] });
+    for (const id of [B, C]) start(scene, id, { members: [A] });
+    await scene.run(1500);
+    heartbeats.unwatch(C);
+    expect((await heartbeats.endpoints().next()).value).toEqual([{ node: B }]);
+  });
+
+  it('lists a suspected peer again each time that it is watched anew', async () => {
+    const scene = new Scene();
+    const heartbeats = start(scene, A, { members: [A, B] });
+    const namesAfter = await follow(scene, heartbeats);
+    for (let round = 0; round < 2; round++) {
+      expect(await namesAfter(60_000)).toEqual([A]);
+      heartbeats.unwatch(B);
+      heartbeats.watch(B);
+      expect(await namesAfter(10)).toEqual([A, B]);
+    }
+  });
+
+  it('is known at once without `members`, and not while the list of `members` is provisional', async () => {
+    const scene = new Scene();
+    expect(start(scene, B).endpoints().isKnown).toBe(true);
+    const source = start(scene, A, { members: manualSource([A], false).source }).endpoints();
+    expect([(await scene.settle(source.next())).value, source.isKnown]).toEqual([[{ node: A }], false]);
+  });
+
   it('has no list before its members have one, then keeps their weights, and ends at `close`', async () => {
     const scene = new Scene();
     const members = (async function* () {
@@ -288,6 +328,16 @@ describe('the source of a log', () => {
     expect(source.isKnown).toBe(true);
   });
 
+  it('yields no empty list on a joining node, and is not known while that node replays earlier lists', async () => {
+    let members: { id: string; address: null }[] = [];
+    const sources = new Sources();
+    const source = openMemberSource(sources, { transport: { id: B }, currentMembers: () => members });
+    const first = source.next();
+    members = [{ id: A, address: null }];
+    sources.changed();
+    expect([(await first).value, source.isKnown]).toEqual([[{ node: A }], false]);
+  });
+
   it('maps members with `toEndpoint`, leaves out those mapped to `null`, and ends at `close`', async () => {
     const scene = new Scene();
     const node = await open(scene, 'a', { members: { a: 'http://a.example', b: null } });
@@ -322,6 +372,71 @@ describe('`ready`', () => {
     expect(client.status()).toMatchObject({ isKnown: true, servers: [{ id: B, isAvoided: false }, { id: C }] });
     await scene.settle(listening.close());
     await fails(/none of its 2 servers has answered/);
+  });
+
+  it('of an RPC client ignores a server of weight 0', async () => {
+    const scene = new Scene();
+    scene.own(server()).listen(scene.transport(B));
+    const { source } = manualSource([{ node: B, weight: 0 }]);
+    const client = scene.own(rpcClient({ ...scene.options, transport: scene.transport(A), servers: source }));
+    await expect(scene.settle(client.ready({ timeoutMs: 1000 }))).rejects.toThrow('no servers that take calls');
+  });
+
+  it('of an RPC client probes a node without a server at most ten times a second', async () => {
+    const scene = new Scene();
+    const transport = scene.transport(A);
+    scene.own(rpcClient({ transport: scene.transport(B), servers: [A] }));
+    const client = scene.own(rpcClient({ ...scene.options, transport, servers: { [B]: B } }));
+    await expect(scene.settle(client.ready({ timeoutMs: 1000 }))).rejects.toMatchObject({ code: 'not-ready' });
+    expect(transport.status().peers[0]!.sent).toBeLessThanOrEqual(11);
+  });
+
+  it('of an RPC client has one probe at a time for a silent node, and cancels it when it gives up', async () => {
+    const scene = new Scene();
+    const transport = scene.transport(A);
+    const client = scene.own(rpcClient({ ...scene.options, transport, servers: { [B]: B } }));
+    const trySend = vi.spyOn(transport.channel('rpc'), 'trySend');
+    await expect(scene.settle(client.ready({ timeoutMs: 1000 }))).rejects.toMatchObject({ code: 'not-ready' });
+    expect(trySend.mock.calls.map(([, message]) => message)).toMatchObject([{ type: 'request' }, { type: 'cancel' }]);
+  });
+
+  it('of a balanced fetch needs a server that is up and has a weight', async () => {
+    const scene = new Scene();
+    const balancer = new HealthGate(new RoundRobin());
+    const api = scene.own(balancedFetch({ ...scene.options, servers: [{ url: B, weight: 0 }, C], balancer, fetch }));
+    balancer.setHealthy(C, false);
+    await expect(scene.settle(api.ready({ timeoutMs: 1000 }))).rejects.toThrow('no server is available');
+    balancer.setHealthy(C, true);
+    await scene.settle(api.ready());
+  });
+
+  it('of a balanced fetch does not wait for the checks of all servers', async () => {
+    const scene = new Scene();
+    const isHealthy = (url: string) => url.endsWith('.2') || new Promise<boolean>(() => {});
+    const checks = { isHealthy, firstCheckWithinMs: 0 };
+    const api = scene.own(balancedFetch({ ...scene.options, servers: [B, C], fetch, checks }));
+    await expect(scene.settle(api.ready({ timeoutMs: 100 }))).resolves.toBeUndefined();
+  });
+
+  it('takes an empty list for a known one, unless it is provisional', async () => {
+    const scene = new Scene();
+    const { source, set } = manualSource([], false);
+    const client = scene.own(rpcClient({ ...scene.options, transport: scene.transport(A), servers: source }));
+    await scene.run(10);
+    expect(client.status().isKnown).toBe(false);
+    set([]);
+    await scene.run(10);
+    expect(client.status().isKnown).toBe(true);
+  });
+
+  it('of a fleet cache does not take an invalid list for a known one, and rejects at `close`', async () => {
+    const scene = new Scene();
+    const { source: members } = manualSource(['not a name']);
+    const cache = new FleetCache({ ...scene.options, transport: scene.transport(A), members, load: () => 1 });
+    await expect(scene.settle(cache.ready({ timeoutMs: 100 }))).rejects.toMatchObject({ code: 'not-ready' });
+    const ready = cache.ready().catch((error: unknown) => error);
+    await scene.settle(cache.close());
+    expect(await ready).toMatchObject({ code: 'closed' });
   });
 
   it('of a gRPC client connects, and resolves once a server that starts later is up', async () => {
@@ -401,6 +516,17 @@ describe('a health gate inside `balancedFetch`', () => {
     start(down!, [A]);
     await scene.run(3000);
     expect([...early(), ...late()]).toEqual(['up', 'up', 'up', 'up']);
+  });
+
+  it.each([
+    ['http://10.0.0.2:8080', '10.0.0.2:8080'],
+    ['https://10.0.0.2', '10.0.0.2:443'],
+    ['http://[fd00::2]', '[fd00::2]:80'],
+  ])('knows %s as %s', (url, name) => {
+    const balancer = new HealthGate(new RoundRobin());
+    const api = new Scene().own(balancedFetch({ servers: [url], balancer }));
+    balancer.setHealthy(name, false);
+    expect(api.status()).toMatchObject([{ state: 'down' }]);
   });
 
   it('asks a custom source only about URLs, since it may call every other name unhealthy', () => {

@@ -115,6 +115,14 @@ describe.each(Object.entries({ ...consumers, ...fixedConsumers }))('%s', (name, 
     },
   );
 
+  it('does not dial a name that is no address', async () => {
+    const scene = new Scene();
+    const transport = scene.transport(A);
+    scene.consumerTransport = () => transport;
+    scene.own(await open([A, 'b', 'worker:1a'], scene));
+    expect(transport.status().peers).toEqual([]);
+  });
+
   it('dials the addresses in a record', async () => {
     const scene = new Scene();
     const transport = scene.transport(A);

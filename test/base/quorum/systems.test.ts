@@ -153,6 +153,10 @@ describe('weighted', () => {
   });
 });
 
+it('majority refuses a record of weights, which it would ignore', () => {
+  expect(() => majority({ a: 3, b: 1 } as never)).toThrow(InvalidOptionError);
+});
+
 describe('grid', () => {
   it('has a row and a column in each quorum', () => {
     const quorums = quorumsOf(grid(nine));

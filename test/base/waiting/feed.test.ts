@@ -58,3 +58,41 @@ it('Feed.next rejects with the abort reason', async () => {
   controller.abort('given up');
   await expect(next).rejects.toBe('given up');
 });
+
+it('Feed is not known until it has a value', async () => {
+  const { feed, set } = open();
+  const first = feed.next();
+  expect(feed.isKnown).toBe(false);
+  set('a');
+  await first;
+  expect(feed.isKnown).toBe(true);
+});
+
+it('Feed stops its source when it is disposed', async () => {
+  const { feed, stop } = open();
+  await feed[Symbol.asyncDispose]();
+  expect(stop).toHaveBeenCalledOnce();
+});
+
+it('the first loop over a Feed does not repeat the value that `next` has read', async () => {
+  const { feed, set } = open();
+  set('a');
+  await feed.next();
+  const next = feed[Symbol.asyncIterator]().next();
+  set('b');
+  expect((await next).value).toEqual(['b']);
+});
+
+it('a reader that leaves a Feed ends its own pending read, and no other', async () => {
+  const { feed, set, stop } = open();
+  const [leaving, staying] = [feed[Symbol.asyncIterator](), feed[Symbol.asyncIterator]()];
+  const reads = [leaving.next(), staying.next()];
+  await leaving.return!();
+  set('a');
+  expect(await Promise.all(reads)).toEqual([
+    { done: true, value: undefined },
+    { done: false, value: ['a'] },
+  ]);
+  expect((await feed[Symbol.asyncIterator]().next()).value).toEqual(['a']);
+  expect(stop).not.toHaveBeenCalled();
+});

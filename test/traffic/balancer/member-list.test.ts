@@ -72,3 +72,40 @@ it('a broadcast keeps its members when a later list is empty', async () => {
   await clock.run(1000);
   expect(got).toEqual(['hello']);
 });
+
+it('a broadcast reports a listed name that is no node id, and leaves it out', async () => {
+  const { clock, optionsOf, listsEvery } = setUp();
+  const onError = vi.fn();
+  const chat = new CausalBroadcast({ ...optionsOf('a'), onError, members: listsEvery(1, ['b', 'constructor']) });
+  await clock.run(10);
+  expect(chat.status().peers).toEqual(['b']);
+  expect(onError.mock.calls).toMatchObject([[{ code: 'invalid-option' }]]);
+});
+
+it('an empty first list tells a broadcast that it is alone, and only a later one is reported', async () => {
+  const { clock, optionsOf, listsEvery } = setUp();
+  const onError = vi.fn();
+  const chat = new CausalBroadcast({ ...optionsOf('a'), onError, members: listsEvery(1000, [], ['b'], []) });
+  await clock.run(1500);
+  expect([chat.status(), onError.mock.calls]).toMatchObject([{ isKnown: true, peers: [] }, []]);
+  await clock.run(20_000);
+  expect([chat.status(), onError.mock.calls]).toMatchObject([{ peers: ['b'] }, [[{ code: 'endpoints-refused' }]]]);
+});
+
+it('a broadcast keeps its values for as long as its source has yielded nothing', async () => {
+  const { clock, optionsOf, listsEvery } = setUp();
+  const onValue = vi.fn();
+  const a = new CausalBroadcast({ ...optionsOf('a'), members: listsEvery(20_000, ['b']) });
+  new CausalBroadcast({ ...optionsOf('b'), members: ['a'] }).on('value', onValue);
+  a.send('hello');
+  await clock.run(21_000);
+  expect(onValue.mock.calls).toEqual([['hello', 'a']]);
+});
+
+it('a broadcast runs on a transport that has only an id and channels', async () => {
+  const { clock, network } = setUp();
+  const full = network.transport('a');
+  const transport = { id: 'a', channel: (name: string) => full.channel(name) };
+  await using chat = new CausalBroadcast({ transport, clock, members: ['a', 'b'] });
+  expect(chat.status().peers).toEqual(['b']);
+});
