@@ -468,6 +468,11 @@ describe('`ready`', () => {
     await scene.settle(api.ready());
   });
 
+  it('refuses a timeout that would never expire by mistake', async () => {
+    const api = new Scene().own(balancedFetch({ servers: [A], fetch }));
+    await expect(api.ready({ timeoutMs: NaN })).rejects.toMatchObject({ code: 'invalid-option' });
+  });
+
   it('names the failure of the source', async () => {
     const scene = new Scene();
     const servers = { [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(new Error('no such service')) }) };

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import type { Channel, Transport } from '../../../src/entries/core.js';
 import { openRequests, RequestError, type RequestContext, type RequestsOptions } from '../../../src/entries/host.js';
@@ -128,6 +128,37 @@ describe.each(['a', 'b'])('with `loopback`, a request from a to %s', (to) => {
     expect(await Promise.all([first, second])).toMatchObject(Array(2).fill({ code: 'closed', outcome: 'unknown' }));
     expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
   });
+});
+
+it('a request to the own id carries what the codec makes of its body, as one to a peer does', async () => {
+  const codec = {
+    encode: (value: unknown) => new TextEncoder().encode(JSON.stringify(value)),
+    decode: (bytes: Uint8Array): unknown => JSON.parse(new TextDecoder().decode(bytes)),
+  };
+  const transport = new MemoryNetwork({ codec }).transport('a');
+  await using requests = openRequests(transport.channel('c'), { handler: (body) => typeof body, loopback: true });
+  expect(await requests.request('a', new Date(0))).toBe('string');
+});
+
+it('requests to the own id share one timer that checks the transport, and leave none behind', async () => {
+  const clock = new VirtualClock();
+  const transport = new MemoryNetwork({ clock }).transport('a');
+  await using requests = openRequests(transport.channel('c'), { handler: () => 1, loopback: true, clock });
+  const after = vi.spyOn(clock, 'after');
+  await Promise.all([...Array.from({ length: 50 }, () => requests.request('a', 1)), clock.run(10_000)]);
+  expect(after.mock.calls.filter(([ms]) => ms > 0).length).toBeLessThan(10);
+});
+
+it('a request to the own id is lost with its transport, also while one to a peer is pending', async () => {
+  const clock = new VirtualClock();
+  const transport = createTransport({ id: 'a', addresses: { b: 'b' }, send: () => {} });
+  const handler = () => new Promise(() => {});
+  await using requests = openRequests(transport.channel('c'), { handler, loopback: true, clock });
+  const [own] = ['a', 'b'].map((to) => requests.request(to, 1).catch((error: unknown) => error));
+  await clock.run(1000);
+  await transport.close();
+  await clock.run(10_000);
+  expect(await own).toMatchObject({ code: 'connection-lost' });
 });
 
 it('a loop of requests to the own id lets timers fire', async () => {

@@ -44,3 +44,16 @@ it('with `loopback`, a client shares its calls between its own server and the ot
   await time.settled(server.close());
   for (let call = 0; call < 4; call++) expect(await time.settled(echo(call))).toBe(call);
 });
+
+it('with `loopback`, a client is ready only while its own server listens', async () => {
+  const time = new Scene();
+  const transport = time.transport('self');
+  const client = await time.client(['self'], { transport, loopback: true });
+  const failure = () => time.rejection(client.ready({ timeoutMs: 50 }));
+  expect(await failure()).toMatchObject({ code: 'not-ready' });
+  const server = rpcServer({ services, clock: time.clock });
+  server.listen(transport);
+  await time.settled(client.ready());
+  await time.settled(server.close());
+  expect(await failure()).toMatchObject({ code: 'not-ready' });
+});

@@ -6,6 +6,7 @@ import { createTransport } from '../../../../src/entries/transport/custom.js';
 import { openTcpTransport } from '../../../../src/entries/transport/tcp.js';
 import { openUdpTransport } from '../../../../src/entries/transport/udp.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+import { VirtualWire } from '../../../io/transport/virtual-wire.js';
 import { gpidOf } from './any-message.js';
 
 describe('the heartbeat link', () => {
@@ -62,9 +63,9 @@ describe('messages that the transport refuses', () => {
     expect(log.mock.calls.map(([, message]) => message as string)).toEqual(warnings);
   });
 
-  it('repeats the announcement of a stuck sender that a full queue has dropped', async () => {
+  it.each<DropReason>(['queue-full', 'dropped'])('repeats the announcement of a stuck sender: %s', async (reason) => {
     let drops = 1;
-    const refuse = (message: object) => ('run' in message || drops-- <= 0 ? null : 'queue-full');
+    const refuse = (message: object) => ('run' in message || drops-- <= 0 ? null : reason);
     const { clock, monitor, data } = await start(refuse, { progressTimeoutMs: 1500 });
     for (let second = 0; second < 15; second++) {
       data.send('a', second);
@@ -89,4 +90,16 @@ it.each<[string, () => Transport | Promise<Transport>]>([
   await clock.run(60_000);
   const message = expect.stringContaining('to b: the transport has no address for it') as unknown;
   expect(log.mock.calls).toEqual([['warn', message, { code: 'heartbeat-dropped' }]]);
+});
+
+it.each<[string, () => Transport]>([
+  ['needs no addresses', () => new MemoryNetwork().transport('a')],
+  ['has its address', () => new VirtualWire().node('a', { addresses: { b: 'b' } })],
+])('does not warn of a peer that has not started if the transport %s', async (_, open) => {
+  const [clock, log] = [new VirtualClock(), vi.fn()];
+  await using transport = open();
+  await using heartbeats = new Heartbeats({ gpid: gpidOf(1, 1), transport, clock, log });
+  heartbeats.beatTo('b');
+  await clock.run(60_000);
+  expect(log).not.toHaveBeenCalled();
 });

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { Transport } from '../../../../src/entries/core.js';
 import { FixedTimeout } from '../../../../src/entries/detector.js';
 import { Heartbeats } from '../../../../src/entries/detector/heartbeats.js';
 import { VirtualWire } from '../../../io/transport/virtual-wire.js';
@@ -28,6 +29,13 @@ async function start(dialer: 'a' | 'b') {
   await run(3100);
   expect(monitor.peer('b')?.condition).toBe('trusted');
   return { wire, nodes, monitor, worker, reasons };
+}
+
+/** Records the connects and disconnects that a listener without `timedOut` is told of. */
+function watchPeers(transport: Transport): boolean[] {
+  const changes: boolean[] = [];
+  transport.channel('data').listen({ message() {}, peer: (_, up) => void changes.push(up) });
+  return changes;
 }
 
 describe.each(['a', 'b'] as const)('when %s dials, the detector alone judges a peer', (dialer) => {
@@ -70,6 +78,20 @@ describe.each(['a', 'b'] as const)('when %s dials, the detector alone judges a p
     expect(reasons).toEqual([]);
   });
 
+  it('that ends its heartbeats during a partition, and sends other messages afterwards', async () => {
+    const { wire, nodes, worker, reasons } = await start(dialer);
+    nodes.a.channel('data').listen({ message() {} });
+    wire.cut('b');
+    await run(10_000);
+    worker.stopBeatingTo('a');
+    wire.heal();
+    for (let second = 0; second < 70; second++) {
+      nodes.b.channel('data').send('a', second);
+      await run(1000);
+    }
+    expect(reasons).toEqual(['silence']);
+  });
+
   it('whose connection the operating system gives up', async () => {
     const { wire, reasons } = await start(dialer);
     wire.flows[0]!.end(failure('ETIMEDOUT'));
@@ -108,6 +130,23 @@ describe('a peer whose process ends', () => {
     expect(reasons).toEqual(['disconnected']);
   });
 
+  it('is suspected when a new process replaces a connection that is still open', async () => {
+    const { wire, nodes, reasons } = await start('b');
+    const changes = watchPeers(nodes.a);
+    wire.cut('b');
+    wire.node('b', {}, 'other machine').setAddress('a', 'a');
+    await run(4000);
+    expect([reasons, changes]).toEqual([['disconnected'], [true, false, true]]);
+  });
+
+  it('is suspected at once if a write fails, and there is no address to dial', async () => {
+    const { wire, reasons } = await start('b');
+    wire.cut('b');
+    wire.flows[0]!.end(failure('EPIPE'));
+    await run(0);
+    expect(reasons).toEqual(['disconnected']);
+  });
+
   it.each([
     [true, []],
     [false, ['disconnected']],
@@ -117,5 +156,27 @@ describe('a peer whose process ends', () => {
     wire.flows[0]!.end(failure('EPIPE'));
     await run(3000);
     expect(reasons).toEqual(expected);
+  });
+});
+
+describe('a listener without `timedOut`', () => {
+  it.each(['a', 'b'] as const)('is told when a connection is replaced, and %s dials', async (dialer) => {
+    const { wire, nodes } = await start(dialer);
+    const changes = [watchPeers(nodes.a), watchPeers(nodes.b)];
+    wire.flows[0]!.isForgotten = true;
+    await run(20_000);
+    expect(changes).toEqual(Array(2).fill([true, false, true]));
+  });
+
+  it('is told once of a timeout, although a dial then shows that the peer is gone', async () => {
+    const { wire, nodes } = await start('a');
+    const changes = watchPeers(nodes.a);
+    wire.cut('b');
+    await run(10_000);
+    expect(changes).toEqual([true, false]);
+    void nodes.b.close();
+    wire.heal();
+    await run(3000);
+    expect(changes).toEqual([true, false]);
   });
 });
