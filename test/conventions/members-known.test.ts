@@ -75,6 +75,20 @@ describe('a source from gossip', () => {
     expect(members.isKnown).toBe(true);
   });
 
+  it('is not known for a member whose seed address does not answer', async () => {
+    const [port, unused] = await freePorts(2);
+    const listen = { host: '127.0.0.1', port: port! };
+    await using member = await openMembership({ name: 'a', listen, seeds: [`127.0.0.1:${unused}`], onError() {} });
+    expect(memberEndpoints(member).isKnown).toBe(false);
+  });
+
+  it('stays known when the member joins further seeds', async () => {
+    const { member } = gossip(new Scene(), A);
+    await member.join({ [A]: A });
+    member.join({ [B]: B }).catch(() => {});
+    expect(memberEndpoints(member).isKnown).toBe(true);
+  });
+
   it("makes a replica's `ready` wait for the group's values when the member joins later", async () => {
     const scene = new Scene();
     const first = gossip(scene, A);

@@ -121,6 +121,20 @@ describe('HybridClock', () => {
     }
   });
 
+  it('stores a bound above its timestamps after the wall clock has gone back', () => {
+    const bounds: HybridTimestamp[] = [];
+    const after = { ms: 9000, counter: 0 };
+    const made = setup({ maxOffsetMs: 500, after, storeBound: (bound) => void bounds.push(bound) }).hybrid.now();
+    expect(compareHybridTimestamps(made, bounds.at(-1)!)).toBeLessThan(0);
+  });
+
+  it('does not store a bound for each timestamp from a peer whose clock is ahead', () => {
+    let writes = 0;
+    const fixture = setup({ maxOffsetMs: 500, storeBound: () => void writes++ });
+    for (; fixture.wall < 200; fixture.wall++) fixture.hybrid.receive({ ms: fixture.wall + 400, counter: 0 });
+    expect(writes).toBe(1);
+  });
+
   it('issues no timestamp while `storeBound` throws', () => {
     let isFull = true;
     const storeBound = (): void => {

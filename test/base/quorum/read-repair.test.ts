@@ -201,6 +201,20 @@ describe('a write quorum that is larger than the read quorum', () => {
     expect([value, at]).toEqual([{ value: 7, repaired: ['d'] }, 6]);
   });
 
+  it('leaves time for the repair under a short timeout', async () => {
+    const { value } = await run({ ...current, d: [7, 9000, 1], e: [7, 9000, 2] }, systems, { timeoutMs: 20 });
+    expect(value).toEqual({ value: 7, repaired: ['d'] });
+  });
+
+  it('does not count a member whose read has failed as current', async () => {
+    const read = async (member: NodeId): Promise<number> => {
+      if (member === 'd') throw definiteError;
+      return member === 'e' ? new Promise(() => {}) : Promise.resolve(7);
+    };
+    const { written } = await run({ ...current, d: [6, 1, 1], e: [6, 1, 2] }, systems, { read });
+    expect(written).not.toEqual([]);
+  });
+
   it('is repaired after 25 ms if those reads hang', async () => {
     const { value, at } = await run({ ...current, d: [7, 9000, 1], e: [7, 9000, 2] }, systems);
     expect([value, at]).toEqual([{ value: 7, repaired: ['d'] }, 28]);

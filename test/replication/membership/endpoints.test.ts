@@ -1,6 +1,9 @@
+import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { followEndpoints } from '../../../src/entries/balancer/layers.js';
+import { RoundRobin } from '../../../src/entries/balancer.js';
+import { followEndpoints, HealthGate } from '../../../src/entries/balancer/layers.js';
 import { RendezvousHash } from '../../../src/entries/hashing.js';
+import { balancedFetch } from '../../../src/entries/http.js';
 import { memberEndpoints, memberHealth } from '../../../src/entries/membership.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
@@ -110,4 +113,25 @@ it('`memberHealth` reports a server that failed before the join, or was forgotte
     [true, true],
     [false, true],
   ]);
+});
+
+it('`memberEndpoints` leaves no listener on the membership when it is closed', async () => {
+  const a = member(new MemoryNetwork(), 'a');
+  await memberEndpoints(a).close();
+  expect(a.listenerCount('joined')).toBe(0);
+});
+
+it('`memberEndpoints` stays provisional when a member that has met nobody changes its own record', async () => {
+  const clock = new VirtualClock();
+  const a = member(new MemoryNetwork({ clock }), 'a', { clock });
+  await Promise.all([a.setMetadata({ zone: 'east' }), clock.run(100)]);
+  expect(memberEndpoints(a).isKnown).toBe(false);
+});
+
+it('a health gate of `balancedFetch` starts with a departed member as down', async () => {
+  const [a, b] = await groupOf('a:80', 'b:80');
+  await Promise.all([once(a!, 'left'), b!.leave()]);
+  const balancer = new HealthGate(new RoundRobin(), { source: memberHealth(a!) });
+  await using api = balancedFetch({ servers: ['a:80', 'b:80'], balancer });
+  expect(api.status()).toMatchObject([{ state: 'up' }, { state: 'down' }]);
 });

@@ -322,6 +322,26 @@ describe('on a store whose watches merge changes, a server that deregisters', ()
     const { owners, registration } = await start();
     await owners.settled(registration.drain());
     await owners.run(2000);
-    await expect(registration.deregister()).resolves.toBeUndefined();
+    const startedAt = owners.clock.now();
+    const [endedAt] = await Promise.all([registration.deregister().then(() => owners.clock.now()), owners.run(2000)]);
+    expect(endedAt).toBe(startedAt);
   });
+});
+
+it.each([
+  ['push', 1000, 0],
+  ['poll', 0, 250],
+  ['poll', 1000, 1250],
+  ['poll', 60_000, 5000],
+] as const)('with %s watches that lag %i ms, `deregister` shows a drain for %i ms', async (watch, watchDelayMs, ms) => {
+  const owners = new Owners();
+  const store = owners.open({ caps: { ...owners.client().caps, watch }, watchDelayMs });
+  const registration = await owners.settled(new Registry(store).register('api', { address: 'a:1' }));
+  await owners.run(100);
+  const startedAt = owners.clock.now();
+  const endedAt = registration.deregister().then(() => owners.clock.now());
+  await owners.run(10);
+  expect(await new Registry(store).list('api')).toMatchObject(ms === 0 ? [] : [{ isDraining: true }]);
+  await owners.run(6000);
+  expect((await endedAt) - startedAt).toBe(ms);
 });
