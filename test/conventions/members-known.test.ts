@@ -22,7 +22,7 @@ import { Sources } from '../../src/traffic/members/sources.js';
 import { freePorts } from '../e2e/process/free-ports.js';
 import { consumers } from './members/consumers.js';
 import { A, B, C, Scene } from './members/scene.js';
-import { stateMachine } from './members/sources.js';
+import { sources, stateMachine } from './members/sources.js';
 
 const shape = { sales: counter() };
 const service = defineService('service', { run: method() });
@@ -46,6 +46,14 @@ function gossip(scene: Scene, id: string) {
     scene.own(await openMergeReplica({ ...scene.options, transport, shape, members: memberEndpoints(member) }));
   return { transport, member, open };
 }
+
+it.each(['dnsEndpoints', 'kubernetesEndpoints'])('%s is not known before its first answer', async (name) => {
+  const scene = new Scene();
+  const source = scene.own((await sources[name]!(scene)).source);
+  expect(source.isKnown).toBe(false);
+  await scene.settle(source.next());
+  expect(source.isKnown).toBe(true);
+});
 
 describe('a source from gossip', () => {
   it('is not known before `join`, while no seed answers, and is known once one has', async () => {
@@ -344,11 +352,11 @@ describe('the source of a log', () => {
 
   it('yields no empty list on a joining node, and is not known while that node replays earlier lists', async () => {
     let members: { id: string; address: null }[] = [];
-    const sources = new Sources();
-    const source = openMemberSource(sources, { transport: { id: B }, currentMembers: () => members });
+    const feeds = new Sources();
+    const source = openMemberSource(feeds, { transport: { id: B }, currentMembers: () => members });
     const first = source.next();
     members = [{ id: A, address: null }];
-    sources.changed();
+    feeds.changed();
     expect([(await first).value, source.isKnown]).toEqual([[{ node: A }], false]);
   });
 

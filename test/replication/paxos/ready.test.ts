@@ -1,6 +1,8 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { getEventListeners } from 'node:events';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { PaxosNode, RegisterNode, type PaxosNodeOptions } from '../../../src/entries/paxos.js';
+import { readWriteCounts } from '../../../src/entries/quorum.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
@@ -70,6 +72,26 @@ describe.each<[string, (options: Options) => Promise<PaxosNode | RegisterNode>]>
     expect(await resultOf(waiting, 10_000)).toBe('ready');
   });
 
+  it('leaves no listener on its signal', async () => {
+    const { open, resultOf } = cluster(openNode);
+    const [a] = [await open('a'), await open('b'), await open('c')];
+    const { signal } = new AbortController();
+    expect(await resultOf(a.ready({ signal }))).toBe('ready');
+    expect(getEventListeners(signal, 'abort')).toEqual([]);
+  });
+
+  it('rejects with the cause when the node fails', async () => {
+    const journal = new MemoryJournal();
+    const { open, resultOf } = cluster((options) =>
+      openNode(options.transport.id === 'a' ? { ...options, journal } : options),
+    );
+    const a = await open('a');
+    vi.spyOn(journal, 'append').mockRejectedValue(new Error('the disk is gone'));
+    await Promise.all([open('b'), open('c')]);
+    const message = expect.stringContaining('the disk is gone');
+    expect(await resultOf(a.ready())).toMatchObject({ code: 'not-ready', message, cause: expect.any(Error) });
+  });
+
   it('ends when its signal aborts or the node closes', async () => {
     const { open, resultOf } = cluster(openNode);
     const a = await open('a');
@@ -100,4 +122,17 @@ it('ready() of a RegisterNode stores no register', async () => {
   const nodes = [await open('a'), await open('b'), await open('c')];
   expect(await resultOf(nodes[0]!.ready())).toBe('ready');
   expect(nodes.map((node) => node.status().registers)).toEqual([0, 0, 0]);
+});
+
+it.each([
+  { phase1: 3, phase2: 1 },
+  { phase1: 1, phase2: 3 },
+])('ready() of a PaxosNode needs the quorums of both phases: %o', async ({ phase1, phase2 }) => {
+  const { read, write } = readWriteCounts(['a', 'b', 'c'], { read: phase1, write: phase2 });
+  const quorums = { phase1: read, phase2: write };
+  const { network, open, resultOf } = cluster((options) => PaxosNode.open({ ...options, quorums }));
+  const [a] = [await open('a'), await open('b'), await open('c')];
+  expect(await resultOf(a.ready())).toBe('ready');
+  network.disconnect('a', 'c');
+  expect(await resultOf(a.ready({ timeoutMs: 1000 }))).toMatchObject({ code: 'not-ready' });
 });

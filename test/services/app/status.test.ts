@@ -38,6 +38,7 @@ it.each([
   const closed = app.close();
   expect(app.status().state).toBe('draining');
   await closed;
+  await app.close();
   expect(app.status()).toEqual({ ...HEALTHY, state: 'closed' });
 });
 
@@ -76,6 +77,14 @@ it('`status()` shows a call that timed out, but not one that its caller aborted'
   list.mockRestore();
   await app.streams.streams();
   expect(app.status()).toEqual(HEALTHY);
+});
+
+it('`status()` names a rate limiter while its store is away', async () => {
+  const { app } = await open();
+  const limiter = app.rateLimiter('visits', { limit: 1, windowMs: 1000 });
+  expect(app.status()).toEqual(HEALTHY);
+  vi.spyOn(limiter, 'status').mockReturnValue({ ...limiter.status(), isAway: true, lastError: outage });
+  expect(app.status().problems).toEqual(['the rate limiter visits: no route']);
 });
 
 it('any answer of the store ends its outage, even a refusal', async () => {

@@ -293,7 +293,7 @@ it.each([
 describe('on a store whose watches merge changes, a server that deregisters', () => {
   async function start() {
     const owners = new Owners();
-    const { caps, ...engine } = owners.client();
+    const { caps, subscribe: _, ...engine } = owners.client();
     const open = (): Registry =>
       new Registry(
         createStore({
