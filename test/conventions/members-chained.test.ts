@@ -39,8 +39,10 @@ it.each(Object.entries(consumers))('%s shares a generator, which ends with its l
   await scene.settle(first.close());
   await scene.run(21_000 - scene.clock.now());
   expect(namesOf(second, late)).toEqual(Array(2).fill(`${A},${C}`));
-  await scene.settle(Promise.all([second.close(), late.close()]));
   await scene.run(31_000 - scene.clock.now());
+  expect(namesOf(second, late)).toEqual(Array(2).fill(`${A},${B},${C}`));
+  await scene.settle(Promise.all([second.close(), late.close()]));
+  await scene.run(41_000 - scene.clock.now());
   expect(onEnd).toHaveBeenCalledOnce();
 });
 
@@ -62,6 +64,7 @@ it.each(['openMergeReplica', 'CausalBroadcast'])(
 
 it.each([
   ['stores the names of a list as addresses', {}, { [A]: A, [B]: B }],
+  ['stores them if the transport has the same address, or knows others', { [B]: B, c: C }, { [A]: A, [B]: B }],
   ['stores no address if the transport has another for a name', { [B]: 'http://b.example' }, { [A]: null, [B]: null }],
 ])('a log %s', async (_, known, addresses) => {
   const scene = new Scene();
@@ -97,4 +100,11 @@ it('a health gate inside `balancedFetch` judges a renamed server by its new name
   const api = scene.own(balancedFetch({ servers: { old: B }, balancer }));
   const stateAs = (name: string) => (api.setServers({ [name]: B }), api.status()[0]!.state);
   expect(['old', 'new', 'old'].map(stateAs)).toEqual(['down', 'up', 'down']);
+});
+
+it("an RPC client keeps the transport's address for a server that a record lists with `null`", () => {
+  const scene = new Scene();
+  const transport = scene.transport(A, A, { b: B });
+  scene.own(rpcClient({ transport, servers: { b: null } }));
+  expect(transport.status().peers).toMatchObject([{ id: 'b', address: B }]);
 });

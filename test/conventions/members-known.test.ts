@@ -20,6 +20,7 @@ import { Feed } from '../../src/base/waiting/index.js';
 import { openMemberSource } from '../../src/replication/log/member-sources.js';
 import { Sources } from '../../src/traffic/members/sources.js';
 import { freePorts } from '../e2e/process/free-ports.js';
+import { nextTurn } from '../support/next-turn.js';
 import { consumers } from './members/consumers.js';
 import { A, B, C, Scene } from './members/scene.js';
 import { sources, stateMachine } from './members/sources.js';
@@ -53,6 +54,28 @@ it.each(['dnsEndpoints', 'kubernetesEndpoints'])('%s is not known before its fir
   expect(source.isKnown).toBe(false);
   await scene.settle(source.next());
   expect(source.isKnown).toBe(true);
+});
+
+it('a part forgets a source that has been closed', async () => {
+  const feeds = new Sources();
+  const source = feeds.open(
+    {},
+    () => [],
+    () => true,
+  ) as Feed<readonly Endpoint[]>;
+  await source.close();
+  const changed = vi.spyOn(source, 'changed');
+  feeds.changed();
+  expect(changed).not.toHaveBeenCalled();
+});
+
+it('a list may have the priority 0', async () => {
+  const scene = new Scene();
+  const ring = scene.own(
+    await consumers['followEndpoints: a ring']!(manualSource([{ node: B, priority: 0 }]).source, scene),
+  );
+  await scene.run(10);
+  expect([ring.names(), scene.reports]).toEqual([[B], []]);
 });
 
 describe('a source from gossip', () => {
@@ -211,6 +234,7 @@ describe('a CRDT replica on a source', () => {
 
   it.each([
     ['reports its unshared changes at `close` if its peer vanished', 'crash', [{ code: 'unreachable' }]],
+    ['reports them too if its peer vanished a while after it was unlisted', 'crash last', [{ code: 'unreachable' }]],
     ['reports nothing at `close` if its peer closed before it was unlisted', 'close first', []],
     ['reports nothing at `close` if its peer closed after it was unlisted', 'close last', []],
   ])('%s', async (_, end, reports) => {
@@ -223,11 +247,12 @@ describe('a CRDT replica on a source', () => {
     );
     await scene.settle(Promise.all([replica.ready(), peer.ready()]));
     await scene.run(5000);
-    if (end !== 'close last') await scene.settle((end === 'crash' ? transport : peer).close());
+    if (!end.endsWith('last')) await scene.settle((end === 'crash' ? transport : peer).close());
     await scene.run(100);
     set([A]);
     await scene.run(100);
     if (end === 'close last') await scene.settle(peer.close());
+    if (end === 'crash last') await scene.run(5000).then(() => transport.close());
     await scene.run(100);
     replica.data.sales.add(1);
     await scene.settle(replica.close());
@@ -292,6 +317,7 @@ describe('the source of heartbeats', () => {
       expect(await namesAfter(60_000)).toEqual([A]);
       heartbeats.unwatch(B);
       heartbeats.watch(B);
+      await nextTurn(); // the source is read before the machine has taken the commands
       expect(await namesAfter(10)).toEqual([A, B]);
     }
   });

@@ -51,3 +51,23 @@ it('failed health checks do not end an ejection, even while the server still cou
   await clock.run(1000);
   expect(ejection.isEjected('a')).toBe(true);
 });
+
+it('HealthGate ignores a report on a server that it does not have', () => {
+  const gate = new HealthGate(new RoundRobin());
+  gate.setHealthy('a', false);
+  gate.add('a');
+  expect(gate.pick().node).toBe('a');
+});
+
+it('HealthGate ends an ejection when its source reports a restart', () => {
+  let recover!: (node: string) => void;
+  const onRecovery = (listener: typeof recover) => ((recover = listener), () => {});
+  const source = { isHealthy: () => true, subscribe: () => () => {}, onRecovery };
+  const ejection = new OutlierEjection(new RoundRobin(), { consecutiveFailures: 1, now: () => 0 });
+  const gate = new HealthGate(ejection, { source });
+  replaceNodes(gate, [...'ab']);
+  gate.pickNode('a')!.done({ failed: true });
+  expect(ejection.isEjected('a')).toBe(true);
+  recover('a');
+  expect(ejection.isEjected('a')).toBe(false);
+});
