@@ -16,6 +16,7 @@ import { RaftNode } from '../../src/entries/raft.js';
 import { defineService, implement, method, rpcClient, rpcServer } from '../../src/entries/rpc.js';
 import { grpcClient, openGrpcServer } from '../../src/entries/rpc/grpc.js';
 import { MemoryJournal } from '../../src/entries/storage/memory.js';
+import { reverseProxy } from '../../src/entries/http/node.js';
 import { Feed } from '../../src/base/waiting/index.js';
 import { openMemberSource } from '../../src/replication/log/member-sources.js';
 import { Sources } from '../../src/traffic/members/sources.js';
@@ -311,6 +312,7 @@ describe('the source of heartbeats', () => {
 
   it('lists a suspected peer again each time that it is watched anew', async () => {
     const scene = new Scene();
+    scene.clock.soon = (callback) => void scene.clock.after(1, callback); // a later turn, as on Node.js
     const heartbeats = start(scene, A, { members: [A, B] });
     const namesAfter = await follow(scene, heartbeats);
     for (let round = 0; round < 2; round++) {
@@ -521,6 +523,14 @@ describe('`ready`', () => {
     await expect(api.ready({ timeoutMs: NaN })).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
+  it('of a reverse proxy waits until it has a server', async () => {
+    const scene = new Scene();
+    const proxy = scene.own(reverseProxy({ ...scene.options, servers: manualSource().source }));
+    await expect(scene.settle(proxy.ready({ timeoutMs: 100 }))).rejects.toMatchObject({ code: 'not-ready' });
+    proxy.setServers([B]);
+    await scene.settle(proxy.ready({ timeoutMs: 100 }));
+  });
+
   it('names the failure of the source', async () => {
     const scene = new Scene();
     const servers = { [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(new Error('no such service')) }) };
@@ -564,7 +574,8 @@ describe('a health gate inside `balancedFetch`', () => {
     start(up!, [A]);
     const early = statesWith(scene, heartbeatHealth(monitor), servers);
     await scene.run(60_000);
-    const late = statesWith(scene, allOf(heartbeatHealth(monitor)), servers);
+    const content = { isHealthy: () => true, subscribe: () => () => {} };
+    const late = statesWith(scene, allOf(heartbeatHealth(monitor), content), servers);
     expect([...early(), ...late()]).toEqual(['up', 'down', 'up', 'down']);
     start(down!, [A]);
     await scene.run(3000);

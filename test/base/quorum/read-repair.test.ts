@@ -208,10 +208,10 @@ describe('a write quorum that is larger than the read quorum', () => {
 
   it('does not count a member whose read has failed as current', async () => {
     const read = async (member: NodeId): Promise<number> => {
-      if (member === 'd') throw definiteError;
+      if (member === 'a') throw definiteError;
       return member === 'e' ? new Promise(() => {}) : Promise.resolve(7);
     };
-    const { written } = await run({ ...current, d: [6, 1, 1], e: [6, 1, 2] }, systems, { read });
+    const { written } = await run({ ...current, d: [7, 1, 1], e: [7, 1, 2] }, systems, { read });
     expect(written).not.toEqual([]);
   });
 

@@ -10,6 +10,7 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 import { openUdpTransport } from '../../../src/entries/transport/udp.js';
 import { openPortTransport } from '../../../src/entries/transport/worker.js';
+import { withLoopback } from '../../../src/io/requests/loopback.js';
 
 const node = { id: 'a', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } };
 const transports: Record<string, () => Transport | Promise<Transport>> = {
@@ -179,4 +180,20 @@ it('refuses `loopback` on a channel that does not tell its node', () => {
     listen: () => () => {},
   };
   expect(() => openRequests(channel, { loopback: true })).toThrow('localEnd');
+});
+
+it('a channel with loopback keeps the routes and size limits of peers, and frees the channel when it stops', async () => {
+  const clock = new VirtualClock();
+  const network = new MemoryNetwork({ clock, codec: messagePackCodec() });
+  const inner = network.transport('a', { maxMessageBytes: 800 }).channel('c');
+  const channel = withLoopback(inner, 'a', clock);
+  const [atA, atB] = [vi.fn(), vi.fn()];
+  network.transport('b', { maxMessageBytes: 400 }).channel('c').listen({ message: atB });
+  const stop = channel.listen({ message: atA });
+  expect([channel.send('a', 1), channel.send('b', 2), channel.send('c', 3)]).toEqual([true, true, false]);
+  await clock.run(10);
+  expect([atA.mock.calls, atB.mock.calls]).toEqual([[['a', 1]], [['a', 2]]]);
+  expect([channel.maxBytesTo!('a'), channel.maxBytesTo!('b')]).toEqual([800, 400]);
+  stop();
+  expect(() => inner.listen({ message() {} })).not.toThrow();
 });

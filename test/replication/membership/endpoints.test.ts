@@ -121,11 +121,14 @@ it('`memberEndpoints` leaves no listener on the membership when it is closed', a
   expect(a.listenerCount('joined')).toBe(0);
 });
 
-it('`memberEndpoints` stays provisional when a member that has met nobody changes its own record', async () => {
+it('`memberHealth` never reports a live member as down while it learns of that member', async () => {
   const clock = new VirtualClock();
-  const a = member(new MemoryNetwork({ clock }), 'a', { clock });
-  await Promise.all([a.setMetadata({ zone: 'east' }), clock.run(100)]);
-  expect(memberEndpoints(a).isKnown).toBe(false);
+  const network = new MemoryNetwork({ clock });
+  const [, b] = ['a', 'b'].map((name) => member(network, name, { clock }));
+  const down: string[] = [];
+  memberHealth(b!).subscribe((name, isHealthy) => void (isHealthy || down.push(name)));
+  await Promise.all([b!.join(['a']), clock.run(100)]);
+  expect(down).toEqual([]);
 });
 
 it('a health gate of `balancedFetch` starts with a departed member as down', async () => {

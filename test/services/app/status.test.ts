@@ -87,6 +87,13 @@ it('`status()` names a rate limiter while its store is away', async () => {
   expect(app.status().problems).toEqual(['the rate limiter visits: no route']);
 });
 
+it('`status()` shows that the store refuses the credentials', async () => {
+  const { app } = await open();
+  vi.spyOn(engineOf(app.store)!, 'get').mockRejectedValue(new QuorateError('unauthenticated', 'wrong password'));
+  await expect(app.store.get('a')).rejects.toThrow();
+  expect(app.status().problems).toEqual(['store: wrong password']);
+});
+
 it('any answer of the store ends its outage, even a refusal', async () => {
   const { app } = await open();
   vi.spyOn(engineOf(app.store)!, 'get').mockRejectedValue(outage);

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { RoundRobin } from '../../../src/entries/balancer.js';
 import { rpcServer } from '../../../src/entries/rpc.js';
 import { math, services } from './math-service.js';
@@ -56,4 +56,21 @@ it('with `loopback`, a client is ready only while its own server listens', async
   await time.settled(client.ready());
   await time.settled(server.close());
   expect(await failure()).toMatchObject({ code: 'not-ready' });
+});
+
+it('a stream to another node has the same id at both ends, as all versions expect', async () => {
+  const { time, transport } = start();
+  const other = time.transport('other');
+  rpcServer({ services, clock: time.clock }).listen(other);
+  const trySend = vi.spyOn(other.channel('rpc/streams'), 'trySend');
+  const { halves } = (await time.client(['other'], { transport, loopback: true })).service(math);
+  expect(await time.settled(halves([4]).next())).toMatchObject({ value: 2 });
+  expect((trySend.mock.calls[0]![1] as { id: number }).id).toBeGreaterThanOrEqual(0);
+});
+
+it('without `loopback`, its own server does not make a client ready, and the error names the option', async () => {
+  const { time, transport } = start();
+  const client = await time.client(['self'], { transport });
+  const error = await time.rejection(client.ready({ timeoutMs: 50 }));
+  expect(error).toMatchObject({ code: 'not-ready', message: expect.stringContaining('set loopback') });
 });

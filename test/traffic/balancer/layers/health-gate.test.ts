@@ -54,9 +54,10 @@ it('failed health checks do not end an ejection, even while the server still cou
 
 it('HealthGate ignores a report on a server that it does not have', () => {
   const gate = new HealthGate(new RoundRobin());
-  gate.setHealthy('a', false);
   gate.add('a');
-  expect(gate.pick().node).toBe('a');
+  gate.setHealthy('b', false);
+  gate.add('b');
+  expect(gate.isHealthy('b')).toBe(true);
 });
 
 it('HealthGate ends an ejection when its source reports a restart', () => {
