@@ -2,26 +2,28 @@
 export const EXEMPT: Readonly<Record<string, string>> = {
   'only reads or waits': `
     Agent.ready Aggregate.load App.ready AppliedLog.reached AsyncPrimaryBackupNode.drained
-    AsyncPrimaryBackupNode.ready Cache.fetch ChannelDriver.taken ClusterCalls.clusterStatus Collection.loaded
-    CommitNode.outcome CommitOperator.report CoordinationStore.get CoordinationStore.list CoordinationStore.previous
-    CoordinationStore.untilGone Coordinator.result DnsEndpoints.next EncryptedJournal.keysInUse EncryptedJournal.read
-    EncryptedJournal.readCheckpoint ExpressRateLimitStore.get FileJournal.read FileJournal.readCheckpoint Fleet.status
-    FleetCache.fetch GossipTransport.identify Group.deadLetters Group.status Group.untilCaughtUp Group.waitFor
-    GroupMember.ready HalfMessages.failing HalfMessages.status Interruptible.wait Job.children Jobs.queues
-    Journal.read Journal.readCheckpoint KubernetesEndpoints.next LeaderLogNode.drained LeaderLogNode.read
-    LeaderLogNode.ready LeaseElection.leader LeaseMutex.holder MemberRegistry.list MemoryJournal.read
-    MemoryJournal.readCheckpoint MemoryProjection.untilCaughtUp MemoryProjection.waitFor MergeReplica.ready
-    MultiPaxosNode.read MultiPaxosNode.ready Mutex.holder Notifications.about Notifications.failing
-    Notifications.status OpenCalls.drained Outbox.failing Outbox.status PartChecks.ready PaxosNode.learn
-    PendingReads.reached PendingReads.read PortTransport.connected PrimaryBackupNode.ready Projection.current
-    Projection.status Projection.untilReady Projection.waitFor Queue.counts Queue.get Queue.health Queue.list
-    Queue.result Queue.schedules Queue.whyWaiting RegisterNode.read Registry.list Relay.idle Replica.applied
-    Replica.ready ReplicaRouter.read ReplicaRouter.readOn Settings.get Settings.history Shards.ownerOf
-    SharedRateLimiter.look StoreSchedule.info Stream.groups Stream.status StreamTransport.connected Streams.streams
-    Task.gather Tasks.failed Tasks.get TransactionOperator.count TransactionOperator.get TransactionOperator.list
-    TransactionTable.count TransactionTable.get TransactionTable.list TransactionTable.overdueNames
-    TransactionTable.woken WaitingQueue.wait XaBranches.prepared XaBranches.settled backOff capacity checkSeed
-    inspectFileJournal listAt load optimalStrategy pendingCheckpoint readKeyFile sleepInBackground storeStatus`,
+    AsyncPrimaryBackupNode.ready BalancedFetch.ready Cache.fetch ChannelDriver.taken ClusterCalls.clusterStatus
+    Collection.loaded CommitNode.outcome CommitOperator.report CoordinationStore.get CoordinationStore.list
+    CoordinationStore.previous CoordinationStore.untilGone Coordinator.result DnsEndpoints.next
+    EncryptedJournal.keysInUse EncryptedJournal.read EncryptedJournal.readCheckpoint ExpressRateLimitStore.get
+    FileJournal.read FileJournal.readCheckpoint Fleet.status FleetCache.fetch FleetCache.ready
+    GossipTransport.identify Group.deadLetters Group.status Group.untilCaughtUp Group.waitFor GroupMember.ready
+    GrpcClient.ready HalfMessages.failing HalfMessages.status Interruptible.wait Job.children Jobs.queues Journal.read
+    Journal.readCheckpoint KubernetesEndpoints.next LeaderLogNode.drained LeaderLogNode.read LeaderLogNode.ready
+    LeaseElection.leader LeaseMutex.holder MemberRegistry.list MemoryJournal.read MemoryJournal.readCheckpoint
+    MemoryProjection.untilCaughtUp MemoryProjection.waitFor MergeReplica.ready MultiPaxosNode.read
+    MultiPaxosNode.ready Mutex.holder Notifications.about Notifications.failing Notifications.status OpenCalls.drained
+    Outbox.failing Outbox.status PartChecks.ready PaxosNode.learn PaxosNode.ready PendingReads.reached
+    PendingReads.read PortTransport.connected PrimaryBackupNode.ready Projection.current Projection.status
+    Projection.untilReady Projection.waitFor Queue.counts Queue.get Queue.health Queue.list Queue.result
+    Queue.schedules Queue.whyWaiting RegisterNode.read RegisterNode.ready Registry.list Relay.idle Replica.applied
+    Replica.ready ReplicaRouter.read ReplicaRouter.readOn ReverseProxy.ready RpcClient.ready Settings.get
+    Settings.history Shards.ownerOf SharedRateLimiter.look StoreSchedule.info Stream.groups Stream.status
+    StreamTransport.connected Streams.streams Task.gather Tasks.failed Tasks.get TransactionOperator.count
+    TransactionOperator.get TransactionOperator.list TransactionTable.count TransactionTable.get TransactionTable.list
+    TransactionTable.overdueNames TransactionTable.woken WaitingQueue.wait XaBranches.prepared XaBranches.settled
+    backOff capacity checkSeed inspectFileJournal listAt load optimalStrategy pendingCheckpoint readKeyFile
+    sleepInBackground storeStatus`,
   'a tool for tests': `
     ConformanceCase.run DatabaseTestApp.runOn HistoryRecorder.record RecordingTransport.close TestApp.close
     TestApp.crash TestApp.freeze TestApp.restart TestApp.runOn TestApp.stop TestApp.withFaults TestClient.close
@@ -32,12 +34,12 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     Agent.close Agent.leave App.close AsyncPrimaryBackupNode.close AsyncPrimaryBackupNode.stop BalancedFetch.close
     BalancedFetch.drain CausalBroadcast.close CommitNode.close CommitNode.stop CommitOperator.close Config.close
     ConnectionLimits.close Consumer.close CoordinationStore.close Coordinator.close DnsEndpoints.close
-    DnsEndpoints.return Election.resign EncryptedJournal.close EtcdServer.close FileJournal.close FleetCache.close
-    FleetMember.close GracefulServer.close Grant.release GroupEngine.join.close GroupMember.close GroupMember.stop
-    GrpcClient.close GrpcServer.close HealthChecks.close Heartbeats.close Heartbeats.stop HeldLocks.release
-    Inspection.close JobEngine.close Jobs.close Journal.close JournalBackup.close KubernetesClient.close
-    KubernetesEndpoints.close KubernetesEndpoints.return LeaderLogNode.close LeaderLogNode.stop LeakyQueue.close
-    LeaseElection.close LeaseElection.resign Membership.close Membership.leave MemoryJournal.close
+    DnsEndpoints.return Election.resign EncryptedJournal.close EndpointSource.close EtcdServer.close FileJournal.close
+    FleetCache.close FleetMember.close GracefulServer.close Grant.release GroupEngine.join.close GroupMember.close
+    GroupMember.stop GrpcClient.close GrpcServer.close HealthChecks.close Heartbeats.close Heartbeats.stop
+    HeldLocks.release Inspection.close JobEngine.close Jobs.close Journal.close JournalBackup.close
+    KubernetesClient.close KubernetesEndpoints.close KubernetesEndpoints.return LeaderLogNode.close LeaderLogNode.stop
+    LeakyQueue.close LeaseElection.close LeaseElection.resign Membership.close Membership.leave MemoryJournal.close
     MemoryProjection.close MergeReplica.close MultiPaxosNode.close OpenInspection.close PaxosNode.close PaxosNode.stop
     PrimaryBackupNode.stop Projector.close QueryWatch.return RabbitMqConsumer.close RabbitMqTarget.close
     RegisterNode.close RegisterNode.stop Registration.close Registration.deregister Relay.close Replica.close

@@ -18,8 +18,9 @@ async function start(dialer: 'a' | 'b') {
   const other = dialer === 'a' ? 'b' : 'a';
   nodes[dialer].setAddress(other, other);
   const detector = () => new FixedTimeout({ timeoutMs: 60_000 });
-  const monitor = new Heartbeats({ transport: nodes.a, gpid: gpidOf(1, 1), detector });
-  const worker = new Heartbeats({ transport: nodes.b, gpid: gpidOf(2, 1) });
+  // No other file has these gpids: on the real clock, a thread counts the instances that have used each gpid.
+  const monitor = new Heartbeats({ transport: nodes.a, gpid: gpidOf(71, 1), detector });
+  const worker = new Heartbeats({ transport: nodes.b, gpid: gpidOf(72, 1) });
   onTestFinished(async () => void (await Promise.all([monitor.close(), worker.close()])));
   const reasons: string[] = [];
   monitor.on('suspected', ({ reason }) => reasons.push(reason));
