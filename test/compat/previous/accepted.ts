@@ -52,6 +52,22 @@ export type Accepted = { readonly change: string; readonly tests: readonly Accep
 /** A failure that fits none of the reasons is a break: restore the behaviour, and add an option for the new one. */
 export const ACCEPTED: readonly Accepted[] = [
   {
+    reason: 'internal or wording',
+    change: "The release's test tables have no rows for the exports and methods that were added since.",
+    tests: [
+      {
+        file: 'conventions/exports.system.test.ts',
+        name: 'every export is listed in a conventions table',
+        failsWith: 'to deeply equal []',
+      },
+      {
+        file: 'conventions/exports.system.test.ts',
+        name: 'every export is covered by each convention check that applies to its type',
+        failsWith: 'to deeply equal []',
+      },
+    ],
+  },
+  {
     reason: 'widens a type',
     change: '`grpcClient` takes a record of addresses.',
     declaration: {
