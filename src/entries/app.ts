@@ -4,6 +4,6 @@
  *
  * @module app
  */
-export type { App, AppSettings, AppStatus } from '../services/app/app.js';
+export type { App, AppSettings, AppStatus, RunningApp } from '../services/app/app.js';
 export { openApp } from '../services/app/node/open.js';
 export type { AppOptions, DatabaseAppOptions } from '../services/app/node/options.js';

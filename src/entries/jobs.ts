@@ -18,9 +18,14 @@ export type { TracedAdd, TracedAttempt } from '../services/jobs/traced.js';
 export type { QueueCounts } from '../services/jobs/problems.js';
 export type { JobError, JobInfo } from '../services/jobs/values.js';
 export type { ScheduleDefinition, ScheduleRules } from '../services/jobs/schedules/definition.js';
-export type { Schedule, ScheduleStatus } from '../services/jobs/schedules/in-queue.js';
+export type { RunningSchedule, Schedule, ScheduleStatus } from '../services/jobs/schedules/in-queue.js';
 export { openSchedule } from '../services/jobs/schedules/in-store.js';
-export type { StoreSchedule, StoreScheduleOptions, StoreScheduleStatus } from '../services/jobs/schedules/in-store.js';
+export type {
+  RunningStoreSchedule,
+  StoreSchedule,
+  StoreScheduleOptions,
+  StoreScheduleStatus,
+} from '../services/jobs/schedules/in-store.js';
 export type { SlotHandler, SlotRun, SlotRunOptions } from '../services/jobs/schedules/slot-runs.js';
 export type { ScheduleInfo } from '../services/jobs/schedules/record.js';
 export { FinalError, RetryLaterError } from '../base/waiting/retry-decision.js';

@@ -54,6 +54,7 @@ export type {
   ProjectOptions,
   Projector,
   ProjectorStatus,
+  RunningProjector,
 } from '../services/stream/events/projection.js';
 
 // For engines of your own.

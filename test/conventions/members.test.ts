@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { DnsEndpoints } from '../../src/entries/health/node.js';
 import { consumers, fixedConsumers } from './members/consumers.js';
 import { A, B, C, Scene, type Consumer } from './members/scene.js';
 import { sources } from './members/sources.js';
@@ -140,6 +141,17 @@ it.each(Object.entries(consumers))('%s reports a source that ended with its last
   scene.own(await open(source, scene));
   await scene.run(100);
   expect(scene.reports).toMatchObject([{ code: 'endpoints-refused', message: expect.stringContaining('new source') }]);
+});
+
+it('the iterator of a DNS source has the methods of the source', async () => {
+  const scene = new Scene();
+  const source = (await sources['dnsEndpoints']!(scene)).source as DnsEndpoints;
+  const iterator = source[Symbol.asyncIterator]();
+  iterator.refresh();
+  await scene.run(10);
+  expect(iterator.isKnown).toBe(true);
+  await iterator.close();
+  expect((await source.next()).done).toBe(true);
 });
 
 it.each(Object.entries(fixedConsumers))('%s refuses a source, and names the forms that it takes', async (_, open) => {

@@ -5,7 +5,7 @@
  * @module http/node
  */
 export { reverseProxy } from '../../traffic/http/node/reverse-proxy.js';
-export type { ReverseProxy } from '../../traffic/http/node/reverse-proxy.js';
+export type { ReverseProxy, RunningReverseProxy } from '../../traffic/http/node/reverse-proxy.js';
 export type { ReverseProxyOptions, StickyCookie } from '../../traffic/http/node/proxy-options.js';
 export type { HeaderChanges } from '../../traffic/http/node/fields.js';
 export type { ErrorPage, ProxyFailure } from '../../traffic/http/node/error-page.js';

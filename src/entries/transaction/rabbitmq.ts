@@ -15,6 +15,7 @@ export type {
   RabbitMqConsumer,
   RabbitMqConsumerOptions,
   RabbitMqConsumerStatus,
+  RunningRabbitMqConsumer,
   RabbitMqHandler,
   RabbitMqMessage,
 } from '../../services/transaction/rabbitmq/consumer.js';

@@ -99,15 +99,19 @@ export interface App<State extends AnyState = AnyState> extends AsyncDisposable 
    */
   readonly ready: Replica['ready'];
   /**
-   * Returns what the app has learned from its latest requests. It makes no request, so an idle app does not notice an
-   * outage: use `ready` to ask the engine. For failing handlers, see `status()` of the worker or consumer.
-   */
-  readonly status: () => AppStatus;
-  /**
    * Shuts down gracefully: drains all workers, consumers, sagas and functions running under a lock's `run`, and then
    * closes the engine. Closing twice is harmless.
    */
   readonly close: () => Promise<void>;
+}
+
+/** What `openApp` returns: an {@link App} that also tells its status. */
+export interface RunningApp<State extends AnyState = AnyState> extends App<State> {
+  /**
+   * Returns what the app has learned from its latest requests. It makes no request, so an idle app does not notice an
+   * outage: use `ready` to ask the engine. For failing handlers, see `status()` of the worker or consumer.
+   */
+  readonly status: () => AppStatus;
 }
 
 /** The parts that an engine provides to an app. */

@@ -9,7 +9,7 @@ import { isValidName, VALID_NAME } from '../../traffic/resilience/fleet/limit-st
 import type { SharedRateLimiter } from '../../traffic/resilience/fleet/shared-rate-limiter.js';
 import { holdersOf } from '../coordination/drain.js';
 import { openCoordinator, type Coordinator } from '../transaction/coordinator/coordinator.js';
-import { COMMON_KEYS, type App, type AppEngine, type AppSettings, type AppStatus } from './app.js';
+import { COMMON_KEYS, type AppEngine, type AppSettings, type AppStatus, type RunningApp } from './app.js';
 import { closeSagas, drainApp } from './drain.js';
 import { waitForEngine } from './ready.js';
 
@@ -39,7 +39,7 @@ const partsByApp = /* @__PURE__ */ sharedWeakMap<object, AppParts>('partsByApp')
 export const partsOf = (app: object): AppParts | undefined => partsByApp.get(app);
 
 /** Creates an app from the parts of an engine, and starts its sagas. @throws InvalidOptionError */
-export function createApp<State extends AnyState>(engine: AppEngine<State>, settings: AppSettings): App<State> {
+export function createApp<State extends AnyState>(engine: AppEngine<State>, settings: AppSettings): RunningApp<State> {
   const parts: AppParts = { engine: engine as unknown as AppEngine, limiters: new Map() };
   let closing: Promise<void> | undefined;
   let state: AppStatus['state'] = 'open';
@@ -56,7 +56,7 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
   engine.jobs.setDefaultAttempts(JOB_ATTEMPTS);
   engine.streams.setDefaultAttempts(RECORD_ATTEMPTS);
   if (settings.sagas?.length) parts.coordinator = startSagas();
-  const app: App<State> = {
+  const app: RunningApp<State> = {
     ...pickOptions(engine, 'store jobs streams database member cluster'),
     state: engine.state!,
     get sagas() {
@@ -88,7 +88,7 @@ function getOrCreateLimiter(
   { engine, limiters }: AppParts,
   settings: AppSettings,
   name: string,
-  rule: Parameters<App['rateLimiter']>[1],
+  rule: Parameters<RunningApp['rateLimiter']>[1],
 ): SharedRateLimiter {
   if (!isValidName(name)) throw new InvalidOptionError('the name of the limiter', name, VALID_NAME);
   checkOptions('rule', rule, 'an object with limit and windowMs');

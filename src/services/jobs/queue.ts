@@ -29,7 +29,7 @@ import { getResultPoller } from './results.js';
 import { checkDuration, type QueueRules } from './rules.js';
 import type { Job, WorkerJob } from './run.js';
 import type { ScheduleDefinition } from './schedules/definition.js';
-import { QueueSchedules, type Schedule } from './schedules/in-queue.js';
+import { QueueSchedules, type RunningSchedule } from './schedules/in-queue.js';
 import type { ScheduleInfo } from './schedules/record.js';
 import { freeIds } from './sweeper.js';
 import { traceAdd } from './traced.js';
@@ -377,7 +377,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @param name - up to 64 letters, digits and `_.:-`
    * @throws InvalidOptionError; QuorateError with code `invalid-input`, `not-encodable` or `too-large`
    */
-  schedule(name: string, definition: ScheduleDefinition<Input> & CallOptions): Promise<Schedule> {
+  schedule(name: string, definition: ScheduleDefinition<Input> & CallOptions): Promise<RunningSchedule> {
     return new QueueSchedules(this.#link, this.#rules).define(name, definition);
   }
 

@@ -7,6 +7,7 @@ import { systemRandom } from '../../base/core/system.js';
 import { Feed, onAbort } from '../../base/waiting/index.js';
 import type { EndpointSource } from '../members/member-source.js';
 import type { Endpoint } from '../members/endpoint.js';
+import { viewFor } from '../members/sources.js';
 import { checkLabel } from './calls.js';
 import { checkClient, type KubernetesClient } from './client.js';
 import { ListWatch } from './list-watch.js';
@@ -143,11 +144,11 @@ export class KubernetesEndpoints implements EndpointSource {
   }
 
   /** Returns an iterator for one `for await` loop. Each loop gets every list. */
-  [Symbol.asyncIterator](): AsyncIterableIterator<readonly Endpoint[]>;
+  [Symbol.asyncIterator](): this;
   /** @internal */
-  [Symbol.asyncIterator](follower: Follower | undefined): AsyncIterableIterator<readonly Endpoint[]>;
-  [Symbol.asyncIterator](follower?: Follower): AsyncIterableIterator<readonly Endpoint[]> {
-    return this.#feed[Symbol.asyncIterator](follower);
+  [Symbol.asyncIterator](follower: Follower | undefined): this;
+  [Symbol.asyncIterator](follower?: Follower): this {
+    return viewFor(this, this.#feed[Symbol.asyncIterator](follower));
   }
 
   /** Whether a list has arrived. */

@@ -40,3 +40,16 @@ export function toEndpoints<Member>(
     .map(toEndpoint)
     .flatMap((result) => (typeof result === 'string' ? { node: result } : ignoreRejection(result) || []));
 }
+
+/** Returns a view of a source whose `next` and `return` are those of one reader. All else is the source's own. */
+export function viewFor<Source extends object>(source: Source, reader: AsyncIterator<unknown>): Source {
+  const view: Source = new Proxy(source, {
+    get(_, key): unknown {
+      if (key === Symbol.asyncIterator) return () => view;
+      const owner = key === 'next' || key === 'return' ? reader : source;
+      const value: unknown = Reflect.get(owner, key);
+      return typeof value === 'function' && key !== 'constructor' ? value.bind(owner) : value;
+    },
+  });
+  return view;
+}

@@ -4,6 +4,7 @@ import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { LogOptions } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
 import type { ReadyOptions } from '../../io/requests/ready-options.js';
+import type { Members } from '../members/member-source.js';
 import type { RetryBudget } from '../resilience/retry-budget.js';
 import { Attempts, type AnyBalancer } from './attempts.js';
 import { checkClientOptions } from './client-options.js';
@@ -23,7 +24,7 @@ export interface RpcClientOptions extends LogOptions {
   /** The transport that connects the client to the servers. It stays open when the client closes. */
   readonly transport: Transport;
   /** The servers to call: see {@link RpcServers}. */
-  readonly servers: RpcServers;
+  readonly servers: RpcServers | Members;
   /**
    * Whether an empty list from a source removes all servers. Set it if the source is authoritative, as
    * `kubernetesEndpoints` is: the address of a pod that is gone may be given to another service.

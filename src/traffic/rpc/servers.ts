@@ -6,6 +6,7 @@ import { listMembers, type ListedMember } from '../../base/core/members.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkBoolean } from '../../base/core/options.js';
 import type { ReportOptions } from '../../base/core/report.js';
+import type { Endpoint } from '../members/endpoint.js';
 import { NoNodeError } from '../balancer/balancer.js';
 import { applyingTo } from '../balancer/endpoints/follow-endpoints.js';
 import { noServersReason, skipsInvalid, type ApplyList } from '../members/follow-source.js';
@@ -21,7 +22,10 @@ import type { ClientSettings } from './service-client.js';
  * `registry.endpoints('stock')`. An entry of a source is the id of a server, and also its address unless the transport
  * has another.
  */
-export type RpcServers = Members;
+export type RpcServers =
+  | Iterable<NodeId>
+  | Readonly<Record<NodeId, string>>
+  | AsyncIterable<readonly Endpoint[] | readonly string[]>;
 
 /** Validates and tracks the addresses of a client's servers. */
 export interface ServerAddresses {
@@ -67,7 +71,7 @@ export class RpcServerList {
   /** @throws InvalidOptionError */
   constructor(
     options: ReportOptions & {
-      readonly servers: RpcServers;
+      readonly servers: Members;
       readonly balancer?: AnyBalancer;
       readonly allowEmpty?: boolean;
     },

@@ -1,5 +1,5 @@
 import { expectTypeOf, it } from 'vitest';
-import { openApp, type App, type AppOptions } from '../../../src/entries/app.js';
+import { openApp, type App, type RunningApp, type AppOptions } from '../../../src/entries/app.js';
 import { counter, defineState } from '../../../src/entries/state.js';
 
 const state = defineState({ n: counter() }, { add: ({ n }, by: number) => n.add(by) }, {});
@@ -9,8 +9,8 @@ it('openApp keeps the type of the state if the URL is untyped', () => {
   const options = { state, timeoutMs: 5000 };
   const withInferred = (url: Untyped) => openApp(url, options);
   const withDeclared = (url: Untyped, declared?: AppOptions<typeof state>) => openApp(url, declared);
-  expectTypeOf(withInferred).returns.resolves.toEqualTypeOf<App<typeof state>>();
-  expectTypeOf(withDeclared).returns.resolves.toEqualTypeOf<App<typeof state>>();
+  expectTypeOf(withInferred).returns.resolves.toEqualTypeOf<RunningApp<typeof state>>();
+  expectTypeOf(withDeclared).returns.resolves.toEqualTypeOf<RunningApp<typeof state>>();
 });
 
 it('openApp returns an app with a database if the database is untyped', () => {

@@ -176,14 +176,16 @@ export function openMember<State extends AnyState>(
  */
 export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
   options: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
-  openNode: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>,
+  openNode: (parts: NodeParts & { readonly members?: Readonly<Record<NodeId, string | null>> }) => Promise<Node>,
 ): Promise<MemberOn<State, Node>> {
   return openMemberWith('openMemberOn', options, openNode);
 }
 
 /** The resources that a member must close, in the order in which they were opened. */
 type Resources = { close(): Promise<void> }[];
-type OpenNode<Node> = (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>;
+type OpenNode<Node> = (
+  parts: NodeParts & { readonly members?: Readonly<Record<NodeId, string | null>> },
+) => Promise<Node>;
 
 /** Opens the journal, the transport and the replica, in that order. Closes them again if a later step fails. */
 async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(

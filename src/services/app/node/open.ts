@@ -3,7 +3,7 @@ import { checkOptions, checkOptionKeysStrict } from '../../../base/core/options.
 import type { Database } from '../../../io/sql/database.js';
 import type { AnyState } from '../../../replication/state/define.js';
 import { closeOnSignals } from '../../engine-client/node/close-on-signals.js';
-import type { App, AppEngine } from '../app.js';
+import type { App, AppEngine, RunningApp } from '../app.js';
 import { createApp, sagasUnsupportedError } from '../create-app.js';
 import { waitForServer } from './wait-for-server.js';
 import { APP_KEYS, type AppOptions, type DatabaseAppOptions } from './options.js';
@@ -23,7 +23,7 @@ import '../embedded/add-job-type.js';
 export function openApp<State extends AnyState = never>(
   url: [State] extends [never] ? never : string | undefined,
   options?: AppOptions<State>,
-): Promise<App<State>>;
+): Promise<RunningApp<State>>;
 /**
  * Opens all parts of an application on your own pool or SQLite handle, and creates missing tables. Closing the app
  * leaves the database open.
@@ -35,7 +35,7 @@ export function openApp<State extends AnyState = never>(
 export function openApp(
   database: Database,
   options?: DatabaseAppOptions,
-): Promise<App & Required<Pick<App, 'database'>>>;
+): Promise<RunningApp & Required<Pick<App, 'database'>>>;
 /**
  * Opens all parts of an application on the engine that a URL names, and loads only that engine. On a database server it
  * creates missing tables. A member or a client resolves without waiting for a leader.
@@ -52,11 +52,11 @@ export function openApp(
 export function openApp<State extends AnyState = AnyState>(
   url: string | undefined,
   options?: AppOptions<State>,
-): Promise<App<State>>;
+): Promise<RunningApp<State>>;
 export async function openApp<State extends AnyState>(
   target: Database | string | undefined,
   options: AppOptions<State> & DatabaseAppOptions = {},
-): Promise<App<State>> {
+): Promise<RunningApp<State>> {
   const { prefix } = checkOptions('options', options);
   const isDatabase = typeof (Object(target) as Partial<Database>).dialect === 'string';
   const location = isDatabase ? parseDatabaseLocation(target as Database, prefix) : await readAppUrl(target);

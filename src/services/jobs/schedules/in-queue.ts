@@ -40,13 +40,17 @@ export interface ScheduleStatus {
  */
 export interface Schedule extends AsyncDisposable {
   readonly name: string;
-  /** Returns the state of the schedule in this process, as of its latest poll. This makes no request. */
-  status(): ScheduleStatus;
   /**
    * Stops running the schedule in this process. The schedule stays stored, and other replicas continue. Closing twice
    * is harmless.
    */
   close(): Promise<void>;
+}
+
+/** What a queue's `schedule` returns: a {@link Schedule} that also tells its status. */
+export interface RunningSchedule extends Schedule {
+  /** Returns the state of the schedule in this process, as of its latest poll. This makes no request. */
+  status(): ScheduleStatus;
 }
 
 /** The maximum number of schedules per queue. */
@@ -92,7 +96,7 @@ export class QueueSchedules {
   }
 
   /** See `Queue.schedule`. */
-  async define(name: string, options: ScheduleDefinition & CallOptions): Promise<Schedule> {
+  async define(name: string, options: ScheduleDefinition & CallOptions): Promise<RunningSchedule> {
     checkName('the name of the schedule', name);
     checkOptions('definition', options, 'an object with cron or everyMs');
     const signal = checkSignal(
@@ -195,7 +199,7 @@ export class QueueSchedules {
   }
 
   /** Creates the handle of a schedule that the workers run. */
-  #delegate(name: string): Schedule {
+  #delegate(name: string): RunningSchedule {
     let isClosed = false;
     const close = async (): Promise<void> => void (isClosed = true);
     const status = (): ScheduleStatus => ({
@@ -206,7 +210,7 @@ export class QueueSchedules {
   }
 
   /** Starts or joins the schedule's loop, and returns a new handle. A process runs one loop per name. */
-  #joinLoop(name: string, definition: Definition, now: number): Schedule {
+  #joinLoop(name: string, definition: Definition, now: number): RunningSchedule {
     const entry = this.#shared.loops.get(name) ?? this.#start(name, definition, now);
     if (entry.handles++ > 0) entry.loop.wake(definition);
     let closing: Promise<void> | undefined;

@@ -38,11 +38,6 @@ export interface StoreScheduleStatus extends ScheduleStatus {
  * {@link openSchedule}.
  */
 export interface StoreSchedule<Input = unknown> extends Schedule {
-  /**
-   * Returns the state of the schedule in this process. This makes no request. `problems` also has the error of a failed
-   * run, until a later run succeeds in this process.
-   */
-  status(): StoreScheduleStatus;
   /** Returns the stored schedule, or `null` if it was removed. */
   info(options?: CallOptions): Promise<ScheduleInfo<Input> | null>;
   /** Removes the schedule for all replicas, and closes it in this process. Returns whether it existed. */
@@ -52,6 +47,15 @@ export interface StoreSchedule<Input = unknown> extends Schedule {
    * aborted, and run again in another replica.
    */
   close(): Promise<void>;
+}
+
+/** What `openSchedule` returns: a {@link StoreSchedule} that also tells its status. */
+export interface RunningStoreSchedule<Input = unknown> extends StoreSchedule<Input> {
+  /**
+   * Returns the state of the schedule in this process. This makes no request. `problems` also has the error of a failed
+   * run, until a later run succeeds in this process.
+   */
+  status(): StoreScheduleStatus;
 }
 
 /** How long `openSchedule` waits for an unavailable store. */
@@ -75,7 +79,7 @@ export async function openSchedule<Input = undefined>(
   definition: ScheduleDefinition<Input>,
   handler: SlotHandler<Input>,
   options: StoreScheduleOptions = {},
-): Promise<StoreSchedule<Input>> {
+): Promise<RunningStoreSchedule<Input>> {
   if (typeof (store as Partial<CoordinationStore> | undefined)?.openSession !== 'function')
     throw new InvalidOptionError('store', store, 'a CoordinationStore');
   checkOptionKeys('openSchedule', checkOptions('options', options), `${RUN_KEYS} signal`);

@@ -69,10 +69,14 @@ export interface ProjectorStatus extends Pick<ConsumerStatus, 'state' | 'running
 export interface Projector extends AsyncDisposable {
   /** The underlying consumer, for the lag of each partition. Close the projector rather than this consumer. */
   readonly consumer: Consumer;
-  /** Returns the projector's current activity and counters. This makes no request. */
-  status(): ProjectorStatus;
   /** Stops the projector, as `close` of a consumer does. Closing twice is harmless. */
   close(): Promise<void>;
+}
+
+/** What `project` returns: a {@link Projector} that also tells its status. */
+export interface RunningProjector extends Projector {
+  /** Returns the projector's current activity and counters. This makes no request. */
+  status(): ProjectorStatus;
 }
 
 /** The versions of a projection. */
@@ -127,7 +131,7 @@ export class Projection<Written = unknown, Event = Written> {
     version: number,
     handler: (record: StreamRecord<Event>, delivery: DeliveryIn) => unknown,
     options: ProjectInOptions,
-  ): Promise<Projector>;
+  ): Promise<RunningProjector>;
   /**
    * Builds a version of the projection, handling each record at least once. Processes with the same version share the
    * partitions. A record that fails is retried forever, and never skipped. The call does not wait until the version is
@@ -140,12 +144,12 @@ export class Projection<Written = unknown, Event = Written> {
     version: number,
     handler: (record: StreamRecord<Event>, delivery: Delivery) => unknown,
     options?: ProjectOptions,
-  ): Promise<Projector>;
+  ): Promise<RunningProjector>;
   async run(
     version: number,
     handler: (record: StreamRecord<Event>, delivery: DeliveryIn) => unknown,
     options: Partial<ProjectInOptions> = {},
-  ): Promise<Projector> {
+  ): Promise<RunningProjector> {
     const group = this.#groupNameOf(version);
     const keys =
       'concurrency backoffMs maxBackoffMs timeoutMs maxStuckMs ttlMs drainMs id database table maxLagMs signal onError log';

@@ -129,13 +129,17 @@ interface ConsumerActivity {
  * by {@link consumeRabbitMq}.
  */
 export interface RabbitMqConsumer extends AsyncDisposable {
-  /** Returns the consumer's current activity and counters. This makes no request. */
-  status(): RabbitMqConsumerStatus;
   /**
    * Stops handling new messages, waits up to `drainMs` for handlers, and disconnects. Unfinished messages return to the
    * queue. Closing twice is harmless.
    */
   close(): Promise<void>;
+}
+
+/** What `consumeRabbitMq` returns: a {@link RabbitMqConsumer} that also tells its status. */
+export interface RunningRabbitMqConsumer extends RabbitMqConsumer {
+  /** Returns the consumer's current activity and counters. This makes no request. */
+  status(): RabbitMqConsumerStatus;
 }
 
 /** How long it may take to connect, and to subscribe, in milliseconds. */
@@ -151,7 +155,7 @@ export function consumeRabbitMq<Body = unknown>(
   connect: ConnectAmqp,
   options: RabbitMqConsumerOptions,
   handler: RabbitMqHandler<Body>,
-): RabbitMqConsumer {
+): RunningRabbitMqConsumer {
   checkFunction('connect', connect, 'a function that opens a connection, such as () => amqp.connect(url)');
   const settings = resolveSettings(options, checkHandler('handler', handler) as RabbitMqHandler);
   const closing = new AbortController();

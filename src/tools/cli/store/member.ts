@@ -10,7 +10,7 @@ import type { FileJournal } from '../../../io/storage/file/file-journal.js';
 import { seeRecoveryGuide } from '../../../replication/log/log-errors.js';
 import type { MemberProblem } from '../../../replication/log/problems.js';
 import { every } from '../../../replication/state/every.js';
-import type { App } from '../../../services/app/app.js';
+import type { RunningApp } from '../../../services/app/app.js';
 import { GROUP as APP } from '../../../services/app/embedded/state.js';
 import { openApp } from '../../../services/app/node/open.js';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
@@ -35,7 +35,7 @@ import { serveEtcd } from './etcd.js';
 /** Prints an event as JSON or as text. */
 type PrintEvent = (data: object, text: string) => void;
 
-type MemberApp = App & Pick<MemberJobs, 'member'> & { readonly store: StoreMember };
+type MemberApp = RunningApp & Pick<MemberJobs, 'member'> & { readonly store: StoreMember };
 type HostedService = StoreMember | MemberJobs | MemberStreams | MemberApp;
 type Member = StoreMember | MemberJobs['member'];
 

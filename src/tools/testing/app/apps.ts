@@ -5,7 +5,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { pickOptions } from '../../../base/core/options.js';
 import type { AnyState } from '../../../replication/state/define.js';
-import type { App, AppEngine, AppSettings } from '../../../services/app/app.js';
+import type { RunningApp, AppEngine, AppSettings } from '../../../services/app/app.js';
 import { createApp } from '../../../services/app/create-app.js';
 import { openAppClient } from '../../../services/app/embedded/client.js';
 import type { SimulatedProcess } from './process.js';
@@ -26,13 +26,13 @@ export function createAppSettings(simProcess: SimulatedProcess, id: NodeId): App
  * Like `createApp`, but gives rate limiters a clock that includes the time that the test has skipped. A limiter caches
  * "over the limit" results, and uses this clock to expire them.
  */
-export function createSimulatedApp(simProcess: SimulatedProcess, engine: AppEngine, settings: AppSettings): App {
+export function createSimulatedApp(simProcess: SimulatedProcess, engine: AppEngine, settings: AppSettings): RunningApp {
   const clock = { ...simProcess.clock, hold: () => simProcess.world.hold() };
   return createApp({ ...engine, rateLimiter: (name, rule) => engine.rateLimiter(name, { ...rule, clock }) }, settings);
 }
 
 /** Opens a client in the process of the test. */
-export function openTestClient(world: AppWorld, state: AnyState): App & TestHost {
+export function openTestClient(world: AppWorld, state: AnyState): RunningApp & TestHost {
   const { test, network } = world;
   const id = network.newClientId();
   const transport = test.transport(id);

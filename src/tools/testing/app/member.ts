@@ -12,7 +12,7 @@ import { deferred, sleepInBackground, unlessAborted, waitAtMost, type Deferred }
 import { MemoryStore } from '../../../io/storage/memory.js';
 import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
 import type { AnyState } from '../../../replication/state/define.js';
-import type { App, AppEngine, AppSettings } from '../../../services/app/app.js';
+import type { RunningApp, AppEngine, AppSettings } from '../../../services/app/app.js';
 import { openAppReplica } from '../../../services/app/embedded/member.js';
 import { SlowJournal } from '../state/disk.js';
 import type { Member } from '../state/members.js';
@@ -47,7 +47,7 @@ interface Incarnation {
   /** Resolves with the result of the program's `start`. */
   readonly started: Deferred<unknown>;
   /** `null` while the app is opening or stopping. */
-  app: App | null;
+  app: RunningApp | null;
 }
 
 /**
@@ -122,7 +122,7 @@ export class SimulatedMember implements Member {
   }
 
   /** Runs `work` in the process, once its program has started. */
-  async run<Value>(work: (app: App, started: unknown) => Value | PromiseLike<Value>): Promise<Value> {
+  async run<Value>(work: (app: RunningApp, started: unknown) => Value | PromiseLike<Value>): Promise<Value> {
     const { owner } = this.#running;
     const { promise, resolve, reject } = deferred<Value>();
     this.#runInProcess((app, started) => this.#world.faultPoints.serve(owner, () => work(app, started), resolve)).catch(
@@ -131,7 +131,7 @@ export class SimulatedMember implements Member {
     return promise;
   }
 
-  #runInProcess<Value>(work: (app: App, started: unknown) => Promise<Value>): Promise<Value> {
+  #runInProcess<Value>(work: (app: RunningApp, started: unknown) => Promise<Value>): Promise<Value> {
     const { owner: simProcess, app, started, ended } = this.#running;
     const inProcess = async (): Promise<Value> => {
       const result = await started.promise;

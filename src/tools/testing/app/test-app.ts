@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Transport } from '../../../base/core/transport.js';
 import type { AnyState } from '../../../replication/state/define.js';
-import type { App, AppSettings } from '../../../services/app/app.js';
+import type { App, RunningApp, AppSettings } from '../../../services/app/app.js';
 import type { MemberSettings } from '../../../services/app/embedded/member.js';
 import type { FaultOptions } from '../state/faults.js';
 import type { Disturbances } from '../state/network.js';
@@ -22,7 +22,7 @@ export interface TestProgram<State extends AnyState = AnyState, Result = unknown
    * Starts workers, consumers and servers, and returns. If it rejects with a temporary error, such as a timeout, the
    * process restarts. Any other error fails the test.
    */
-  readonly start: (app: App<State>, host: TestHost) => Result | PromiseLike<Result>;
+  start(this: void, app: App<State>, host: TestHost): Result | PromiseLike<Result>; // a method, so that `app` may also be declared as a `RunningApp`
 }
 
 /** Options of {@link openTestApp}. Those of a member, such as `snapshotEveryEntries`, are passed to each member. */
@@ -63,14 +63,17 @@ export interface TestApp<State extends AnyState = AnyState, Result = unknown>
   /** The seed, a hash of all messages and their times, and the last 1,000 events. Equal runs have equal traces. */
   readonly trace: string;
   /** Opens an app that is a client of the members. It never crashes, runs no sagas, and closes with the test. */
-  client(): App<State> & TestHost;
+  client(): RunningApp<State> & TestHost;
   /**
    * Runs `work` in the process of a member, as if a request had arrived there.
    *
    * @param work - gets the member's app, and the result of its `main` or `start`
    * @throws QuorateError with code `closed` if the member is down, or ends before `work` does
    */
-  runOn<Value>(id: NodeId, work: (app: App<State>, started: Result) => Value | PromiseLike<Value>): Promise<Value>;
+  runOn<Value>(
+    id: NodeId,
+    work: (app: RunningApp<State>, started: Result) => Value | PromiseLike<Value>,
+  ): Promise<Value>;
   /** Kills a process as a power cut would: no `finally` block runs, and writes that are not durable are lost. */
   crash(id: NodeId): Promise<void>;
   /** Stops a process gracefully, after `app.close()`, as a deploy would. */

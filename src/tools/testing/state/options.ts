@@ -38,7 +38,9 @@ export interface TestStateOptions extends Omit<
    */
   readonly onWarning?: NonNullable<ReplicaOptions['onWarning']>;
   /** Opens the node of a member, as for `openReplicaOn`: `(parts) => MultiPaxosNode.open(parts)`. @defaultValue Raft */
-  readonly openNode?: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<ReplicaNode>;
+  readonly openNode?: (
+    parts: NodeParts & { readonly members?: Readonly<Record<NodeId, string | null>> },
+  ) => Promise<ReplicaNode>;
 }
 
 /** Options of {@link openTestCluster}. */

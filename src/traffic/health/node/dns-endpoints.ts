@@ -13,6 +13,7 @@ import { backOffMs, Feed } from '../../../base/waiting/index.js';
 import type { EndpointSource } from '../../members/member-source.js';
 import { checkRandom } from '../check-results.js';
 import type { Endpoint } from '../../members/endpoint.js';
+import { viewFor } from '../../members/sources.js';
 import {
   runQueryRound,
   checkHostName,
@@ -175,11 +176,11 @@ export class DnsEndpoints implements EndpointSource {
   }
 
   /** Returns an iterator for one `for await` loop. Each loop gets every list. */
-  [Symbol.asyncIterator](): AsyncIterableIterator<readonly Endpoint[]>;
+  [Symbol.asyncIterator](): this;
   /** @internal */
-  [Symbol.asyncIterator](follower: Follower | undefined): AsyncIterableIterator<readonly Endpoint[]>;
-  [Symbol.asyncIterator](follower?: Follower): AsyncIterableIterator<readonly Endpoint[]> {
-    return this.#feed[Symbol.asyncIterator](follower);
+  [Symbol.asyncIterator](follower: Follower | undefined): this;
+  [Symbol.asyncIterator](follower?: Follower): this {
+    return viewFor(this, this.#feed[Symbol.asyncIterator](follower));
   }
 
   /** Whether a list has arrived. */

@@ -7,7 +7,7 @@ import type { ServerStatus } from '../server.js';
 import { ProxyHost } from './proxy-host.js';
 import type { ReverseProxyOptions } from './proxy-options.js';
 
-/** What {@link reverseProxy} returns: a listener for `http.createServer`, with methods that control the proxy. */
+/** A listener for `http.createServer`, with methods that control the proxy. */
 export interface ReverseProxy extends AsyncDisposable {
   /**
    * Handles a request. Also register this listener for the HTTP server's `checkContinue` event to let servers refuse a
@@ -16,13 +16,6 @@ export interface ReverseProxy extends AsyncDisposable {
   (request: IncomingMessage | Http2ServerRequest, response: ServerResponse | Http2ServerResponse): void;
   /** A listener that forwards WebSockets and other protocol upgrades: `server.on('upgrade', proxy.upgrade)`. */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
-  /**
-   * Resolves when a request would find a server: the list is known, and one server is up. With `checks`, that server has
-   * passed a check. Without them, no server is contacted.
-   *
-   * @throws QuorateError with code `not-ready` after `timeoutMs`, whose message says why; ClosedError; the signal's reason
-   */
-  ready(options?: ReadyOptions): Promise<void>;
   /** Returns the status of each server, in the order of the list. */
   status(): ServerStatus[];
   /** Replaces the list of servers. Open requests finish. @throws InvalidOptionError if an entry is invalid */
@@ -45,6 +38,17 @@ export interface ReverseProxy extends AsyncDisposable {
    * requests, such as event streams. Safe to call twice.
    */
   close(): Promise<void>;
+}
+
+/** What {@link reverseProxy} returns: a {@link ReverseProxy} that can also wait for its servers. */
+export interface RunningReverseProxy extends ReverseProxy {
+  /**
+   * Resolves when a request would find a server: the list is known, and one server is up. With `checks`, that server has
+   * passed a check. Without them, no server is contacted.
+   *
+   * @throws QuorateError with code `not-ready` after `timeoutMs`, whose message says why; ClosedError; the signal's reason
+   */
+  ready(options?: ReadyOptions): Promise<void>;
 }
 
 /**
@@ -109,7 +113,7 @@ export interface ReverseProxy extends AsyncDisposable {
  *
  * @throws InvalidOptionError
  */
-export function reverseProxy(options: ReverseProxyOptions): ReverseProxy {
+export function reverseProxy(options: ReverseProxyOptions): RunningReverseProxy {
   const proxy = new ProxyHost(options);
   // HTTP/2 compatibility objects are treated as HTTP/1.1 objects. Code checks `http2StreamOf` where they differ.
   const listener = (

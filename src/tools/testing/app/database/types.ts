@@ -1,6 +1,6 @@
 import type { Database } from '../../../../io/sql/database.js';
 import type { AnyState } from '../../../../replication/state/define.js';
-import type { App } from '../../../../services/app/app.js';
+import type { App, RunningApp } from '../../../../services/app/app.js';
 import type { TestApp, TestAppOptions, TestHost, TestProgram } from '../test-app.js';
 
 /** A `PGlite` from `@electric-sql/pglite`. */
@@ -45,7 +45,7 @@ export interface DatabaseTestHost extends TestHost {
 /** What one simulated process runs on a database. */
 export interface DatabaseTestProgram<Result = unknown> extends Pick<TestProgram, 'sagas'> {
   /** Starts the process's workers, consumers and servers. See `start` of {@link TestProgram}. */
-  readonly start: (app: App & { readonly database: Database }, host: DatabaseTestHost) => Result | PromiseLike<Result>;
+  start(this: void, app: App & { readonly database: Database }, host: DatabaseTestHost): Result | PromiseLike<Result>; // a method, so that `app` may also be declared as a `RunningApp`
 }
 
 /** Options of {@link openTestApp} with a database. */
@@ -65,10 +65,10 @@ export interface DatabaseTestAppOptions<Result = unknown> extends Omit<TestAppOp
  */
 export interface DatabaseTestApp<Result = unknown> extends TestApp<AnyState, Result> {
   /** Opens an app on the database. It never crashes, runs no sagas, and closes with the test. */
-  client(): App & { readonly database: Database } & DatabaseTestHost;
+  client(): RunningApp & { readonly database: Database } & DatabaseTestHost;
   /** Runs `work` in a process, as if a request had arrived there. See `runOn` of {@link TestApp}. */
   runOn<Value>(
     id: TestHost['id'],
-    work: (app: App & { readonly database: Database }, started: Result) => Value | PromiseLike<Value>,
+    work: (app: RunningApp & { readonly database: Database }, started: Result) => Value | PromiseLike<Value>,
   ): Promise<Value>;
 }
