@@ -13,6 +13,13 @@ const NODES = { Raft: RaftNode, 'Multi-Paxos': MultiPaxosNode, Zab: ZabNode, 'pr
 export type Protocol = keyof typeof NODES;
 export const PROTOCOLS = Object.keys(NODES) as Protocol[];
 
+/** Each protocol with its load on the leader, and each protocol that forwards proposals with its load on the followers. */
+export const PLACEMENTS = PROTOCOLS.flatMap((protocol) =>
+  (protocol === 'Multi-Paxos' ? (['leader'] as const) : (['leader', 'followers'] as const)).map(
+    (loadOn) => [protocol, loadOn] as const,
+  ),
+);
+
 export interface Setup extends NetworkConditions {
   readonly ids?: string;
   readonly seed?: number;
@@ -20,6 +27,8 @@ export interface Setup extends NetworkConditions {
   /** How long the state machine takes for a batch of commands, and for a megabyte of a snapshot. */
   readonly workMs?: number;
   readonly diskMs?: number;
+  /** Where commands are proposed. Followers take turns, and forward them. Default `'leader'`. */
+  readonly loadOn?: 'leader' | 'followers';
   readonly options?: object;
 }
 
@@ -71,6 +80,7 @@ export class LogCluster {
   readonly #disks: ReadonlyMap<string, MemoryStore>;
   readonly #store = memoryStore({ clock: this.clock });
   #commands = 0;
+  #leftBehind: string | undefined;
 
   private constructor(protocol: Protocol, setup: Setup) {
     this.#protocol = protocol;
@@ -100,7 +110,7 @@ export class LogCluster {
   }
 
   async start(id: string): Promise<void> {
-    const { diskMs, seed = 1, options } = this.#setup;
+    const { diskMs, seed = 1, loadOn, options } = this.#setup;
     const journal = new MemoryJournal({ store: this.#disks.get(id)! });
     const append = journal.append.bind(journal);
     if (diskMs !== undefined) journal.append = (records) => append(records).then(() => this.#sleep(diskMs));
@@ -110,6 +120,7 @@ export class LogCluster {
       members: Object.fromEntries(this.ids.map((member) => [member, null])),
       ...{ journal, stateMachine: machine, clock: this.clock, seed, onError() {}, log() {} },
       ...(this.#protocol === 'primary-backup' && { store: this.#store, key: 'primary' }),
+      ...(loadOn === 'followers' && { forwardProposals: true }),
       ...options,
     });
     this.members.set(id, { node: await this.settle(opening), machine });
@@ -121,22 +132,37 @@ export class LogCluster {
     await this.settle(node.close());
   }
 
-  /** Proposes commands on the leader of the moment. The returned function stops that, and waits for the outcomes. */
+  /** The nodes that get the load now. A follower gets none if it is cut off from the leader, or was left behind. */
+  #proposers(): RaftNode<number>[] {
+    const { leader, network } = this;
+    if (leader === undefined) return [];
+    if (this.#setup.loadOn !== 'followers') return [leader];
+    const [leaderId, ...others] = this.byRole;
+    const followers = others
+      .filter((id) => id !== this.#leftBehind)
+      .filter((id) => !network.cuts.has(`${id}>${leaderId}`) && !network.cuts.has(`${leaderId}>${id}`))
+      .flatMap((id) => this.members.get(id)?.node ?? []);
+    return followers.length > 0 ? followers : [leader];
+  }
+
+  /** Proposes commands where `loadOn` says. The returned function stops that, and waits for the outcomes. */
   offer({ bytes, everyMs, count = 1 }: Load) {
     const outcome = { offered: 0, committed: 0, slowestMs: 0, errors: new Set<string>() };
-    const propose = async (leader: RaftNode<number> | undefined): Promise<void> => {
+    const propose = async (node: RaftNode<number> | undefined): Promise<void> => {
       const start = this.clock.now();
       outcome.offered++;
-      if (leader === undefined) return void outcome.errors.add('not-leader');
-      await leader.propose(new Uint8Array(bytes).fill(this.#commands++, 0, 1));
+      if (node === undefined) return void outcome.errors.add('not-leader');
+      await node.propose(new Uint8Array(bytes).fill(this.#commands++, 0, 1));
       outcome.committed++;
       outcome.slowestMs = Math.max(outcome.slowestMs, this.clock.now() - start);
     };
     const calls: Promise<unknown>[] = [];
     const tick = (): void => {
-      const { leader } = this;
-      for (let i = 0; i < count; i++)
-        calls.push(propose(leader).catch(({ code }: { code: string }) => outcome.errors.add(code)));
+      const nodes = this.#proposers();
+      for (let i = 0; i < count; i++) {
+        const node = nodes[outcome.offered % nodes.length];
+        calls.push(propose(node).catch(({ code }: { code: string }) => outcome.errors.add(code)));
+      }
       cancel = this.clock.after(everyMs, tick);
     };
     let cancel = this.clock.after(0, tick);
@@ -159,6 +185,7 @@ export class LogCluster {
   /** Restarts a follower after the others have compacted the entries that it lacks. Needs a low `trailingEntries`. */
   async leaveBehind(): Promise<string> {
     const [, id] = this.byRole;
+    this.#leftBehind = id;
     await this.crash(id);
     await this.run({ bytes: 1, everyMs: 100 }, 3000);
     await this.settle(Promise.all([...this.members.values()].map(({ node }) => node.snapshot())));
