@@ -38,6 +38,8 @@ export type LogMachineCommand<Entry> =
    * lower limit for batches and snapshot chunks, which a single entry may exceed.
    */
   | { readonly type: 'limit'; readonly peer: NodeId; readonly maxBytes: number; readonly batchBytes?: number }
+  /** The host dropped a message with entries for a member, as when its send queue is full. They are sent again. */
+  | { readonly type: 'unreachable'; readonly peer: NodeId }
   /** Answers `apply`: the state machine has applied everything up to `index`. */
   | { readonly type: 'applied'; readonly index: number }
   /** Answers `readLog` with the requested entries that the journal has; possibly none. */

@@ -5,13 +5,14 @@ import {
   type LeaderLogNodeOptions,
   type ResolvedNodeOptions,
 } from '../consensus/leader-log/node/options.js';
+import type { SetByNode } from '../log/log-machine-options.js';
 import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../log/log-options.js';
 import type { AnyStateMachine, StateMachine } from '../log/state-machine.js';
 import { resolveOptions, type RaftOptions, type ResolvedRaftOptions } from './options.js';
 
 /** Options of a {@link RaftNode}. */
 export interface RaftNodeOptions<Result = unknown, Machine = StateMachine<Result>>
-  extends Omit<RaftOptions, 'id' | 'trailingEntries'>, LeaderLogNodeOptions<Result, Machine> {}
+  extends Omit<RaftOptions, SetByNode | 'trailingEntries'>, LeaderLogNodeOptions<Result, Machine> {}
 
 /** The options that replicas and members pass on to their node. */
 export const RAFT_TUNING_KEYS =

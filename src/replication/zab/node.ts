@@ -8,6 +8,7 @@ import {
 import type { LeaderLogStatus } from '../consensus/leader-log/node/status.js';
 import { LeaderLogNode, type LeaderLogEvents } from '../consensus/leader-log/node/node.js';
 import { recover } from '../consensus/leader-log/recovery.js';
+import type { SetByNode } from '../log/log-machine-options.js';
 import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../log/log-options.js';
 import type { AnyStateMachine, StateMachine } from '../log/state-machine.js';
 import { ZabMachine } from './machine.js';
@@ -17,7 +18,7 @@ import { initialState, type ZabRole, type ZabState } from './state.js';
 
 /** Options of a {@link ZabNode}. */
 export interface ZabNodeOptions<Result = unknown, Machine = StateMachine<Result>>
-  extends Omit<ZabOptions, 'id' | 'trailingEntries'>, LeaderLogNodeOptions<Result, Machine> {}
+  extends Omit<ZabOptions, SetByNode | 'trailingEntries'>, LeaderLogNodeOptions<Result, Machine> {}
 
 /** The events of a {@link ZabNode}, with the arguments of their listeners. */
 export type ZabNodeEvents = LeaderLogEvents<ZabRole>;

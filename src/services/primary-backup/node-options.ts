@@ -7,6 +7,7 @@ import {
   type LeaderLogNodeOptions,
   type ResolvedNodeOptions,
 } from '../../replication/consensus/leader-log/node/options.js';
+import type { SetByNode } from '../../replication/log/log-machine-options.js';
 import { LOG_NODE_KEYS } from '../../replication/log/log-options.js';
 import type { AnyStateMachine, StateMachine } from '../../replication/log/state-machine.js';
 import { checkKey } from '../coordination/checks.js';
@@ -21,7 +22,7 @@ import {
 
 /** Options of a {@link PrimaryBackupNode}. */
 export interface PrimaryBackupNodeOptions<Result = unknown, Machine = StateMachine<Result>>
-  extends Omit<PrimaryBackupOptions, 'id' | 'trailingEntries'>, LeaderLogNodeOptions<Result, Machine> {
+  extends Omit<PrimaryBackupOptions, SetByNode | 'trailingEntries'>, LeaderLogNodeOptions<Result, Machine> {
   /**
    * The store that keeps the epoch and the in-sync set. It must be linearizable, give fencing tokens, and not run on
    * this cluster's members. The node does not close the store.

@@ -1,13 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { configurationOf, create, initialState } from '../../../src/entries/raft/core.js';
 import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.js';
-import { ReorderBuffer } from '../../../src/replication/consensus/leader-log/node/reorder-buffer.js';
 
 const configuration = configurationOf(['a', 'b'].map((id) => ({ id, address: null })));
 
-function follower(isOrdered = false) {
+function follower(ordered = false, flowControl = true) {
   const state = initialState({ id: 'b' });
-  const machine = new ReorderBuffer(create({ id: 'b' }, state) as never, isOrdered);
+  const machine = create({ id: 'b', flowControl, ordered }, state);
   const receive = (message: LeaderLogMessage) => machine.step({ type: 'message', from: 'a', message }, 0);
   /** Sends the entry at `index`, and returns the follower's last index. Without data, sends a heartbeat before it. */
   function append(index: number, data: Uint8Array | null = new Uint8Array(), term = 1): number {
@@ -54,6 +53,11 @@ describe('appends that arrive early', () => {
 
   it('are dropped on an ordered transport', () => {
     const { append } = follower(true);
+    expect([append(3), append(2)]).toEqual([1, 2]);
+  });
+
+  it('are dropped without `flowControl`', () => {
+    const { append } = follower(false, false);
     expect([append(3), append(2)]).toEqual([1, 2]);
   });
 

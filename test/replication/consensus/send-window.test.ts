@@ -1,11 +1,32 @@
 import { describe, expect, it } from 'vitest';
-import { createWindows, SendWindow } from '../../../src/replication/consensus/send-window.js';
+import * as flow from '../../../src/replication/consensus/send-window.js';
 
 const OPTIONS = { ordered: false, electionTimeoutMs: 1000, maxInflightBytes: 8e6 };
 
+/** The functions of a new window, bound to it and to a sender with these options. */
+function boundWindow(options: typeof OPTIONS) {
+  const [state, at] = [flow.newWindow(), (now = 0) => ({ options, now })];
+  return {
+    sent: (start: number, end: number, bytes: number, now: number, round = 0) =>
+      flow.recordSent(at(now), state, start, end, bytes, round),
+    acknowledge: (position: number, now: number) => flow.recordAcknowledged(at(now), state, position),
+    detectLoss: (now: number, round: number) => flow.detectLoss(at(now), state, round),
+    detectLossAtGap: (now: number) => flow.detectLossAtGap(at(now), state),
+    get hasCapacity() {
+      return flow.hasCapacity(at(), state);
+    },
+    get hasBulkCapacity() {
+      return flow.hasBulkCapacity(at(), state);
+    },
+    get timeoutMs() {
+      return flow.retransmitTimeoutMs(at(), state);
+    },
+  };
+}
+
 /** A window whose positions count messages. */
 function setUp(options: Partial<typeof OPTIONS> = {}) {
-  const window = new SendWindow({ ...OPTIONS, ...options });
+  const window = boundWindow({ ...OPTIONS, ...options });
   let [now, sent, acknowledged] = [1000, 0, 0];
   const send = (bytes = 0) => window.sent(sent, ++sent, bytes, now, 3);
   const acknowledgeAfter = (ms: number, position = sent) => window.acknowledge((acknowledged = position), (now += ms));
@@ -177,11 +198,6 @@ describe('a bulk transfer', () => {
     acknowledgeAfter(100);
     expect(flight(() => 100)).toBe(8);
   });
-});
-
-it('`createWindows` returns a separate window for each transfer', () => {
-  const [windowOf, transfer] = [createWindows(OPTIONS), {}];
-  expect([windowOf(transfer), windowOf({})].map((window) => window === windowOf(transfer))).toEqual([true, false]);
 });
 
 it('a send window lengthens its timeout by only one step after an outage without a retransmission', () => {

@@ -1,14 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { createWindows } from '../../../src/replication/consensus/send-window.js';
 import { Server, type ServerOptions, type StepResult } from '../raft/script.js';
 
 const TUNING = { electionTimeoutMs: 10_000, maxInflightBytes: 8e6 };
 
 /** A leader that sends one entry per append. A heartbeat takes 10 ms, and the first resend timeout is about 50 ms. */
 function leader(options: ServerOptions = {}, ordered = false): Server {
-  const server = new Server('a', { ...TUNING, maxAppendBytes: 1, ...options });
-  server.machine.useWindows(createWindows({ ...TUNING, ordered }));
-  return server;
+  return new Server('a', { ...TUNING, flowControl: true, ordered, maxAppendBytes: 1, ...options });
 }
 
 function reject(server: Server, prevLogIndex: number, conflictIndex: number, round = 0): StepResult {

@@ -47,8 +47,6 @@ export type LeaderLogCommand =
   | { readonly type: 'found'; readonly voters: readonly Member[] }
   /** Forget the leader, so that this server gives its vote before an election timeout has passed. */
   | { readonly type: 'forgetLeader' }
-  /** The host could not reach a peer, so in-flight messages to that peer may be lost. */
-  | { readonly type: 'unreachable'; readonly peer: NodeId }
   /** The host could not deliver a snapshot chunk to a peer. The chunk is resent after a heartbeat. */
   | { readonly type: 'snapshotFailed'; readonly peer: NodeId }
   /** Answers `readSnapshot`; `data` is null when the journal has no checkpoint at `index` any more. */
@@ -103,7 +101,8 @@ export type LeaderLogOutput<Role extends string = string> =
     }
   /**
    * Receive a chunk of the leader's snapshot; offset 0 starts over. Answer `snapshotReceived`. After the last chunk,
-   * answer `installed` once the snapshot is durable with `carry` and restored.
+   * store the snapshot like a `checkpoint`, restore the state machine from it, and answer `installed`. With
+   * `flowControl`, `data` may be several chunks in one.
    */
   | {
       readonly type: 'receiveSnapshot';
@@ -113,6 +112,11 @@ export type LeaderLogOutput<Role extends string = string> =
       readonly offset: number;
       readonly data: Uint8Array;
       readonly done: boolean;
+      /**
+       * Above all stored entries: the snapshot replaces the whole log, even entries after `index`. New entries then
+       * continue at `index + 1`.
+       */
+      readonly firstIndex: number;
       readonly carry: readonly LeaderLogRecord[];
     }
   /** Another member says that this server was removed. The server takes part again if a leader contacts it. */

@@ -1,7 +1,6 @@
 import { addEffect, NOTHING } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { PendingEffects } from '../turn.js';
-import type { WindowOf } from '../send-window.js';
 import type { LeaderLogOutput } from './commands.js';
 import type { Entry, HardState, LeaderLogRecord } from './entry.js';
 import { appendEntry } from './log.js';
@@ -22,11 +21,6 @@ export interface Server<State extends LeaderLogState = LeaderLogState, Options =
   readonly turn: TurnState;
   /** The time of the current step. */
   now: number;
-  /**
-   * Returns a follower's flow control window. It is unset if the machine runs without a node, and every suspected
-   * message loss is then treated as real.
-   */
-  windowOf?: WindowOf;
 }
 
 /**

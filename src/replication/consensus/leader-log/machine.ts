@@ -1,7 +1,6 @@
 import { assertInvariant } from '../../../base/core/invariant.js';
 import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
 import { takeEffects, dispatchInput, type TurnRules } from '../turn.js';
-import type { WindowOf } from '../send-window.js';
 import type { LeaderLogCommand, LeaderLogOutput } from './commands.js';
 import { newTurn, output, type Server } from './context.js';
 import { handleStored } from './durability.js';
@@ -9,6 +8,7 @@ import type { LeaderLogRecord } from './entry.js';
 import type { LeaderLogMessage } from './messages.js';
 import type { ResolvedLeaderLogOptions } from './options.js';
 import type { Protocol } from './protocol.js';
+import { takeReordered } from './reorder-buffer.js';
 import { finishTurn, peerChanged, receive, runCommand, wake } from './rules.js';
 import type { LeaderLogState } from './state.js';
 
@@ -48,12 +48,6 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
     this.#lastRole = roleOutput(state);
   }
 
-  /** @internal */
-  useWindows(windowOf: WindowOf): this {
-    this.#server.windowOf = windowOf;
-    return this;
-  }
-
   /** The next deadline. */
   get wakeAt(): number {
     const { state, protocol } = this.#server;
@@ -64,8 +58,8 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
 
   /** Processes one input. */
   step(input: Input<Message, Command>, now: number): void {
+    const { state } = this.#server;
     if (!this.#hasStepped) {
-      const { state } = this.#server;
       this.#term = state.currentTerm;
       this.#votedFor = state.votedFor;
       this.#commitIndex = state.commitIndex;
@@ -73,6 +67,7 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
     this.#hasStepped = true;
     // The cast is safe: `RULES` delegates protocol-specific messages and commands to the protocol.
     dispatchInput(this.#server, RULES, input as Input<LeaderLogMessage, LeaderLogCommand>, now);
+    for (let message; (message = takeReordered(state));) receive(this.#server, state.leader!, message);
   }
 
   /** Returns the effects produced since the last call. */

@@ -5,6 +5,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { reached } from '../../../base/quorum/reached.js';
 import type { QuorumSystem } from '../../../base/quorum/system.js';
+import { newWindow } from '../send-window.js';
 import { memberIdsIn, quorumIn } from './configuration.js';
 import type { Server } from './context.js';
 import type { ResolvedLeaderLogOptions } from './options.js';
@@ -14,7 +15,7 @@ import { configurationBefore, currentConfiguration, type PeerState } from './sta
  * The initial replication state for a follower. A new leader assumes that the follower's log matches its own, until the
  * follower rejects an append (Raft paper, section 5.3). {@link PeerState} describes the fields.
  */
-function newPeer(id: NodeId, nextIndex: number, now: number): PeerState {
+function newPeer({ options, now }: Server, id: NodeId, nextIndex: number): PeerState {
   return {
     id,
     nextIndex,
@@ -30,6 +31,7 @@ function newPeer(id: NodeId, nextIndex: number, now: number): PeerState {
     round: 0,
     heardAt: now,
     snapshot: null,
+    ...(options.flowControl && { window: newWindow() }),
   };
 }
 
@@ -39,10 +41,10 @@ function newPeer(id: NodeId, nextIndex: number, now: number): PeerState {
  * replies show which entries they lack.
  */
 export function syncPeers(server: Server, nextIndex: number): void {
-  const { state, options, now } = server;
+  const { state, options } = server;
   const ids = new Set([...memberIdsIn(currentConfiguration(state)), ...memberIdsIn(configurationBefore(state))]);
   ids.delete(options.id);
-  state.peers = [...ids].sort().map((id) => peerOf(server, id) ?? newPeer(id, nextIndex, now));
+  state.peers = [...ids].sort().map((id) => peerOf(server, id) ?? newPeer(server, id, nextIndex));
 }
 
 /** The leader's replication state for a member; `undefined` if this server does not replicate to that member. */

@@ -1,11 +1,20 @@
 /**
  * The leader's side of log replication. Figures and sections refer to the Raft paper. `peer.flow` says how a follower
  * is served: `probe` searches for the last matching entry, `replicate` pipelines appends, and `snapshot` sends a
- * snapshot.
+ * snapshot. Without the option `flowControl` a peer has no send window, and each sign of a loss counts as one.
  */
 import { entriesThatFit, payloadBytes } from '../entry-size.js';
 import { trackRound } from '../lease.js';
-import { CATCH_UP_MESSAGES } from '../send-window.js';
+import {
+  CATCH_UP_MESSAGES,
+  detectDrop,
+  detectLoss,
+  detectLossAtGap,
+  hasBulkCapacity,
+  markEarly,
+  recordAcknowledged,
+  recordSent,
+} from '../send-window.js';
 import { addToBacklog, settleBacklog } from './backlog.js';
 import type { LeaderLogCommand } from './commands.js';
 import { appendToLog, output, send, type Server } from './context.js';
@@ -78,9 +87,9 @@ export function heartbeat(server: Server): void {
   startRound(server);
 }
 
-/** Lets a probe be sent again, if the send window considers it lost or the machine has no send windows. */
-function repeatLostProbe({ windowOf, now }: Server, peer: PeerState): void {
-  if (peer.flow === 'probe' && windowOf?.(peer).detectLoss(now, peer.round) !== false) clearInflight(peer);
+/** Lets a probe be sent again if it is considered lost. */
+function repeatLostProbe(server: Server, peer: PeerState): void {
+  if (peer.flow === 'probe' && (!peer.window || detectLoss(server, peer.window, peer.round))) clearInflight(peer);
 }
 
 /** Sends a numbered heartbeat to each follower. The replies confirm that this server led when the round was sent. */
@@ -146,10 +155,11 @@ function entriesToSend(server: Server, from: number): readonly Entry[] {
  * Whether to hold back further old entries for a lagging follower. `CATCH_UP_MESSAGES` appends may always be in flight,
  * and more only if the send window has capacity. This leaves disk and network bandwidth for the other followers.
  */
-function isCatchUpPaused({ state, windowOf }: Server, peer: PeerState): boolean {
+function isCatchUpPaused(server: Server, peer: PeerState): boolean {
+  const { state } = server;
   if (peer.inflight.length < CATCH_UP_MESSAGES) return false;
-  if (windowOf === undefined) return peer.nextIndex < firstIndexInMemory(state.log);
-  return peer.nextIndex <= state.commitIndex && !windowOf(peer).hasBulkCapacity;
+  if (!peer.window) return peer.nextIndex < firstIndexInMemory(state.log);
+  return peer.nextIndex <= state.commitIndex && !hasBulkCapacity(server, peer.window);
 }
 
 /** Reads entries that are no longer in memory from the journal. */
@@ -186,9 +196,9 @@ function sendAppend(server: Server, peer: PeerState, entries: readonly Entry[], 
     const bytes = entriesBytes(entries);
     peer.inflight.push(last);
     peer.inflightBytes.push(bytes);
-    server.windowOf?.(peer).sent(prevLogIndex, last, bytes, server.now, state.round);
+    if (peer.window) recordSent(server, peer.window, prevLogIndex, last, bytes, state.round);
     if (peer.flow === 'replicate') peer.nextIndex = last + 1;
-  } else server.windowOf?.(peer).sentEmpty(prevLogIndex);
+  } else if (peer.window) peer.window.lastEmptyPosition = prevLogIndex;
   send(server, peer.id, {
     type: 'appendEntries',
     term: state.currentTerm,
@@ -209,7 +219,7 @@ export function handleAppendEntriesReply(server: Server, peer: PeerState, messag
   }
   if (message.success) handleAccepted(server, peer, message);
   else handleRejected(server, peer, message);
-  if (peer.flow === 'replicate' && server.windowOf?.(peer).detectDrop() === true) {
+  if (peer.flow === 'replicate' && peer.window && detectDrop(peer.window)) {
     startProbing(peer);
     peer.nextIndex = peer.matchIndex + 1;
   }
@@ -218,15 +228,14 @@ export function handleAppendEntriesReply(server: Server, peer: PeerState, messag
 function handleAccepted(server: Server, peer: PeerState, message: AppendAccepted): void {
   const { matchIndex } = message;
   if (matchIndex > server.state.log.lastIndex) return; // no follower can have more of this leader's log than the leader
-  const window = server.windowOf?.(peer);
-  window?.acknowledge(matchIndex, server.now);
+  if (peer.window) recordAcknowledged(server, peer.window, matchIndex);
   if (matchIndex > peer.matchIndex) {
     peer.matchIndex = matchIndex;
     server.turn.matchChanged = true;
     freeInflight(peer, matchIndex);
   }
   if (peer.flow === 'snapshot' && matchIndex + 1 >= server.state.log.firstIndex) startProbing(peer);
-  if (window !== undefined && peer.inflight.length > 0) {
+  if (peer.window && peer.inflight.length > 0) {
     // This may be the reply to a heartbeat that overtook the probe. Keep waiting for the probe's own reply, which shows
     // how many of the later appends the follower has buffered.
     repeatLostProbe(server, peer);
@@ -244,7 +253,7 @@ function handleRejected(server: Server, peer: PeerState, message: AppendRejected
   // journal. If the reply was merely delayed, the only cost is one extra probe.
   if (round > 0) peer.matchIndex = Math.min(peer.matchIndex, conflictIndex - 1);
   // Round 0 marks an append that is not a heartbeat. It may have been rejected because it arrived out of order.
-  if (round === 0) server.windowOf?.(peer).markEarly(prevLogIndex);
+  if (round === 0 && peer.window) markEarly(peer.window, prevLogIndex);
   // Ignore stale rejections: only the reply to an outstanding append may move nextIndex.
   const isOutstanding = peer.flow === 'probe' ? prevLogIndex === peer.nextIndex - 1 : prevLogIndex > peer.matchIndex;
   if (peer.flow === 'snapshot' || !isOutstanding) return;
@@ -254,7 +263,7 @@ function handleRejected(server: Server, peer: PeerState, message: AppendRejected
   // The follower rejected an entry that it had acknowledged, so `nextIndex` cannot move back. An immediate retry would
   // loop, so wait for the next heartbeat.
   if (nextIndex > prevLogIndex) return;
-  if (peer.flow === 'replicate' && server.windowOf?.(peer).detectLossAtGap(server.now) === false) return;
+  if (peer.flow === 'replicate' && peer.window && !detectLossAtGap(server, peer.window)) return;
   startProbing(peer);
   peer.nextIndex = nextIndex;
 }

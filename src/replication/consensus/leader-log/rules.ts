@@ -35,6 +35,7 @@ import type { Introduction, IntroductionReply, LeaderLogMessage, Removed } from 
 import { checkQuorum } from './leader.js';
 import { peerOf, startProbing } from './progress.js';
 import { reads } from './reads.js';
+import { reorder } from './reorder-buffer.js';
 import {
   advanceCommit,
   handleAppendEntriesReply,
@@ -71,7 +72,9 @@ export function receive(server: Server, from: NodeId, message: LeaderLogMessage)
   switch (type) {
     case 'appendEntries':
     case 'installSnapshot':
-      return hasAlwaysLedAlone(server) ? deny(server, from) : receiveInTerm(server, from, message);
+      return hasAlwaysLedAlone(server)
+        ? deny(server, from)
+        : receiveInTerm(server, from, reorder(server, from, message));
     case 'appendEntriesReply':
     case 'installSnapshotReply':
     case 'readIndex':

@@ -55,11 +55,13 @@ function currentInstall(server: Server, from: NodeId, message: InstallSnapshot):
  */
 export function emitSnapshotChunk(server: Server, { offset, data, done }: InstallSnapshot): void {
   server.turn.snapshotChunk = null;
-  const { install } = server.state;
+  const { install, log } = server.state;
   if (install === null) return;
   const { index, term, configuration } = install;
   const carry = checkpointRecords(server);
-  output(server, { type: 'receiveSnapshot', index, term, configuration, offset, data, done, carry });
+  // The log lacks the snapshot's last entry, so any later entries in it are from a deposed leader.
+  const firstIndex = Math.max(index, log.lastIndex) + 1;
+  output(server, { type: 'receiveSnapshot', index, term, configuration, offset, data, done, firstIndex, carry });
 }
 
 /** Acknowledges a chunk that the host has consumed. */
@@ -115,5 +117,5 @@ export function sendSnapshotReply(
   const after = installed ? durableAfter(state, lastIncludedIndex) : 0;
   const term = state.currentTerm;
   const reply = { type: 'installSnapshotReply', term, lastIncludedIndex, offset, installed } as const;
-  send(server, to, server.windowOf && !installed ? { ...reply, pipelined: true } : reply, after);
+  send(server, to, server.options.flowControl && !installed ? { ...reply, pipelined: true } : reply, after);
 }

@@ -1,9 +1,16 @@
 /**
- * The leader's side of a snapshot transfer. If the host provides send windows (`server.windowOf`), several chunks may
+ * The leader's side of a snapshot transfer. With `flowControl` the transfer has a send window, and several chunks may
  * be in flight. Otherwise the machine sends one chunk at a time, and resends it if no reply arrives within the adaptive
  * timeout `patienceMs`.
  */
-import type { SendWindow } from '../send-window.js';
+import {
+  detectLoss,
+  hasBulkCapacity,
+  newWindow,
+  recordAcknowledged,
+  recordSent,
+  type SendWindow,
+} from '../send-window.js';
 import type { LeaderLogCommand } from './commands.js';
 import { output, send, type Server } from './context.js';
 import { configurationBytes } from './entry.js';
@@ -24,6 +31,7 @@ export function beginSnapshot(server: Server, peer: PeerState): void {
     step: 'idle',
     sentAt: server.now,
     patienceMs: server.options.electionTimeoutMs,
+    ...(server.options.flowControl && { window: newWindow() }),
   };
   readChunk(server, peer);
 }
@@ -34,7 +42,7 @@ export function continueSnapshot(server: Server, peer: PeerState): void {
   if (snapshot.step === 'reading') return;
   if (snapshot.step === 'sent') {
     const isLate = server.now - snapshot.sentAt >= snapshot.patienceMs;
-    if (!(server.windowOf?.(snapshot).detectLoss(server.now, peer.round) ?? isLate)) return;
+    if (!(snapshot.window ? detectLoss(server, snapshot.window, peer.round) : isLate)) return;
     snapshot.patienceMs *= 2; // back off: on a slow link, each resent chunk delays the next chunk
   }
   readChunk(server, peer);
@@ -61,9 +69,8 @@ export function handleSnapshotFailed(peer: PeerState | undefined): void {
 
 /** Reads the next unsent chunk, if the send window has capacity for it. */
 function readAhead(server: Server, peer: PeerState): void {
-  const { step, next = Infinity, size = Infinity } = peer.snapshot!;
-  if (step === 'sent' && next < size && server.windowOf?.(peer.snapshot!).hasBulkCapacity)
-    readChunk(server, peer, next);
+  const { step, window, next = Infinity, size = Infinity } = peer.snapshot!;
+  if (step === 'sent' && next < size && window && hasBulkCapacity(server, window)) readChunk(server, peer, next);
 }
 
 function readChunk(server: Server, peer: PeerState, offset = peer.snapshot!.offset): void {
@@ -98,7 +105,7 @@ export function handleSnapshotRead(
   const end = offset + command.data.length;
   if (command.done) snapshot.size = end;
   if (snapshot.next !== undefined) snapshot.next = end;
-  server.windowOf?.(snapshot).sent(offset, end, end - offset, server.now, state.round);
+  if (snapshot.window) recordSent(server, snapshot.window, offset, end, end - offset, state.round);
   send(server, peer.id, {
     type: 'installSnapshot',
     term: state.currentTerm,
@@ -116,13 +123,12 @@ export function handleSnapshotRead(
 export function handleInstallSnapshotReply(server: Server, peer: PeerState, message: InstallSnapshotReply): void {
   const { snapshot } = peer;
   if (snapshot === null || snapshot.index !== message.lastIncludedIndex) return;
-  const window = server.windowOf?.(snapshot);
   if (message.installed) {
     peer.matchIndex = Math.max(peer.matchIndex, snapshot.index);
     server.turn.matchChanged = true;
     startProbing(peer);
-  } else if (window !== undefined) {
-    slideWindow(server, peer, window, message);
+  } else if (snapshot.window) {
+    slideWindow(server, peer, snapshot.window, message);
   } else if (snapshot.step === 'sent' && snapshot.offset !== message.offset) {
     // A reply with an unchanged offset answers a duplicate chunk, and is ignored. A quick reply halves the chunk
     // timeout, because it shows that an earlier timeout came from a lost chunk, not from a slow link.
@@ -141,7 +147,7 @@ function slideWindow(server: Server, peer: PeerState, window: SendWindow, reply:
   const startsOver = offset < snapshot.offset && window.isRecovering;
   if (offset <= snapshot.offset && !startsOver) return;
   snapshot.offset = offset;
-  window.acknowledge(offset, server.now);
+  recordAcknowledged(server, window, offset);
   if (offset < (snapshot.next ?? 0) && !startsOver) return readAhead(server, peer);
   // `next` becomes `undefined` if the follower does not support pipelining, which disables reading ahead.
   snapshot.next = reply.pipelined && offset;

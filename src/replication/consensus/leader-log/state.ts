@@ -2,6 +2,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { seedRandom, streamOf } from '../../../base/core/random.js';
 import type { TermHistory } from '../history.js';
+import type { SendWindow } from '../send-window.js';
 import type { LogMachineState } from '../state.js';
 import { configurationOf } from './configuration.js';
 import { isEntry, type Configuration, type Entry, type Member, type LeaderLogRecord } from './entry.js';
@@ -15,6 +16,7 @@ import {
   type LogState,
 } from './log.js';
 import type { ResolvedLeaderLogOptions } from './options.js';
+import type { EarlyMessage } from './reorder-buffer.js';
 
 /**
  * A server's state of the replicated log. Plain data. The first fields are those of figure 2 of the Raft paper, with
@@ -72,6 +74,11 @@ export interface LeaderLogState extends LogMachineState {
   lastInOrder?: number;
   /** A snapshot that is being received. */
   install: InstallState | null;
+  /**
+   * @internal On followers: the reorder buffer, sorted by position. It holds chunks while a snapshot is being received,
+   * otherwise appends.
+   */
+  earlyMessages?: EarlyMessage[];
 }
 
 /** A configuration and the log index from which it applies. @group Machine */
@@ -110,6 +117,8 @@ export interface PeerState {
   inflight: number[];
   /** The size of the entries in each unanswered append. */
   inflightBytes: number[];
+  /** @internal The send window of the appends, with `flowControl`. */
+  window?: SendWindow;
   /** The maximum size of the entries in one message to this follower; `Infinity` until the host sets a limit. */
   maxBytes?: number;
   /** A lower limit for batches and snapshot chunks, if the host has set one. A single entry may exceed it. */
@@ -152,7 +161,7 @@ export interface SendingSnapshot {
   step: 'idle' | 'reading' | 'sent';
   /** When the last chunk was sent. */
   sentAt: number;
-  /** How long to wait for the answer before resending the chunk. */
+  /** Without `flowControl`: how long to wait for the answer before resending the chunk. */
   patienceMs: number;
   /** The size of the snapshot in bytes, once its last chunk was read. */
   size?: number;
@@ -161,6 +170,8 @@ export interface SendingSnapshot {
    * pipelining.
    */
   next?: number | undefined;
+  /** @internal The send window of the chunks, with `flowControl`. */
+  window?: SendWindow;
 }
 
 /** The progress of a snapshot that is being received. @group Machine */

@@ -5,7 +5,15 @@ import type { CheckpointPiece } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { deferred, waitAtMost, type Deferred } from '../../../base/waiting/timeout.js';
 import type { Requests } from '../../../io/requests/request.js';
-import type { SendWindow } from '../../consensus/send-window.js';
+import {
+  hasBulkCapacity,
+  markLost,
+  newWindow,
+  recordAcknowledged,
+  recordSent,
+  retransmitTimeoutMs,
+  type Sender,
+} from '../../consensus/send-window.js';
 
 /**
  * A download fails after this many election timeouts without a chunk. It fails sooner if a member other than the sender
@@ -19,7 +27,6 @@ const RETRYABLE_CODES = ['timeout', 'unreachable', 'connection-lost', 'overloade
 export interface DownloadOptions {
   readonly from: NodeId;
   readonly requests: Requests;
-  readonly window: SendWindow;
   readonly clock: Clock;
   readonly electionTimeoutMs: number;
   readonly leader: () => NodeId | null;
@@ -33,6 +40,7 @@ interface RequestedChunk extends Deferred<CheckpointPiece | null> {
 /** Reads another member's checkpoint in order. Requests chunks ahead of the reader, and repeats a lost request. */
 export class CheckpointDownload {
   readonly #options: DownloadOptions;
+  readonly #window = newWindow();
   /** The chunks that were requested and not yet returned by `read`, by offset. */
   readonly #requestedChunks = new Map<number, RequestedChunk>();
   /**
@@ -52,15 +60,14 @@ export class CheckpointDownload {
 
   /** Returns the chunk at `offset`, or `null` if the member has no checkpoint. */
   async read(offset: number): Promise<CheckpointPiece | null> {
-    const { window, clock } = this.#options;
     if (!this.#requestedChunks.has(offset)) this.cancel();
     if (this.#requestedChunks.size === 0 || this.#nextOffset <= offset) this.#requestAt(offset);
     // If the chunk size changes, the read-ahead requests have the wrong offsets and are wasted. So read ahead by at
     // most the number of bytes that have arrived since the last size change.
     const end = Math.min(this.#totalBytes, offset + (offset - this.#sizeChangeOffset));
-    while (this.#nextOffset < end && window.hasBulkCapacity) this.#requestAt(this.#nextOffset);
+    while (this.#nextOffset < end && hasBulkCapacity(this.#sender, this.#window)) this.#requestAt(this.#nextOffset);
     const chunk = await this.#awaitChunk(offset);
-    window.acknowledge(offset + this.#chunkBytes, clock.now());
+    recordAcknowledged(this.#sender, this.#window, offset + this.#chunkBytes);
     this.#requestedChunks.delete(offset);
     const bytes = chunk?.data.length ?? 0;
     if (bytes !== this.#chunkBytes) this.#sizeChangeOffset = offset + bytes;
@@ -75,28 +82,32 @@ export class CheckpointDownload {
     this.#requestedChunks.clear();
   }
 
+  get #sender(): Sender {
+    return { options: this.#options, now: this.#options.clock.now() };
+  }
+
   async #awaitChunk(offset: number): Promise<CheckpointPiece | null> {
-    const { from, window, clock, electionTimeoutMs, leader } = this.#options;
+    const { from, clock, electionTimeoutMs, leader } = this.#options;
     const requested = this.#requestedChunks.get(offset)!;
     const start = clock.now();
     for (;;) {
-      const timeoutMs = window.timeoutMs + electionTimeoutMs / 10;
+      const timeoutMs = retransmitTimeoutMs(this.#sender, this.#window) + electionTimeoutMs / 10;
       const chunk = await waitAtMost({ clock, timeoutMs }, requested.promise);
       if (chunk !== undefined) return chunk;
       const silentMs = clock.now() - start;
       // Give up sooner if another member has become the leader, since the sender may be down.
       const maxTimeouts = (leader() ?? from) === from ? MAX_SILENT_TIMEOUTS : 2;
       if (silentMs >= maxTimeouts * electionTimeoutMs) throw new TimeoutError(`the request to ${from}`, silentMs);
-      window.markLost();
+      markLost(this.#window);
       this.#requestAt(offset);
     }
   }
 
   /** Counts a chunk as in flight, and requests it unless it has arrived. Earlier requests stay open. */
   #requestAt(offset: number): void {
-    const { from, requests, window, clock, electionTimeoutMs } = this.#options;
+    const { from, requests, electionTimeoutMs } = this.#options;
     this.#nextOffset = offset + this.#chunkBytes;
-    window.sent(offset, this.#nextOffset, this.#chunkBytes, clock.now());
+    recordSent(this.#sender, this.#window, offset, this.#nextOffset, this.#chunkBytes);
     if (!this.#requestedChunks.has(offset)) this.#requestedChunks.set(offset, newRequestedChunk());
     const { resolve, reject, signal } = this.#requestedChunks.get(offset)!;
     if (signal.aborted) return;

@@ -116,10 +116,10 @@ export class CheckpointTransfers {
     check: (header: SnapshotHeader) => void,
     isNeeded: () => boolean = () => true,
   ): Promise<SnapshotHeader> {
-    const { journal, group, clock, paxos, windowOf } = this.#options;
+    const { journal, group, clock, paxos } = this.#options;
     const { from, keepFrom, carry: retainedRecords } = output;
     const download = new CheckpointDownload(
-      { ...paxos, from, clock, requests: this.#requests, window: windowOf(output), leader: this.#leader },
+      { ...paxos, from, clock, requests: this.#requests, leader: this.#leader },
       this.#chunkBytesFor(from),
     );
     this.#download = download;

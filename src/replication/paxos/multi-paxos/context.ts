@@ -9,7 +9,6 @@ import type { FlexibleSystem } from '../../../base/quorum/pairs.js';
 import { idsOf } from '../../../io/driver/members.js';
 import type { PendingEffects } from '../../consensus/turn.js';
 import type { Membership } from '../../log/membership.js';
-import type { WindowOf } from '../../consensus/send-window.js';
 import type { MultiPaxosOutput, MultiPaxosRefusal } from './commands.js';
 import { entryBytes, type LogEntry, type MultiPaxosRecord } from './entry.js';
 import type { MultiPaxosMessage } from './messages.js';
@@ -36,11 +35,6 @@ export interface Node {
   readonly turn: TurnState;
   /** The time of the current step. */
   now: number;
-  /**
-   * Returns a peer's flow-control window. If the host provides none, the machine retransmits at the first sign of a
-   * loss.
-   */
-  windowOf?: WindowOf;
 }
 
 /**

@@ -4,6 +4,7 @@
  */
 import type { NodeId } from '../../../base/core/node-id.js';
 import { isQuorum } from '../../../base/quorum/decide.js';
+import { newWindow } from '../../consensus/send-window.js';
 import { ballotAbove, compareBallots, type Ballot } from '../ballot.js';
 import { predatesJoin, promise } from './acceptor.js';
 import { accept, diskStalled, send, type Node } from './context.js';
@@ -174,7 +175,7 @@ function becomeLeader(node: Node): void {
   state.settledIndex = state.chosenIndex;
   state.openBytes = recovered.reduce((sum, entry) => sum + entryBytes(entry), 0);
   state.round = 0;
-  state.peers = otherMembers(node).map((id) => newPeer(id, state.chosenIndex + 1, now));
+  state.peers = otherMembers(node).map((id) => newPeer(node, id, state.chosenIndex + 1));
   state.preVotes = null;
   state.measuredLag = null;
   state.promises = [];
@@ -215,7 +216,7 @@ function recoveredEntries({ state }: Node, ballot: Ballot): LogEntry[] {
  * The initial replication state for a member. It is not `known` until it replies in this ballot. `toldChosen` is the
  * last chosen index sent to it, and `heardAt` the time of its last reply.
  */
-function newPeer(id: NodeId, nextIndex: number, now: number): PeerState {
+function newPeer({ options, now }: Node, id: NodeId, nextIndex: number): PeerState {
   return {
     id,
     nextIndex,
@@ -228,6 +229,7 @@ function newPeer(id: NodeId, nextIndex: number, now: number): PeerState {
     round: 0,
     acceptedBefore: 0,
     heardAt: now,
+    ...(options.flowControl && { window: newWindow() }),
   };
 }
 

@@ -2,7 +2,6 @@ import { assertInvariant } from '../../../base/core/invariant.js';
 import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
 import { idsOf } from '../../../io/driver/members.js';
 import { takeEffects, dispatchInput, type TurnRules } from '../../consensus/turn.js';
-import type { WindowOf } from '../../consensus/send-window.js';
 import { compareBallots, type Ballot } from '../ballot.js';
 import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole } from './commands.js';
 import { newTurn, output, quorumsOf, handleStored, type Node } from './context.js';
@@ -59,12 +58,6 @@ export class MultiPaxosMachine implements Machine<
     this.#node = { options: resolved, state, quorums, voters: idsOf(membership.voters), turn: newTurn(), now: 0 };
     this.#lastRole = this.#role();
     this.#lastLeader = state.leader;
-  }
-
-  /** @internal */
-  useWindows(windowOf: WindowOf): this {
-    this.#node.windowOf = windowOf;
-    return this;
   }
 
   /** The next deadline. */

@@ -4,6 +4,7 @@ import { systemSeed } from '../../../base/core/system.js';
 import type { Channel } from '../../../base/core/transport.js';
 import { flexible } from '../../../base/quorum/pairs.js';
 import { resolveSizeOption, maxPayloadBytes } from '../../../io/driver/group.js';
+import type { SetByNode } from '../../log/log-machine-options.js';
 import {
   LOG_NODE_KEYS,
   LOG_TUNING_KEYS,
@@ -12,13 +13,12 @@ import {
   type ResolvedLogNodeOptions,
 } from '../../log/log-options.js';
 import type { AnyStateMachine, StateMachine } from '../../log/state-machine.js';
-import { createWindows, MAX_INFLIGHT_BYTES, type WindowOf } from '../../consensus/send-window.js';
 import { multiPaxosCodec } from './message-codec.js';
 import { resolveOptions, type MultiPaxosOptions, type ResolvedMultiPaxosOptions } from './options.js';
 
 /** Options of a {@link MultiPaxosNode}. */
 export interface MultiPaxosNodeOptions<Result = unknown, Machine = StateMachine<Result>>
-  extends Omit<MultiPaxosOptions, 'id'>, LogNodeOptions<Result, Machine> {
+  extends Omit<MultiPaxosOptions, SetByNode>, LogNodeOptions<Result, Machine> {
   /**
    * How many entries before the snapshot are kept for members that lag slightly.
    * @defaultValue a tenth of `snapshotEveryEntries`
@@ -32,7 +32,6 @@ const OPTION_KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} quorums maxAcceptBytes 
 export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Result> {
   readonly paxos: ResolvedMultiPaxosOptions;
   readonly channel: Channel;
-  readonly windowOf: WindowOf;
 }
 
 /**
@@ -54,8 +53,8 @@ export function resolveNodeOptions<Result>(
   });
   const channel = options.transport.channel(node.group, { codec: multiPaxosCodec() });
   const maxAcceptBytes = resolveSizeOption('maxAcceptBytes', options, paxos, maxPayloadBytes(channel));
-  const windowOf = createWindows({ ...paxos, ordered: channel.supports.ordered, maxInflightBytes: MAX_INFLIGHT_BYTES });
-  return { ...node, paxos: { ...paxos, maxAcceptBytes }, channel, windowOf };
+  const { ordered } = channel.supports;
+  return { ...node, paxos: { ...paxos, maxAcceptBytes, flowControl: true, ordered }, channel };
 }
 
 type Quorums = ResolvedMultiPaxosOptions['quorums'];

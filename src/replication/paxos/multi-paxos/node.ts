@@ -129,7 +129,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     return new LogHost({
       ...options,
       ...paxos,
-      machine: new MultiPaxosMachine(paxos, state).useWindows(options.windowOf),
+      machine: new MultiPaxosMachine(paxos, state),
       parse: parseMultiPaxosMessage,
       encode: encodeRecords,
       decodeEntry,
@@ -276,12 +276,16 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       .catch((error: unknown) => this.#host.driver.fail(error));
   }
 
-  /** A dropped message may have been too large. Gives the machine the peer's size limit, so that the retry fits. */
+  /**
+   * Tells the machine of a dropped message, so that it resends without waiting for a timeout. The message may have been
+   * too large, so the machine also gets the peer's size limit.
+   */
   #handleDropped(peer: NodeId, message: MultiPaxosMessage, reason: DropReason): void {
     if (message.type !== 'promised' && (message.type !== 'accept' || message.entries.length === 0)) return;
     const entries = message.type === 'accept' ? message.entries : message.votes.map(({ entry }) => entry);
     if (reason === 'too-large') this.#host.messageLimits.refused(peer, entries);
     this.#host.messageLimits.submitLimits(peer);
+    if (message.type === 'accept') this.#host.driver.command({ type: 'unreachable', peer });
   }
 
   /** Passes a new membership to the address list, the divergence detector and the listeners. */

@@ -6,7 +6,15 @@ import { committedIndex, isQuorum } from '../../../base/quorum/decide.js';
 import type { QuorumSystem } from '../../../base/quorum/system.js';
 import { payloadBytes } from '../../consensus/entry-size.js';
 import { trackRound } from '../../consensus/lease.js';
-import { CATCH_UP_MESSAGES } from '../../consensus/send-window.js';
+import {
+  CATCH_UP_MESSAGES,
+  detectLoss,
+  hasBulkCapacity,
+  hasCapacity,
+  markLost,
+  recordAcknowledged,
+  recordSent,
+} from '../../consensus/send-window.js';
 import {
   castVote,
   trackUnstoredVotes,
@@ -92,10 +100,7 @@ export function replicate(node: Node): void {
   }
 }
 
-/**
- * How many messages with already chosen entries may be in flight to a lagging member, if the host provides no
- * flow-control windows (`windowOf`).
- */
+/** Without `flowControl`: how many messages with already chosen entries may be in flight to a lagging member. */
 const MAX_CATCHING_UP = 8;
 
 /**
@@ -103,14 +108,14 @@ const MAX_CATCHING_UP = 8;
  * gets a few messages at a time, and more only if its flow-control window has capacity, which leaves bandwidth for the
  * other members.
  */
-function canSendAccept({ state, windowOf }: Node, peer: PeerState): boolean {
+function canSendAccept(node: Node, peer: PeerState): boolean {
   const noneInFlight = peer.acceptedIndex === peer.nextIndex - 1;
   if (noneInFlight || !peer.known) return noneInFlight;
-  const window = windowOf?.(peer);
-  if (window?.hasCapacity === false) return false;
-  if (window?.hasBulkCapacity === true) return true;
+  const { window } = peer;
+  if (window && !hasCapacity(node, window)) return false;
+  if (window && hasBulkCapacity(node, window)) return true;
   return (
-    peer.nextIndex > state.chosenIndex ||
+    peer.nextIndex > node.state.chosenIndex ||
     (peer.catchingUp?.length ?? 0) < (window === undefined ? MAX_CATCHING_UP : CATCH_UP_MESSAGES)
   );
 }
@@ -136,7 +141,7 @@ function sendEntries(node: Node, peer: PeerState, batch: readonly LogEntry[]): v
   }
   const last = entries[entries.length - 1]!.index;
   if (peer.nextIndex <= node.state.chosenIndex) (peer.catchingUp ??= []).push(last);
-  node.windowOf?.(peer).sent(peer.nextIndex - 1, last, entriesBytes(entries), node.now, node.state.round);
+  if (peer.window) recordSent(node, peer.window, peer.nextIndex - 1, last, entriesBytes(entries), node.state.round);
   peer.nextIndex = last + 1;
   sendAccept(node, peer, entries, 0);
 }
@@ -158,7 +163,7 @@ export function heartbeat(node: Node): void {
   state.chosenBefore = state.chosenIndex;
   for (const peer of state.peers) {
     const isStalled = peer.acceptedIndex === peer.acceptedBefore;
-    if (isStalled && node.windowOf?.(peer).detectLoss(now, peer.round) !== false) resetInflight(peer);
+    if (isStalled && (!peer.window || detectLoss(node, peer.window, peer.round))) resetInflight(peer);
     peer.acceptedBefore = peer.acceptedIndex;
     if (peer.known && (peer.nextIndex < firstIndex || (awaitsCheckpoint(peer) && peer.nextIndex <= snapshotIndex))) {
       send(node, peer.id, { type: 'truncated', ballot: state.ballot!, snapshotIndex });
@@ -172,6 +177,16 @@ export function heartbeat(node: Node): void {
 export function resetInflight(peer: PeerState): void {
   peer.nextIndex = peer.acceptedIndex + 1;
   peer.catchingUp = [];
+}
+
+/**
+ * Resends after the host has dropped a message. A dropped retransmission waits for its timeout instead: an immediate
+ * repeat could be dropped too, and cause a loop.
+ */
+export function handleUnreachable(peer: PeerState | undefined): void {
+  if (peer?.window?.isRecovering !== false) return;
+  markLost(peer.window);
+  resetInflight(peer);
 }
 
 /** On leaders: starts a heartbeat round, which asks all members whether they still follow this leader. */
@@ -195,7 +210,7 @@ export function handleAccepted(node: Node, peer: PeerState, message: Accepted): 
   // index.
   peer.acceptedIndex = round > peer.round ? acceptedIndex : Math.max(peer.acceptedIndex, acceptedIndex);
   peer.round = Math.max(peer.round, round);
-  node.windowOf?.(peer).acknowledge(acceptedIndex, node.now);
+  if (peer.window) recordAcknowledged(node, peer.window, acceptedIndex);
   while (peer.catchingUp !== undefined && peer.catchingUp[0]! <= peer.acceptedIndex) peer.catchingUp.shift();
   if (!peer.known || peer.nextIndex <= peer.acceptedIndex) resetInflight(peer);
   peer.known = true;

@@ -27,6 +27,7 @@ import {
   handleAccepted,
   heartbeat,
   handlePeerLogRead,
+  handleUnreachable,
   propose,
   replicate,
   resetInflight,
@@ -132,6 +133,8 @@ export function runCommand(node: Node, command: MultiPaxosCommand): void {
       return handleInstalled(node, command.index, command.membership);
     case 'limit':
       return setMessageLimit(node, command.peer, command.maxBytes, command.batchBytes);
+    case 'unreachable':
+      return handleUnreachable(peerOf(node, command.peer));
     case 'installFailed':
       node.state.installing = false;
       return;

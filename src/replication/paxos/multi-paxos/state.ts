@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { seedRandom, streamOf } from '../../../base/core/random.js';
 import { RECENT_BYTES } from '../../consensus/retention.js';
+import type { SendWindow } from '../../consensus/send-window.js';
 import type { LogMachineState } from '../../consensus/state.js';
 import type { Membership } from '../../log/membership.js';
 import type { MembershipChange } from '../../log/replicated-log.js';
@@ -158,6 +159,8 @@ export interface PeerState {
   toldChosen: number;
   /** The last index of each unanswered message that carries entries that are already chosen, in ascending order. */
   catchingUp?: number[];
+  /** @internal The send window of the entries, with `flowControl`. */
+  window?: SendWindow;
   /** The index of an entry that the member lacks and that is too large to send; 0 for none. */
   tooLarge?: number;
   /** Whether entries for the member are being read from the journal. */

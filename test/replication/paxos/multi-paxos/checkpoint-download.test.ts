@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { QuorateError } from '../../../../src/base/core/errors.js';
 import { chunksOf } from '../../../../src/io/driver/checkpoint.js';
-import { SendWindow } from '../../../../src/replication/consensus/send-window.js';
 import { CheckpointDownload } from '../../../../src/replication/paxos/multi-paxos/checkpoint-download.js';
 import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.js';
 
@@ -19,8 +18,8 @@ async function download(answerTo: (offset: number, attempt: number) => Answer, l
     if (code !== undefined) throw new QuorateError(code, 'no answer');
     return { sequence: 1, size: 40, data: Uint8Array.from(BYTES.slice(offset, offset + length)) };
   }
-  const tuning = { ordered: false, electionTimeoutMs: 1000, maxInflightBytes: 1000 };
-  const parts = { clock, requests: { request } as never, window: new SendWindow(tuning), leader: () => leader };
+  const tuning = { electionTimeoutMs: 1000 };
+  const parts = { clock, requests: { request } as never, leader: () => leader };
   const reader = new CheckpointDownload({ ...tuning, ...parts, from: 'a' }, 2);
   const result = { bytes: [] as number[], code: '', endedAt: Infinity, offsets, signals };
   void (async () => {
@@ -87,14 +86,14 @@ it('a download fails at an empty chunk before the end', async () => {
 });
 
 function readerOf(answer: unknown, clock = new VirtualClock()): CheckpointDownload {
-  const tuning = { ordered: false, electionTimeoutMs: 1000, maxInflightBytes: 1000 };
+  const tuning = { electionTimeoutMs: 1000 };
   const request = (_to: string, _offset: number, { timeoutMs }: { timeoutMs: number }) =>
     new Promise((resolve, reject) => {
       clock.after(timeoutMs, () => reject(new QuorateError('timeout', 'no answer')));
       void Promise.resolve(answer).then(resolve);
     });
   const requests = { request } as never;
-  const parts = { clock, requests, window: new SendWindow(tuning), leader: () => null };
+  const parts = { clock, requests, leader: () => null };
   return new CheckpointDownload({ ...tuning, ...parts, from: 'a' }, 2);
 }
 

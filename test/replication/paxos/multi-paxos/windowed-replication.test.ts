@@ -1,17 +1,15 @@
 import { expect, it } from 'vitest';
 import { createMultiPaxos, initialMultiPaxosState, replayMultiPaxos } from '../../../../src/entries/paxos/core.js';
-import { createWindows } from '../../../../src/replication/consensus/send-window.js';
 import { bootstrapRecords } from './script.js';
 
-const OPTIONS = { id: 'a', electionTimeoutMs: 10_000, heartbeatIntervalMs: 10, maxAcceptBytes: 1 };
+const OPTIONS = { id: 'a', electionTimeoutMs: 10_000, heartbeatIntervalMs: 10, maxAcceptBytes: 1, flowControl: true };
 const ballot = { round: 1, proposer: 'a' };
 
 /** A leader that sends one entry per message. The functions return the indexes that it then sends to `b`. */
-function leader(maxInflightBytes = 8e6) {
+function leader(entryBytes = 1000) {
   const state = initialMultiPaxosState(OPTIONS);
   for (const record of bootstrapRecords()) replayMultiPaxos(state, record);
-  const windows = createWindows({ ...OPTIONS, ordered: false, maxInflightBytes });
-  const machine = createMultiPaxos(OPTIONS, state).useWindows(windows);
+  const machine = createMultiPaxos(OPTIONS, state);
   let [now, written] = [0, 0];
   function step(input: Parameters<typeof machine.step>[0], afterMs = 0): number[] {
     machine.step(input, (now += afterMs));
@@ -26,17 +24,18 @@ function leader(maxInflightBytes = 8e6) {
   const accept = (acceptedIndex: number, from = 'b') =>
     step({ type: 'message', from, message: { type: 'accepted', ballot, acceptedIndex, round: state.round } });
   function propose(length: number): number[] {
-    const payloads = Array.from({ length }, () => new Uint8Array(1000));
+    const payloads = Array.from({ length }, () => new Uint8Array(entryBytes));
     return step({ type: 'command', command: { type: 'propose', id: 1, payloads } });
   }
   pass(0);
   pass(state.timers.election);
   step({ type: 'message', from: 'c', message: { type: 'promised', ballot, from: 1, votes: [], next: null } });
-  return { pass, accept, propose };
+  const drop = () => step({ type: 'command', command: { type: 'unreachable', peer: 'b' } });
+  return { pass, accept, propose, drop };
 }
 
-it('a leader sends undecided entries at once, up to `maxInflightBytes`', () => {
-  const { accept, propose } = leader(6000);
+it('a leader sends undecided entries at once, up to 8 MiB', () => {
+  const { accept, propose } = leader(1.5e6);
   accept(0);
   expect([propose(9), accept(2)]).toEqual([
     [1, 2, 3, 4, 5, 6],
@@ -70,4 +69,11 @@ it('a leader sends an undecided entry at once while the last chosen entries are 
   propose(5);
   accept(5, 'c');
   expect([accept(1), propose(1)]).toEqual([[2, 3, 4, 5], [6]]);
+});
+
+it('a leader retransmits at once when the host drops a message, but not when it drops the retransmission', () => {
+  const { accept, propose, drop } = leader();
+  accept(0);
+  propose(5);
+  expect([drop(), drop(), accept(3), drop()]).toEqual([[1], [], [4, 5], [4]]);
 });

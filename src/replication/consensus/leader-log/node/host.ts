@@ -12,8 +12,6 @@ import { neverHadCommands } from '../log.js';
 import { canReach } from '../membership.js';
 import { isReplication, type LeaderLogMessage } from '../messages.js';
 import type { LeaderLogMachine } from '../machine.js';
-import { createWindows } from '../../send-window.js';
-import { ReorderBuffer } from './reorder-buffer.js';
 import { createDivergenceChecks } from './divergence-checks.js';
 import type { ResolvedNodeOptions } from './options.js';
 import { sendSample } from './samples.js';
@@ -51,13 +49,12 @@ export function createHostOptions<Result>(
   options: ResolvedNodeOptions<Result>,
   machine: LeaderLogMachine<unknown, unknown, unknown, LeaderLogState>,
 ): Omit<HostOptions<Result>, 'parse' | 'diagnostics' | 'events' | 'deliver'> {
-  const { tuning, clock, protocol, channel } = options;
+  const { tuning, clock, protocol } = options;
   const state = machine.state();
-  machine.useWindows(createWindows({ ...tuning, ordered: channel.supports.ordered }));
   return {
     ...options,
     ...tuning,
-    machine: new ReorderBuffer(machine as HostOptions<Result>['machine'], channel.supports.ordered),
+    machine: machine as HostOptions<Result>['machine'],
     encode: (group, records) => encodeRecords(group, records, protocol),
     decodeEntry,
     maxProposedBytes: tuning.maxUncommittedBytes,

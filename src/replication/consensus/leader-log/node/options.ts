@@ -82,6 +82,8 @@ export function resolveLeaderLogNodeOptions<
   const channel = options.transport.channel(channelName, { codec: leaderLogCodec() });
   const tuning = {
     ...machineOptions,
+    flowControl: true,
+    ordered: channel.supports.ordered,
     maxAppendBytes: resolveSizeOption('maxAppendBytes', options, machineOptions, maxPayloadBytes(channel)),
     snapshotChunkBytes: resolveSizeOption('snapshotChunkBytes', options, machineOptions, maxPayloadBytes(channel)),
   };

@@ -1,0 +1,77 @@
+/**
+ * A follower's reorder buffer: the appends and snapshot chunks that arrive before the follower can use them. They are
+ * handled again once the gap before them has closed. To the other rules this looks like a network that duplicates
+ * messages.
+ */
+import { joinBytes } from '../../../base/core/bytes.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { MAX_INFLIGHT_BYTES, MAX_INFLIGHT_MESSAGES } from '../send-window.js';
+import type { Server } from './context.js';
+import { entriesBytes } from './entry.js';
+import type { AppendEntries, InstallSnapshot } from './messages.js';
+import type { LeaderLogState } from './state.js';
+
+type Replication = AppendEntries | InstallSnapshot;
+
+export interface EarlyMessage {
+  readonly message: Replication;
+  /** The last log index, or the snapshot offset, that the message follows. */
+  readonly position: number;
+  readonly bytes: number;
+}
+
+/** Buffers a message of the leader if it is early. Returns the message that the follower should handle now. */
+export function reorder({ state, options }: Server, from: NodeId, message: Replication): Replication {
+  const isAppend = message.type === 'appendEntries';
+  // On an ordered transport a gap is a loss, and the leader resends all appends after it.
+  if (!options.flowControl || (isAppend && options.ordered)) return message;
+  if (from !== state.leader || !isCurrent(state, message)) return message;
+  const position = isAppend ? message.prevLogIndex : message.offset;
+  if (isEarly(state, position)) {
+    const bytes = isAppend ? entriesBytes(message.entries) : message.data.length;
+    if (bytes > 0) insert((state.earlyMessages ??= []), { message, position, bytes });
+  } else if (!isAppend && position === state.install!.offset) return withFollowingChunks(state, message);
+  return message;
+}
+
+/** Removes and returns a buffered message whose gap has closed. Empties a buffer that has become obsolete. */
+export function takeReordered(state: LeaderLogState): Replication | undefined {
+  const first = state.earlyMessages?.[0];
+  if (first === undefined) return undefined;
+  if (!isCurrent(state, first.message)) return void (state.earlyMessages = []);
+  return isEarly(state, first.position) ? undefined : state.earlyMessages!.shift()!.message;
+}
+
+/** Whether a message belongs to the current leader, and to the snapshot that is being received, if any. */
+function isCurrent({ leader, currentTerm, install }: LeaderLogState, message: Replication): boolean {
+  if (leader === null || message.term !== currentTerm) return false;
+  if (install?.from !== leader) return message.type === 'appendEntries';
+  return message.type === 'installSnapshot' && message.lastIncludedIndex === install.index;
+}
+
+function isEarly({ leader, install, log }: LeaderLogState, position: number): boolean {
+  return install?.from === leader ? install.busy || position > install.offset : position > log.lastIndex;
+}
+
+function insert(buffer: EarlyMessage[], added: EarlyMessage): void {
+  const before = buffer.findLastIndex(({ position }) => position <= added.position);
+  if (buffer[before]?.position === added.position) return;
+  buffer.splice(before + 1, 0, added);
+  // If the buffer is too large, drop the messages with the highest positions. The byte limit is doubled because a
+  // sender may exceed its window by one message.
+  let total = 0;
+  const firstOverLimit = buffer.findIndex(({ bytes }) => (total += bytes) > 2 * MAX_INFLIGHT_BYTES);
+  buffer.splice(firstOverLimit < 0 ? MAX_INFLIGHT_MESSAGES : Math.min(firstOverLimit, MAX_INFLIGHT_MESSAGES));
+}
+
+/** Joins the next chunk with those that follow it, so that one reply tells the leader where to continue. */
+function withFollowingChunks({ earlyMessages }: LeaderLogState, first: InstallSnapshot): InstallSnapshot {
+  const chunks = [first];
+  for (let end = first.offset + first.data.length; earlyMessages?.[0]?.position === end;) {
+    const { message, bytes } = earlyMessages.shift()!;
+    chunks.push(message as InstallSnapshot);
+    end += bytes;
+  }
+  if (chunks.length === 1) return first;
+  return { ...first, data: joinBytes(chunks.map(({ data }) => data)), done: chunks.at(-1)!.done };
+}
