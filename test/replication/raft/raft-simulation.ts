@@ -1,6 +1,7 @@
 import type { Machine, NodeId } from '../../../src/entries/core.js';
 import { configurationOf, isEntry } from '../../../src/entries/raft.js';
 import {
+  InvariantViolation,
   Simulation,
   type SimulatedHost,
   type SimulatedProtocol,
@@ -9,6 +10,7 @@ import {
 import type { ZabMessage, ZabOptions } from '../../../src/entries/zab.js';
 import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.js';
 import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.js';
+import { flowControlOf, flowControlProblem } from '../consensus/flow-control.js';
 import { PrimaryOrderChecker } from './primaries.js';
 import { FIRST_COMMAND, hasQuorum, RaftInvariants } from './raft-invariants.js';
 import type { ChangeAction, ClientAction, LeaderCrash, MembershipChange, Scenario } from './raft-scenario.js';
@@ -185,7 +187,15 @@ export class LogCluster implements SimulatedProtocol<
     const protocol = this.#protocol;
     const { seed, ids, spares, priorities } = this.scenario;
     const electionPriority = priorities[[...ids, ...spares].indexOf(id)]!;
-    const options = { id, seed, incarnation: ++this.#starts, electionPriority, ...this.scenario.options };
+    const incarnation = ++this.#starts;
+    const options = {
+      id,
+      seed,
+      incarnation,
+      electionPriority,
+      ...flowControlOf(seed, incarnation),
+      ...this.scenario.options,
+    };
     const state = protocol.initialState(options);
     state.firstCommand = FIRST_COMMAND;
     const application: Application = { index: 0, digest: 0, hasCommands: false, snapshot: null, incoming: [] };
@@ -245,6 +255,8 @@ export class LogCluster implements SimulatedProtocol<
 
   check(host: Host): void {
     this.#invariants.check(host);
+    const problem = flowControlProblem(host.state());
+    if (problem !== undefined) throw new InvariantViolation(`on ${host.id}, ${problem}`);
   }
 
   deliver(host: Host, output: LeaderLogOutput): void {
@@ -362,13 +374,13 @@ export class LogCluster implements SimulatedProtocol<
 
   #receiveSnapshot(host: Host, output: LeaderLogOutput & { type: 'receiveSnapshot' }): void {
     const { application } = host;
-    const { index, term, configuration, offset, data, done, carry } = output;
+    const { index, term, configuration, offset, data, done, firstIndex, carry } = output;
     if (offset === 0) application.incoming = [];
     application.incoming.push(data);
     host.command({ type: 'snapshotReceived', index, offset: offset + data.length }, 1);
     if (!done) return;
     const bytes = Uint8Array.from(application.incoming.flatMap((chunk) => [...chunk]));
-    this.#replace(host, { header: { index, term, configuration }, bytes }, Infinity, carry, () => {
+    this.#replace(host, { header: { index, term, configuration }, bytes }, firstIndex, carry, () => {
       restore(application, bytes);
       this.#invariants.restored(host, application);
       this.#installed++;

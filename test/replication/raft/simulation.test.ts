@@ -16,7 +16,9 @@ describe('Raft in simulation', () => {
 
   it('produces the same trace on every Node version', () => {
     const events: string[] = [];
-    const { trace } = runScenario(scenarioOf({ seed: 3 }), raft, (event) => events.push(formatEvent(event)));
+    const scenario = scenarioOf({ seed: 3 });
+    const withDefaults = { ...scenario, options: { ...scenario.options, flowControl: false } };
+    const { trace } = runScenario(withDefaults, raft, (event) => events.push(formatEvent(event)));
     const text = hashKey128(events.join('\n'));
     expect({ events: events.length, text, trace }).toMatchInlineSnapshot(`
       {

@@ -3,6 +3,7 @@ import type { LeaderLogCommand, LeaderLogOutput } from '../../../src/replication
 import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.js';
 import type { Entry } from '../../../src/replication/consensus/leader-log/entry.js';
 import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.js';
+import { normalizeWindow } from './send-window.js';
 
 /* Helpers shared by the models of all protocols built on `consensus/leader-log`. */
 
@@ -36,6 +37,8 @@ export function normalize(state: LeaderLogState): void {
   state.askedAt = 0;
   for (const progress of state.change?.catchUp ?? []) progress.startedAt = 0;
   for (const peer of state.peers) peer.heardAt = 0;
+  state.peers.forEach(normalizeWindow);
+  if (state.earlyMessages?.length === 0) delete state.earlyMessages;
   state.unstored = state.unstored.map((entries) => ({ ...entries, at: 0 }));
 }
 

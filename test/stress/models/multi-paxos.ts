@@ -2,6 +2,7 @@ import type { NodeId } from '../../../src/entries/core.js';
 import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.js';
 import type * as Paxos from '../../../src/entries/paxos/core.js';
 import * as paxosModule from '../../../src/entries/paxos/core.js';
+import { normalizeWindow } from './send-window.js';
 
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredMultiPaxos = Pick<typeof Paxos, 'createMultiPaxos' | 'initialMultiPaxosState' | 'replayMultiPaxos'>;
@@ -53,7 +54,7 @@ export function multiPaxos(options: MultiPaxosModelOptions): MultiPaxosModel {
   return {
     nodes: MEMBERS,
     initialState: (id) => bootstrap(module, id),
-    create: (id, state) => module.createMultiPaxos({ id }, state),
+    create: (id, state) => module.createMultiPaxos({ id, flowControl: true }, state),
     replay: module.replayMultiPaxos,
     network: options.network ?? { maxInFlight: 3 },
     crashes: options.crashes ?? 0,
@@ -116,6 +117,7 @@ function hasApplied({ log, lastApplied }: Paxos.MultiPaxosState): boolean {
 function normalize(state: Paxos.MultiPaxosState): void {
   state.leaderContact = -Infinity;
   for (const peer of state.peers) peer.heardAt = -Infinity;
+  state.peers.forEach(normalizeWindow);
   state.unstored = state.unstored.map((votes) => ({ ...votes, at: 0, bytes: 0 }));
   const { log } = state;
   log.voteCount = log.entries.length;

@@ -154,7 +154,13 @@ export function raft(options: RaftModelOptions): RaftModel {
   const { elections, nodes: size = 3, founders = size, heartbeats = 0, module = raftModule } = options;
   const { ask = proposing } = options;
   const nodes = serverIds(size);
-  const raftOptions = (id: NodeId): Raft.RaftOptions => ({ id, preVote: false, checkQuorum: false });
+  const raftOptions = (id: NodeId): Raft.RaftOptions => ({
+    id,
+    preVote: false,
+    checkQuorum: false,
+    flowControl: true,
+    ordered: options.network?.ordered ?? false,
+  });
   return {
     nodes,
     initialState: (id) => {

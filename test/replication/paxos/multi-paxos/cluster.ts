@@ -18,6 +18,7 @@ import {
   type SimulatedDisk,
   type SimulatedHost,
 } from '../../../../src/entries/testing.js';
+import { flowControlOf, flowControlProblem } from '../../consensus/flow-control.js';
 import type * as Paxos from '../../../../src/entries/paxos/core.js';
 
 /** The module under test: the real one, or a copy with a bug. */
@@ -102,7 +103,12 @@ export class MultiPaxosCluster implements Scenario<
   start(id: NodeId, disk: Disk): MultiPaxosMachine {
     const paxos = this.#paxos;
     const { founders, options } = this.#setup;
-    const nodeOptions = { ...options, id, incarnation: ++this.#starts };
+    const nodeOptions = {
+      ...flowControlOf(options.seed ?? 0, ++this.#starts),
+      ...options,
+      id,
+      incarnation: this.#starts,
+    };
     const state = paxos.initialMultiPaxosState(nodeOptions);
     state.firstCommand = FIRST_COMMAND;
     const blank = disk.records.length === 0 && disk.checkpoint === null;
@@ -115,6 +121,11 @@ export class MultiPaxosCluster implements Scenario<
     const machine = paxos.createMultiPaxos(nodeOptions, state);
     if (this.#setup.small) this.#dropOversized(id, machine, this.#setup.small);
     return machine;
+  }
+
+  check(host: Host): void {
+    const problem = flowControlProblem(host.state());
+    if (problem !== undefined) throw new InvariantViolation(`on ${host.id}, ${problem}`);
   }
 
   /** Simulates a transport size limit: drops oversized messages and reports the limit to the machine. */

@@ -1,5 +1,6 @@
 import { describe, it } from 'vitest';
-import { exploreMachines } from '../../../../src/entries/testing.js';
+import { exploreMachines, sometimes } from '../../../../src/entries/testing.js';
+import { multiPaxos } from '../../../stress/models/multi-paxos.js';
 import { primaryBackup } from '../../../stress/models/primary-backup.js';
 import { raft, serversSymmetry } from '../../../stress/models/raft.js';
 import { zab, zabSymmetry } from '../../../stress/models/zab/broadcast.js';
@@ -7,10 +8,31 @@ import { differentHistories, zabElection } from '../../../stress/models/zab/elec
 import { expectAllToHold } from './outcomes.js';
 
 const network = { maxInFlight: 2, lossy: true };
+const isRecovering = ({ peers }: { peers: { window?: { isRecovering: boolean } }[] }): boolean =>
+  peers.some(({ window }) => window?.isRecovering);
 
 describe('exhaustive exploration of small models', () => {
   it('Raft keeps its invariants with three servers, an election and a command', () => {
     expectAllToHold(exploreMachines({ ...raft({ elections: 1, network }), symmetry: serversSymmetry() }));
+  });
+
+  it('Raft keeps its invariants while it buffers early appends and retransmits lost ones', () => {
+    const model = raft({ nodes: 2, elections: 1, requests: 2, heartbeats: 2, network: { maxInFlight: 3, lossy: 1 } });
+    type World = Parameters<NonNullable<typeof model.within>>[0];
+    const states = ({ nodes }: World) => Object.values(nodes).map(({ state }) => state);
+    const goals = [
+      sometimes<World>('an append is buffered', (all) => states(all).some(({ earlyMessages }) => earlyMessages)),
+      sometimes<World>('an append is retransmitted', (all) => states(all).some(isRecovering)),
+    ];
+    expectAllToHold(exploreMachines({ ...model, properties: [...model.properties!, ...goals] }));
+  });
+
+  it('Multi-Paxos keeps its invariants while it retransmits lost entries', () => {
+    const model = multiPaxos({ ballots: 1, heartbeats: 3, network: { maxInFlight: 2, lossy: true } });
+    type World = Parameters<NonNullable<typeof model.within>>[0];
+    const goal = sometimes<World>('an entry is retransmitted', ({ nodes }) => isRecovering(nodes.n1!.state));
+    const safety = model.properties!.slice(0, 2);
+    expectAllToHold(exploreMachines({ ...model, properties: [...safety, goal] }));
   });
 
   it('Zab keeps its invariants when the second of three updates is refused', () => {
