@@ -102,3 +102,11 @@ export function addEffect<Effect>(list: readonly Effect[], item: Effect): readon
   (list as Effect[]).push(item);
   return list;
 }
+
+/**
+ * The number from which a new host counts a machine's writes. It is above 0 if one of this library's machines continues
+ * the state of another machine.
+ */
+export function writesTakenFrom(machine: object): number {
+  return (machine as { readonly writesTaken?: number }).writesTaken ?? 0;
+}

@@ -6,6 +6,7 @@
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import {
   NOTHING,
+  writesTakenFrom,
   type Decision,
   type Effects,
   type Input,
@@ -56,8 +57,8 @@ export class Driver<Message, Command, Output, Write, State> {
   #inbox: Input<Message, Command>[] = [];
   #isTurnScheduled = false;
   #isClosed = false;
-  #writeCount = 0;
-  #durableCount = 0;
+  #writeCount: number;
+  #durableCount: number;
   /**
    * The `store` calls, starting with the oldest unfinished call. A write counts only once all earlier writes are
    * durable.
@@ -73,6 +74,7 @@ export class Driver<Message, Command, Output, Write, State> {
 
   constructor(options: DriverOptions<Message, Command, Output, Write, State>) {
     this.#options = options;
+    this.#writeCount = this.#durableCount = writesTakenFrom(options.machine);
     this.#isTurnScheduled = options.startsAfter !== undefined;
     void options.startsAfter?.then(() => soon(options.clock, this.#runTurn));
   }

@@ -38,7 +38,7 @@ export type LogMachineCommand<Entry> =
    * lower limit for batches and snapshot chunks, which a single entry may exceed.
    */
   | { readonly type: 'limit'; readonly peer: NodeId; readonly maxBytes: number; readonly batchBytes?: number }
-  /** The host dropped a message with entries for a member, as when its send queue is full. They are sent again. */
+  /** The host could not send a message to a member, as when its queue is full. Entries in flight may be lost. */
   | { readonly type: 'unreachable'; readonly peer: NodeId }
   /** Answers `apply`: the state machine has applied everything up to `index`. */
   | { readonly type: 'applied'; readonly index: number }

@@ -56,6 +56,11 @@ export abstract class LeaderLogMachine<Message, Command, Output, State extends L
     return Math.min(election, heartbeat, quorum, introduction, transfer, protocol.wakeAt?.(this.#server) ?? Infinity);
   }
 
+  /** @internal */
+  get writesTaken(): number {
+    return this.#server.state.writeCount - this.#server.turn.writes.length;
+  }
+
   /** Processes one input. */
   step(input: Input<Message, Command>, now: number): void {
     const { state } = this.#server;

@@ -66,6 +66,11 @@ export class MultiPaxosMachine implements Machine<
     return Math.min(election, heartbeat, quorum, introduction);
   }
 
+  /** @internal */
+  get writesTaken(): number {
+    return this.#node.state.writeCount - this.#node.turn.writes.length;
+  }
+
   /** Processes one input. */
   step(input: Input<MultiPaxosMessage, MultiPaxosCommand>, now: number): void {
     if (!this.#hasStepped) {

@@ -184,7 +184,7 @@ export function resetInflight(peer: PeerState): void {
  * repeat could be dropped too, and cause a loop.
  */
 export function handleUnreachable(peer: PeerState | undefined): void {
-  if (peer?.window?.isRecovering !== false) return;
+  if (peer?.window === undefined || peer.window.isRecovering || peer.window.inflight.length === 0) return;
   markLost(peer.window);
   resetInflight(peer);
 }

@@ -52,6 +52,11 @@ export class RegisterMachine implements Machine<
     return earliest;
   }
 
+  /** @internal */
+  get writesTaken(): number {
+    return this.#context.state.writeCount - this.#context.turn.writes.length;
+  }
+
   /** Processes one input. */
   step(input: Input<RegisterMessage, RegisterCommand>, now: number): void {
     this.#hasStepped = true;

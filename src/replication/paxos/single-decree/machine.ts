@@ -35,6 +35,11 @@ export class PaxosMachine implements Machine<PaxosMessage, PaxosCommand, PaxosOu
     return Math.min(attempt, inquiry);
   }
 
+  /** @internal */
+  get writesTaken(): number {
+    return this.#paxos.state.writeCount - this.#paxos.writes.length;
+  }
+
   /** Processes one input. */
   step(input: Input<PaxosMessage, PaxosCommand>, now: number): void {
     const paxos = this.#paxos;

@@ -47,6 +47,11 @@ export class PaxosCommitMachine implements Machine<
     return this.#pc.state.wakeAt;
   }
 
+  /** @internal */
+  get writesTaken(): number {
+    return this.#pc.state.writeCount - this.#pc.writes.length;
+  }
+
   /** Processes one input. */
   step(input: Input<PaxosCommitMessage, CommitCommand>, now: number): void {
     const pc = this.#pc;

@@ -3,7 +3,7 @@
  * clock drift. The machine does no I/O: `step` feeds it an input, and `take` returns its effects (writes, messages and
  * outputs).
  */
-import { NOTHING, type Input, type Machine } from '../../../base/core/machine.js';
+import { NOTHING, writesTakenFrom, type Input, type Machine } from '../../../base/core/machine.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { SimulatedDisk } from './disk.js';
 import type { Fault } from './faults.js';
@@ -128,8 +128,7 @@ export class SimulatedNode<Message, Command, Output, Write, State, Application, 
     this.application = application;
     this.up = true;
     this.#incarnation++;
-    this.#writeCount = 0;
-    this.#durableCount = 0;
+    this.#writeCount = this.#durableCount = writesTakenFrom(machine);
     this.#wakeEventAt = Infinity;
     this.#armWake();
     this.#environment.statusChanged(this.id, true);

@@ -1,0 +1,49 @@
+/** Gives the hosts of the guide `hosting-a-core.md` the part of a node's interface that the stress cluster uses. */
+import { buffer } from 'node:stream/consumers';
+import type { RaftNodeOptions } from 'quorate/raft';
+import type { Application, HostOptions } from '../../../examples/core-host/host.js';
+import { PaxosHost } from '../../../examples/core-host/paxos-host.js';
+import { RaftHost } from '../../../examples/core-host/raft-host.js';
+
+function applicationOf(machine: any): Application {
+  return {
+    apply: (commands) => machine.apply(commands.map((data) => ({ data }))),
+    snapshot: () => buffer(machine.snapshot()),
+    restore: (data) => machine.restore([data]),
+  };
+}
+
+function coreNode(open: (options: HostOptions) => Promise<RaftHost | PaxosHost>) {
+  return {
+    async open({ transport, journal, clock, members, stateMachine, ...options }: RaftNodeOptions<number>) {
+      const { seed = 1, trailingEntries = 10_000, snapshotEveryEntries = 100_000 } = options;
+      let failed: unknown = null;
+      const host = await open({
+        ...{ transport, journal, clock: clock!, snapshotEveryEntries, tuning: { seed, trailingEntries } },
+        members: Object.keys(members!),
+        application: applicationOf(stateMachine),
+        // A snapshot transfer may fail, but the host must not stop.
+        onError: () => void host.read().catch((error) => error.cause?.code === 'node-failed' && (failed = error)),
+      });
+      const { id } = transport;
+      const snapshotIndex = (): number => host['disk'].snapshot?.header.index ?? 0;
+      return {
+        status: () => ({
+          id,
+          role: host.leader === id ? 'leader' : 'follower',
+          snapshotIndex: snapshotIndex(),
+          failed,
+        }),
+        propose: (command: Uint8Array) => host.propose(command),
+        async snapshot() {
+          const before = snapshotIndex();
+          host.snapshot();
+          while (snapshotIndex() === before) await new Promise<void>((resolve) => clock!.after(10, resolve));
+        },
+        close: async () => host.close(),
+      };
+    },
+  };
+}
+
+export const CORE_NODES = { 'Raft core': coreNode(RaftHost.open), 'Multi-Paxos core': coreNode(PaxosHost.open) };
