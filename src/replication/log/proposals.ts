@@ -60,6 +60,7 @@ export class Proposals<Result> {
   /** How long successful proposals took, in seconds. */
   readonly seconds = new Histogram(LATENCY_BUCKETS_SECONDS);
   #startedCount = 0;
+  #forwardedCount = 0;
 
   constructor(options: ProposalsOptions) {
     this.#options = options;
@@ -68,7 +69,7 @@ export class Proposals<Result> {
 
   /** How many proposals wait for an answer. */
   get size(): number {
-    return this.#waiting.size;
+    return this.#waiting.size + this.#forwardedCount;
   }
 
   /** How many proposals are unanswered, including those that the machine has not accepted yet. */
@@ -90,6 +91,21 @@ export class Proposals<Result> {
   ): Promise<Result> {
     const add = (call: OpenCall<Result>): void => this.#addToBatch(payload, call as Proposal<Result>, onAppended);
     return openCall(this.#waiting.deadline(), options, add, this.#options.clock);
+  }
+
+  /** Includes a proposal that this node forwards to the leader in `size`, `failed` and `seconds`. @internal */
+  async countForwarded(proposal: Promise<Result>): Promise<Result> {
+    const { clock } = this.#options;
+    const startedAt = clock.now();
+    this.#startedCount++;
+    this.#forwardedCount++;
+    try {
+      const result = await proposal;
+      this.seconds.add((clock.now() - startedAt) / 1000);
+      return result;
+    } finally {
+      this.#forwardedCount--;
+    }
   }
 
   #addToBatch(payload: Uint8Array, proposal: Proposal<Result>, onAppended?: OnAppended): void {

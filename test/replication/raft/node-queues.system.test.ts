@@ -199,7 +199,7 @@ describe('forwarding of proposals', () => {
     expect(leader.notebook.lines).toEqual(['x']);
   });
 
-  it('reports an unknown outcome if the reply is lost and the proposal is duplicated', async () => {
+  it('reports an unknown outcome if the receipt and the reply are lost and the proposal is duplicated', async () => {
     const cluster = await startCluster({ forwardProposals: true });
     const leader = await cluster.leader();
     const { node, transport } = cluster.get(cluster.others(leader.id)[0]!);
@@ -208,7 +208,7 @@ describe('forwarding of proposals', () => {
       return send();
     });
     let answers = 0;
-    intercept(leader.transport, 'raft/forward', (_to, _message, send) => (answers++ === 0 ? null : send()));
+    intercept(leader.transport, 'raft/forward', (_to, _message, send) => (answers++ < 2 ? null : send()));
     const error = await cluster.failure(node.propose(line('x')));
     expect(leader.notebook.lines).toEqual(['x']);
     expect(error).toMatchObject({ code: 'proposal-lost', outcome: 'unknown' });

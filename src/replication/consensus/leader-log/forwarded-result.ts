@@ -5,6 +5,7 @@
 import { sizeOf } from '../../../base/codec/plain-size.js';
 import { packBuffers, unpackBuffers, type TypePaths } from '../../../base/codec/value-types.js';
 import { tryOrUndefined } from '../../../base/core/callback-results.js';
+import { copyData } from '../../../base/core/copy-data.js';
 
 /** The copy is rarely used, so a larger result is not worth its bandwidth. */
 const MAX_RESULT_BYTES = 1024;
@@ -20,8 +21,10 @@ export interface PackedResult extends TypePaths {
 export function packResult(result: unknown, maxMessageBytes: number): PackedResult | null {
   if (result === undefined) return {};
   const limit = Math.min(MAX_RESULT_BYTES, maxMessageBytes / CODEC_FACTOR);
-  // A getter of the result may throw.
-  return tryOrUndefined(() => (sizeOf(result, 0, limit) <= limit ? packBuffers({ result }) : null)) ?? null;
+  // A getter of the result may throw. It is copied, since the state machine may change it before the reply is sent.
+  return (
+    tryOrUndefined(() => (sizeOf(result, 0, limit) <= limit ? packBuffers({ result: copyData(result) }) : null)) ?? null
+  );
 }
 
 /** Returns `undefined` if the reply has no valid result, as from a leader of release 1.0. */

@@ -2,7 +2,10 @@
 import { isCount } from '../../../base/core/parsing.js';
 import { trySend, type Channel } from '../../../base/core/transport.js';
 
-/** A body with a log position: the leader's term in a request, and the entry's term and index in a reply. */
+/**
+ * A body with a log position. A reply has the entry's term and index. A request has the leader's term, and as its index
+ * a ticket, which the leader's receipt repeats. Followers of release 1.0 send the ticket 0, and get no receipt.
+ */
 export class PositionedBody {
   readonly body: unknown;
   readonly term: number;

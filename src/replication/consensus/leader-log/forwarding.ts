@@ -1,7 +1,7 @@
 import { isBytes } from '../../../base/core/bytes.js';
-import { isQuorateError, MalformedError, type QuorateError } from '../../../base/core/errors.js';
+import { isQuorateError, MalformedError, OverloadedError, type QuorateError } from '../../../base/core/errors.js';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import type { Channel } from '../../../base/core/transport.js';
+import type { DropReason } from '../../../base/core/transport.js';
 import { groupChannelName } from '../../../io/driver/group.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { openRequests, RequestError, type Requests } from '../../../io/requests/request.js';
@@ -12,6 +12,7 @@ import type { OnAppended } from '../../log/proposals.js';
 import type { Position } from '../joining.js';
 import { DuplicateFilter } from './duplicate-filter.js';
 import { packResult } from './forwarded-result.js';
+import { AnswerChannel, BatchedBody } from './forwarding-answers.js';
 import { PositionedBody, withPositions } from './forwarding-channel.js';
 import type { BlockedCallers } from './node/blocked-callers.js';
 import type { ResolvedNodeOptions } from './node/options.js';
@@ -23,6 +24,14 @@ export interface ForwardingHost {
   /** Resolves when a proposal that this server refused as `overloaded` is worth retrying. */
   drained(options: CallOptions): Promise<void>;
 }
+
+/**
+ * Receives the position at which the leader has appended a forwarded proposal. The entry may not be committed yet.
+ *
+ * @param endRequest - stops waiting for the leader's reply
+ * @param leaderTime - the leader's clock when it sent the receipt
+ */
+export type OnReceipt = (position: Position, endRequest: () => void, leaderTime: number) => void;
 
 /**
  * The body of a long-poll request that an overloaded leader answers once it accepts proposals again. The body of every
@@ -42,10 +51,13 @@ const MAX_LONG_POLLS = 4096;
  */
 export class Forwarding {
   readonly duplicates = new DuplicateFilter();
+  onClose: (() => void) | undefined;
   readonly #host: ForwardingHost;
   readonly #requests: Requests;
   readonly #timeoutMs: number;
-  readonly #channel: Channel;
+  readonly #channel: AnswerChannel;
+  /** The callbacks of the requests that wait for a receipt, by ticket. */
+  readonly #receipts = new Map<number, (position: Position, leaderTime: number) => void>();
   readonly #blockedCallers: BlockedCallers;
   /** The leader that refused a proposal as `overloaded`, until it accepts proposals again. */
   #overloadedLeader: NodeId | null = null;
@@ -57,7 +69,15 @@ export class Forwarding {
     this.#timeoutMs = callTimeoutMs;
     this.#blockedCallers = blocked;
     this.#host = host;
-    this.#channel = withPositions(transport.channel(groupChannelName(group, 'forward')));
+    this.#channel = new AnswerChannel(withPositions(transport.channel(groupChannelName(group, 'forward'))), {
+      clock,
+      timeoutMs: callTimeoutMs,
+      onReceipt: (ticket, position, leaderTime) => {
+        const onReceipt = this.#receipts.get(ticket);
+        this.#receipts.delete(ticket);
+        onReceipt?.(position, leaderTime);
+      },
+    });
     this.#requests = openRequests(this.#channel, {
       clock,
       onError,
@@ -73,17 +93,21 @@ export class Forwarding {
 
   #serve(request: unknown, context: RequestContext): Promise<unknown> {
     if (request === WAIT_FOR_CAPACITY) return this.#serveLongPoll(context);
-    const { body, term } = request instanceof PositionedBody ? request : { body: request, term: undefined };
+    const { body, term, index: ticket = 0 } = request instanceof PositionedBody ? request : { body: request };
     if (!isBytes(body)) throw new MalformedError('a proposal must be bytes');
     this.duplicates.accept(context, term);
     // A follower with an older library version sends no term, and expects the command's result instead of its position.
     if (term === undefined) return this.#host.propose(body, context);
     let position: Position;
-    const onAppended: OnAppended = (index, entryTerm) => (position = { term: entryTerm, index });
-    const maxBytes = this.#channel.maxBytesTo?.(context.from) ?? this.#channel.supports.maxBytes;
+    const onAppended: OnAppended = (index, entryTerm) => {
+      position = { term: entryTerm, index };
+      if (ticket > 0) this.#channel.sendReceipt(context.from, [context.run, ticket, entryTerm, index]);
+    };
+    const maxBytes = this.#channel.maxBytesTo(context.from) ?? this.#channel.supports.maxBytes;
+    const Reply = ticket > 0 ? BatchedBody : PositionedBody;
     return this.#host
       .propose(body, context, onAppended)
-      .then((result) => new PositionedBody(packResult(result, maxBytes), position.term, position.index));
+      .then((result) => new Reply(packResult(result, maxBytes), position.term, position.index));
   }
 
   async #serveLongPoll(context: RequestContext): Promise<void> {
@@ -98,13 +122,39 @@ export class Forwarding {
   }
 
   /** Forwards a command to the leader, and resolves with the reply that the leader sends once it has applied it. */
-  async propose(leader: NodeId, command: PositionedBody | Uint8Array, options: CallOptions = {}): Promise<unknown> {
+  async propose(
+    leader: NodeId,
+    command: PositionedBody | Uint8Array,
+    options: CallOptions = {},
+    onReceipt?: OnReceipt,
+  ): Promise<unknown> {
+    const ticket = command instanceof PositionedBody ? command.index : 0;
+    this.#channel.lastDrop = 'dropped'; // in case the request fails before it reaches the channel
     try {
-      return await this.#requests.request(leader, command, { signal: options.signal, timeoutMs: this.#timeoutMs });
+      const reply = this.#requests.request(leader, command, { signal: options.signal, timeoutMs: this.#timeoutMs });
+      const id = this.#channel.lastId;
+      const endRequest = (): void => this.#channel.endRequest(leader, id);
+      if (onReceipt) this.#receipts.set(ticket, (position, leaderTime) => onReceipt(position, endRequest, leaderTime));
+      return await reply;
     } catch (error) {
-      if (isQuorateError(error, 'overloaded')) void this.awaitDrained(leader);
+      if (isQuorateError(error, 'overloaded') && error !== options.signal?.reason) {
+        if (error instanceof RequestError) Object.setPrototypeOf(error, leaderOverloadedPrototype());
+        if (error instanceof OverloadedError) void this.awaitDrained(leader);
+      }
       throw asNotLeader(error) ?? error;
+    } finally {
+      this.#receipts.delete(ticket);
     }
+  }
+
+  /** Directly after a call of {@link propose}: why its request was not sent, or `null` if it was. */
+  get lastDrop(): DropReason | null {
+    return this.#channel.lastDrop;
+  }
+
+  /** Sends an empty request that leaders of all versions answer, at once unless they are overloaded. */
+  probe(leader: NodeId): Promise<unknown> {
+    return this.#requests.request(leader, WAIT_FOR_CAPACITY, { timeoutMs: this.#timeoutMs });
   }
 
   /** Whether `leader` is known to refuse proposals as `overloaded`. */
@@ -118,15 +168,30 @@ export class Forwarding {
     if (this.isOverloaded(leader)) return;
     this.#overloadedLeader = leader;
     // If the request fails, the callers are released anyway, and their retries show whether the leader has capacity.
-    await this.#requests.request(leader, WAIT_FOR_CAPACITY, { timeoutMs: this.#timeoutMs }).catch(() => {});
+    await this.probe(leader).catch(() => {});
     if (this.isOverloaded(leader)) this.#overloadedLeader = null;
     this.#blockedCallers.drained();
   }
 
   /** Stops sending and receiving forwarded proposals. */
   close(): void {
+    this.onClose?.();
     void this.#requests.close();
+    this.#channel.close();
   }
+}
+
+let overloadedPrototype: object | undefined;
+
+/**
+ * Makes a leader's `overloaded` an instance of `OverloadedError` too. It stays a `RequestError`, with that name and
+ * constructor, since programs check for that class, and `meaningOf` must blame the leader. `instanceof` identifies this
+ * library's classes by the `constructor` of each prototype that has its own `ofQuorate`.
+ */
+function leaderOverloadedPrototype(): object {
+  const extend = (parent: object, constructor: unknown): object =>
+    Object.create(parent, { constructor: { value: constructor }, ofQuorate: {} }) as object;
+  return (overloadedPrototype ??= extend(extend(RequestError.prototype, OverloadedError), RequestError));
 }
 
 /** Converts a remote `not-leader` error to a local {@link NotLeaderError}. Returns `undefined` for other errors. */

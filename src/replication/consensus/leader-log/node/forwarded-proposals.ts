@@ -1,17 +1,20 @@
 import { copyBytes } from '../../../../base/core/bytes.js';
 import type { Cancel, Clock } from '../../../../base/core/clock.js';
 import { crc32 } from '../../../../base/core/crc32.js';
-import { OverloadedError, TimeoutError } from '../../../../base/core/errors.js';
+import { isQuorateError, OverloadedError, TimeoutError } from '../../../../base/core/errors.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
 import { deferred, unlessAborted, type Deferred } from '../../../../base/waiting/index.js';
 import type { CallOptions } from '../../../../io/requests/call-options.js';
 import { openCall, type OpenCall } from '../../../../io/requests/open-calls.js';
 import { proposalLostError, replacedError } from '../../../log/log-errors.js';
+import type { Position } from '../../joining.js';
 import type { Entry } from '../entry.js';
 import { unpackResult } from '../forwarded-result.js';
 import { PositionedBody } from '../forwarding-channel.js';
-import { MAX_FORWARDED, type Forwarding } from '../forwarding.js';
+import { ForwardingQueue } from '../forwarding-queue.js';
+import { MAX_FORWARDED, type Forwarding, type OnReceipt } from '../forwarding.js';
 import type { LeaderLogState } from '../state.js';
+import { AppendedProposals } from './appended-proposals.js';
 import type { Host } from './host.js';
 import type { ResolvedNodeOptions } from './options.js';
 
@@ -31,9 +34,17 @@ interface Reception {
 }
 
 interface Proposal<Result> extends OpenCall<Result> {
-  readonly term: number;
+  /** The index that was applied when the call was made. */
+  readonly appliedIndex: number;
+  /** From the leader's receipt or reply. */
+  position: Position | undefined;
   /** The body of the leader's reply; see `packResult`. */
-  readonly leaderResult: unknown;
+  leaderResult: unknown;
+  /** Set if the request has ended with an unknown outcome after its receipt, so that only the local log can decide. */
+  failure: { readonly error: unknown; readonly cancelTimer: Cancel } | undefined;
+  /** Set by the leader's receipt. */
+  endRequest: (() => void) | undefined;
+  isSettled: boolean;
 }
 
 interface AppliedEntry<Result> {
@@ -43,25 +54,26 @@ interface AppliedEntry<Result> {
 
 /**
  * Settles the proposals that a follower has forwarded to the leader, with the results of the follower's own state
- * machine. The leader's reply has the log position of the entry. That reply may arrive after the follower has applied
- * the entry, so results are cached while a reply is outstanding.
+ * machine. The leader's receipt has the log position of the entry. It may arrive after the follower has applied the
+ * entry, so results are cached while a position is unknown.
  *
- * The reply proves that the command is committed, so `callTimeoutMs` does not apply after it: a caller would
- * repeat the command.
+ * The leader's later reply repeats the position, and matters only if the follower has not applied the entry by then. It
+ * proves that the command is committed, so `callTimeoutMs` does not apply after it: a caller would repeat the command.
  */
 export class ForwardedProposals<Result> {
   readonly #clock: Clock;
-  readonly #forwarding: Forwarding;
+  readonly #forwarding: ForwardingQueue;
   readonly #log: Host<Result>['log'];
   readonly #reception: Reception | undefined;
   readonly #timeoutMs: number;
-  /** The requests without a reply, oldest first, each with the index that was applied when it was sent. */
-  readonly #unansweredRequests = new Set<{ readonly appliedIndex: number }>();
+  /** The proposals without a position, oldest first. */
+  readonly #unansweredRequests = new Set<Proposal<Result>>();
   /** How many pending commands have each fingerprint. */
   readonly #fingerprints = new Map<number, number>();
   /** The applied entries that may belong to an unanswered request, by index. */
   readonly #results = new Map<number, AppliedEntry<Result>>();
-  /** The answered proposals that are not applied here yet, by index. */
+  readonly #appended = new AppendedProposals<Proposal<Result>>();
+  /** The committed proposals that are not applied here yet, by index. */
   readonly #awaitingApply = new Map<number, Proposal<Result>>();
   #pendingCount = 0;
   /** Set by `finish`, and resolved when the last pending proposal settles. */
@@ -73,7 +85,7 @@ export class ForwardedProposals<Result> {
 
   constructor(
     options: ResolvedNodeOptions<Result>,
-    forwarding: Forwarding,
+    forwarding: ForwardingQueue,
     log: Host<Result>['log'],
     reception?: Reception,
   ) {
@@ -88,50 +100,99 @@ export class ForwardedProposals<Result> {
   /** Forwards a command to the leader of `term`, and resolves with the result from the local state machine. */
   async propose(leader: NodeId, term: number, command: Uint8Array, options?: CallOptions): Promise<Result> {
     this.#log.checkCommand(command);
-    if (this.#unansweredRequests.size + this.#awaitingApply.size >= MAX_FORWARDED) {
+    if (Math.max(this.#pendingCount, this.#awaitingApply.size) >= MAX_FORWARDED) {
       void this.#forwarding.awaitDrained(leader);
       throw new OverloadedError('forwarded proposals', MAX_FORWARDED);
     }
-    const request = { appliedIndex: this.#log.index };
-    this.#unansweredRequests.add(request);
     const fingerprint = fingerprintOf(command);
     this.#countFingerprint(fingerprint, 1);
     this.#pendingCount++;
+    let proposal: Proposal<Result> | undefined;
+    const forward = (call: OpenCall<Result>): void => {
+      const own = (proposal = createProposal(call, this.#log.index));
+      const onReceipt: OnReceipt = (position, endRequest) => this.#handleReceipt(own, position, endRequest);
+      this.#unansweredRequests.add(own);
+      this.#forwarding.propose(leader, term, { command: copyBytes(command), options, onReceipt }).then(
+        (reply) => this.#handleReply(own, reply, options),
+        (error: unknown) => this.#handleError(own, error),
+      );
+    };
     try {
-      const reply = await this.#forwarding.propose(leader, new PositionedBody(copyBytes(command), term), options);
-      this.#unansweredRequests.delete(request);
-      if (this.#closeReason !== null) throw this.#closeReason;
-      if (reply instanceof PositionedBody) {
-        return await openCall<Result>(Infinity, options, (call) => this.#awaitEntry(reply, call), this.#clock);
-      }
-      // A leader that runs an older library version replies with the result instead of a log position. The read waits
-      // until this node has applied the command. A failed read is ignored, because the command is already committed.
-      await this.#log.reads.read(options).catch(() => options?.signal?.throwIfAborted());
-      return reply as Result;
+      return await openCall(this.#clock.now() + this.#timeoutMs, options, forward, this.#clock);
     } finally {
-      this.#unansweredRequests.delete(request);
+      if (proposal !== undefined) this.#forget(proposal);
       this.#countFingerprint(fingerprint, -1);
       if (this.#unansweredRequests.size === 0) this.#results.clear();
       if (--this.#pendingCount === 0) this.#allSettled?.resolve();
     }
   }
 
+  #forget(proposal: Proposal<Result>): void {
+    proposal.isSettled = true;
+    proposal.endRequest?.();
+    proposal.failure?.cancelTimer();
+    this.#unansweredRequests.delete(proposal);
+    if (proposal.position !== undefined) this.#appended.take(proposal.position);
+  }
+
+  /** Whether this node may still apply the entry at an index. */
+  #mayApply(index: number): boolean {
+    return index > this.#log.index && this.#reception?.removal.isRemoved !== true;
+  }
+
+  /** Records a proposal's position, and returns the entry there if its result is cached. */
+  #locate(proposal: Proposal<Result>, position: Position): AppliedEntry<Result> | undefined {
+    proposal.position = position;
+    this.#unansweredRequests.delete(proposal);
+    const entry = this.#results.get(position.index);
+    if (entry?.term === position.term) this.#results.delete(position.index);
+    return entry;
+  }
+
+  #handleReceipt(proposal: Proposal<Result>, position: Position, endRequest: () => void): void {
+    if (proposal.isSettled) return;
+    proposal.endRequest = endRequest;
+    const entry = this.#locate(proposal, position);
+    if (this.#mayApply(position.index)) this.#appended.add(position, proposal);
+    else if (entry !== undefined) settle(proposal, entry);
+  }
+
+  #handleReply(proposal: Proposal<Result>, reply: unknown, options: CallOptions | undefined): void {
+    if (proposal.isSettled) return;
+    if (this.#closeReason !== null) return proposal.reject(this.#closeReason);
+    if (!(reply instanceof PositionedBody)) {
+      // A leader that runs an older library version replies with the result instead of a log position. The read waits
+      // until this node has applied the command. A failed read is ignored, because the command is already committed.
+      this.#unansweredRequests.delete(proposal);
+      const resolve = (): void => proposal.resolve(reply as Result);
+      return void this.#log.reads.read(options).then(resolve, resolve);
+    }
+    proposal.leaderResult = reply.body;
+    this.#appended.take(reply);
+    const entry = this.#locate(proposal, reply);
+    if (!this.#mayApply(reply.index)) return settle(proposal, entry);
+    // A forced primary-backup failover can reuse an index. An earlier proposal that waits for this index is then lost.
+    this.#awaitingApply.get(reply.index)?.reject(proposalLostError());
+    this.#awaitingApply.set(reply.index, proposal);
+    this.#contactAt = this.#clock.now();
+    this.#scheduleCutOffCheck();
+  }
+
+  /** An appended entry can outlive its leader, so the local log has until the deadline to decide an unknown outcome. */
+  #handleError(proposal: Proposal<Result>, error: unknown): void {
+    if (proposal.isSettled) return;
+    const { position, deadline } = proposal;
+    const leftMs = deadline - this.#clock.now();
+    const isUndecided = isQuorateError(error) && error.outcome === 'unknown' && this.#closeReason === null;
+    if (!isUndecided || leftMs <= 0 || position === undefined || !this.#mayApply(position.index))
+      return proposal.reject(error);
+    proposal.failure = { error, cancelTimer: this.#clock.after(leftMs, () => proposal.reject(error)) };
+  }
+
   #countFingerprint(fingerprint: number, change: number): void {
     const count = (this.#fingerprints.get(fingerprint) ?? 0) + change;
     if (count === 0) this.#fingerprints.delete(fingerprint);
     else this.#fingerprints.set(fingerprint, count);
-  }
-
-  #awaitEntry({ term, index, body }: PositionedBody, call: OpenCall<Result>): void {
-    const proposal = { term, leaderResult: body, ...call };
-    const entry = this.#results.get(index);
-    if (entry?.term === term) this.#results.delete(index);
-    if (index <= this.#log.index || this.#reception?.removal.isRemoved === true) return settle(proposal, entry);
-    // A forced primary-backup failover can reuse an index. An earlier proposal that waits for this index is then lost.
-    this.#awaitingApply.get(index)?.reject(proposalLostError());
-    this.#awaitingApply.set(index, proposal);
-    this.#contactAt = this.#clock.now();
-    this.#scheduleCutOffCheck();
   }
 
   #scheduleCutOffCheck(): void {
@@ -156,9 +217,14 @@ export class ForwardedProposals<Result> {
       const entry = { term, result: type === 'command' ? results[next++] : undefined };
       const proposal = this.#awaitingApply.get(index);
       this.#awaitingApply.delete(index);
+      const appended = this.#appended.take({ term, index });
+      if (appended !== undefined) settle(appended, entry);
       if (proposal !== undefined) settle(proposal, entry);
-      else if (type === 'command' && this.#fingerprints.has(fingerprintOf(data))) this.#results.set(index, entry);
+      else if (appended === undefined && type === 'command' && this.#fingerprints.has(fingerprintOf(data)))
+        this.#results.set(index, entry);
     }
+    // Terms never decrease along a log, so the remaining entries of earlier terms can no longer be committed.
+    for (const proposal of this.#appended.takeAll(entries.at(-1)!.term, Infinity)) proposal.reject(replacedError());
     // Evict the results that were applied before the oldest unanswered request was sent, and any beyond the size limit.
     const [oldest] = this.#unansweredRequests;
     for (const index of this.#results.keys()) {
@@ -169,6 +235,8 @@ export class ForwardedProposals<Result> {
 
   /** Reports that this node will not apply the entries up to `index`, as when a snapshot has replaced them. */
   overtaken(index: number): void {
+    // Those without a failure still get the leader's reply.
+    for (const { failure, reject } of this.#appended.takeAll(Infinity, index)) if (failure) reject(failure.error);
     for (const [waiting, proposal] of this.#awaitingApply) {
       if (waiting > index) continue;
       this.#awaitingApply.delete(waiting);
@@ -187,9 +255,36 @@ export class ForwardedProposals<Result> {
   close(reason: Error): void {
     this.#closeReason = reason;
     this.#cancelCheck?.();
+    for (const proposal of this.#appended.takeAll(Infinity, Infinity)) proposal.reject(reason);
     for (const proposal of this.#awaitingApply.values()) proposal.reject(reason);
     this.#awaitingApply.clear();
   }
+}
+
+/** Creates a follower's side of forwarding, which sends its proposals through a {@link ForwardingQueue}. */
+export function openForwardedProposals<Result>(
+  options: ResolvedNodeOptions<Result>,
+  forwarding: Forwarding,
+  log: Host<Result>['log'],
+  state: LeaderLogState,
+  removal: Reception['removal'],
+): ForwardedProposals<Result> {
+  return new ForwardedProposals(options, new ForwardingQueue(options, state, forwarding), log, { removal, state });
+}
+
+function createProposal<Result>(call: OpenCall<Result>, appliedIndex: number): Proposal<Result> {
+  const { resolve, reject, deadline } = call;
+  return {
+    resolve,
+    reject,
+    deadline,
+    appliedIndex,
+    position: undefined,
+    leaderResult: undefined,
+    failure: undefined,
+    endRequest: undefined,
+    isSettled: false,
+  };
 }
 
 /**
@@ -202,7 +297,7 @@ function fingerprintOf(command: Uint8Array): number {
 
 /** @param entry - `undefined` if this node has no result of its own, so that only the leader's result can be used */
 function settle<Result>(proposal: Proposal<Result>, entry: AppliedEntry<Result> | undefined): void {
-  if (entry !== undefined && entry.term !== proposal.term) return proposal.reject(replacedError());
+  if (entry !== undefined && entry.term !== proposal.position!.term) return proposal.reject(replacedError());
   const source = entry ?? unpackResult(proposal.leaderResult);
   if (source === undefined) proposal.reject(proposalLostError());
   else proposal.resolve(source.result as Result);

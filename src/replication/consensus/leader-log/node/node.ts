@@ -28,7 +28,7 @@ import { Forwarding, type ForwardingHost } from '../forwarding.js';
 import type { LeaderLogMachine } from '../machine.js';
 import { DroppedMessages } from './dropped-messages.js';
 import { runFailback } from './failback.js';
-import { ForwardedProposals } from './forwarded-proposals.js';
+import { openForwardedProposals, type ForwardedProposals } from './forwarded-proposals.js';
 import { handOver } from './handover.js';
 import { createHostOptions, type Host, type HostOptions } from './host.js';
 import { LeadershipManager, type Leadership } from './leadership.js';
@@ -131,9 +131,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       this.#forwarding?.close();
       throw error;
     }
-    const reception = { removal: this.#removalWatch, state };
     this.#forwardedProposals =
-      this.#forwarding && new ForwardedProposals(options, this.#forwarding, this.#host.log, reception);
+      this.#forwarding && openForwardedProposals(options, this.#forwarding, this.#host.log, state, this.#removalWatch);
     void runFailback(this, this.#host, options);
   }
 
@@ -236,7 +235,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     this.#leaderships.requireNoTenure();
     // Awaited, since an async function that returns a promise takes three more turns of the microtask queue.
     if (this.#forwardedProposals === null || !hasRemoteLeader) return await this.#host.log.propose(command, options);
-    return await this.#forwardedProposals.propose(leader, currentTerm, command, options);
+    const forwarded = this.#forwardedProposals.propose(leader, currentTerm, command, options);
+    return await this.#host.log.proposals.countForwarded(forwarded);
   }
 
   async #proposeLocally(command: Uint8Array, options?: CallOptions, onAppended?: OnAppended): Promise<Result> {

@@ -1,0 +1,222 @@
+import { LinkedMap } from '../../../base/collections/linked-map.js';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { ClosedError, isQuorateError, OverloadedError, TimeoutError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { openCall, type OpenCall } from '../../../io/requests/open-calls.js';
+import { RequestError } from '../../../io/requests/request.js';
+import { NotLeaderError } from '../../log/log-errors.js';
+import { PositionedBody } from './forwarding-channel.js';
+import { ForwardingWindow, type Mark } from './forwarding-window.js';
+import type { Forwarding, OnReceipt } from './forwarding.js';
+import type { ResolvedNodeOptions } from './node/options.js';
+import type { LeaderLogState } from './state.js';
+
+/** The limit on the waiting commands, unless `maxUncommittedBytes` is higher: four times a default send queue. */
+const MAX_WAITING_BYTES = 64 * 1024 * 1024;
+
+interface Proposal {
+  readonly command: Uint8Array;
+  readonly options: CallOptions | undefined;
+  readonly onReceipt: OnReceipt;
+}
+
+type WaitingProposal = Proposal & OpenCall<unknown>;
+
+/** The connection to the last known leader. */
+interface Link {
+  readonly leader: NodeId;
+  readonly term: number;
+  readonly window: ForwardingWindow;
+  /** Whether the leader has sent a receipt. Older versions send none, and reply only once they have applied. */
+  sendsReceipts: boolean;
+  /** Whether the leader has replied to a proposal. */
+  hasReplied: boolean;
+}
+
+/**
+ * Sends a follower's proposals in order, as the {@link ForwardingWindow} allows. A proposal that waits has had no
+ * effect, so it can go to the next leader, and its errors have the outcome `failed`.
+ *
+ * A proposal waits for at most `callTimeoutMs`, and then has that time again for its answer. With one deadline for
+ * both, a lasting overload would fill the link with proposals that are about to time out.
+ */
+export class ForwardingQueue {
+  readonly #options: ResolvedNodeOptions<unknown>;
+  readonly #clock: Clock;
+  readonly #state: Pick<LeaderLogState, 'leader' | 'currentTerm'>;
+  readonly #forwarding: Forwarding;
+  readonly #waiting = new LinkedMap<WaitingProposal, WaitingProposal>();
+  #waitingBytes = 0;
+  #lastTicket = 0;
+  #link: Link | undefined;
+  #cancelTimer: Cancel | undefined;
+
+  constructor(options: ResolvedNodeOptions<unknown>, state: LeaderLogState, forwarding: Forwarding) {
+    this.#options = options;
+    this.#clock = options.clock;
+    this.#state = state;
+    this.#forwarding = forwarding;
+    forwarding.onClose = () => this.#close();
+  }
+
+  /** Forwards a command to the leader of `term`, and resolves with the leader's reply. */
+  propose(leader: NodeId, term: number, proposal: Proposal): Promise<unknown> {
+    const link = this.#linkTo(leader, term);
+    const bytes = proposal.command.length;
+    if (this.#waiting.size === 0 && link.window.hasCapacity(bytes)) {
+      const reply = this.#send(link, proposal);
+      if (reply !== null) return reply;
+      // Other traffic has filled the send queue, so no acknowledgement will tell when it has space.
+      if (link.window.inflightBytes === 0) this.#refuse(leader, `the send queue to ${leader}`, 'maxQueuedBytes');
+    }
+    const maxBytes = Math.max(MAX_WAITING_BYTES, this.#options.tuning.maxUncommittedBytes);
+    if (this.#waitingBytes + bytes > maxBytes) this.#refuse(leader, 'bytes of forwarded proposals', maxBytes);
+    return this.#wait(proposal);
+  }
+
+  /** See {@link Forwarding.awaitDrained}. */
+  awaitDrained(leader: NodeId): Promise<void> {
+    return this.#forwarding.awaitDrained(leader);
+  }
+
+  #refuse(leader: NodeId, subject: string, limit: number | string): never {
+    void this.awaitDrained(leader);
+    throw new OverloadedError(subject, limit);
+  }
+
+  #linkTo(leader: NodeId, term: number): Link {
+    if (leader !== this.#link?.leader || term !== this.#link.term)
+      this.#link = {
+        leader,
+        term,
+        window: new ForwardingWindow(this.#options.tuning),
+        sendsReceipts: false,
+        hasReplied: false,
+      };
+    return this.#link;
+  }
+
+  #wait(proposal: Proposal): Promise<unknown> {
+    let waiting: WaitingProposal;
+    const add = (call: OpenCall<unknown>): void => {
+      waiting = { ...proposal, ...call };
+      this.#waiting.set(waiting, waiting);
+      this.#waitingBytes += proposal.command.length;
+      this.#scheduleCheck();
+    };
+    const reply = openCall(this.#clock.now() + this.#options.callTimeoutMs, proposal.options, add);
+    if (proposal.options?.signal !== undefined) reply.catch(() => this.#remove(waiting));
+    return reply;
+  }
+
+  #remove(proposal: WaitingProposal): void {
+    if (this.#waiting.delete(proposal)) this.#waitingBytes -= proposal.command.length;
+  }
+
+  #rejectWhile(matches: (proposal: WaitingProposal) => boolean, toError: () => Error): void {
+    for (const proposal of this.#waiting.values()) {
+      if (!matches(proposal)) return;
+      this.#remove(proposal);
+      proposal.reject(toError());
+    }
+  }
+
+  #sendWaiting(): void {
+    if (this.#waiting.size === 0) return;
+    const { leader, currentTerm } = this.#state;
+    // While no leader is known, the last one may still lead.
+    const link = leader === null ? this.#link! : this.#linkTo(leader, currentTerm);
+    // The former leader would have given the same answer.
+    if (link.leader === this.#options.tuning.id)
+      return this.#rejectWhile(always, () => new NotLeaderError(link.leader));
+    for (let next = this.#waiting.first; next !== undefined; next = this.#waiting.first) {
+      const reply = this.#maySend(link, next) ? this.#send(link, next) : null;
+      if (reply === null) return;
+      this.#remove(next);
+      reply.then(next.resolve, next.reject);
+    }
+  }
+
+  /**
+   * Without receipts, the window mistakes a queue on the way back for its own, and may be far too small. So a leader of
+   * an older version gets every proposal that has waited for half of its time.
+   */
+  #maySend({ window, hasReplied, sendsReceipts }: Link, { command, deadline }: WaitingProposal): boolean {
+    if (window.hasCapacity(command.length)) return true;
+    return hasReplied && !sendsReceipts && deadline - this.#clock.now() <= this.#options.callTimeoutMs / 2;
+  }
+
+  /** Returns `null` if the send queue is full. */
+  #send(link: Link, { command, options, onReceipt }: Proposal): Promise<unknown> | null {
+    const { leader, term, window } = link;
+    const request = new PositionedBody(command, term, ++this.#lastTicket);
+    const reply = this.#forwarding.propose(leader, request, options, (position, endRequest, leaderTime) => {
+      link.sendsReceipts = true;
+      onReceipt(position, endRequest, leaderTime);
+      window.acknowledge(mark, this.#clock.now(), leaderTime);
+      this.#sendWaiting();
+    });
+    if (this.#forwarding.lastDrop === 'queue-full') {
+      reply.catch(doNothing);
+      window.queueFull();
+      return null;
+    }
+    if (this.#forwarding.lastDrop !== null) return reply;
+    const mark = window.sent(command.length, this.#clock.now());
+    this.#releaseOn(reply, window, mark.end, mark);
+    if (link.sendsReceipts) return reply;
+    reply.then(() => (link.hasReplied = true), doNothing);
+    if (window.isProbeDue) this.#probe(link, mark);
+    return reply;
+  }
+
+  /** @param mark - of the last request, if the probe follows it at once and so takes the same time */
+  #probe({ leader, window }: Link, mark?: Mark): void {
+    this.#releaseOn(this.#forwarding.probe(leader), window, window.probed(), mark);
+  }
+
+  /** A timeout or an abort releases nothing, since the request may still be on the link. */
+  #releaseOn(answer: Promise<unknown>, window: ForwardingWindow, end: number, mark: Mark | undefined): void {
+    const release = (isAnswered: boolean): void => {
+      if (isAnswered && mark !== undefined) window.acknowledge(mark, this.#clock.now());
+      else window.release(end, this.#clock.now());
+      this.#sendWaiting();
+    };
+    answer.then(
+      () => release(true),
+      (error: unknown) => {
+        if (error instanceof RequestError || error instanceof NotLeaderError) release(true);
+        else if (isQuorateError(error) && /^(?:connection-lost|unreachable|closed)$/.test(error.code)) release(false);
+      },
+    );
+  }
+
+  /** While proposals wait, a timer notices their deadlines, a new leader, and the loss of all requests in flight. */
+  #scheduleCheck(): void {
+    const { first } = this.#waiting;
+    if (first === undefined || this.#cancelTimer !== undefined) return;
+    const { callTimeoutMs, tuning } = this.#options;
+    const delayMs = Math.min(tuning.electionTimeoutMs / 10, Math.max(0, first.deadline - this.#clock.now()));
+    this.#cancelTimer = this.#clock.after(delayMs, () => {
+      this.#cancelTimer = undefined;
+      const now = this.#clock.now();
+      this.#rejectWhile(
+        ({ deadline }) => deadline <= now,
+        () => new TimeoutError('the wait to forward the proposal', callTimeoutMs, { outcome: 'failed' }),
+      );
+      this.#sendWaiting();
+      if (this.#waiting.size > 0 && this.#link!.window.isStalled(now)) this.#probe(this.#link!);
+      this.#scheduleCheck();
+    });
+  }
+
+  /** Rejects the proposals that were not sent. */
+  #close(): void {
+    this.#cancelTimer?.();
+    this.#rejectWhile(always, () => new ClosedError('the node'));
+  }
+}
+
+const doNothing = (): void => {};
+const always = (): boolean => true;
