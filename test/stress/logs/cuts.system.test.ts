@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { budget, FIRST_SEED } from '../../support/budget.js';
-import { LogCluster, PROTOCOLS, type Protocol } from './cluster.js';
+import { LogCluster, PLACEMENTS, type Protocol, type Setup } from './cluster.js';
 import { LIGHT_LOAD } from './scenarios.js';
 
 /** A direction between two members, by their position. Member 0 is the first leader. */
@@ -19,12 +19,12 @@ function leavesMajority(size: number, cut: readonly Direction[]): boolean {
 }
 
 /** Cuts an idle cluster, in which all logs are up to date. Returns the errors of proposals once it has recovered. */
-async function errorsUnder(protocol: Protocol, ids: string, cut: readonly Direction[]): Promise<string[]> {
-  await using cluster = await LogCluster.open(protocol, { ids, roundTripMs: 20, seed: FIRST_SEED });
+async function errorsUnder(protocol: Protocol, setup: Setup, cut: readonly Direction[]): Promise<string[]> {
+  await using cluster = await LogCluster.open(protocol, { ...setup, roundTripMs: 20, seed: FIRST_SEED });
   const { byRole } = cluster;
   for (const [from, to] of cut) cluster.network.cuts.add(`${byRole[from]}>${byRole[to]}`);
   // Zab's election prefers the same candidates in each round, so it needs more rounds to find one that can lead.
-  await cluster.clock.run(protocol === 'Zab' && ids.length > 3 ? 60_000 : 15_000);
+  await cluster.clock.run(protocol === 'Zab' && byRole.length > 3 ? 60_000 : 15_000);
   return (await cluster.run(LIGHT_LOAD, 5000)).errors;
 }
 
@@ -39,15 +39,15 @@ const cutsOfFive = range(budget(20, 200))
   .map(() => directionsOf(5).filter(() => random() < 0.4))
   .filter((cut) => leavesMajority(5, cut));
 
-describe.each(PROTOCOLS)(
-  '%s commits commands during a lasting network partition that leaves a majority',
-  (protocol) => {
+describe.each(PLACEMENTS)(
+  '%s commits commands from the %s during a lasting network partition that leaves a majority',
+  (protocol, loadOn) => {
     it.each(cutsOfThree.map(titled))('of three members: %s', async (_, cut) => {
-      expect(await errorsUnder(protocol, 'abc', cut)).toEqual([]);
+      expect(await errorsUnder(protocol, { ids: 'abc', loadOn }, cut)).toEqual([]);
     });
 
     it.each(cutsOfFive.map(titled))('of five members: %s', async (_, cut) => {
-      expect(await errorsUnder(protocol, 'abcde', cut)).toEqual([]);
+      expect(await errorsUnder(protocol, { ids: 'abcde', loadOn }, cut)).toEqual([]);
     });
   },
 );

@@ -1,28 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { LogCluster, PROTOCOLS } from './cluster.js';
+import { outageCases } from './flow-cases.js';
 
-describe.each(PROTOCOLS.filter((protocol) => protocol !== 'primary-backup'))('%s', (protocol) => {
-  it.each([100, 100_000])(
-    'resends a lost command of %i bytes promptly, even after an outage delayed an earlier response',
-    async (bytes) => {
-      await using cluster = await LogCluster.open(protocol, { roundTripMs: 20 });
-      const [[leader, follower, other], { cuts }] = [cluster.byRole, cluster.network];
-      const load = { bytes, everyMs: 100 };
-      await cluster.run(load, 300);
-      cuts.add(`${follower}>${leader}`);
-      await cluster.run(load, 100);
-      await cluster.clock.run(10_000);
-      cuts.clear();
-      await cluster.clock.run(1000);
-      await cluster.crash(other);
-      cuts.add(`${leader}>${follower}`);
-      cluster.clock.after(5, () => cuts.clear());
-      const { errors, slowestMs } = await cluster.run(load, 100);
-      expect(errors).toEqual([]);
-      expect(slowestMs).toBeLessThan(500);
-    },
-  );
-});
+describe.each(PROTOCOLS.filter((protocol) => protocol !== 'primary-backup'))('%s', (protocol) =>
+  outageCases(protocol, 'leader'),
+);
 
 it('a stopping leader transfers leadership immediately, even if a proposal forwarded to the old leader is pending', async () => {
   await using cluster = await LogCluster.open('Raft', { options: { forwardProposals: true } });
