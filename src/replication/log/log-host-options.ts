@@ -5,6 +5,7 @@ import type { Member } from '../../io/driver/members.js';
 import type { AppliedLogOptions } from './applied-log.js';
 import type { SenderChecks } from './cluster-gate.js';
 import type { CommitRole } from './commit-notices.js';
+import type { SentData } from './link-watch.js';
 import type { LogMachineCommand } from './log-machine.js';
 import type { ResolvedLogNodeOptions } from './log-options.js';
 import type { LogWrites } from './log-writes.js';
@@ -49,6 +50,10 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
    * makes a delayed notice unnecessary.
    */
   readonly commitRoleOf: (message: Message) => CommitRole;
+  /** Returns the entries or the snapshot chunk that a message carries; `null` for neither. */
+  readonly dataOf: (message: Message) => SentData | null;
+  /** Whether a message makes its receiver start a snapshot transfer. */
+  readonly startsTransfer: (message: Message) => boolean;
   /** The checks that detect from messages that a journal has lost entries. */
   readonly divergenceChecks: DivergenceChecks<Message>;
   /** Classifies messages by the sender's role, for the cluster id check. */

@@ -15,6 +15,7 @@ import { AppliedLog, type AnyEntry } from './applied-log.js';
 import { ClusterGate } from './cluster-gate.js';
 import { CommitNotices } from './commit-notices.js';
 import { watchIgnoredMembers } from './ignored-members.js';
+import { InstallBackoff } from './install-backoff.js';
 import { divergedError, journalLostError, lostChangeError, refusedError, tooLargeEntryError } from './log-errors.js';
 import type { LogMachineCommand, LogMachineOutput } from './log-machine.js';
 import { storeLastCommit, storeWrites } from './log-writes.js';
@@ -78,6 +79,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   /** Detects members whose logs have lost or contradict committed entries. */
   readonly divergenceDetector: DivergenceDetector<Message>;
   readonly messageLimits: MessageLimits;
+  readonly problemWatch: ProblemWatch;
   /** The manager that changes the members automatically, if any. */
   membershipManager: MembershipManager | null = null;
   #leader: NodeId | null = null;
@@ -92,7 +94,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly #closeController = new AbortController();
   readonly #limits: LogLimits;
   readonly #report: Report;
-  readonly #problemWatch: ProblemWatch;
+  readonly #installBackoff: InstallBackoff;
   readonly #checkMemberList: () => void;
   readonly #clusterGate: ClusterGate<Message>;
   /** The number of pending `snapshot` calls. Their callers receive any error, so it is not reported separately. */
@@ -104,7 +106,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const state = machine.state();
     this.#options = options;
     this.#report = reporter(options, `a task of the log ${group} failed`);
-    this.#problemWatch = new ProblemWatch(options, this.#report);
+    this.problemWatch = new ProblemWatch(options, this.#report);
+    this.#installBackoff = new InstallBackoff(options);
     this.#checkMemberList = watchIgnoredMembers(options);
     this.#clusterGate = new ClusterGate(options, this.#report, (encoded) =>
       this.driver.command({ type: 'noteCluster', note: encoded }),
@@ -143,6 +146,9 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       ...options,
       startsAfter: isOnlyVoter(transport.id, options.diagnostics(0)) ? waitForOpenToReturn() : undefined,
       gate: this.#clusterGate,
+      ignores: (from, message) =>
+        options.ignores?.(from, message) === true ||
+        (options.startsTransfer(message) && this.#installBackoff.isWaiting),
       holds: (to, message) => this.#commitNotices.tryDelay(to, message),
       sent: (to, message) => this.#onSent(to, message),
       received: (from, message) => this.#onReceived(from, message),
@@ -174,6 +180,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       run: (job) => this.log.run(job),
       isDiskLow: () => internalsOf(this.#options.events).diskGuard?.isLow() === true,
       hasBacklog: () => this.log.hasBacklog,
+      oldestNeeded: (members) => this.problemWatch.oldestNeeded(members),
       memberRank() {
         const members = currentMembers();
         return members.filter(({ id }) => id < transport.id).length / Math.max(1, members.length);
@@ -215,6 +222,9 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#roundTrips.sent(to, message);
     this.#livenessProbe.sent(message);
     this.divergenceDetector.sent(message);
+    const data = this.#options.dataOf(message);
+    if (data !== null) this.problemWatch.links.dataSent(to, data);
+    if (this.#options.roundsOf.asked(message) > 0) this.problemWatch.links.heartbeatSent(to);
   }
 
   #onReceived(from: NodeId, message: Message): void {
@@ -222,7 +232,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#livenessProbe.received(from, message);
     this.divergenceDetector.received(from, message);
     if (this.#options.roundsOf.answered(message) > 0) {
-      this.#problemWatch.heartbeatAnswered();
+      this.problemWatch.links.heartbeatAnswered(from);
+      this.problemWatch.heartbeatAnswered();
       this.messageLimits.forgetOldRefusals();
     }
     this.#options.received?.(from, message);
@@ -310,12 +321,16 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   async snapshot(): Promise<number> {
     this.driver.requireOpen();
     this.#snapshotCalls++;
-    return holdProcessUntil(this.#options.clock, this.snapshots.take()).finally(() => this.#snapshotCalls--);
+    const taken = this.snapshots.takeForCaller(() => this.heartbeat().then(() => this.driver.requireOpen()));
+    return holdProcessUntil(this.#options.clock, taken).finally(() => this.#snapshotCalls--);
   }
 
   /** Handles a failure to receive or store another member's snapshot. The machine requests the snapshot again. */
   installFailed(error: unknown): void {
-    if (this.driver.over === null && !isExpectedError(error)) this.#report(error);
+    if (this.driver.over === null && !isExpectedError(error)) {
+      this.#report(error);
+      this.#installBackoff.failed();
+    }
     this.snapshots.installFailed();
   }
 
@@ -363,6 +378,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.snapshots.install(index, () => {
       // Reset the divergence detector: the snapshot may cover a member's removal and re-addition.
       this.divergenceDetector.keep([]);
+      this.#installBackoff.installed();
       this.log.installed(index);
       callListeners(() => this.#options.events.emit('installed', index));
       installed();
@@ -424,7 +440,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const { id } = this.#options.transport;
     if (this.driver.failed !== null) return [failureProblem(id, this.driver.failed)];
     if (this.driver.over !== null) return [];
-    const problems = this.#problemWatch.find(this.driver.diskSilentMs);
+    const problems = this.problemWatch.find(this.driver.diskSilentMs);
     const explained = this.membershipManager?.explain(problems) ?? problems;
     const added = internalsOf(this.#options.events).findProblems?.() ?? [];
     return [...this.#clusterGate.problems, ...explained, ...this.divergenceDetector.problems, ...added];

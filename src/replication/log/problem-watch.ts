@@ -5,6 +5,8 @@ import type { NodeId } from '../../base/core/node-id.js';
 import type { Report } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
 import type { Member } from '../../io/driver/members.js';
+import { CatchUps } from './catch-ups.js';
+import { LinkWatch, reliableChecksOf } from './link-watch.js';
 import {
   findProblems,
   stuckProblem,
@@ -12,22 +14,30 @@ import {
   type MemberProblem,
   type FollowerPosition,
   type ProtocolDiagnostics,
+  type StuckFollower,
 } from './problems.js';
 
 /** A follower counts as stuck after this many checks in which it responded but made no progress. */
 const STUCK_CHECKS = 5;
 
 /**
+ * Lost or late heartbeats explain a stall: the leader then backs off, and resends seconds later. So a follower counts
+ * as stuck only once its link has been reliable for `RECOVERY_CHECKS`, or after `LOSSY_STUCK_CHECKS` without progress.
+ */
+const RECOVERY_CHECKS = 20;
+const LOSSY_STUCK_CHECKS = 30;
+
+/** Messages up to this size pass any link, so their size explains no stall. */
+const SMALL_MESSAGE_BYTES = 1024;
+
+/** After this many restarts of a snapshot transfer, only bytes that no earlier attempt reached count as progress. */
+const REPEATED_RESTARTS = 2;
+
+/**
  * The lower bound of the check interval, which is normally one election timeout. Without it, a short election timeout
  * would make a follower with a slow disk look stuck.
  */
 const MIN_INTERVAL_MS = 1000;
-
-/**
- * A follower that has needed this many of the leader's snapshots in a row is "outpaced": the leader compacts its log
- * faster than the follower can catch up.
- */
-const OUTPACED_SNAPSHOTS = 3;
 
 interface WatchedNode {
   readonly clock: Clock;
@@ -43,58 +53,99 @@ interface WatchedNode {
   readonly diagnostics: (silentMs: number) => ProtocolDiagnostics;
 }
 
+/** A lagging follower, and the observations since it last advanced. */
+interface Stall {
+  readonly position: FollowerPosition;
+  /** The number of checks in which the follower responded. */
+  readonly checks: number;
+  /** The number of checks before which it was sent a large message. */
+  readonly largeSends: number;
+  /** Set once the follower counts as stuck. */
+  readonly stuck: StuckFollower | undefined;
+}
+
 function isSamePosition(a: FollowerPosition, b: FollowerPosition): boolean {
   return a.index === b.index && a.snapshotBytes === b.snapshotBytes;
 }
 
 /** Finds the problems of a running node. On a leader, it also watches for followers that answer but do not advance. */
 export class ProblemWatch {
+  readonly links: LinkWatch = new LinkWatch();
   readonly #node: WatchedNode;
   readonly #report: Report;
-  /** The position of each lagging follower, and the number of checks in which it responded but made no progress. */
-  #laggingFollowers = new Map<NodeId, FollowerPosition & { readonly checks: number }>();
+  readonly #catchUps = new CatchUps(() => this.#node.machine.state().log.snapshotIndex);
+  #stalls = new Map<NodeId, Stall>();
   #checkedAt = -Infinity;
-  /** The leader's latest snapshots, newest first, each with the responsive followers that needed it. */
-  #snapshots: { readonly index: number; readonly neededBy: Set<NodeId> }[] = [];
 
   constructor(node: WatchedNode, report: Report) {
     this.#node = node;
     this.#report = report;
   }
 
+  get #intervalMs(): number {
+    return Math.max(this.#node.electionTimeoutMs, MIN_INTERVAL_MS);
+  }
+
   /** Called for each heartbeat reply. Reports a stuck follower once. */
   heartbeatAnswered(): void {
-    const { clock, diagnostics, electionTimeoutMs } = this.#node;
-    if (clock.now() - this.#checkedAt < Math.max(electionTimeoutMs, MIN_INTERVAL_MS)) return;
+    const { clock, electionTimeoutMs } = this.#node;
+    if (clock.now() - this.#checkedAt < this.#intervalMs) return;
     this.#checkedAt = clock.now();
-    const { behind = [], silent } = diagnostics(electionTimeoutMs);
-    this.#trackSnapshots(behind.filter(({ id, needsSnapshot }) => needsSnapshot === true && !silent.includes(id)));
-    const before = this.#laggingFollowers;
-    this.#laggingFollowers = new Map();
-    for (const position of behind) {
-      const { id } = position;
-      const previous = before.get(id);
-      const isResponsive = !silent.includes(id);
-      const checks = previous && isSamePosition(previous, position) ? previous.checks + Number(isResponsive) : 0;
-      this.#laggingFollowers.set(id, { ...position, checks });
-      if (!isResponsive || checks !== STUCK_CHECKS) continue;
-      const { message, remedy } = stuckProblem(position);
-      this.#report(new QuorateError('unavailable', `${message}; ${remedy}`));
-    }
+    const diagnostics = this.#node.diagnostics(electionTimeoutMs);
+    const { behind = [], restoring = [], silent } = diagnostics;
+    this.#catchUps.update(diagnostics);
+    this.#stalls = new Map(behind.map((position) => [position.id, this.#check(position, silent)]));
+    this.links.nextInterval([...behind.filter(({ needsSnapshot }) => needsSnapshot), ...restoring].map(({ id }) => id));
   }
 
-  /** Records that these followers need the leader's current snapshot. */
-  #trackSnapshots(followers: readonly FollowerPosition[]): void {
-    if (followers.length === 0 && this.#snapshots.length === 0) return;
-    const index = this.#node.machine.state().log.snapshotIndex;
-    if (this.#snapshots[0]?.index !== index)
-      this.#snapshots = [{ index, neededBy: new Set<NodeId>() }, ...this.#snapshots].slice(0, OUTPACED_SNAPSHOTS);
-    for (const { id } of followers) this.#snapshots[0]!.neededBy.add(id);
+  #check(observed: FollowerPosition, silent: readonly NodeId[]): Stall {
+    const position = this.#furthestPosition(observed);
+    const link = this.links.get(position.id);
+    const previous = this.#stallAt(position);
+    const isResponsive = !silent.includes(position.id);
+    const checks = previous === undefined ? 0 : previous.checks + Number(isResponsive);
+    const largeSends = (previous?.largeSends ?? 0) + Number((link?.largestBytes ?? 0) > SMALL_MESSAGE_BYTES);
+    const stall = { position, checks, largeSends, stuck: previous?.stuck };
+    if (stall.stuck !== undefined || !isResponsive || checks < STUCK_CHECKS) return stall;
+    const stuck = this.#diagnose(stall);
+    if (stuck === undefined) return stall;
+    const { message, remedy } = stuckProblem(stuck);
+    this.#report(new QuorateError('unavailable', `${message}; ${remedy}`));
+    return { ...stall, stuck };
   }
 
-  #isOutpaced({ id, needsSnapshot }: FollowerPosition): boolean {
-    const needed = this.#snapshots.filter(({ neededBy }) => neededBy.has(id));
-    return needsSnapshot === true && needed.length === OUTPACED_SNAPSHOTS;
+  /** Names the evidence for a stall. Returns `undefined` while the leader's backoff can still explain it. */
+  #diagnose({ position, checks, largeSends }: Stall): StuckFollower | undefined {
+    const link = this.links.get(position.id);
+    const reliableChecks = link === undefined ? Infinity : reliableChecksOf(link);
+    if ((link?.transfer?.restarts ?? 0) >= REPEATED_RESTARTS) return { ...position, evidence: 'restarts' };
+    // A single large message may be the retransmission that is about to end the stall.
+    if (largeSends > 1 && reliableChecks >= STUCK_CHECKS) return { ...position, evidence: 'large-messages' };
+    if (reliableChecks >= RECOVERY_CHECKS) return position;
+    return checks >= LOSSY_STUCK_CHECKS ? { ...position, evidence: 'lost-heartbeats' } : undefined;
+  }
+
+  /** A follower's position. For a transfer that keeps starting over, the furthest that any attempt has reached. */
+  #furthestPosition(position: FollowerPosition): FollowerPosition {
+    const { restarts = 0, highestOffset = 0 } = this.links.get(position.id)?.transfer ?? {};
+    return restarts >= REPEATED_RESTARTS ? { ...position, snapshotBytes: highestOffset } : position;
+  }
+
+  /** The follower's stall, unless it has advanced since the last check. */
+  #stallAt(position: FollowerPosition): Stall | undefined {
+    const stall = this.#stalls.get(position.id);
+    return stall !== undefined && isSamePosition(stall.position, position) ? stall : undefined;
+  }
+
+  /**
+   * The oldest index that a follower needs to catch up after a snapshot: 0 if it needs the stored snapshot itself, and
+   * `Infinity` for none. Silent and stuck followers do not count.
+   */
+  oldestNeeded(followers: 'all' | 'outpaced'): number {
+    if (this.#catchUps.isEmpty) return Infinity;
+    const counts = (id: NodeId): boolean =>
+      this.#stalls.get(id)?.stuck === undefined && (followers === 'all' || this.#catchUps.isOutpaced(id));
+    return this.#catchUps.oldestNeeded(this.#node.diagnostics(STUCK_CHECKS * this.#intervalMs), counts);
   }
 
   /**
@@ -104,9 +155,8 @@ export class ProblemWatch {
     const { transport, machine, currentMembers, stalledWriteMs, electionTimeoutMs } = this.#node;
     const diagnostics = this.#node.diagnostics(electionTimeoutMs);
     const stuck = (diagnostics.behind ?? []).flatMap((position) => {
-      const previous = this.#laggingFollowers.get(position.id);
-      if (previous && isSamePosition(previous, position) && previous.checks >= STUCK_CHECKS) return position;
-      return this.#isOutpaced(position) ? { ...position, isOutpaced: true } : [];
+      const isOutpaced = position.needsSnapshot === true && this.#catchUps.isOutpaced(position.id);
+      return this.#stallAt(this.#furthestPosition(position))?.stuck ?? (isOutpaced ? { ...position, isOutpaced } : []);
     });
     return findProblems({
       ...diagnostics,

@@ -12,7 +12,8 @@ import { rejoinRemedy, seeRecoveryGuide } from './log-errors.js';
  * - `never-up`: the member has never been up since the cluster was bootstrapped;
  * - `no-address`, `invalid-address`: the member's address is unknown, or the transport cannot use it;
  * - `not-answering`: the transport reaches the member, and its node does not answer. Or it answers heartbeats, but has
- *   accepted no entry or snapshot chunk that it lacks for five election timeouts, and at least 5 seconds;
+ *   accepted no entry or snapshot chunk that it lacks for five election timeouts, and at least 5 seconds (up to six
+ *   times as long if it has recently missed heartbeats). Or its snapshot transfer keeps starting over;
  * - `no-majority`: too few members are reachable to decide anything;
  * - `no-leader`: enough members are reachable, but none of them is the leader yet;
  * - `not-a-member`: this node was removed, or waits to be added;
@@ -83,6 +84,12 @@ export interface FollowerPosition {
   /** The bytes that the follower has received of a snapshot in transfer. */
   readonly snapshotBytes: number;
   readonly needsSnapshot?: boolean;
+}
+
+/** A follower that responds but does not catch up. */
+export interface StuckFollower extends FollowerPosition {
+  /** What the leader has observed besides the lack of progress, if anything. */
+  readonly evidence?: 'restarts' | 'large-messages' | 'lost-heartbeats';
   /** Set if the follower has needed several snapshots in a row, because the log grows faster than it catches up. */
   readonly isOutpaced?: boolean;
 }
@@ -102,13 +109,12 @@ export interface NodeDiagnostics {
   readonly voters: readonly NodeId[];
   /** Members that have not answered a request from the leader, or from this node as a candidate. */
   readonly silent: readonly NodeId[];
-  /**
-   * On a leader: the followers that lack entries. Followers that have received a whole snapshot are left out, since
-   * restoring it may take any time.
-   */
+  /** On a leader: the followers that lack entries, except for those in `restoring`. */
   readonly behind?: readonly FollowerPosition[];
+  /** On a leader: the followers that have received a whole snapshot, with its index. Restoring may take any time. */
+  readonly restoring?: readonly Pick<FollowerPosition, 'id' | 'index'>[];
   /** The lagging followers that respond, but have made no progress for a long time. */
-  readonly stuck?: readonly FollowerPosition[];
+  readonly stuck?: readonly StuckFollower[];
   /**
    * The problems of the whole cluster, for protocols that do not work by majority. If set, they replace the result of
    * the majority check.
@@ -122,7 +128,7 @@ export interface NodeDiagnostics {
 /** The part of a {@link NodeDiagnostics} that the protocol provides. */
 export type ProtocolDiagnostics = Pick<
   NodeDiagnostics,
-  'isMember' | 'initialMembersNeeded' | 'isQuorum' | 'voters' | 'silent' | 'behind' | 'clusterProblems'
+  'isMember' | 'initialMembersNeeded' | 'isQuorum' | 'voters' | 'silent' | 'behind' | 'restoring' | 'clusterProblems'
 >;
 
 /** The problems of this node and of the whole cluster, then those of other members. Empty when all is well. */
@@ -227,8 +233,16 @@ function connectedProblem(
   return { member, reason: 'not-answering', message, remedy };
 }
 
+const STALL_REMEDIES = {
+  restarts: 'its snapshot transfer keeps starting over: look at the errors and the free disk space of that member',
+  'large-messages':
+    'it has acknowledged none of the large messages: if they are lost on the way, set maxMessageBytes of the transport below their limit; else look at the status and the disk of that member',
+  'lost-heartbeats': 'it also misses heartbeats: check the network to that member for packet loss, and its load',
+  none: 'look at the status and the disk of that member',
+};
+
 /** The problem of a follower that responds but makes no progress. */
-export function stuckProblem({ id, index, snapshotBytes, isOutpaced }: FollowerPosition): MemberProblem {
+export function stuckProblem({ id, index, snapshotBytes, isOutpaced, evidence }: StuckFollower): MemberProblem {
   if (isOutpaced === true) {
     const message = `${id} cannot catch up: the leader compacts its log faster than ${id} can receive it`;
     const remedy = 'raise snapshotEveryBytes and maxTrailingEntries, write less for a while, or give it more bandwidth';
@@ -236,9 +250,7 @@ export function stuckProblem({ id, index, snapshotBytes, isOutpaced }: FollowerP
   }
   const position = snapshotBytes > 0 ? `byte ${snapshotBytes} of a snapshot` : `entry ${index}`;
   const message = `${id} answers heartbeats, but does not advance beyond ${position}`;
-  const remedy =
-    'if large packets are lost on the way, set maxMessageBytes of the transport below their limit; else look at the status and the disk of that member';
-  return { member: id, reason: 'not-answering', message, remedy, isRunning: true };
+  return { member: id, reason: 'not-answering', message, remedy: STALL_REMEDIES[evidence ?? 'none'], isRunning: true };
 }
 
 /** The problem with a member's address, if the transport has no usable address to dial. */

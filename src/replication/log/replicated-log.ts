@@ -79,7 +79,8 @@ export interface ReplicatedLog<Result = unknown> extends AsyncDisposable {
   status(): ReplicatedLogStatus;
   /**
    * Takes a snapshot of the state machine so that the log can be compacted. Resolves with the last index that
-   * the snapshot covers, once it is durable.
+   * the snapshot covers, once it is durable. If a member needs its third snapshot in a row, the leader first lets it
+   * catch up, as long as it advances and the log stays within its limits.
    *
    * @throws QuorateError with code `closed` when the node is closed, or `node-failed` when it has failed
    */

@@ -7,6 +7,7 @@ import type { Journal, JournalRecord } from '../../base/core/journal.js';
 import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.js';
 import { deferred, type Deferred } from '../../base/waiting/index.js';
 import { checkpoint, checkpointChunks, pendingCheckpoint } from '../../io/driver/checkpoint.js';
+import { firstToKeep } from './compaction.js';
 import { LocalSnapshot } from './local-snapshot.js';
 import { hasSnapshots, restoreFrom, snapshotToStore } from './snapshot-contract.js';
 import { openSnapshot } from './snapshot-header.js';
@@ -49,7 +50,12 @@ export interface SnapshotTakingOptions extends LogOptions {
   snapshotIndex(): number;
   /** Whether the stored snapshot is being sent to another member. */
   isSending(): boolean;
-  /** By how many entries a new snapshot may be delayed while the stored snapshot is being sent. */
+  /**
+   * The oldest index that a member needs to catch up after a snapshot: 0 if it needs the stored snapshot itself, and
+   * `Infinity` for none. @internal
+   */
+  readonly oldestNeeded?: (members: 'all' | 'outpaced') => number;
+  /** By how many entries a new snapshot may be delayed while a member catches up from the stored snapshot. */
   readonly maxTrailingEntries: number;
   /** Whether the node is closed or has failed. Nothing is reported then. */
   isOver(): boolean;
@@ -108,6 +114,8 @@ export class SnapshotTaking {
   readonly #warnOnce: WarnOnce;
   /** The result of the snapshot in progress, from its request until it is durable. */
   #pending: Deferred<number> | null = null;
+  /** The result of a snapshot that callers have asked for, while it waits for an outpaced member. */
+  #postponed: Promise<number> | null = null;
   /** The data of the snapshot in progress, once the state machine's `snapshot` was called. */
   #snapshot: LocalSnapshot | null = null;
   #isInstalling = false;
@@ -137,6 +145,28 @@ export class SnapshotTaking {
     return (this.#pending ?? this.#schedule()).promise;
   }
 
+  /**
+   * Like `take`, but waits while the snapshot would set back a member that earlier snapshots have outpaced. Snapshots
+   * on a timer would otherwise starve it. `pause` waits between two checks, and rejects once the node has closed.
+   *
+   * @internal
+   */
+  takeForCaller(pause: () => Promise<void>): Promise<number> {
+    return this.#wouldStarve() ? (this.#postponed ??= this.#takeLater(pause)) : this.take();
+  }
+
+  async #takeLater(pause: () => Promise<void>): Promise<number> {
+    do await pause();
+    while (this.#wouldStarve());
+    this.#postponed = null;
+    return this.take();
+  }
+
+  #wouldStarve(): boolean {
+    const isNew = this.#pending === null && this.#options.appliedIndex() > this.#latestIndex();
+    return isNew && !this.#isOverdue() && this.#wouldSetBack('outpaced');
+  }
+
   /** Reports the size of newly applied commands, in bytes, and takes a snapshot if one is due. */
   applied(bytes: number): void {
     this.#bytesSinceSnapshot += bytes;
@@ -163,19 +193,44 @@ export class SnapshotTaking {
   }
 
   /**
-   * Whether a snapshot is due. A new snapshot restarts any transfer to another member, so a slow transfer might never
-   * finish. During a transfer, the snapshot is therefore postponed until the log reaches its limit.
+   * Whether a snapshot is due. A new snapshot restarts any transfer to another member, and may drop the entries that
+   * the member needs afterwards. The snapshot is therefore postponed for that member, until the log reaches its limit.
    */
   #isDue(): boolean {
-    const { snapshotEveryEntries, snapshotEveryBytes, maxTrailingEntries } = this.#options;
-    const entries = this.#entriesSince();
-    const bytes = this.#bytesSinceSnapshot;
-
-    if (entries === 0 || !(this.#isLogLong() || this.#wantedKeepFrom() > this.#requestedKeepFrom)) return false;
+    if (this.#entriesSince() === 0) return false;
+    if (!(this.#isLogLong() || this.#wantedKeepFrom() > this.#requestedKeepFrom)) return false;
     if (!hasSnapshots(this.#options.stateMachine)) return false;
-    const isOverdue =
-      entries >= snapshotEveryEntries + maxTrailingEntries || reachesLimit(bytes, 2 * snapshotEveryBytes);
-    return isOverdue || !this.#options.isSending();
+    return this.#isOverdue() || !(this.#options.isSending() || this.#wouldSetBack('all'));
+  }
+
+  /** Whether the log has grown so much that a snapshot waits for no member. */
+  #isOverdue(): boolean {
+    const { snapshotEveryEntries, snapshotEveryBytes, maxTrailingEntries } = this.#options;
+    return (
+      this.#entriesSince() >= snapshotEveryEntries + maxTrailingEntries ||
+      reachesLimit(this.#bytesSinceSnapshot, 2 * snapshotEveryBytes)
+    );
+  }
+
+  /** Whether a snapshot that began now would drop data that these members need. Low disk space comes first. */
+  #wouldSetBack(members: 'all' | 'outpaced'): boolean {
+    const { oldestNeeded, isDiskLow, maxTrailingEntries } = this.#options;
+    const needed = oldestNeeded?.(members) ?? Infinity;
+    if (needed === Infinity || isDiskLow?.() === true) return false;
+    const limit = Math.min(maxTrailingEntries, this.#entriesInByteLimit(this.#currentEntryBytes()));
+    return needed === 0 || firstWithin(this.#options.appliedIndex(), limit, this.#wantedKeepFrom(), needed) > needed;
+  }
+
+  /** The average size of the entries since the last snapshot, or of those before it if there are none, in bytes. */
+  #currentEntryBytes(): number {
+    const entries = this.#entriesSince();
+    return entries > 0 ? this.#bytesSinceSnapshot / entries : this.#avgEntryBytes;
+  }
+
+  /** How many entries of this size fit into `snapshotEveryBytes`. */
+  #entriesInByteLimit(entryBytes: number): number {
+    const { snapshotEveryBytes } = this.#options;
+    return snapshotEveryBytes === 0 ? Infinity : Math.ceil(snapshotEveryBytes / entryBytes);
   }
 
   /** The index below which a shared journal wants entries dropped; 0 for none, or if automatic snapshots are off. */
@@ -212,8 +267,7 @@ export class SnapshotTaking {
     const { stateMachine, clock, callTimeoutMs = 0 } = this.#options;
     const index = this.#options.appliedIndex();
     if (index <= this.#latestIndex()) return this.#settle(this.#latestIndex());
-    const entries = this.#entriesSince();
-    if (entries > 0) this.#avgEntryBytes = this.#bytesSinceSnapshot / entries;
+    this.#avgEntryBytes = this.#currentEntryBytes();
     this.#requestedKeepFrom = this.#wantedKeepFrom();
     this.#lastAttemptIndex = index;
     this.#bytesSinceSnapshot = 0;
@@ -246,10 +300,7 @@ export class SnapshotTaking {
    */
   firstToKeep(index: number, firstIndex: number): number {
     if (this.#options.isDiskLow?.() === true) return index + 1;
-    const { snapshotEveryBytes } = this.#options;
-    const first = Math.max(firstIndex, Math.min(this.#requestedKeepFrom, index + 1));
-    if (snapshotEveryBytes === 0 || this.#avgEntryBytes === 0) return first;
-    return Math.max(first, index + 1 - Math.ceil(snapshotEveryBytes / this.#avgEntryBytes));
+    return firstWithin(index, this.#entriesInByteLimit(this.#avgEntryBytes), this.#requestedKeepFrom, firstIndex);
   }
 
   /** Stores the snapshot that was taken, unless another was installed first. Calls `stored` once it is durable. */
@@ -348,6 +399,14 @@ export class SnapshotTaking {
     this.#snapshot?.close();
     this.#snapshot = null;
   }
+}
+
+/**
+ * The first index that a snapshot at `index` keeps for a member that needs the log from `needed` on. Keeps at most
+ * `maxTrailingEntries`, and none below `keepFrom`.
+ */
+function firstWithin(index: number, maxTrailingEntries: number, keepFrom: number, needed: number): number {
+  return firstToKeep(index, { trailingEntries: 0, maxTrailingEntries }, Math.min(keepFrom, index + 1), [needed]);
 }
 
 /** Whether `count` has reached `limit`. A limit of 0 means no limit. */

@@ -52,6 +52,31 @@ export type Accepted = { readonly change: string; readonly tests: readonly Accep
 /** A failure that fits none of the reasons is a break: restore the behaviour, and add an option for the new one. */
 export const ACCEPTED: readonly Accepted[] = [
   {
+    reason: 'corrected wrong result',
+    change: 'A leader sends the first entry that it has kept for a follower, instead of a snapshot.',
+    promise: {
+      file: 'src/replication/log/log-machine-options.ts',
+      sentence:
+        'The maximum number of entries before a snapshot that are kept for a responding member that still needs them.',
+    },
+    provenBy: {
+      file: 'replication/raft/replication.test.ts',
+      name: 'entries that are no longer in memory are sent if just their predecessor is compacted during the read',
+    },
+    tests: [
+      {
+        file: 'replication/raft/replication.test.ts',
+        name: 'entries that are no longer in memory are replaced by a snapshot if their predecessor is compacted during the read',
+        failsWith: 'to deeply equal []',
+      },
+      {
+        file: 'replication/raft/log.test.ts',
+        name: 'the log matches a plain array under any sequence of append, truncate, compact and evict',
+        failsWith: 'Property failed',
+      },
+    ],
+  },
+  {
     reason: 'internal or wording',
     change: "The release's test tables have no rows for the exports and methods that were added since.",
     tests: [

@@ -204,5 +204,6 @@ it(
     expect(await clients.findLost(ALL)).toEqual([]);
     expect(checkLinearizability(clients.recorder.history(), keyValueModel()).verdict).toBe('ok');
     expect(service.crashes).toEqual([]);
+    expect(service.warnings).toEqual([]);
   },
 );

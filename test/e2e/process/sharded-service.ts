@@ -22,6 +22,8 @@ export interface ServerStatus {
 export class ShardedService implements AsyncDisposable {
   /** The servers that exited without being killed, each with its error output. */
   readonly crashes: string[] = [];
+  /** The error output of all servers, where the library's warnings and background errors go. */
+  readonly warnings: string[] = [];
   readonly #folder: string;
   readonly #addresses: ReadonlyMap<string, string>;
   readonly #children = new Map<string, ChildProcess>();
@@ -63,6 +65,7 @@ export class ShardedService implements AsyncDisposable {
     });
     let errors = '';
     child.stderr!.on('data', (chunk) => (errors += chunk));
+    child.stderr!.on('data', (chunk) => this.warnings.push(`${id}: ${chunk}`));
     child.once('close', () => this.#children.get(id) === child && this.crashes.push(`${id}: ${errors}`));
     this.#children.set(id, child);
   }

@@ -39,7 +39,7 @@ class NaiveLog {
   }
 
   knownTerm(index: number): number | undefined {
-    const known = index === 0 || index === this.snapshotIndex || index >= this.firstIndex;
+    const known = index === 0 || index === this.snapshotIndex || index >= this.firstIndex - 1;
     return known && index <= this.lastIndex ? this.term(index) : undefined;
   }
 }

@@ -477,14 +477,14 @@ export const raftMutants: readonly Mutant[] = [
   {
     name: 'drops the log that a slow follower needs',
     suite: 'test/replication/raft/retention.test.ts',
-    file: 'replication/consensus/retention.ts',
+    file: 'replication/log/compaction.ts',
     find: 'Math.min(oldestNeeded, index + 1 - options.trailingEntries)',
     replace: 'index + 1 - options.trailingEntries',
   },
   {
     name: 'keeps any length of log for a slow follower',
     suite: 'test/replication/raft/retention.test.ts',
-    file: 'replication/consensus/retention.ts',
+    file: 'replication/log/compaction.ts',
     find: 'Math.max(Math.min(...needed), index + 1 - options.maxTrailingEntries)',
     replace: 'Math.min(...needed)',
   },

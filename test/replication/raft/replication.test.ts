@@ -455,17 +455,20 @@ describe('entries that are no longer in memory', () => {
     expect(taken.sent('appendEntries', 'b')).toEqual([]);
   });
 
-  it('are replaced by a snapshot if their predecessor is compacted during the read', () => {
+  it.each([
+    ['sent if just their predecessor is', 4, [{ prevLogIndex: 3, prevLogTerm: 1 }], []],
+    ['replaced by a snapshot if they are', 5, [], [{ to: 'b', index: 5 }]],
+  ])('are %s compacted during the read', (_, firstIndex, appends, snapshotReads) => {
     const server = leaderWithEvictedLog();
     reject(server, 'b', ask);
     server.command({ type: 'logRead', reader: 'b', entries: [1, 2, 3].map((index) => server.journal.get(index)!) });
     server.accept('b', 3);
     const taken = server.step(
-      { type: 'command', command: { type: 'compacted', index: 5, firstIndex: 4 } },
+      { type: 'command', command: { type: 'compacted', index: 5, firstIndex } },
       { type: 'command', command: { type: 'logRead', reader: 'b', entries: [server.journal.get(4)!] } },
     );
-    expect(taken.sent('appendEntries', 'b')).toEqual([]);
-    expect(taken.outputsOf('readSnapshot')).toMatchObject([{ to: 'b', index: 5 }]);
+    expect(taken.sent('appendEntries', 'b')).toMatchObject(appends);
+    expect(taken.outputsOf('readSnapshot')).toMatchObject(snapshotReads);
   });
 
   it('are sent once if the read result is delivered twice', () => {

@@ -3,8 +3,8 @@
  * which replaces the earlier records. Records that must survive that, such as the term and vote, are rewritten with the
  * checkpoint (its `carry`).
  */
+import { firstToKeep } from '../../log/compaction.js';
 import { ApplyRules } from '../applying.js';
-import { firstToKeep } from '../retention.js';
 import { checkpointRecords } from './admission.js';
 import { settleBacklog } from './backlog.js';
 import type { LeaderLogCommand } from './commands.js';

@@ -15,6 +15,8 @@ export interface LogState {
   snapshotTerm: number;
   /** The index of the first entry in the journal; at most `snapshotIndex + 1`. */
   firstIndex: number;
+  /** The term of the entry before `firstIndex`, which an append of the first entry names. Unknown after a restart. */
+  termBeforeFirst?: number | undefined;
   lastIndex: number;
   /** The index of the first command in the log; 0 for none. Only meaningful while there is no snapshot. */
   commandsFrom?: number;
@@ -79,6 +81,7 @@ export function entryAt(log: LogState, index: number): Entry {
 export function termAt(log: LogState, index: number): number | undefined {
   if (index === log.snapshotIndex) return log.snapshotTerm;
   if (index === 0) return 0;
+  if (index === log.firstIndex - 1) return log.termBeforeFirst;
   if (index < log.firstIndex || index > log.lastIndex) return undefined;
   for (let i = log.terms.length - 1; i >= 0; i--) {
     if (log.terms[i]!.index <= index) return log.terms[i]!.term;
@@ -124,6 +127,7 @@ export function truncateFrom(log: LogState, index: number): void {
 
 /** Forgets the entries below `firstIndex`, after a snapshot that covers up to `index`. */
 export function compact(log: LogState, index: number, firstIndex: number): void {
+  log.termBeforeFirst = termAt(log, firstIndex - 1);
   log.snapshotTerm = termAt(log, index)!;
   log.snapshotIndex = index;
   log.firstIndex = firstIndex;

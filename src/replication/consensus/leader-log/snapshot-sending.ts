@@ -95,15 +95,17 @@ export function handleSnapshotRead(
   if (snapshot?.step !== 'reading' || snapshot.index !== command.index) return;
   const { index, term, configuration, next: offset = snapshot.offset } = snapshot;
   if (offset !== command.offset) return;
-  if (command.data === null) {
+  // A follower that is restoring has every byte. It only gets the empty last chunk, which outlasts the checkpoint.
+  const { data, done } = offset === snapshot.size ? { data: new Uint8Array(), done: true } : command;
+  if (data === null) {
     if (state.log.snapshotIndex > index) beginSnapshot(server, peer);
     else snapshot.step = 'idle';
     return;
   }
   snapshot.step = 'sent';
   snapshot.sentAt = server.now;
-  const end = offset + command.data.length;
-  if (command.done) snapshot.size = end;
+  const end = offset + data.length;
+  if (done) snapshot.size = end;
   if (snapshot.next !== undefined) snapshot.next = end;
   if (snapshot.window) recordSent(server, snapshot.window, offset, end, end - offset, state.round);
   send(server, peer.id, {
@@ -113,8 +115,8 @@ export function handleSnapshotRead(
     lastIncludedTerm: term,
     configuration,
     offset,
-    data: command.data,
-    done: command.done,
+    data,
+    done,
   });
   readAhead(server, peer);
 }

@@ -8,6 +8,7 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { checkpoint, chunksOf } from '../../../io/driver/checkpoint.js';
 import { advisedPayloadBytes, groupChannelName } from '../../../io/driver/group.js';
 import { openRequests, type Requests } from '../../../io/requests/request.js';
+import type { SentData } from '../../log/link-watch.js';
 import { CheckpointDownload } from './checkpoint-download.js';
 import type { MultiPaxosOutput, SnapshotHeader } from './commands.js';
 import type { ResolvedNodeOptions } from './node-options.js';
@@ -20,7 +21,9 @@ const CHUNK_BYTES = 256 * 1024;
 const MAX_FETCHES = 1024;
 
 /** The progress of a member that is fetching this node's checkpoint. */
-interface FetchProgress {
+export interface FetchProgress {
+  /** The last index that the checkpoint covers. */
+  readonly snapshotIndex: number;
   /** The offset of the member's latest request. */
   readonly offset: number;
   readonly requestedAt: number;
@@ -33,17 +36,25 @@ interface FetchProgress {
 /** A member that did not receive the final chunk is expected to request it again within this time. */
 const RETRY_WINDOW_MS = 15_000;
 
+/** The parts of the node that sends its checkpoint. */
+interface Sender {
+  snapshotIndex(): number;
+  chunkSent(to: NodeId, data: SentData): void;
+}
+
 /** Transfers checkpoints between members. A member that is far behind fetches another's checkpoint in chunks. */
 export class CheckpointTransfers {
   readonly #options: ResolvedNodeOptions<unknown>;
   readonly #requests: Requests;
   #download: CheckpointDownload | null = null;
   readonly #leader: () => NodeId | null;
+  readonly #sender: Sender | undefined;
   /** When another member last requested a chunk. */
   #requestedAt = -Infinity;
   readonly #fetches = new Map<NodeId, FetchProgress>();
 
-  constructor(options: ResolvedNodeOptions<unknown>, leader: () => NodeId | null = () => null) {
+  constructor(options: ResolvedNodeOptions<unknown>, leader: () => NodeId | null = () => null, sender?: Sender) {
+    this.#sender = sender;
     this.#leader = leader;
     this.#options = options;
     const { transport, group, clock, journal, onError, log } = options;
@@ -70,11 +81,15 @@ export class CheckpointTransfers {
    */
   #recordSent(member: NodeId, { offset, data, size }: CheckpointPiece): void {
     const now = this.#options.clock.now();
-    const lastEndedAt = this.#fetches.get(member)?.endedAt ?? -Infinity;
+    const snapshotIndex = this.#sender?.snapshotIndex() ?? 0;
+    const previous = this.#fetches.get(member);
+    const lastEndedAt = previous?.snapshotIndex === snapshotIndex ? previous.endedAt : -Infinity;
     const isLast = offset + data.length === size;
-    const isComplete = isLast && now - lastEndedAt > RETRY_WINDOW_MS;
+    const isComplete = isLast && lastEndedAt === -Infinity;
     if (this.#fetches.size === MAX_FETCHES) this.#fetches.clear();
-    this.#fetches.set(member, { offset, requestedAt: now, endedAt: isLast ? now : lastEndedAt, isComplete });
+    const endedAt = isLast ? now : lastEndedAt;
+    this.#fetches.set(member, { snapshotIndex, offset, requestedAt: now, endedAt, isComplete });
+    this.#sender?.chunkSent(member, { bytes: data.length, chunk: { snapshotIndex, offset } });
   }
 
   /**
@@ -90,10 +105,9 @@ export class CheckpointTransfers {
     );
   }
 
-  /** How many bytes of the checkpoint a member received in its latest fetch. */
-  bytesFetchedBy(member: NodeId): number | 'all' {
-    const { offset = 0, isComplete = false } = this.#fetches.get(member) ?? {};
-    return isComplete ? 'all' : offset;
+  /** The progress of a member's latest fetch, if any. */
+  fetchOf(member: NodeId): FetchProgress | undefined {
+    return this.#fetches.get(member);
   }
 
   /** Whether another member is fetching this node's checkpoint. */

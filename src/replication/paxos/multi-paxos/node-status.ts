@@ -6,6 +6,7 @@ import type { HostStatus } from '../../log/log-host.js';
 import type { ProtocolDiagnostics } from '../../log/problems.js';
 import type { LogNodeStatus } from '../../log/replicated-log.js';
 import type { Ballot } from '../ballot.js';
+import type { FetchProgress } from './checkpoints.js';
 import type { MultiPaxosRole } from './commands.js';
 import { quorumsOf } from './context.js';
 import { majorities, type ResolvedMultiPaxosOptions } from './options.js';
@@ -108,11 +109,17 @@ export function diagnosticsOf(
   options: ResolvedMultiPaxosOptions,
   state: MultiPaxosState,
   silentSince: number,
-  bytesFetchedBy: (member: NodeId) => number | 'all',
+  fetchOf: (member: NodeId) => FetchProgress | undefined,
 ): ProtocolDiagnostics {
   const membership = currentMembership(state).data;
   const quorums = quorumsOf(options, membership);
   const { role, peers, promises } = state;
+  const lagging = peers
+    .filter(({ acceptedIndex }) => acceptedIndex < state.acceptedIndex)
+    .map(({ id, acceptedIndex: index }) => {
+      const fetch = fetchOf(id);
+      return { id, index, fetch: fetch !== undefined && index < fetch.snapshotIndex ? fetch : undefined };
+    });
   return {
     isMember: idsOf(membership.voters, membership.learners).includes(options.id),
     initialMembersNeeded: membership.voters.length,
@@ -122,13 +129,11 @@ export function diagnosticsOf(
       role === 'leader'
         ? peers.filter((peer) => peer.heardAt < silentSince).map((peer) => peer.id)
         : promises.filter(({ next }) => next !== null).map(({ id }) => id),
-    behind: peers
-      .filter(({ acceptedIndex }) => acceptedIndex < state.acceptedIndex)
-      .flatMap(({ id, acceptedIndex: index }) => {
-        const snapshotBytes = index < state.log.snapshotIndex ? bytesFetchedBy(id) : 0;
-        return snapshotBytes === 'all'
-          ? []
-          : { id, index, snapshotBytes, needsSnapshot: index + 1 < state.log.firstIndex };
+    behind: lagging
+      .filter(({ fetch }) => fetch?.isComplete !== true)
+      .map(({ id, index, fetch }) => {
+        return { id, index, snapshotBytes: fetch?.offset ?? 0, needsSnapshot: index + 1 < state.log.firstIndex };
       }),
+    restoring: lagging.flatMap(({ id, fetch }) => (fetch?.isComplete ? { id, index: fetch.snapshotIndex } : [])),
   };
 }

@@ -25,7 +25,7 @@ import type { AnyStateMachine } from '../../log/state-machine.js';
 import type { Ballot } from '../ballot.js';
 import { CheckpointTransfers } from './checkpoints.js';
 import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole, SnapshotHeader } from './commands.js';
-import type { LogEntry, MultiPaxosRecord } from './entry.js';
+import { entriesBytes, type LogEntry, type MultiPaxosRecord } from './entry.js';
 import { bootstrap, recover } from './journal.js';
 import { MultiPaxosMachine } from './machine.js';
 import { canReach } from './membership.js';
@@ -105,7 +105,10 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     this.#state = state;
     const { voters } = currentMembership(state).data;
     this.#announcer = new IdentityAnnouncer({ id: options.paxos.id, channel: options.channel, state, voters });
-    this.#transfers = new CheckpointTransfers(options, () => state.leader);
+    this.#transfers = new CheckpointTransfers(options, () => state.leader, {
+      snapshotIndex: () => state.log.snapshotIndex,
+      chunkSent: (to, data) => this.#host.problemWatch.links.dataSent(to, data),
+    });
     try {
       this.#host = this.#openHost();
     } catch (error) {
@@ -141,6 +144,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
         answered: (message) => (message.type === 'accepted' ? roundNumber(message.ballot.round, message.round) : 0),
       },
       commitRoleOf: (message) => (message.type === 'accept' ? commitRoleOf(message) : null),
+      dataOf: (message) => (message.type === 'accept' ? { bytes: entriesBytes(message.entries) } : null),
+      startsTransfer: (message) => message.type === 'truncated',
       takeCommitMarker: () => takeCommitMarker(state),
       applied: (entries) => recordApplied(state, entries),
       divergenceChecks: createDivergenceChecks(state),
@@ -151,7 +156,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       membership: () => currentMembership(state).data,
       canReach: (target, alive) => canReach(paxos, currentMembership(state).data, target, alive),
       diagnostics: (silentMs) =>
-        diagnosticsOf(paxos, state, options.clock.now() - silentMs, (id) => this.#transfers.bytesFetchedBy(id)),
+        diagnosticsOf(paxos, state, options.clock.now() - silentMs, (id) => this.#transfers.fetchOf(id)),
       isNew: () => state.hasCommands === false,
       isSending: () => this.#transfers.isSending(),
       events: this,

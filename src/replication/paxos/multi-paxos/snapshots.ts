@@ -3,7 +3,7 @@
  * checkpoint when it has fallen too far behind.
  */
 import type { NodeId } from '../../../base/core/node-id.js';
-import { firstToKeep } from '../../consensus/retention.js';
+import { firstToKeep } from '../../log/compaction.js';
 import type { Membership } from '../../log/membership.js';
 import { compareBallots } from '../ballot.js';
 import { checkpointRecords } from './admission.js';

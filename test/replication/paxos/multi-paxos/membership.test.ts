@@ -23,7 +23,7 @@ it.each([
     id: 'a',
     quorums: (ids) => ({ phase1: choose(first, ...ids), phase2: choose(second, ...ids) }),
   });
-  const cluster = diagnosticsOf(options, new Member().state, 0, () => 0);
+  const cluster = diagnosticsOf(options, new Member().state, 0, () => undefined);
   expect([cluster.isQuorum([...'ab']), cluster.isQuorum([...'abc'])]).toEqual([false, true]);
 });
 

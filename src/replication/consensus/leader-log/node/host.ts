@@ -1,5 +1,6 @@
 import type { LogHost } from '../../../log/log-host.js';
 import type { LogHostOptions } from '../../../log/log-host-options.js';
+import type { SentData } from '../../../log/link-watch.js';
 import { commitRoleOf } from '../../../log/commit-notices.js';
 import { roundNumber } from '../../../log/round-trips.js';
 import { payloadBytes } from '../../entry-size.js';
@@ -7,7 +8,7 @@ import { hasAlwaysLedAlone } from '../admission.js';
 import type { LeaderLogCommand, LeaderLogOutput } from '../commands.js';
 import { takeCommitMarker } from '../commit-marker.js';
 import { membersIn } from '../configuration.js';
-import type { Entry, LeaderLogRecord } from '../entry.js';
+import { entriesBytes, type Entry, type LeaderLogRecord } from '../entry.js';
 import { neverHadCommands } from '../log.js';
 import { canReach } from '../membership.js';
 import { isReplication, type LeaderLogMessage } from '../messages.js';
@@ -41,6 +42,12 @@ export type HostOptions<Result> = LogHostOptions<
   Result
 >;
 
+function dataOf(message: LeaderLogMessage): SentData | null {
+  if (message.type === 'appendEntries') return { bytes: entriesBytes(message.entries) };
+  if (message.type !== 'installSnapshot') return null;
+  return { bytes: message.data.length, chunk: { snapshotIndex: message.lastIncludedIndex, offset: message.offset } };
+}
+
 /**
  * Derives the host's options from the node's options and state. Most are callbacks through which the
  * protocol-independent host inspects messages. The node itself supplies the options that the return type omits.
@@ -66,6 +73,8 @@ export function createHostOptions<Result>(
       answered: (message) => (message.type === 'appendEntriesReply' ? roundNumber(message.term, message.round) : 0),
     },
     commitRoleOf: (message) => (message.type === 'appendEntries' ? commitRoleOf(message) : null),
+    dataOf,
+    startsTransfer: (message) => message.type === 'installSnapshot' && message.offset === 0,
     takeCommitMarker: () => takeCommitMarker(state),
     divergenceChecks: createDivergenceChecks(state),
     received: (from, message) => sendSample(options, state, from, message),

@@ -116,17 +116,19 @@ export function diagnosticsOf(id: NodeId, state: LeaderLogState, silentSince: nu
     voters,
     silent: silentMembers(state, voters, silentSince),
     behind: state.peers
-      .filter(
-        ({ matchIndex, snapshot }) =>
-          matchIndex < state.log.lastIndex && (snapshot === null || snapshot.offset !== snapshot.size),
-      )
+      .filter((peer) => peer.matchIndex < state.log.lastIndex && !isRestoring(peer))
       .map((peer) => ({
         id: peer.id,
         index: peer.matchIndex,
         snapshotBytes: peer.snapshot?.offset ?? 0,
         ...(peer.snapshot !== null && { needsSnapshot: true }),
       })),
+    restoring: state.peers.filter(isRestoring).map((peer) => ({ id: peer.id, index: peer.snapshot!.index })),
   };
+}
+
+function isRestoring({ snapshot }: PeerState): boolean {
+  return snapshot !== null && snapshot.offset === snapshot.size;
 }
 
 function silentMembers({ role, votes, peers }: LeaderLogState, voters: readonly NodeId[], since: number): NodeId[] {
