@@ -6,6 +6,7 @@ import { sizeOf } from '../../../base/codec/plain-size.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { compareBallots, type Ballot } from '../ballot.js';
 import { isDiskBehind, send, write, type Context } from './context.js';
+import { noteContender, releaseContender } from './fairness.js';
 import { contentOf, NOTHING_ACCEPTED, type OfRegister, type Proposal } from './messages.js';
 import { fromPatch, hasLargeTable } from './patches.js';
 import { fail, finishWatchingReads } from './round.js';
@@ -18,8 +19,9 @@ export function handleRead(context: Context, from: NodeId, { key, ballot, known 
 }
 
 /** Phase 1: promises the ballot, unless a higher ballot was promised, and reports the accepted value. */
-export function handlePrepare(context: Context, from: NodeId, { key, ballot, known }: OfRegister): void {
+export function handlePrepare(context: Context, from: NodeId, { key, ballot, known, waitedMs }: OfRegister): void {
   const { state } = context;
+  if (waitedMs !== undefined) noteContender(context, from, key, waitedMs);
   observe(state, ballot);
   const promised = promisedFor(state, key);
   const order = compareBallots(ballot, promised);
@@ -50,6 +52,7 @@ export function handleAccept(context: Context, from: NodeId, proposal: Proposal)
       return send(context, from, 'refused', { key, ballot, promised: ballot, acceptsPatches: false });
     write(context, { type: 'accepted', key, accepted: ballot, ...contentOf(whole), next });
     finishWatchingReads(context, whole);
+    releaseContender(context, from, key);
   } else if (next !== null && compareBallots(next, promisedFor(state, key)) > 0) {
     // This node already has the value, copied from another member during recovery, but has not promised the `next`
     // ballot. The proposer counts the reply as that promise, so store it now.

@@ -53,6 +53,7 @@ export function applyChanges(context: Context, current: Accepted, batch: readonl
   let { value } = current;
   const results = batch.map((change): Result => {
     const { once } = change;
+    if (change.kind === 'delete') clients.forgetClients();
     const earlier = once && clients.earlierResult(once);
     if (earlier !== null) return earlier;
     const result = enforceSizeLimit(applyChange(options, value, change), value, limit - clients.reservedBytes);

@@ -33,12 +33,14 @@ const CALLS: Readonly<Record<CallType, string>> = { change: 'the change', read: 
  * The error for a call that failed, or whose outcome is unknown.
  *
  * @param limits - the known message size limits of the members, in bytes
+ * @param unreachable - returns the members that this node has no connection to
  */
 export function callError(
   type: CallType,
   output: RegisterOutput & { type: 'failed' | 'unknown' },
   options: ResolvedRegisterOptions,
   limits: Readonly<Record<NodeId, number>> = {},
+  unreachable: () => readonly NodeId[] = () => [],
 ): QuorateError {
   const { changeTimeoutMs, maxPendingChanges, maxRegisters, maxValueBytes } = options;
   switch (output.reason) {
@@ -54,9 +56,7 @@ export function callError(
     case 'overloaded':
       return new OverloadedError('pending changes', maxPendingChanges);
     case 'full':
-      return new QuorateError('too-many-registers', `there are ${maxRegisters} registers already: delete some`, {
-        outcome: output.type,
-      });
+      return new QuorateError('too-many-registers', fullMessage(maxRegisters, unreachable()), { outcome: output.type });
     case 'timeout':
       return new TimeoutError(CALLS[type], changeTimeoutMs, { outcome: output.type });
     case 'exhausted':
@@ -76,6 +76,12 @@ export function callError(
         },
       );
   }
+}
+
+function fullMessage(maxRegisters: number, unreachable: readonly NodeId[]): string {
+  const message = `there are ${maxRegisters} registers already: delete some`;
+  if (unreachable.length === 0) return message;
+  return `${message}; deleted registers count until every member has learned of the deletion, so start or reconnect ${unreachable.join(', ')}`;
 }
 
 function memberWithLowestLimit(limits: Readonly<Record<NodeId, number>>): NodeId | undefined {

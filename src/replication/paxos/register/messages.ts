@@ -48,6 +48,11 @@ export interface OfRegister {
    */
   readonly known?: Ballot;
   /**
+   * In a prepare request of a proposer that lost to another: how long its changes have waited, in milliseconds. Nodes
+   * with younger changes then pause until it has proposed.
+   */
+  readonly waitedMs?: number;
+  /**
    * In an answer: `true` if the sender supports proposals with a `patch`, and `false` if it could not apply the patch
    * of this ballot and needs the full proposal.
    */

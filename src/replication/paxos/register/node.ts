@@ -265,11 +265,15 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
       pause: (signal) => sleepInBackground(clock, registers.repeatMs, signal),
       problems: () => {
         const { admitted, waitingFor } = this.status();
-        const connected = transport.status().peers.flatMap(({ id, connected }) => (connected ? [id] : []));
-        const unreachable = registers.members.filter((id) => id !== transport.id && !connected.includes(id));
-        return findQuorumProblems(transport, admitted, admitted ? unreachable : waitingFor);
+        return findQuorumProblems(transport, admitted, admitted ? this.#unreachableMembers() : waitingFor);
       },
     });
+  }
+
+  #unreachableMembers(): NodeId[] {
+    const { transport, registers } = this.#options;
+    const connected = transport.status().peers.flatMap(({ id, connected }) => (connected ? [id] : []));
+    return registers.members.filter((id) => id !== transport.id && !connected.includes(id));
   }
 
   /**
@@ -379,7 +383,10 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     if (output.type === 'admitted') return callListeners(() => this.emit('admitted'));
     const call = this.#calls.take(output.id);
     if (output.type === 'done') call?.resolve(deepCopy(output.value));
-    else call?.reject(callError(call.type, output, this.#options.registers, this.#state.limits));
+    else
+      call?.reject(
+        callError(call.type, output, this.#options.registers, this.#state.limits, () => this.#unreachableMembers()),
+      );
   }
 
   #handleClosed(reason: Error): void {

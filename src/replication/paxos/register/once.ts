@@ -81,6 +81,13 @@ export class ClientTable {
     this.isChanged = true;
   }
 
+  /** Forgets all clients. The records of the proposers stay: a proposer may still be unsure of its last attempt. */
+  forgetClients(): void {
+    this.isChanged ||= this.#sequences.size > 0;
+    this.#sequences.clear();
+    this.#replies.clear();
+  }
+
   /** The next content of the register. To fit into `maxBytes`, it omits old replies first, and then old clients. */
   contentWith(value: unknown, maxBytes: number): Content {
     const applied = { ...this.#proposers };

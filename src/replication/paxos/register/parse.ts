@@ -93,11 +93,12 @@ function parseProposal(raw: unknown): RegisterItems['accept'] | undefined {
   return item && patch && { ...item, patch };
 }
 
-/** Adds the optional fields with which nodes avoid sending data that the receiver has: `known` and `acceptsPatches`. */
+/** Adds the optional fields that only affect performance: `known`, `acceptsPatches` and `waitedMs`. */
 function withHints<Item extends object>(item: Item | undefined, raw: unknown): Item | undefined {
   if (item === undefined) return undefined;
-  const { known, acceptsPatches } = raw as Record<string, unknown>;
-  const hinted = typeof acceptsPatches === 'boolean' ? { ...item, acceptsPatches } : item;
+  const { known, acceptsPatches, waitedMs } = raw as Record<string, unknown>;
+  let hinted = typeof acceptsPatches === 'boolean' ? { ...item, acceptsPatches } : item;
+  if (isCount(waitedMs)) hinted = { ...hinted, waitedMs };
   if (known === undefined) return hinted;
   const ballot = parseBallot(known);
   return ballot && { ...hinted, known: ballot };

@@ -14,6 +14,7 @@ import { compareBallots } from '../ballot.js';
 import { applyChanges } from './changes.js';
 import { bytesOf, newBallot, send, type Context } from './context.js';
 import { canRetain, collectIfAllAccepted, isTombstoneWithClients } from './deletion.js';
+import { claimPriority, pauseForContender } from './fairness.js';
 import { contentOf, NOTHING_ACCEPTED, type Acceptance, type OfRegister, type Report } from './messages.js';
 import { hasLargeTable, toPatch } from './patches.js';
 import { fail, finish, retryTimer, type FastPath, type Question, type Round } from './round.js';
@@ -31,6 +32,7 @@ export function startRound(context: Context, key: string): void {
   const fastPath = getOwn(state.fastPaths, key);
   delete state.fastPaths[key];
   if (fastPath === undefined || !isUsable(context, key, fastPath)) return prepare(context, key, round);
+  if (pauseForContender(context, key, round)) return;
   round.found = fastPath.found;
   round.holders = {};
   propose(context, key, round, { key, ballot: fastPath.ballot! });
@@ -44,7 +46,7 @@ function isUsable({ state, options }: Context, key: string, { ballot, votes }: F
 
 /** Phase 1: asks all acceptors for a promise and for their accepted value. */
 export function prepare(context: Context, key: string, round: Round): void {
-  queryAcceptors(context, key, round, 'prepare');
+  if (!pauseForContender(context, key, round)) queryAcceptors(context, key, round, 'prepare');
 }
 
 function queryAcceptors(context: Context, key: string, round: Round, type: 'read' | 'prepare'): void {
@@ -55,7 +57,11 @@ function queryAcceptors(context: Context, key: string, round: Round, type: 'read
   const local = getOwn(context.state.registers, key);
   if (local !== undefined && hasLargeTable(local)) round.known = local;
   const known = round.known?.accepted;
-  broadcast(context, round, { type, item: known ? { key, ballot, known } : { key, ballot } });
+  const waitedMs = claimPriority(context, round);
+  broadcast(context, round, {
+    type,
+    item: { key, ballot, ...(known && { known }), ...(waitedMs > 0 && { waitedMs }) },
+  });
 }
 
 /** Sends a new request to all members, and resets the votes. */
@@ -64,7 +70,7 @@ function broadcast(context: Context, round: Round, request: Question): void {
   round.votes = {};
   round.isOld = false;
   round.mustStay = false;
-  if (round.refusals > 0) delete context.state.timers[retryTimer(request.item.key)];
+  if (round.refusals > 0 || round.isPaused) delete context.state.timers[retryTimer(request.item.key)];
   const bytes = bytesOf(request.item);
   const { patchCredit = {} } = context.state;
   const patch = request.type === 'accept' ? toPatch(request.item, round.found) : undefined;
@@ -148,18 +154,18 @@ function propose(context: Context, key: string, round: Round, { ballot }: OfRegi
   // If it found a newer tombstone instead, that tombstone has not expired.
   const retained = getOwn(context.state.retained ?? {}, key)?.accepted ?? null;
   const isExpired = last?.kind === 'spread' && compareBallots(retained, found.accepted) === 0;
-  round.mustStay = last?.kind !== 'delete' && !isExpired && isTombstoneWithClients(content) && canRetain(context);
+  round.mustStay = !isExpired && isTombstoneWithClients(content) && canRetain(context);
 }
 
 /**
  * Whether phase 2 is needed although the value is chosen and unchanged. There are three cases:
- * - a `delete` ends the retention of a tombstone's client records;
+ * - other proposers pause until they see this round's proposal (see `fairness.ts`);
  * - a `spread`, which proposes a tombstone again, needs every member to accept the value;
  * - an earlier attempt is not part of the value, and another proposer could still adopt that attempt unless a higher
  *   ballot is accepted.
  */
-function needsPhase2({ batch, attempts, found }: Round, includesAttempt: boolean): boolean {
-  if (isTombstoneWithClients(found) && batch.some(({ kind }) => kind === 'delete')) return true;
+function needsPhase2({ batch, attempts, question }: Round, includesAttempt: boolean): boolean {
+  if (question?.item.waitedMs !== undefined) return true;
   return batch.some(({ kind }) => kind === 'spread') || (attempts.length > 0 && !includesAttempt);
 }
 

@@ -8,6 +8,7 @@ import { backOffMs, exponentialMs } from '../../../base/waiting/index.js';
 import { compareBallots } from '../ballot.js';
 import type { Change } from './changes.js';
 import { send, type Context } from './context.js';
+import { expireContenders } from './fairness.js';
 import { contentOf, type Refusal } from './messages.js';
 import { prepare, roundOf } from './proposer.js';
 import { endRound, abandon, isProposed, RETRY_PREFIX, retryTimer, type Round } from './round.js';
@@ -72,6 +73,7 @@ export function retry(context: Context): void {
 export function resendPending(context: Context): void {
   const { state, options, now } = context;
   state.timers.repeat = Infinity;
+  expireContenders(context);
   for (const [key, round] of Object.entries(state.rounds)) {
     if (expire(context, key, round)) continue;
     if (round.isOld) resendRequest(context, round);

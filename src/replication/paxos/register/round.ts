@@ -55,6 +55,8 @@ export interface Round {
   mustStay: boolean;
   /** How many times this round has backed off after a refusal. */
   refusals: number;
+  /** @internal Whether this round has paused for another proposer. */
+  isPaused?: boolean;
   /** Whether the request was sent before the last tick of the `repeat` timer. If so, the next tick resends it. */
   isOld: boolean;
 }
@@ -163,7 +165,7 @@ export function abandon(context: Context, change: Change, reason: AbandonReason,
 /** Ends a round. Resets the state for the next round if changes are queued, and removes the state otherwise. */
 export function endRound({ state, turn }: Context, key: string, round: Round): void {
   state.pending -= round.batch.length;
-  if (round.refusals > 0) delete state.timers[retryTimer(key)];
+  if (round.refusals > 0 || round.isPaused) delete state.timers[retryTimer(key)];
   if (round.queue.length === 0) {
     delete state.rounds[key];
     return;
@@ -175,11 +177,12 @@ export function endRound({ state, turn }: Context, key: string, round: Round): v
   round.votes = {};
   round.refusals = 0;
   delete round.watch;
+  delete round.isPaused;
   delete round.hasEmptyReport;
   turn.ready.push(key);
 }
 
-/** The name of the timer that restarts a refused round. */
+/** The name of the timer that restarts a refused or paused round. */
 export function retryTimer(key: string): string {
   return `${RETRY_PREFIX}${key}`;
 }

@@ -88,6 +88,8 @@ export interface RegisterState {
    * @internal The deleted registers that are kept to detect retries: the ballot of each, and when it may be forgotten.
    */
   retained?: Record<string, { readonly accepted: Ballot; readonly until: number }>;
+  /** @internal For each contended register, the proposer with the oldest changes, and how long to pause for it. */
+  contenders?: Record<string, { readonly id: NodeId; readonly since: number; readonly until: number }>;
   /** This node's answers to its own requests. Each waits for a write; they are in the order of those writes. */
   ownAnswers: OwnAnswer[];
   writeCount: number;
