@@ -3,10 +3,11 @@
  * from calls, which every member runs, to updates, which are the changes that the primary computed.
  */
 import type { Clock } from '../../base/core/clock.js';
-import type { Report } from '../../base/core/report.js';
+import { warn, type LogOptions, type Report } from '../../base/core/report.js';
 import { WakeablePause } from '../../base/waiting/index.js';
 import { isExpectedError } from '../../io/driver/node-events.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
+import { resolveLimits, type SessionLimits } from '../sessions/limits.js';
 import { plainCommand, sessionLimits } from '../sessions/session-command.js';
 import { encodeCall, type StateCall } from './command.js';
 import type { CommandService } from './command-service.js';
@@ -24,6 +25,9 @@ export interface HousekeepingOptions {
   readonly kind: LogKind;
   readonly commands: CommandService;
   readonly clock: Clock;
+  /** The limits that this member sets while it leads. Default: {@link SESSION_LIMITS} */
+  readonly sessionLimits?: StateSessionLimits;
+  readonly reporting: LogOptions;
   /** Sends a command to the leader, without retries. */
   readonly propose: (command: Uint8Array) => Promise<unknown>;
   /** Called when no task is left and the session limits are set. */
@@ -38,7 +42,23 @@ const RETRY_MS = 500;
  * The session of a crashed client expires after ten minutes. A client that was only idle opens a new session
  * automatically.
  */
-const SESSION_LIMITS = { maxSessions: 4096, sessionTimeoutMs: 600_000 };
+const SESSION_LIMITS: StateSessionLimits = { maxSessions: 4096, sessionTimeoutMs: 600_000 };
+
+/** How long a follower waits for the leader to set the same limits as its own, in milliseconds. */
+const LIMITS_GRACE_MS = 10_000;
+
+/** The session limits that a replicated state takes as options. */
+export type StateSessionLimits = Pick<SessionLimits, 'maxSessions' | 'sessionTimeoutMs'>;
+
+/** Validates the limits and fills in the defaults. @throws InvalidOptionError */
+export function checkSessionLimits(options: Partial<StateSessionLimits>): StateSessionLimits {
+  const { maxSessions = SESSION_LIMITS.maxSessions, sessionTimeoutMs = SESSION_LIMITS.sessionTimeoutMs } = options;
+  return resolveLimits({ maxSessions, sessionTimeoutMs });
+}
+
+function describeLimits({ maxSessions, sessionTimeoutMs }: StateSessionLimits): string {
+  return `maxSessions ${maxSessions} and sessionTimeoutMs ${sessionTimeoutMs}`;
+}
 
 /**
  * Announces this member's program (its command names and state version) in the log. On the leader it also sets the
@@ -48,10 +68,15 @@ export class Housekeeping {
   readonly #options: HousekeepingOptions;
   readonly #closeController = new AbortController();
   readonly #pause: WakeablePause;
+  readonly #limits: StateSessionLimits;
   #isRunning = false;
+  /** Since when this follower has seen a leader, and other session limits than its own. */
+  #limitsDifferSince: number | null = null;
+  #hasWarnedOfLimits = false;
 
   constructor(options: HousekeepingOptions) {
     this.#options = options;
+    this.#limits = options.sessionLimits ?? SESSION_LIMITS;
     this.#pause = new WakeablePause(options.clock);
   }
 
@@ -66,7 +91,7 @@ export class Housekeeping {
     const onError = (error: unknown): void =>
       void (isExpectedError(error) || this.#closeController.signal.aborted || report(error));
     for (let task = this.#nextTask(); !this.#closeController.signal.aborted; task = this.#nextTask()) {
-      if (task === null && this.#hasSessionLimits()) break;
+      if (task === null && !this.#awaitsSessionLimits()) break;
       await task?.().catch(onError);
       // Wait until this member has applied the proposal, or until it is time to retry.
       await this.#pause.wait(RETRY_MS, this.#closeController.signal);
@@ -77,9 +102,23 @@ export class Housekeeping {
 
   #hasSessionLimits(): boolean {
     const { limits } = this.#options.machine.sessions();
-    return (
-      limits.maxSessions === SESSION_LIMITS.maxSessions && limits.sessionTimeoutMs === SESSION_LIMITS.sessionTimeoutMs
-    );
+    return limits.maxSessions === this.#limits.maxSessions && limits.sessionTimeoutMs === this.#limits.sessionTimeoutMs;
+  }
+
+  /** Whether the leader may still set this member's limits. Warns once if the leader keeps others. */
+  #awaitsSessionLimits(): boolean {
+    const { log, machine, versions, clock, reporting } = this.#options;
+    const differs = !this.#hasSessionLimits();
+    if (!differs || log.status().leader === null || !versions.isAnnounced) {
+      this.#limitsDifferSince = null;
+      return differs;
+    }
+    if (this.#hasWarnedOfLimits) return false;
+    if (clock.now() - (this.#limitsDifferSince ??= clock.now()) < LIMITS_GRACE_MS) return true;
+    this.#hasWarnedOfLimits = true;
+    const problem = `this member has ${describeLimits(this.#limits)}, but the leader has set ${describeLimits(machine.sessions().limits)}`;
+    warn(reporting, 'invalid-option', `${problem}; the leader's limits apply, so give all members the same options`);
+    return false;
   }
 
   /** The next pending task; `null` if there is none. */
@@ -93,7 +132,7 @@ export class Housekeeping {
     if (updateChain === null && programs.areReadyForBatches(Object.keys(addresses)))
       return proposalOf({ name: BATCHES, args: [] });
     if (leader !== id) return null;
-    if (!this.#hasSessionLimits()) return () => propose(sessionLimits(SESSION_LIMITS));
+    if (!this.#hasSessionLimits()) return () => propose(sessionLimits(this.#limits));
     const departedMember = programs.members.find((member) => !Object.hasOwn(addresses, member));
     if (departedMember !== undefined) return proposalOf(announcement(departedMember, null));
     return kind.isChangeoverDue ? () => commands.switchToUpdates() : null;

@@ -26,6 +26,7 @@ import type { ServeBackup } from './cluster/service.js';
 import type { StateCall } from './command.js';
 import type { Gate } from './command-service.js';
 import type { AnyState, Calls, LocalQueries } from './define.js';
+import type { StateSessionLimits } from './housekeeping.js';
 import type { CollectionMachine } from './machine.js';
 import type { Peers } from './peers.js';
 import type { LogReplicaOptions, Replica, ReplicaNode, StateStatus } from './replica.js';
@@ -54,6 +55,7 @@ export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal
    */
   readonly requiresCallsMode: boolean;
   readonly revertTo: number | undefined;
+  readonly sessionLimits: StateSessionLimits;
 }
 
 /** How often `ready` checks whether the member was closed, in milliseconds. */

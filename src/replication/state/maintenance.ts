@@ -113,7 +113,14 @@ export class ReplicaMaintenance {
       migrationFailed: (message) => this.#migrationFailed(message),
     });
     this.commands = new CommandService({ ...commonOptions, dispatcher: this.dispatcher });
-    this.#housekeeping = new Housekeeping({ ...commonOptions, commands: this.commands, propose, done });
+    this.#housekeeping = new Housekeeping({
+      ...commonOptions,
+      commands: this.commands,
+      propose,
+      done,
+      sessionLimits: parts.sessionLimits,
+      reporting: settings.reporting,
+    });
   }
 
   #newRollback(): RollbackGuard {

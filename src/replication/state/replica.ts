@@ -22,6 +22,7 @@ import type { ClusterCalls } from './cluster/calls.js';
 import { prefixOfPart } from './combine.js';
 import type { AnyState, Calls, LocalQueries } from './define.js';
 import { LogReplica, type ReplicaParts } from './log-replica.js';
+import { checkSessionLimits } from './housekeeping.js';
 import { CollectionMachine } from './machine.js';
 import { openStateRequests, type OnRequest } from './service.js';
 import type { Warn } from './store.js';
@@ -58,6 +59,22 @@ export interface ReplicaOptions<State extends AnyState = AnyState>
    * @defaultValue none: the data is migrated to the version of the program
    */
   readonly revertTo?: number;
+  /**
+   * How many clients may have a session, including the members; 1 to 2^20. The commands of further clients fail with
+   * `too-many-sessions`. A client opens its session with its first command. Give all members the same value: the
+   * leader's value applies to all, and a member with another value warns.
+   *
+   * @defaultValue 4096
+   */
+  readonly maxSessions?: number;
+  /**
+   * How long the session of an idle client lasts, in milliseconds; 1000 to 2^40. The client's next command then opens a
+   * new session. Keep it well above the clients' `callTimeoutMs`: a retry on an expired session has an unknown outcome.
+   * The leader's value applies, as for `maxSessions`.
+   *
+   * @defaultValue 600,000: ten minutes
+   */
+  readonly sessionTimeoutMs?: number;
   /**
    * Handles the requests that members and clients send with `ask`. Use it for work outside the replicated state.
    *
@@ -198,7 +215,7 @@ export function tuningOf(options: Omit<ReplicaOptions, 'state'>): Partial<Omit<R
 }
 
 /** The options of replicas and members that the store of `quorate/coordination` sets itself. */
-export const STATE_KEYS = 'state onRequest onWarning replicate revertTo maxApplyDelayMs';
+export const STATE_KEYS = 'state onRequest onWarning replicate revertTo maxApplyDelayMs maxSessions sessionTimeoutMs';
 /** The keys of {@link LogReplicaOptions} that are not in `STATE_KEYS`. */
 export const LOG_REPLICA_KEYS = `${CLIENT_KEYS} transport journal` as const;
 const NODE_KEYS = `${RAFT_TUNING_KEYS} incarnation` as const;
@@ -209,7 +226,15 @@ export const REPLICA_KEYS = `${LOG_REPLICA_KEYS} ${NODE_KEYS}` as const;
 export type LogReplicaOptions<State extends AnyState = AnyState> = ClientSettings<State> &
   Pick<
     ReplicaOptions<State>,
-    'transport' | 'journal' | 'onWarning' | 'onRequest' | 'replicate' | 'revertTo' | 'maxApplyDelayMs'
+    | 'transport'
+    | 'journal'
+    | 'onWarning'
+    | 'onRequest'
+    | 'replicate'
+    | 'revertTo'
+    | 'maxApplyDelayMs'
+    | 'maxSessions'
+    | 'sessionTimeoutMs'
   >;
 
 /** The options that a replica passes to the function that opens its node. */
@@ -249,6 +274,7 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
   const machine = new CollectionMachine(settings.state, { clock, log: reporting.log, onApplied, onWarning });
   const requiresCallsMode = checkReplicate(options, machine.contents.store.canRedo);
   const revertTo = checkRevertTo(options);
+  const sessionLimits = checkSessionLimits(options);
   const capacity = new CapacityMonitor(transport.id, clock, reporting);
   for (const name of usageQueries(settings.state))
     capacity.add(() => unwrapResult(machine.query({ name, args: [] })) as Usage);
@@ -268,6 +294,7 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
       ...owned,
       requiresCallsMode,
       revertTo,
+      sessionLimits,
     };
     return new LogReplica<State, Node>(settings, parts, options);
   } catch (error) {

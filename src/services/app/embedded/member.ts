@@ -33,7 +33,9 @@ import { createEmbeddedParts, type AppLimits, type EmbeddedParts, type AppOption
 import { appState, GROUP, splitMaxBytes, STORE_GROUP, STREAMS_GROUP } from './state.js';
 
 /** The options of a member beyond those of a replica. */
-export type MemberSettings = AppLimits & StreamsLimits & Pick<ReplicaOptions, 'onWarning' | 'revertTo'>;
+export type MemberSettings = AppLimits &
+  StreamsLimits &
+  Pick<ReplicaOptions, 'onWarning' | 'revertTo' | 'maxSessions' | 'sessionTimeoutMs'>;
 
 /** Options of {@link openAppReplica}. */
 export type AppReplicaOptions<State extends AnyState = AnyState> = AppOptionsOf<ReplicaOptions, State> &
@@ -56,7 +58,10 @@ type Options<State extends AnyState> = Omit<AppReplicaOptions<State>, 'transport
 
 /** Opens the replica of the user's state. */
 type OpenHost<State extends AnyState> = (
-  settings: Pick<ReplicaOptions<State>, 'state' | 'group' | 'onWarning' | 'revertTo'>,
+  settings: Pick<
+    ReplicaOptions<State>,
+    'state' | 'group' | 'onWarning' | 'revertTo' | 'maxSessions' | 'sessionTimeoutMs'
+  >,
   openNode: (parts: NodeParts) => Promise<Node>,
 ) => Promise<Replica<State>>;
 
@@ -116,7 +121,11 @@ class Replicas<State extends AnyState> {
     const clock = checkClock(options.clock);
     let leaderSince = clock.now();
     const state = appState<State>(options, () => clock.now() - leaderSince);
-    const settings = { ...pickOptions(options, 'onWarning revertTo'), state, group: GROUP };
+    const settings = {
+      ...pickOptions(options, 'onWarning revertTo maxSessions sessionTimeoutMs'),
+      state,
+      group: GROUP,
+    };
     const host = (this.#host = await openHost(settings, (parts) => this.#openNode(parts)));
     leaderSince = clock.now();
     host.node.on('leader', () => (leaderSince = clock.now()));

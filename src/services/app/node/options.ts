@@ -67,4 +67,4 @@ export const APP_KEYS = `state sagas coordinator poolSize maxBytes maxKeys segme
   maxApplyBytes maxPendingReads logMemoryBytes trailingEntries maxTrailingEntries stalledWriteMs seed
   maxAppendBytes maxInflightAppends maxInflightBytes maxUncommittedBytes snapshotChunkBytes preVote
   checkQuorum electionPriority failback id listen directory encryption join rejoin moved statefulSet
-  stopOnSignals exitOnFailure`;
+  stopOnSignals exitOnFailure maxSessions sessionTimeoutMs`;

@@ -40,7 +40,14 @@ type StoreReplica<Node extends ReplicaNode = Replica['node']> = Replica<typeof s
  */
 export type WithoutState<Options> = Omit<
   Options,
-  'state' | 'onRequest' | 'onWarning' | 'replicate' | 'revertTo' | 'maxApplyDelayMs'
+  | 'state'
+  | 'onRequest'
+  | 'onWarning'
+  | 'replicate'
+  | 'revertTo'
+  | 'maxApplyDelayMs'
+  | 'maxSessions'
+  | 'sessionTimeoutMs'
 >;
 
 /** Options of {@link openStoreReplica}: the options of `openReplica`, except `state`. */

@@ -25,7 +25,8 @@ import type { AppWorld } from './world.js';
 import { observeWrites } from './writes.js';
 
 /** The options of a test app that only members take. */
-export const MEMBER_KEYS = `${RAFT_TUNING_KEYS} maxBytes maxKeys segmentBytes onWarning` as const;
+export const MEMBER_KEYS =
+  `${RAFT_TUNING_KEYS} maxBytes maxKeys segmentBytes onWarning maxSessions sessionTimeoutMs` as const;
 
 /** The timeout for a program's start, in milliseconds. */
 const START_TIMEOUT_MS = 120_000;

@@ -77,7 +77,7 @@ export class MemberProcess implements Member {
       const report = reporter({ ...options, clock: timeline.clock }, `member ${this.id} of a test cluster failed`);
       incarnation.replica = await openReplicaOn(
         {
-          ...pickOptions(options, 'callTimeoutMs maxWatches replicate log'),
+          ...pickOptions(options, 'callTimeoutMs maxWatches maxSessions sessionTimeoutMs replicate log'),
           transport,
           journal,
           state: definition,

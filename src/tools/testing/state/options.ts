@@ -58,7 +58,8 @@ export interface Settings extends Required<
   readonly options: TestStateOptions;
 }
 
-const KEYS = `${RAFT_TUNING_KEYS} callTimeoutMs maxWatches replicate onError log onWarning wallMs openNode` as const;
+const KEYS =
+  `${RAFT_TUNING_KEYS} callTimeoutMs maxWatches maxSessions sessionTimeoutMs replicate onError log onWarning wallMs openNode` as const;
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz';
 
 /**
