@@ -4,6 +4,8 @@
  *
  * @module host/sessions
  */
+export type { NodeId } from '../../base/core/node-id.js';
+export type { ReplicatedLog } from '../../replication/log/replicated-log.js';
 export { resultOf, SessionExpiredError } from '../../replication/sessions/answer.js';
 export type { SessionAnswer, SessionRefusal } from '../../replication/sessions/answer.js';
 export { isWorthRepeating, type Proposer, type RepeatOptions } from '../../replication/sessions/retrying-call.js';

@@ -183,7 +183,8 @@ export class RequestServer {
       if (reason !== null) this.#send(from, replyDroppedEnvelope(reason, run, id));
     } catch (cause) {
       const message = 'the handler returned a value that the codec cannot encode; it must return plain data';
-      this.#sendError(request, new QuorateError('internal', message, { cause, outcome: 'unknown' }));
+      const error = new QuorateError('internal', message, { cause, outcome: 'unknown' });
+      this.#sendError(request, Object.assign(error, { details: { reason: 'not-encodable' } }));
     }
   }
 

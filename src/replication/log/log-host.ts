@@ -37,6 +37,8 @@ import type {
 import { LivenessProbe } from './liveness-probe.js';
 import { RoundTrips } from './round-trips.js';
 import { runningGroupsOf } from './running-logs.js';
+import type { ReplicatedLog } from './replicated-log.js';
+import { routeWrapperProposals } from './snapshot-contract.js';
 import { SnapshotTaking, type StoredSnapshot } from './snapshot-taking.js';
 import type { MembershipManager } from './membership-manager.js';
 import { DivergenceDetector } from './divergence-detector.js';
@@ -113,6 +115,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       this.driver.command({ type: 'noteCluster', note: encoded }),
     );
     internalsOf(events).clusterId = this.#clusterGate.id;
+    routeWrapperProposals(stateMachine, events as typeof events & ReplicatedLog);
     this.#limits = { reads: options.maxPendingReads, proposedBytes: options.maxProposedBytes };
     this.messageLimits = new MessageLimits(options, (limit) => this.driver.command(limit));
     this.log = new AppliedLog<Command, Entry, Result>({

@@ -21,6 +21,8 @@ interface WrapperInfo {
   readonly wrap: (chunks: Chunks) => Chunks;
   /** Sets the function through which the wrapper logs warnings. */
   readonly setWarner: (warnOnce: WarnOnce) => void;
+  /** Sets the function through which the wrapper proposes its own commands. Absent in older copies of this package. */
+  readonly setProposer?: (propose: (command: Uint8Array) => Promise<unknown>) => void;
 }
 
 const wrappers = /* @__PURE__ */ sharedWeakMap<AnyStateMachine, WrapperInfo>('snapshot-contract.wrappers');
@@ -36,6 +38,14 @@ export function registerWrapper(wrapper: AnyStateMachine, info: WrapperInfo): vo
 /** Sends the warnings of a wrapper to the `log` of the node that runs it. */
 export function routeWrapperWarnings(machine: AnyStateMachine, node: LogOptions): void {
   wrappers.get(machine)?.setWarner(createWarnOnce(node));
+}
+
+/** Lets a wrapper propose its own commands on the node that runs it. */
+export function routeWrapperProposals(
+  machine: AnyStateMachine,
+  node: { propose(command: Uint8Array): Promise<unknown> },
+): void {
+  wrappers.get(machine)?.setProposer?.((command) => node.propose(command));
 }
 
 function innermost(machine: AnyStateMachine): AnyStateMachine {

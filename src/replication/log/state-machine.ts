@@ -1,3 +1,4 @@
+import { sharedWeakMap } from '../../base/core/copies.js';
 import { describeValue, QuorateError } from '../../base/core/errors.js';
 import { isError } from '../../base/core/reason.js';
 import type { WarnOnce } from '../../base/core/report.js';
@@ -39,13 +40,27 @@ export function requireResults(results: readonly unknown[], commands: readonly u
   throw invalidReturnError('apply must return a list with one result for each command', returned);
 }
 
+/** The errors that a `checkCommand` has thrown. Local callers get them unchanged, so they carry no mark. */
+const rejections = /* @__PURE__ */ sharedWeakMap<object, true>('state-machine.rejections');
+
+/** Whether a proposal failed because `checkCommand` threw this value. A log itself throws only objects. */
+export function isRejectedByCheck(error: unknown): boolean {
+  return Object(error) !== error || rejections.has(error as object);
+}
+
 /**
  * Calls `checkCommand`, if the state machine has it.
  *
  * @throws whatever it throws, and QuorateError with code `state-machine` if it returns `false` or a promise
  */
 export function runCheckCommand(stateMachine: AnyStateMachine, command: Uint8Array, warnOnce: WarnOnce): void {
-  const returned: unknown = stateMachine.checkCommand?.(command);
+  let returned: unknown;
+  try {
+    returned = stateMachine.checkCommand?.(command);
+  } catch (error) {
+    rejections.set(Object(error) as object, true);
+    throw error;
+  }
   if (isError(returned)) warnOnce(RETURNED_ERROR, 'state-machine', () => RETURNED_ERROR);
   if (returned !== false && !isPromise(returned)) return;
   if (isPromise(returned)) returned.then(null, () => {}); // the caller gets the error below

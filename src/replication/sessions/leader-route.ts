@@ -25,7 +25,7 @@ import { isLeaderPoll, LEADER_POLL_FEATURE, LeaderNotifier } from './leader-noti
 import { LeaderSearch, MEMBERS_TIMEOUT_MS } from './leader-search.js';
 import { callEndedError, type RetriedCall } from './attempts.js';
 import { MemberRequests } from './member-requests.js';
-import { leaderIn, resultAfter, shouldFailOver } from './route-errors.js';
+import { leaderIn, resultAfter, shouldFailOver, throwForClient } from './route-errors.js';
 import { RouteAddresses } from './route-addresses.js';
 import type { LeaderRouteOptions } from './route-options.js';
 
@@ -61,6 +61,9 @@ export interface AskOptions extends RequestOptions {
  * Serves the clients of a log: proposes their commands, and tells them the members and the leader. Open the channel as
  * soon as the transport exists, and call this once the node is open. Until then, clients are told to ask another
  * member. A {@link LeaderRoute} on the same `requests` reaches this member too.
+ *
+ * If `checkCommand` throws a `QuorateError`, the client gets its code. Any other error arrives as `command-rejected`,
+ * with its message.
  */
 export function serveClients(requests: Requests, log: ReplicatedLog): void {
   const notifier = new LeaderNotifier(log, clockOf(requests), MAX_LEADER_POLLS);
@@ -69,7 +72,7 @@ export function serveClients(requests: Requests, log: ReplicatedLog): void {
   serveOwnCluster(requests, log);
   if (isInstance(requests, ChannelRequests)) requests.servesLog = true;
   requests.serve((body, context) => {
-    if (isBytes(body)) return log.propose(body);
+    if (isBytes(body)) return Promise.resolve(log.propose(body)).catch(throwForClient);
     if (isLeaderPoll(body)) return notifier.answer(body, context.signal);
     if (body === 'members') return log.status().addresses;
     return Array.isArray(body) ? proposeEach(log, body) : log.propose(body as Uint8Array);
@@ -332,8 +335,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     }
     if (id !== transport.id) this.#sentToOthers++;
     if (this.#isHandshakeDone) return this.#send(id, body, options, idempotent, call);
-    this.#handshake ??= this.#runHandshake(id);
-    return unlessAborted(this.#handshake, options.signal).then(() => {
+    return unlessAborted(this.#handshake ?? this.#startHandshake(id), options.signal).then(() => {
       if (this.#isLeaderKnown && id !== this.#leader) throw new NotLeaderError(this.#leader);
       return this.#send(id, body, options, idempotent, call);
     });
@@ -346,6 +348,15 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     if (!idempotent) return send(options);
     const signals = [options.signal, this.#signalFor(id, isBytes(body) ? 'command' : 'query')];
     return withAnySignal(signals, (signal) => send({ ...options, signal }));
+  }
+
+  /** Only the calls that wait for a handshake get its failure. The next call starts a new one. */
+  #startHandshake(id: NodeId): Promise<void> {
+    const handshake = this.#runHandshake(id).catch((error: unknown) => {
+      if (this.#handshake === handshake) this.#handshake = null;
+      throw error;
+    });
+    return (this.#handshake = handshake);
   }
 
   /**

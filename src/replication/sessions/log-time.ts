@@ -85,6 +85,7 @@ export class LogTime {
   }
 }
 
-function maxStepMs(timeoutMs: number): number {
+/** The most that one command can advance the log time. */
+export function maxStepMs(timeoutMs: number): number {
   return Math.ceil(timeoutMs / STEPS_PER_TIMEOUT);
 }

@@ -117,8 +117,16 @@ export function isWorthRepeating(error: unknown): boolean {
 
 /** Whether a request was served, but its answer did not fit into a message. */
 export function isTooLarge(error: QuorateError): boolean {
-  const { reason } = ((error instanceof RequestError && error.details) || {}) as { readonly reason?: unknown };
-  return error.code === 'reply-dropped' && reason === 'too-large';
+  return error.code === 'reply-dropped' && reasonIn(error) === 'too-large';
+}
+
+/** Whether a request was served, but the transport's codec could not encode its answer. */
+function isUnencodable(error: unknown): boolean {
+  return isQuorateError(error, 'internal') && reasonIn(error) === 'not-encodable';
+}
+
+function reasonIn(error: QuorateError): unknown {
+  return (((error instanceof RequestError && error.details) || {}) as { readonly reason?: unknown }).reason;
 }
 
 /** The proposer, retry rules and callbacks that all {@link RetryingCall} objects of one owner share. */
@@ -251,7 +259,9 @@ export class RetryingCall<Call, Result> implements RetriedCall {
 
   #retryOrFail(error: unknown): void {
     const { repeat, warnOnce } = this.#owner.rules;
-    if (!repeat(error))
+    // The first retry gets the cached result, which has passed `resultCodec`, and so may be encodable.
+    const isHopeless = isUnencodable(error) && isUnencodable(this.#lastFailure);
+    if (!repeat(error) || isHopeless)
       return this.#fail(this.#mayBeApplied ? withUnknownOutcome(error, { suffix: MAYBE_APPLIED }) : error);
     const isRedirect = this.#retrySignal === undefined && error instanceof NotLeaderError && error.leader !== null;
     if (isRedirect && ++this.#redirects === WARN_AFTER_REDIRECTS)

@@ -18,6 +18,7 @@ import {
   type StateMachine,
 } from '../log/state-machine.js';
 import type { SessionAnswer, SessionRefusal } from './answer.js';
+import { IdleTime } from './idle-time.js';
 import type { SessionLimits } from './limits.js';
 import { NO_RESULT, CachedResult } from './cached-result.js';
 import { FIRST_RULES, NEWEST_RULES, requireKnownRules } from './rules.js';
@@ -158,6 +159,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #isSmall: (result: Result) => boolean;
   readonly #minResultBytes: SessionTraits<Result>['minResultBytes'];
   readonly #warnsOfMalformed: boolean;
+  readonly #idleTime = new IdleTime();
   #warnOnce = warnOnce;
   #table = new SessionTable();
   /** Delegates to the wrapped state machine, if that has this method. */
@@ -175,6 +177,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
       inner: machine,
       wrap: (chunks) => this.#withTable(chunks),
       setWarner: (nodeWarner) => (this.#warnOnce = nodeWarner),
+      setProposer: (propose) => (this.#idleTime.propose = propose),
     });
   }
 
@@ -217,6 +220,9 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   checkCommand(data: Uint8Array): void {
     const command = parseSessionCommand(data, this.#commandOffset(data));
     if (command?.type === 'rules') requireKnownRules(command.rules); // unknown rules would stop all members
+    if (command?.type === 'open') this.#idleTime.proposedId = command.id;
+    // A retry only fetches the cached result. A check that depends on the state might reject it by now.
+    if (command?.type === 'command' && this.#table.find(command.session)?.results.get(command.sequence)) return;
     const payload = command !== null && 'payload' in command ? command.payload : null;
     if (payload !== null) runCheckCommand(this.#machine, payload, this.#warnOnce);
   }
@@ -240,6 +246,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     const table = await readTable(reader);
     await restoreWhole(this.#machine, reader.rest(), this.#warnOnce);
     this.#table = table;
+    this.#idleTime.restored(table);
   }
 
   status(): SessionMachineStatus {
@@ -258,8 +265,11 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
         return this.#deduplicate(batch, index, command);
       case 'plain':
         return addToBatch(batch, { index, data: command.payload }, null);
-      case 'open':
-        return openedAnswer(table, table.open(command.stampMs, command.id, index));
+      case 'open': {
+        const session = table.open(command.stampMs, command.id, index);
+        if (session !== null) this.#idleTime.opened(table, session, command.stampMs);
+        return openedAnswer(table, session);
+      }
       case 'keepAlive': {
         const session = table.touch(command.stampMs, command.session);
         if (session === undefined) return refused('session-expired');

@@ -30,7 +30,7 @@ export const RELEASES = {
   '07e9253e': {
     hasExamples: true,
     allowsRollback: true,
-    mixed: ['restarts', 'logs', 'app', 'servers', 'services', 'state', 'ids'],
+    mixed: ['restarts', 'logs', 'app', 'servers', 'services', 'state', 'ids', 'sessions'],
     mixedIfThorough: ['store', 'jobs', 'streams'], // `app` runs the same clients
   },
 };
