@@ -168,6 +168,17 @@ export const ACCEPTED: readonly Accepted[] = [
   },
   {
     reason: 'internal or wording',
+    change: 'The leader answers a forwarded proposal in two messages, so the call survives the loss of the first.',
+    tests: [
+      {
+        file: 'replication/raft/node-queues.system.test.ts',
+        name: 'forwarding of proposals reports an unknown outcome if the reply is lost and the proposal is duplicated',
+        failsWith: 'no error but 1: x',
+      },
+    ],
+  },
+  {
+    reason: 'internal or wording',
     change: "The leader's reply to a forwarded proposal has a body, which followers of the release ignore.",
     tests: [
       {
