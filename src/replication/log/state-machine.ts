@@ -1,5 +1,5 @@
 import { sharedWeakMap } from '../../base/core/copies.js';
-import { describeValue, QuorateError } from '../../base/core/errors.js';
+import { describeValue, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { isError } from '../../base/core/reason.js';
 import type { WarnOnce } from '../../base/core/report.js';
 import { isPromise } from '../../base/core/callback-results.js';
@@ -43,9 +43,15 @@ export function requireResults(results: readonly unknown[], commands: readonly u
 /** The errors that a `checkCommand` has thrown. Local callers get them unchanged, so they carry no mark. */
 const rejections = /* @__PURE__ */ sharedWeakMap<object, true>('state-machine.rejections');
 
-/** Whether a proposal failed because `checkCommand` threw this value. A log itself throws only objects. */
-export function isRejectedByCheck(error: unknown): boolean {
-  return Object(error) !== error || rejections.has(error as object);
+/**
+ * Rethrows the error of a proposal for a caller in another process. Sent as it is, an application's error from
+ * `checkCommand` would arrive as `internal` with an unknown outcome, and a session would retry it forever.
+ */
+export function throwForRemoteCaller(error: unknown): never {
+  const isRejection = Object(error) !== error || rejections.has(error as object); // a log itself throws only objects
+  if (!isRejection || isQuorateError(error)) throw error;
+  const reason = isError(error) ? error.message : String(error);
+  throw new QuorateError('command-rejected', `the command was rejected: ${reason}`, { cause: error });
 }
 
 /**

@@ -19,13 +19,14 @@ import { ChannelRequests, RequestError, type RequestOptions, type Requests } fro
 import { ClientCluster, serveOwnCluster } from '../log/cluster-requests.js';
 import { NotLeaderError } from '../log/log-errors.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
+import { throwForRemoteCaller } from '../log/state-machine.js';
 import type { SessionAnswer } from './answer.js';
 import type { Proposer } from './retrying-call.js';
 import { isLeaderPoll, LEADER_POLL_FEATURE, LeaderNotifier } from './leader-notifier.js';
 import { LeaderSearch, MEMBERS_TIMEOUT_MS } from './leader-search.js';
 import { callEndedError, type RetriedCall } from './attempts.js';
 import { MemberRequests } from './member-requests.js';
-import { leaderIn, resultAfter, shouldFailOver, throwForClient } from './route-errors.js';
+import { leaderIn, resultAfter, shouldFailOver } from './route-errors.js';
 import { RouteAddresses } from './route-addresses.js';
 import type { LeaderRouteOptions } from './route-options.js';
 
@@ -72,7 +73,7 @@ export function serveClients(requests: Requests, log: ReplicatedLog): void {
   serveOwnCluster(requests, log);
   if (isInstance(requests, ChannelRequests)) requests.servesLog = true;
   requests.serve((body, context) => {
-    if (isBytes(body)) return Promise.resolve(log.propose(body)).catch(throwForClient);
+    if (isBytes(body)) return Promise.resolve(log.propose(body)).catch(throwForRemoteCaller);
     if (isLeaderPoll(body)) return notifier.answer(body, context.signal);
     if (body === 'members') return log.status().addresses;
     return Array.isArray(body) ? proposeEach(log, body) : log.propose(body as Uint8Array);

@@ -1,11 +1,9 @@
 /** Classifies the errors of a client's requests, so that `LeaderRoute` can decide whether to try another member. */
 import { meaningOf } from '../../base/core/error-meaning.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { QuorateError } from '../../base/core/errors.js';
 import { afterEffects } from '../../base/core/outcome.js';
-import { isError } from '../../base/core/reason.js';
 import { RequestError } from '../../io/requests/request.js';
 import { NotLeaderError } from '../log/log-errors.js';
-import { isRejectedByCheck } from '../log/state-machine.js';
 
 /**
  * The abort reason that a caller uses when it cancels a request only to resend it. It does not mean that the member has
@@ -43,14 +41,4 @@ export function resultAfter(first: QuorateError, repeat: Promise<unknown>, signa
   return repeat.catch((error: unknown) => {
     throw afterEffects(error !== signal?.reason, error);
   });
-}
-
-/**
- * Rethrows the error of a proposal in the form in which a client should get it. Sent as it is, an application's error
- * from `checkCommand` would arrive as `internal` with an unknown outcome, and a session would retry it forever.
- */
-export function throwForClient(error: unknown): never {
-  if (isQuorateError(error) || !isRejectedByCheck(error)) throw error;
-  const reason = isError(error) ? error.message : String(error);
-  throw new QuorateError('command-rejected', `the command was rejected: ${reason}`, { cause: error });
 }

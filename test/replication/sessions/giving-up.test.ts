@@ -148,3 +148,13 @@ it('a route tries again after its first request was refused by a local limit', a
   const session = await settle(openSession(route, { clock }));
   expect(await settle(session.propose(Uint8Array.of(1)))).toBe(1);
 });
+
+it('a session on a follower that forwards gives up on a command that only the leader rejects', async () => {
+  let leader: string | null = null;
+  const check = (byte: number, id: string): void => rejectZero(id === leader ? byte : 1);
+  const { clock, settle, servers } = await recording(check, { forwardProposals: true });
+  leader = servers[0]!.node.status().leader;
+  const session = await settle(openSession(servers.find(({ id }) => id !== leader)!.node, { clock }));
+  const results = await settle(Promise.allSettled([0, 1].map((byte) => session.propose(Uint8Array.of(byte)))));
+  expect(results).toMatchObject([{ reason: { code: 'command-rejected', outcome: 'failed' } }, { value: 1 }]);
+});

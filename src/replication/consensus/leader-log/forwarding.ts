@@ -9,6 +9,7 @@ import type { RequestContext } from '../../../io/requests/serve.js';
 import { restrictToOwnCluster } from '../../log/cluster-requests.js';
 import { NotLeaderError } from '../../log/log-errors.js';
 import type { OnAppended } from '../../log/proposals.js';
+import { throwForRemoteCaller } from '../../log/state-machine.js';
 import type { Position } from '../joining.js';
 import { DuplicateFilter } from './duplicate-filter.js';
 import { packResult } from './forwarded-result.js';
@@ -97,7 +98,7 @@ export class Forwarding {
     if (!isBytes(body)) throw new MalformedError('a proposal must be bytes');
     this.duplicates.accept(context, term);
     // A follower with an older library version sends no term, and expects the command's result instead of its position.
-    if (term === undefined) return this.#host.propose(body, context);
+    if (term === undefined) return this.#host.propose(body, context).catch(throwForRemoteCaller);
     let position: Position;
     const onAppended: OnAppended = (index, entryTerm) => {
       position = { term: entryTerm, index };
@@ -107,7 +108,7 @@ export class Forwarding {
     const Reply = ticket > 0 ? BatchedBody : PositionedBody;
     return this.#host
       .propose(body, context, onAppended)
-      .then((result) => new Reply(packResult(result, maxBytes), position.term, position.index));
+      .then((result) => new Reply(packResult(result, maxBytes), position.term, position.index), throwForRemoteCaller);
   }
 
   async #serveLongPoll(context: RequestContext): Promise<void> {
