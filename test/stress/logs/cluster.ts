@@ -8,17 +8,20 @@ import { MemoryJournal, MemoryStore } from 'quorate/storage/memory';
 import { VirtualClock } from 'quorate/testing';
 import { ZabNode } from 'quorate/zab';
 import { StressNetwork, type NetworkConditions } from '../network.js';
+import { CORE_NODES } from './core-node.js';
 
 const NODES = { Raft: RaftNode, 'Multi-Paxos': MultiPaxosNode, Zab: ZabNode, 'primary-backup': PrimaryBackupNode };
-export type Protocol = keyof typeof NODES;
+export type Protocol = keyof typeof NODES | keyof typeof CORE_NODES;
 export const PROTOCOLS = Object.keys(NODES) as Protocol[];
 
-/** Each protocol with its load on the leader, and each protocol that forwards proposals with its load on the followers. */
-export const PLACEMENTS = PROTOCOLS.flatMap((protocol) =>
-  (protocol === 'Multi-Paxos' ? (['leader'] as const) : (['leader', 'followers'] as const)).map(
-    (loadOn) => [protocol, loadOn] as const,
-  ),
-);
+/** The bare machines, in the host of the guide `hosting-a-core.md`. */
+export const CORES = Object.keys(CORE_NODES) as Protocol[];
+
+/** Each protocol and core with its load on the leader, and each protocol that forwards with its load on the followers. */
+export const PLACEMENTS = [
+  ...[...PROTOCOLS, ...CORES].map((protocol) => [protocol, 'leader'] as const),
+  ...PROTOCOLS.filter((protocol) => protocol !== 'Multi-Paxos').map((protocol) => [protocol, 'followers'] as const),
+];
 
 export interface Setup extends NetworkConditions {
   readonly ids?: string;
@@ -115,7 +118,7 @@ export class LogCluster {
     const append = journal.append.bind(journal);
     if (diskMs !== undefined) journal.append = (records) => append(records).then(() => this.#sleep(diskMs));
     const machine = digestMachine(this.#setup, this.#sleep);
-    const opening = (NODES[this.#protocol] as typeof RaftNode).open({
+    const opening = ({ ...NODES, ...CORE_NODES }[this.#protocol] as typeof RaftNode).open({
       transport: this.network.connect(id),
       members: Object.fromEntries(this.ids.map((member) => [member, null])),
       ...{ journal, stateMachine: machine, clock: this.clock, seed, onError() {}, log() {} },
