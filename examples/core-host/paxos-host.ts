@@ -8,8 +8,8 @@ import { Host, type HostOptions } from './host.js';
 
 type Chunk = Snapshot<SnapshotHeader> & { readonly size: number };
 
-/** How many bytes of a snapshot are requested ahead. Set it a little above your link's bandwidth-delay product. */
-const READ_AHEAD_BYTES = 768 * 1024;
+/** How many bytes of a snapshot are requested ahead. It should be about three round trips' worth. */
+const READ_AHEAD_BYTES = 1280 * 1024;
 
 export class PaxosHost extends Host<LogEntry, MultiPaxosRecord, SnapshotHeader, MultiPaxosCommand, MultiPaxosOutput> {
   /** Serves the chunks of this server's snapshot, and fetches those of others. */
@@ -91,12 +91,12 @@ export class PaxosHost extends Host<LogEntry, MultiPaxosRecord, SnapshotHeader, 
     return { header: { ...header, firstIndex: header.index + 1, voteCount: request.keepFrom - 1 }, data };
   }
 
-  async #fetch(from: string, offset: number, timeoutMs = 1000): Promise<Chunk> {
+  async #fetch(from: string, offset: number, timeoutMs = 2000): Promise<Chunk> {
     try {
       return (await this.#requests.request(from, offset, { timeoutMs })) as Chunk;
     } catch (error) {
-      if (timeoutMs >= 8000) throw error;
-      return this.#fetch(from, offset, 2 * timeoutMs);
+      if (timeoutMs > 20_000 || (this.leader ?? from) !== from) throw error;
+      return this.#fetch(from, offset, 1.5 * timeoutMs);
     }
   }
 }

@@ -5,11 +5,16 @@ import type { Application, HostOptions } from '../../../examples/core-host/host.
 import { PaxosHost } from '../../../examples/core-host/paxos-host.js';
 import { RaftHost } from '../../../examples/core-host/raft-host.js';
 
-function applicationOf(machine: any): Application {
+function applicationOf(machine: any): Application & { isRestoring: boolean } {
   return {
+    isRestoring: false,
     apply: (commands) => machine.apply(commands.map((data) => ({ data }))),
     snapshot: () => buffer(machine.snapshot()),
-    restore: (data) => machine.restore([data]),
+    async restore(data) {
+      this.isRestoring = true;
+      await machine.restore([data]);
+      this.isRestoring = false;
+    },
   };
 }
 
@@ -17,16 +22,17 @@ function coreNode(open: (options: HostOptions) => Promise<RaftHost | PaxosHost>)
   return {
     async open({ transport, journal, clock, members, stateMachine, ...options }: RaftNodeOptions<number>) {
       const { seed = 1, trailingEntries = 10_000, snapshotEveryEntries = 100_000 } = options;
+      const application = applicationOf(stateMachine);
       let failed: unknown = null;
       const host = await open({
         ...{ transport, journal, clock: clock!, snapshotEveryEntries, tuning: { seed, trailingEntries } },
         members: Object.keys(members!),
-        application: applicationOf(stateMachine),
+        application,
         // A snapshot transfer may fail, but the host must not stop.
         onError: () => void host.read().catch((error) => error.cause?.code === 'node-failed' && (failed = error)),
       });
       const { id } = transport;
-      const snapshotIndex = (): number => host['disk'].snapshot?.header.index ?? 0;
+      const snapshotIndex = (): number => (application.isRestoring ? 0 : (host['disk'].snapshot?.header.index ?? 0));
       return {
         status: () => ({
           id,
