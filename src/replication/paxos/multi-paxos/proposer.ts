@@ -207,8 +207,10 @@ export function handleAccepted(node: Node, peer: PeerState, message: Accepted): 
   // After a membership change, the member may know of chosen entries beyond this leader's last proposal.
   const acceptedIndex = Math.min(message.acceptedIndex, node.state.acceptedIndex);
   // A restarted member may have forgotten which entries are chosen, so the reply to a newer heartbeat may lower the
-  // index.
-  peer.acceptedIndex = round > peer.round ? acceptedIndex : Math.max(peer.acceptedIndex, acceptedIndex);
+  // index. A heartbeat from before the last progress proves nothing: its reply may have been overtaken.
+  if (peer.window && acceptedIndex > peer.acceptedIndex) peer.advancedInRound = node.state.round;
+  const isNewest = round > Math.max(peer.round, peer.advancedInRound ?? 0);
+  peer.acceptedIndex = isNewest ? acceptedIndex : Math.max(peer.acceptedIndex, acceptedIndex);
   peer.round = Math.max(peer.round, round);
   if (peer.window) recordAcknowledged(node, peer.window, acceptedIndex);
   while (peer.catchingUp !== undefined && peer.catchingUp[0]! <= peer.acceptedIndex) peer.catchingUp.shift();

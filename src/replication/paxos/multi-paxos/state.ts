@@ -161,6 +161,8 @@ export interface PeerState {
   catchingUp?: number[];
   /** @internal The send window of the entries, with `flowControl`. */
   window?: SendWindow;
+  /** @internal With `flowControl`: the last heartbeat round before `acceptedIndex` advanced. */
+  advancedInRound?: number;
   /** The index of an entry that the member lacks and that is too large to send; 0 for none. */
   tooLarge?: number;
   /** Whether entries for the member are being read from the journal. */

@@ -21,8 +21,8 @@ function leader(entryBytes = 1000) {
     return [...sent.map(({ index }) => index), ...later];
   }
   const pass = (ms: number) => step({ type: 'wake' }, ms);
-  const accept = (acceptedIndex: number, from = 'b') =>
-    step({ type: 'message', from, message: { type: 'accepted', ballot, acceptedIndex, round: state.round } });
+  const accept = (acceptedIndex: number, from = 'b', round = state.round) =>
+    step({ type: 'message', from, message: { type: 'accepted', ballot, acceptedIndex, round } });
   function propose(length: number): number[] {
     const payloads = Array.from({ length }, () => new Uint8Array(entryBytes));
     return step({ type: 'command', command: { type: 'propose', id: 1, payloads } });
@@ -76,4 +76,18 @@ it('a leader retransmits at once when the host drops a message, but not when it 
   accept(0);
   propose(5);
   expect([drop(), drop(), accept(3), drop()]).toEqual([[1], [], [4, 5], [4]]);
+});
+
+it('a leader retransmits nothing if an acknowledgement overtakes the reply to an earlier heartbeat', () => {
+  const { pass, accept, propose } = leader();
+  accept(0);
+  propose(1);
+  expect([pass(10), accept(1, 'b', 0), accept(0), pass(100)]).toEqual([[], [], [], []]);
+});
+
+it('a leader resends an acknowledged entry if the reply to a later heartbeat lacks it', () => {
+  const { pass, accept, propose } = leader();
+  accept(0);
+  propose(1);
+  expect([accept(1, 'b', 0), pass(10), accept(0), pass(100), pass(100)].flat()).toEqual([1]);
 });
