@@ -22,7 +22,7 @@ const SECTIONS = {
     engines/stream-nats engines/stream-kafka engines/stream-operating`,
   Transactions: 'transactions saga-reference databases orms outbox engines/rabbitmq commit',
   'More protocols': 'membership membership-reference registers zab primary-backup sessions disk-state-machine',
-  'Send and store bytes': 'transport-reference requests codec storage host',
+  'Send and store bytes': 'transport-reference requests codec storage host hosting-a-core',
   'Test your system': 'app-testing testing explorer linearizability conformance',
   Operate:
     'production hosted-databases operations upgrading raft-operating outgrowing inspect metrics stateful-set supervisor config errors',

@@ -13,6 +13,8 @@ const codec = messagePackCodec();
 /** A machine's records and its latest snapshot, in a journal. */
 export class Disk<Record, Header> {
   snapshot: Snapshot<Header> | undefined;
+  /** How many calls of `save` are running. The journal refuses all but the first. */
+  saving = 0;
   readonly #journal: Journal;
   readonly #indexOf: (record: Record) => number;
 
@@ -53,7 +55,10 @@ export class Disk<Record, Header> {
     async function* chunks(): AsyncGenerator<Uint8Array> {
       yield codec.encode((snapshot = await load()));
     }
-    await this.#journal.checkpoint(group, chunks(), { keepFrom, carry: this.#encode(carry) });
+    this.saving++;
+    await this.#journal
+      .checkpoint(group, chunks(), { keepFrom, carry: this.#encode(carry) })
+      .finally(() => this.saving--);
     this.snapshot = snapshot;
   }
 

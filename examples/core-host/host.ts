@@ -89,7 +89,7 @@ export abstract class Host<Entry extends AnyEntry, Record, Header extends { inde
 
   /** Identifies an entry. A new leader may put another entry at the same index. */
   protected abstract nameOf(entry: Entry): string;
-  protected abstract entryOf(record: Record): Entry;
+  protected abstract entriesOf(records: Record[]): Entry[];
   protected abstract deliver(output: Output): void;
 
   protected machineOptions(): LogMachineOptions {
@@ -128,7 +128,7 @@ export abstract class Host<Entry extends AnyEntry, Record, Header extends { inde
         return this.#enqueue(() => this.#apply(output.entries));
       case 'readLog':
         return void this.disk.read(output.from, output.to, output.maxBytes).then(
-          (records) => this.command({ type: 'logRead', reader: output.reader, entries: records.map(this.entryOf) }),
+          (records) => this.command({ type: 'logRead', reader: output.reader, entries: this.entriesOf(records) }),
           (error: unknown) => this.#driver.fail(error),
         );
       case 'readable':
@@ -142,6 +142,9 @@ export abstract class Host<Entry extends AnyEntry, Record, Header extends { inde
         return this.#calls
           .get(output.id)
           ?.reject(new QuorateError('lost', 'leadership was lost', { outcome: 'unknown' }));
+      case 'tooLarge':
+      case 'snapshotNeeded':
+        return; // only after the command `limit`, which this host does not use
       case 'denied':
         return this.#driver.fail(new QuorateError('journal-lost', `${output.by} knows this server with another disk`));
     }
@@ -153,7 +156,7 @@ export abstract class Host<Entry extends AnyEntry, Record, Header extends { inde
 
   /** Stores this server's own snapshot. If that fails, the log stays as it is until the next snapshot. */
   protected checkpoint(header: Header, firstIndex: number, keepFrom: number, carry: readonly Record[]): void {
-    if (this.#taken?.header !== header.index) return;
+    if (this.#taken?.header !== header.index || this.disk.saving > 0) return;
     const snapshot = { header, data: this.#taken.data };
     this.#taken = undefined;
     this.disk
@@ -203,7 +206,7 @@ export abstract class Host<Entry extends AnyEntry, Record, Header extends { inde
     });
     this.#advanceTo(entries.at(-1)!.index);
     this.command({ type: 'applied', index: this.#applied });
-    if (this.#applied - this.#takenAt >= this.options.snapshotEveryEntries) this.snapshot();
+    if (this.#applied - this.#takenAt >= this.options.snapshotEveryEntries && this.disk.saving === 0) this.snapshot();
   }
 
   async #restore({ header, data }: Snapshot<Header>): Promise<void> {

@@ -6,6 +6,7 @@ import { MemoryNetwork } from 'quorate/transport/memory';
 import { RaftHost } from './raft-host.js';
 
 const [members, network, directory] = [['a', 'b', 'c'], new MemoryNetwork(), await mkdtemp('core-host-')];
+const keepAlive = setInterval(() => {}, 1000); // a real transport's sockets keep the process alive
 
 async function start(id: string) {
   let total = 0;
@@ -16,7 +17,7 @@ async function start(id: string) {
   };
   const transport = network.transport(id);
   const journal = await openFileJournal({ directory: `${directory}/${id}`, cluster: 'demo', node: id });
-  const settings = { members, snapshotEveryEntries: 10, tuning: { electionTimeoutMs: 300, trailingEntries: 0 } };
+  const settings = { members, snapshotEveryEntries: 10, tuning: { trailingEntries: 0 } };
   const host = await RaftHost.open({ transport, journal, clock, application, onError: console.error, ...settings });
   const stop = () => (host.close(), Promise.all([transport.close(), journal.close()]));
   return { host, stop, total: () => total };
@@ -37,3 +38,4 @@ console.log('the restarted server counts', restarted.total()); // => the restart
 
 await Promise.all(servers.map(({ stop }) => stop()));
 await rm(directory, { recursive: true });
+clearInterval(keepAlive);

@@ -47,8 +47,8 @@ export class PaxosHost extends Host<LogEntry, MultiPaxosRecord, SnapshotHeader, 
     return `${index} ${ballot.round} ${ballot.proposer}`;
   }
 
-  protected entryOf(record: MultiPaxosRecord): LogEntry {
-    return (record as VoteRecord).entry;
+  protected entriesOf(records: MultiPaxosRecord[]): LogEntry[] {
+    return (records as VoteRecord[]).map(({ entry }) => entry);
   }
 
   protected deliver(output: MultiPaxosOutput): void {

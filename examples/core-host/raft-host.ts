@@ -35,8 +35,8 @@ export class RaftHost extends Host<Entry, RaftRecord, SnapshotHeader, RaftComman
     return `${index} ${term}`;
   }
 
-  protected entryOf(record: RaftRecord): Entry {
-    return record as Entry;
+  protected entriesOf(records: RaftRecord[]): Entry[] {
+    return records as Entry[];
   }
 
   protected deliver(output: RaftOutput): void {

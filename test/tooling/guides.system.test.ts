@@ -11,6 +11,7 @@ let project: UserProject;
 beforeAll(() => {
   execFileSync(process.execPath, ['scripts/build-when-needed.js'], { stdio: 'pipe' });
   project = new UserProject();
+  project.importable = modules();
 }, 600_000);
 
 afterAll(() => project.close());
@@ -48,8 +49,8 @@ function program(file: string): string {
 function modules(): Map<string, string> {
   const named = files.flatMap((file) =>
     blocks(file).map((block, i) => {
-      const [, name] = /^export (?:class|const(?= \w+ = defineState)) (\w+)/m.exec(block) ?? [];
-      return [`${name?.toLowerCase() ?? `${basename(file)}-${i + 1}`}.ts`, block] as const;
+      const [, name] = /^export (?:(?:abstract )?class|const(?= \w+ = defineState)) (\w+)/m.exec(block) ?? [];
+      return [`${name?.replace(/\B[A-Z]/g, '-$&').toLowerCase() ?? `${basename(file)}-${i + 1}`}.ts`, block] as const;
     }),
   );
   return new Map(named.filter(([, block]) => block.startsWith('import ')));

@@ -9,6 +9,8 @@ import { typeErrors } from './type-errors.js';
 /** A temporary consumer project that links to the built package and to this repository's dependencies. */
 export class UserProject {
   readonly #folder = mkdtempSync(join(tmpdir(), 'quorate-user-'));
+  /** The modules that a program may import by a relative path, by file name. */
+  importable: ReadonlyMap<string, string> = new Map();
 
   /** @param root - the folder of the built package */
   constructor(root = '.') {
@@ -33,8 +35,7 @@ export class UserProject {
   /** Runs a TypeScript program in an empty folder. Rejects unless it exits on its own with code 0. */
   async run(code: string, env: NodeJS.ProcessEnv = {}): Promise<{ stdout: string; stderr: string }> {
     const cwd = mkdtempSync(join(this.#folder, 'run-'));
-    const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
-    writeFileSync(join(cwd, 'program.mjs'), ts.transpileModule(code, { compilerOptions }).outputText);
+    this.#transpile(cwd, 'program.mjs', code);
     return promisify(execFile)(process.execPath, ['program.mjs'], {
       cwd,
       // Reading extra certificates takes longer than most of these programs, and none needs them.
@@ -43,6 +44,16 @@ export class UserProject {
       timeout: 110_000,
       killSignal: 'SIGKILL',
     });
+  }
+
+  /** Writes a module as JavaScript, along with the modules that it imports. */
+  #transpile(folder: string, file: string, code: string): void {
+    const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
+    writeFileSync(join(folder, file), ts.transpileModule(code, { compilerOptions }).outputText);
+    for (const [, name] of code.matchAll(/ from '\.\/([\w-]+)\.js'/g)) {
+      const imported = this.importable.get(`${name}.ts`);
+      if (imported !== undefined) this.#transpile(folder, `${name}.js`, imported);
+    }
   }
 
   /** Removes the project folder. */

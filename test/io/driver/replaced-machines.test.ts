@@ -5,13 +5,16 @@ import * as paxos from 'quorate/paxos/core';
 import * as raft from 'quorate/raft/core';
 import { VirtualClock } from 'quorate/testing';
 
+type Output = { type: string; entries?: readonly { index: number }[] };
+type AnyMachine = Machine<unknown, object, Output, unknown, unknown>;
+
 const voters = [{ id: 'a', address: null }];
 const propose = (id: number) => ({ type: 'propose', id, payloads: [Uint8Array.of(id)] });
 
 /** Runs a machine in a new driver, gives it a command, and returns the types of its outputs. */
-async function run(clock: VirtualClock, machine: Machine<any, any, any, any, unknown>, command?: object) {
+async function run(clock: VirtualClock, machine: AnyMachine, command?: object) {
   const outputs: string[] = [];
-  const driver: Driver<unknown, object, { type: string; entries?: raft.Entry[] }, unknown, unknown> = new Driver({
+  const driver: Driver<unknown, object, Output, unknown, unknown> = new Driver({
     ...{ machine, clock, send() {}, store: async () => {}, failed: () => outputs.push('failed') },
     deliver({ type, entries }) {
       outputs.push(type);
@@ -38,14 +41,14 @@ function multiPaxosState() {
   return state;
 }
 
-it.each<[string, () => any, (options: { id: string }, state: any) => Machine<any, any, any, any, unknown>]>([
+it.each<[string, () => object, (options: { id: string }, state: never) => AnyMachine]>([
   ['Raft', raftState, raft.create],
   ['Multi-Paxos', multiPaxosState, paxos.createMultiPaxos],
 ])(
   'a %s leader commits in a new driver, after it was restored from a copy of its state',
   async (_, initial, create) => {
     const clock = new VirtualClock();
-    let state = initial();
+    let state = initial() as never;
     await run(clock, create({ id: 'a' }, state));
     for (const id of [1, 2, 3]) {
       state = structuredClone(state);

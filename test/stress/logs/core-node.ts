@@ -5,7 +5,13 @@ import type { Application, HostOptions } from '../../../examples/core-host/host.
 import { PaxosHost } from '../../../examples/core-host/paxos-host.js';
 import { RaftHost } from '../../../examples/core-host/raft-host.js';
 
-function applicationOf(machine: any): Application & { isRestoring: boolean } {
+interface DigestMachine {
+  apply(commands: { data: Uint8Array }[]): Promise<number[]>;
+  snapshot(): AsyncIterable<Uint8Array>;
+  restore(chunks: Uint8Array[]): Promise<void>;
+}
+
+function applicationOf(machine: DigestMachine): Application & { isRestoring: boolean } {
   return {
     isRestoring: false,
     apply: (commands) => machine.apply(commands.map((data) => ({ data }))),
@@ -22,7 +28,7 @@ function coreNode(open: (options: HostOptions) => Promise<RaftHost | PaxosHost>)
   return {
     async open({ transport, journal, clock, members, stateMachine, ...options }: RaftNodeOptions<number>) {
       const { seed = 1, trailingEntries = 10_000, snapshotEveryEntries = 100_000 } = options;
-      const application = applicationOf(stateMachine);
+      const application = applicationOf(stateMachine as unknown as DigestMachine);
       let failed: unknown = null;
       const host = await open({
         ...{ transport, journal, clock: clock!, snapshotEveryEntries, tuning: { seed, trailingEntries } },

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from 'quorate/core';
+import { isQuorateError, seededRandom } from 'quorate/core';
 import { MemoryJournal, MemoryStore } from 'quorate/storage/memory';
 import { VirtualClock } from 'quorate/testing';
 import { PaxosHost } from '../../../examples/core-host/paxos-host.js';
@@ -44,7 +44,7 @@ function servers(open: typeof RaftHost.open | typeof PaxosHost.open, conditions:
       restore: (data: Uint8Array) => void (server.list = JSON.parse(Buffer.from(data).toString())),
     };
     const tuning = { seed, trailingEntries: 3, maxTrailingEntries: 3, logMemoryBytes: 200, electionTimeoutMs: 300 };
-    const onError = (error: any) => errors.push(error.code ?? error.message);
+    const onError = (error: unknown) => errors.push(isQuorateError(error) ? error.code : String(error));
     const parts = { transport: network.connect(id), journal, clock, application, onError };
     const [host] = await Promise.all([open({ ...parts, members, snapshotEveryEntries: 25, tuning }), clock.run(10)]);
     running.set(id, Object.assign(server, { host }));
@@ -59,11 +59,11 @@ function servers(open: typeof RaftHost.open | typeof PaxosHost.open, conditions:
 }
 
 /** Delays appends and checkpoints alike, so that they keep their order. */
-function delayWrites(journal: any, clock: VirtualClock, isUp: () => boolean): void {
-  for (const method of ['append', 'checkpoint']) {
-    const write = journal[method].bind(journal);
+function delayWrites(journal: MemoryJournal, clock: VirtualClock, isUp: () => boolean): void {
+  for (const method of ['append', 'checkpoint'] as const) {
+    const write = journal[method].bind(journal) as (...args: unknown[]) => Promise<void>;
     journal[method] = (...args: unknown[]) =>
-      new Promise((resolve) => clock.after(3, () => void (isUp() && resolve(write(...args)))));
+      new Promise<void>((resolve) => clock.after(3, () => void (isUp() && resolve(write(...args)))));
   }
 }
 
