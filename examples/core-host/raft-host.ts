@@ -72,7 +72,7 @@ export class RaftHost extends Host<Entry, RaftRecord, SnapshotHeader, RaftComman
   }
 
   #receiveChunk(output: RaftOutput & { type: 'receiveSnapshot' }): void {
-    const { index, term, configuration, offset, data, firstIndex, carry } = output;
+    const { index, term, configuration, offset, data, firstIndex = Infinity, carry } = output;
     if (offset === 0) this.#chunks = [];
     this.#chunks.push(data);
     this.command({ type: 'snapshotReceived', index, offset: offset + data.length });

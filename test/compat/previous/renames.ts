@@ -25,4 +25,10 @@ export const RENAMES: readonly Rename[] = [
   { file: 'replication/paxos/register/value.ts', movedTo: 'base/codec/plain-size.ts' },
   { file: 'traffic/balancer/endpoints/follow-endpoints.ts', movedTo: 'traffic/members/follow-source.ts' },
   { file: 'base/core/json-loss.ts', removed: ['warnOfJsonLoss'] },
+  { file: 'replication/consensus/send-window.ts', removed: ['SendWindow', 'createWindows'] },
+  {
+    file: 'replication/consensus/leader-log/node/reorder-buffer.ts',
+    movedTo: 'replication/consensus/leader-log/reorder-buffer.ts',
+    removed: ['ReorderBuffer'],
+  },
 ];

@@ -380,7 +380,7 @@ export class LogCluster implements SimulatedProtocol<
     host.command({ type: 'snapshotReceived', index, offset: offset + data.length }, 1);
     if (!done) return;
     const bytes = Uint8Array.from(application.incoming.flatMap((chunk) => [...chunk]));
-    this.#replace(host, { header: { index, term, configuration }, bytes }, firstIndex, carry, () => {
+    this.#replace(host, { header: { index, term, configuration }, bytes }, firstIndex!, carry, () => {
       restore(application, bytes);
       this.#invariants.restored(host, application);
       this.#installed++;

@@ -124,7 +124,7 @@ describe('recovery from a journal', () => {
     const journal = await journalWith(...log);
     const carry = [{ type: 'hardState', term: 7, votedFor: 'c' } as const];
     const data = Buffer.concat([snapshotHeader.encode(snapshot), Buffer.from('["one"]')]);
-    const piece = { type: 'receiveSnapshot', ...snapshot, offset: 0, data, done: true, firstIndex: 9, carry } as const;
+    const piece = { type: 'receiveSnapshot', ...snapshot, offset: 0, data, done: true, carry } as const;
     const incoming = new IncomingSnapshot(journal, 'raft', piece, 'Raft', () => {});
     incoming.add(data, true, () => {});
     await incoming.stored;

@@ -40,7 +40,7 @@ it("`SnapshotTransfers` calls `installFailed` when the leader's snapshot cannot 
     installFailed: () => checks++,
   });
   const piece = { index: 5, term: 1, configuration, offset: 0, data: Uint8Array.of(1), done: true, carry: [] };
-  transfers.receive({ type: 'receiveSnapshot', firstIndex: 6, ...piece });
+  transfers.receive({ type: 'receiveSnapshot', ...piece });
   await new Promise((resolve) => setImmediate(resolve));
   expect(checks).toBe(1);
 });

@@ -114,9 +114,9 @@ export type LeaderLogOutput<Role extends string = string> =
       readonly done: boolean;
       /**
        * Above all stored entries: the snapshot replaces the whole log, even entries after `index`. New entries then
-       * continue at `index + 1`.
+       * continue at `index + 1`. The machine always sets this field.
        */
-      readonly firstIndex: number;
+      readonly firstIndex?: number;
       readonly carry: readonly LeaderLogRecord[];
     }
   /** Another member says that this server was removed. The server takes part again if a leader contacts it. */
