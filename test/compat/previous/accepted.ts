@@ -1,3 +1,5 @@
+import { FLOW_CONTROL_CLASS_TESTS } from './accepted-flow-control.js';
+
 /** The commit of the last release, whose guides and doc comments the entries quote. */
 export const PUBLISHED = '07e9253ed';
 
@@ -278,5 +280,10 @@ export const ACCEPTED: readonly Accepted[] = [
       name: `given a value that contains ${part}, \`warnOfJsonLoss\` logs ${count} warning(s)`,
       failsWith: 'is not a function',
     })),
+  },
+  {
+    reason: 'internal or wording',
+    change: "The private classes `SendWindow` and `ReorderBuffer` are now functions on the machines' state.",
+    tests: FLOW_CONTROL_CLASS_TESTS,
   },
 ];
