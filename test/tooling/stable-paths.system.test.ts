@@ -5,9 +5,8 @@ import { exportsOf, findBetaTypesInStablePaths, isStable, readStableGuides } fro
 const BETA_SUBJECTS: Readonly<Record<string, readonly string[]>> = {
   'clocks.md': ['quorate/coordination'], // a broadcast among the members of a registry
   'core.md': ['quorate/app', 'quorate/http/node', 'quorate/jobs'], // the shutdown of an app, and the rules for handlers
-  'disk-state-machine.md': ['quorate/host/sessions'], // storing the results of sessions
   'errors.md': ['quorate/coordination', 'quorate/resilience'], // the outcome of work under a lock and a retry
-  'host.md': ['quorate/raft/core', 'quorate/testing'], // running a bare machine in virtual time
+  'host.md': ['quorate/testing'], // running a bare machine in virtual time
 };
 
 const guides = readStableGuides();

@@ -18,7 +18,7 @@ export interface FastPaxosOptions extends Omit<PaxosOptions, 'quorums'> {
 }
 
 /**
- * **Experimental**: no node runs this machine, and it may change in any version.
+ * **Experimental**: no node runs this machine, so only simulations have tested it.
  *
  * Creates a Fast Paxos machine for one value (Lamport 2006). Proposers send their values directly to the acceptors in
  * round 0. A value that a fast quorum accepts in that round is chosen after two message delays instead of four. If
