@@ -3,7 +3,7 @@
  * dissertation.
  */
 import type { NodeId } from '../../base/core/node-id.js';
-import { tally, type VoteResult } from '../../base/quorum/decide.js';
+import { isQuorumWhere } from '../../base/quorum/reached.js';
 import {
   isEligible,
   endsBeforeJoin,
@@ -112,11 +112,14 @@ function askVoters(raft: Raft, message: PreVote | RequestVote): void {
 }
 
 function countVotes(raft: Raft): void {
-  const result: VoteResult = tally(majorityOf(raft), raft.state.votes);
-  if (result === 'won') {
-    if (raft.state.role === 'preCandidate') becomeCandidate(raft, false);
+  const { role, votes } = raft.state;
+  const majority = majorityOf(raft);
+  const hasWon = isQuorumWhere(majority, (id) => votes[id] === true);
+  const canWin = isQuorumWhere(majority, (id) => votes[id] !== false);
+  if (hasWon) {
+    if (role === 'preCandidate') becomeCandidate(raft, false);
     else becomeLeader(raft);
-  } else if (result === 'lost') {
+  } else if (!canWin) {
     becomeFollower(raft, raft.state.currentTerm, null); // and wait for the next election timeout
   }
 }

@@ -3,7 +3,7 @@
  * time, to find where their logs match. Then it pipelines appends, up to the in-flight limits.
  */
 import type { NodeId } from '../../../base/core/node-id.js';
-import { reached } from '../../../base/quorum/reached.js';
+import { highestReached } from '../../../base/quorum/reached.js';
 import type { QuorumSystem } from '../../../base/quorum/system.js';
 import { newWindow } from '../send-window.js';
 import { memberIdsIn, quorumIn } from './configuration.js';
@@ -119,5 +119,5 @@ export function reachedByQuorum(server: Server, ownValue: number, peerValue: (pe
     // quorum still lists a removed member.
     scratchValues[i] = next < 0 ? 0 : peerValue(peers[next++]!);
   }
-  return reached(quorum, scratchValues);
+  return highestReached(quorum, scratchValues);
 }

@@ -1,4 +1,4 @@
-import { isQuorum } from '../../../base/quorum/decide.js';
+import { isQuorumWhere } from '../../../base/quorum/reached.js';
 import { quorumIn } from './configuration.js';
 import { output, send, type Server } from './context.js';
 import { clearInflight, isRecentlyActive, startProbing } from './progress.js';
@@ -61,7 +61,7 @@ export function stepDownIfBlocked(server: Server): void {
   const blocked = state.peers.filter((peer) => {
     return oversizedIndexOf(peer) > 0 && isRecentlyActive(server, peer) && quorum.members.includes(peer.id);
   });
-  if (!isQuorum(quorum, new Set(blocked.map(({ id }) => id)))) return;
+  if (!isQuorumWhere(quorum, (id) => blocked.some((peer) => peer.id === id))) return;
   const [best] = blocked.sort((a, b) => b.matchIndex - a.matchIndex);
   send(server, best!.id, { type: 'timeoutNow', term: state.currentTerm });
   becomeFollower(server, state.currentTerm, null);
