@@ -1,6 +1,8 @@
 import type { NodeId } from '../../base/core/node-id.js';
 import { clusterIdMarker, type MarkerState } from './markers.js';
 
+export { CLUSTER_ID_KEY } from './markers.js';
+
 /*
  * A cluster has a random id, because two clusters can have the same name and the same members. A leader proposes the id
  * that it has stored, or else a new one. Followers store the proposal of their leader. The id is final once ALL members
@@ -12,9 +14,6 @@ import { clusterIdMarker, type MarkerState } from './markers.js';
  * unknown.
  */
 export type ClusterStamp = number;
-
-/** The key under which a machine stores the encoded stamp. */
-export const CLUSTER_ID_KEY = clusterIdMarker.key;
 
 /** Reads the cluster stamp from a machine's state. The value may not have been written to the journal yet. */
 export function stampOf(state: MarkerState): ClusterStamp {

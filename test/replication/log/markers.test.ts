@@ -19,8 +19,13 @@ it.each(['joined', 'joined 2', 'joined 2 -9', 'joined 2 9 1', `joined 2 ${2 ** 5
   },
 );
 
+it.each(['2', '2 -9', '2 9 1', `2 ${2 ** 53}`, '2 1e3', '2 '])('"%s" is not a valid commit marker', (text) => {
+  expect(commitMarker.decode(text)).toBeNull();
+});
+
 it('a marker decodes numbers with several digits', () => {
   expect(joinMarker('a').decode('joined 10 12345')).toEqual({ term: 10, index: 12345 });
+  expect(commitMarker.decode('12345 10')).toEqual({ term: 10, index: 12345 });
 });
 
 it.each(['joined 2 1e3', 'joined 2 ', 'parted 2 9'])('a join marker rejects the similar text "%s"', (text) => {
