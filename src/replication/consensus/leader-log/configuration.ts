@@ -26,8 +26,6 @@ interface MemberSummary {
   readonly quorum: QuorumSystem;
   /** The ids of all members, ascending. */
   readonly ids: readonly NodeId[];
-  /** All members in the same order, with their addresses. */
-  readonly members: readonly Member[];
 }
 
 const summaries = new WeakMap<Configuration, MemberSummary>();
@@ -41,9 +39,7 @@ function summarize(configuration: Configuration): MemberSummary {
   const incoming = majorityOf(idsOf(voters));
   // Require both majorities. The `joint` helper does the same, but its argument checks would increase the bundle size.
   const quorum = outgoing.length === 0 ? incoming : makeSystem(2, [incoming, majorityOf(idsOf(outgoing))]);
-  const byId = new Map([...outgoing, ...learners, ...voters].map((member) => [member.id, member]));
-  const members = inOrder([...byId.values()]);
-  const summary = { quorum, ids: idsOf(members), members };
+  const summary = { quorum, ids: idsOf(voters, outgoing, learners) };
   summaries.set(configuration, summary);
   return summary;
 }
@@ -64,8 +60,9 @@ export function memberIdsIn(configuration: Configuration): readonly NodeId[] {
 }
 
 /** Every member once, with its address. */
-export function membersIn(configuration: Configuration): readonly Member[] {
-  return summaryOf(configuration).members;
+export function membersIn({ voters, outgoing, learners }: Configuration): readonly Member[] {
+  const byId = new Map([...outgoing, ...learners, ...voters].map((member) => [member.id, member]));
+  return inOrder([...byId.values()]);
 }
 
 /** Whether a configuration is joint: the transition from one set of voters to another (section 6). */
