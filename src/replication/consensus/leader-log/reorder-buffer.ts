@@ -3,7 +3,7 @@
  * handled again once the gap before them has closed. To the other rules this looks like a network that duplicates
  * messages.
  */
-import { joinBytes } from '../../../base/core/bytes.js';
+import { joinBytesWith } from '../../../base/core/bytes.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { MAX_INFLIGHT_BYTES, MAX_INFLIGHT_MESSAGES } from '../send-window.js';
 import type { Server } from './context.js';
@@ -73,5 +73,12 @@ function withFollowingChunks({ earlyMessages }: LeaderLogState, first: InstallSn
     end += bytes;
   }
   if (chunks.length === 1) return first;
-  return { ...first, data: joinBytes(chunks.map(({ data }) => data)), done: chunks.at(-1)!.done };
+  return {
+    ...first,
+    data: joinBytesWith(
+      (length) => new Uint8Array(length),
+      chunks.map(({ data }) => data),
+    ),
+    done: chunks.at(-1)!.done,
+  };
 }
