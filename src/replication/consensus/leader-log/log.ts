@@ -1,5 +1,5 @@
 import { assertInvariant } from '../../../base/core/invariant.js';
-import { entryBytes, type Entry } from './entry.js';
+import { entryBytes, entriesBytes, type Entry } from './entry.js';
 
 /**
  * The log as a machine sees it. Plain data.
@@ -119,7 +119,7 @@ export function appendEntry(log: LogState, entry: Entry): void {
 /** Removes the entry at `index` and all later entries. */
 export function truncateFrom(log: LogState, index: number): void {
   const removed = log.entries.splice(Math.max(0, index - firstIndexInMemory(log)));
-  for (const entry of removed) log.bytes -= entryBytes(entry);
+  log.bytes -= entriesBytes(removed);
   log.lastIndex = index - 1;
   if (log.commandsFrom! >= index) log.commandsFrom = 0;
   while (log.terms.length > 0 && log.terms.at(-1)!.index >= index) log.terms.pop();

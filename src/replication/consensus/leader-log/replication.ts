@@ -219,10 +219,7 @@ export function handleAppendEntriesReply(server: Server, peer: PeerState, messag
   }
   if (message.success) handleAccepted(server, peer, message);
   else handleRejected(server, peer, message);
-  if (peer.flow === 'replicate' && peer.window && detectDrop(peer.window)) {
-    startProbing(peer);
-    peer.nextIndex = peer.matchIndex + 1;
-  }
+  if (peer.flow === 'replicate' && peer.window && detectDrop(peer.window)) startProbing(peer);
 }
 
 function handleAccepted(server: Server, peer: PeerState, message: AppendAccepted): void {
