@@ -18,34 +18,20 @@ export function handleInstallSnapshot(server: Server, from: NodeId, message: Ins
   recordLeaderContact(server, from);
   const { state } = server;
   if (state.install?.finishing === true) return;
-  if (coveredByLog(server, message)) {
+  const { lastIncludedIndex: index, lastIncludedTerm: term, configuration } = message;
+  if (containsEntry(state, index, term)) {
+    // The log already has the snapshot's last entry, so it is kept.
+    state.commitIndex = Math.max(state.commitIndex, index);
     abandonInstall(server);
-    return sendSnapshotReply(server, from, message.lastIncludedIndex, 0, true);
+    return sendSnapshotReply(server, from, index, 0, true);
   }
-  const install = currentInstall(server, from, message);
+  if (state.install?.from !== from || state.install.index !== index) abandonInstall(server);
+  const install = (state.install ??= { from, index, term, configuration, offset: 0, busy: false, finishing: false });
   if (install.busy) return;
-  if (message.offset !== install.offset) return sendSnapshotReply(server, from, install.index, install.offset, false);
+  if (message.offset !== install.offset) return sendSnapshotReply(server, from, index, install.offset, false);
   install.busy = true;
   install.finishing = message.done;
   server.turn.snapshotChunk = message;
-}
-
-/** Whether the log already has the snapshot's last entry. If so, advances the commit index and keeps the log. */
-function coveredByLog(server: Server, message: InstallSnapshot): boolean {
-  const { state } = server;
-  const { lastIncludedIndex, lastIncludedTerm } = message;
-  const covered = containsEntry(state, lastIncludedIndex, lastIncludedTerm);
-  if (covered) state.commitIndex = Math.max(state.commitIndex, lastIncludedIndex);
-  return covered;
-}
-
-function currentInstall(server: Server, from: NodeId, message: InstallSnapshot): InstallState {
-  const { state } = server;
-  const { lastIncludedIndex: index, lastIncludedTerm: term, configuration } = message;
-  if (state.install !== null && state.install.from === from && state.install.index === index) return state.install;
-  abandonInstall(server);
-  state.install = { from, index, term, configuration, offset: 0, busy: false, finishing: false };
-  return state.install;
 }
 
 /**
