@@ -234,7 +234,7 @@ export const multiPaxosMutants: readonly Mutant[] = [
     name: 'Multi-Paxos does not resend entries that a member has lost',
     suite: 'test/replication/paxos/multi-paxos/machine.test.ts',
     file: 'replication/paxos/multi-paxos/proposer.ts',
-    find: 'round > peer.round ? acceptedIndex : Math.max(peer.acceptedIndex, acceptedIndex)',
+    find: 'isNewest ? acceptedIndex : Math.max(peer.acceptedIndex, acceptedIndex)',
     replace: 'Math.max(peer.acceptedIndex, acceptedIndex)',
   },
   {
