@@ -5,6 +5,7 @@ import type { CommittedCommand } from 'quorate/host';
 import { MultiPaxosNode } from 'quorate/paxos';
 import { RaftNode, seedNewCluster } from 'quorate/raft';
 import { MemoryJournal, MemoryStore } from 'quorate/storage/memory';
+import { ZabNode } from 'quorate/zab';
 import { INITIAL, type Deployment, type Instance, type World } from './deployment.js';
 import { networkOf } from './network.js';
 import { describeLifecycle } from './scenarios.js';
@@ -31,9 +32,9 @@ function ordersOf(version: number) {
   };
 }
 
-type Node = RaftNode<number> | MultiPaxosNode<number>;
+type Node = RaftNode<number> | ZabNode<number> | MultiPaxosNode<number>;
 
-function deploy(Protocol: typeof RaftNode | typeof MultiPaxosNode, world: World): Deployment {
+function deploy(Protocol: typeof RaftNode | typeof ZabNode | typeof MultiPaxosNode, world: World): Deployment {
   const { clock, scale } = world;
   const connect = networkOf(world);
   const disks = new Map<string, MemoryStore>();
@@ -131,6 +132,7 @@ function deploy(Protocol: typeof RaftNode | typeof MultiPaxosNode, world: World)
 }
 
 describeLifecycle('Raft', (world) => deploy(RaftNode, world));
+describeLifecycle('Zab', (world) => deploy(ZabNode, world));
 describeLifecycle('Multi-Paxos', (world) => deploy(MultiPaxosNode, world), {
   'a restore from backup': 'seedNewCluster cannot seed a Multi-Paxos log',
 });
