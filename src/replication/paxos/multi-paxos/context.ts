@@ -21,7 +21,7 @@ import {
   type PeerState,
   type UnstoredVotes,
 } from './state.js';
-import { addVote, entryAt, locateVotes } from './vote-log.js';
+import { addVote, entryAt, spanToRead } from './vote-log.js';
 
 /** The context that is passed to every rule: one node during one step. */
 export interface Node {
@@ -119,10 +119,7 @@ export function output({ turn }: Node, value: MultiPaxosOutput): void {
 
 /** Asks the host to read entries that are no longer in memory from the journal, starting at `index`. */
 export function readVotes(node: Node, reader: string, index: number, maxBytes: number): void {
-  const { log } = node.state;
-  const { number: from, count } = locateVotes(log, index);
-  const to = from + Math.min(count, log.memoryFrom - index) - 1;
-  output(node, { type: 'readLog', reader, from, to, maxBytes });
+  output(node, { type: 'readLog', reader, ...spanToRead(node.state.log, index), maxBytes });
 }
 
 /** Refuses a request of the host, with the reason and the current leader. */

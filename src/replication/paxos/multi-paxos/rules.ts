@@ -45,6 +45,7 @@ import {
 } from './snapshots.js';
 import { evictSettled, type PeerState } from './state.js';
 import { handleOversizedEntries } from './too-large.js';
+import { inLogOrder } from './vote-log.js';
 
 /** Dispatches a message to the proposer, acceptor or learner. */
 export function receive(node: Node, from: NodeId, message: MultiPaxosMessage): void {
@@ -139,10 +140,11 @@ export function runCommand(node: Node, command: MultiPaxosCommand): void {
       node.state.installing = false;
       return;
     case 'logRead': {
-      if (command.reader === node.options.id) return applyRules.read(node, command.entries);
-      if (command.reader === CANDIDATE_READER) return handleCandidateLogRead(node, command.entries);
+      const entries = inLogOrder(command.entries);
+      if (command.reader === node.options.id) return applyRules.read(node, entries);
+      if (command.reader === CANDIDATE_READER) return handleCandidateLogRead(node, entries);
       const peer = peerOf(node, command.reader);
-      return peer?.readingLog === true ? handlePeerLogRead(node, peer, command.entries) : undefined;
+      return peer?.readingLog === true ? handlePeerLogRead(node, peer, entries) : undefined;
     }
   }
 }

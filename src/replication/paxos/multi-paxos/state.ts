@@ -370,13 +370,13 @@ export function storedIndex({ unstored, acceptedIndex }: MultiPaxosState): numbe
 /**
  * Evicts entries from memory that can be read back from the journal. Entries that all members have are evicted as soon
  * as they are more than half of the entries in memory, because the cost of garbage collection grows with the live data.
- * Other entries stay until `memoryBytes` is exceeded.
+ * Other entries stay until `memoryBytes` is exceeded. A leader keeps its unapplied entries, which count in `openBytes`.
  */
 export function evictSettled(state: MultiPaxosState): void {
-  const { log, peers, chosenIndex, lastApplied } = state;
+  const { role, log, peers, chosenIndex, lastApplied, installing } = state;
   if (log.bytes <= Math.min(log.memoryBytes, RECENT_BYTES)) return;
-  const upTo = Math.min(chosenIndex, lastApplied, storedIndex(state));
-  const unneededUpTo = Math.min(upTo, ...peers.map(({ acceptedIndex }) => acceptedIndex));
+  const upTo = Math.min(role === 'leader' || installing ? lastApplied : chosenIndex, storedIndex(state));
+  const unneededUpTo = Math.min(upTo, lastApplied, ...peers.map(({ acceptedIndex }) => acceptedIndex));
   if (lastIndex(log) - unneededUpTo < log.entries.length / 2) evictBelow(log, unneededUpTo + 1);
   evictIfOverLimit(log, upTo);
 }

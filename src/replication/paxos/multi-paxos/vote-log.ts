@@ -146,6 +146,41 @@ export function locateVotes(log: VoteLog, index: number): { readonly number: num
   return { number: numberIn(run, index), count: end - index };
 }
 
+/** How many runs before and after an index {@link spanToRead} looks at. */
+const NEARBY_RUNS = 1024;
+
+/**
+ * The vote numbers to read for the evicted entries from `index` on. Votes are stored in order of arrival, so the span
+ * may cover many runs. It begins with the vote for `index`, so even the shortest answer makes progress. It holds only
+ * the last votes of evicted entries, so no answer can contain a value that was replaced or is not chosen.
+ */
+export function spanToRead(log: VoteLog, index: number): { readonly from: number; readonly to: number } {
+  const { runs, firstIndex, memoryFrom } = log;
+  const position = runAt(runs, index);
+  const from = numberIn(runs[position]!, index);
+  // For each nearby run: its first number, and the number after its last.
+  const ends = new Map<number, number>();
+  const endOf = (at: number): number => numberIn(runs[at]!, Math.min(runs[at + 1]?.index ?? Infinity, memoryFrom));
+  const limit = Math.min(runAt(runs, memoryFrom - 1), position + NEARBY_RUNS);
+  for (let at = Math.max(0, position - NEARBY_RUNS); at <= limit; at++) {
+    if (runs[at]!.index >= firstIndex) ends.set(runs[at]!.number, endOf(at));
+  }
+  let end = endOf(position);
+  let cleanEnd = end;
+  while (ends.has(cleanEnd)) cleanEnd = ends.get(cleanEnd)!;
+  for (let at = position + 1; at <= limit && runs[at]!.number > from && runs[at]!.number < cleanEnd; at++) {
+    end = Math.max(end, endOf(at));
+  }
+  return { from, to: end - 1 };
+}
+
+/** Of the entries that were read for a span: the first, and the entries that follow it in the log without a gap. */
+export function inLogOrder(entries: readonly LogEntry[]): LogEntry[] {
+  const first = entries[0]?.index ?? 0;
+  const sorted = entries.filter(({ index }) => index >= first).sort((a, b) => a.index - b.index);
+  return sorted.filter(({ index }, offset) => index === first + offset);
+}
+
 /**
  * The lowest journal sequence number among the votes for log indexes from `index` on. The journal must keep all votes
  * from that number on.
@@ -155,7 +190,7 @@ export function lowestVoteNumberFrom(log: VoteLog, index: number): number {
   const position = runAt(log.runs, index);
   const numbers = log.runs.slice(position + 1).map(({ number }) => number);
   if (position >= 0) numbers.push(numberIn(log.runs[position]!, index));
-  return Math.min(...numbers);
+  return numbers.reduce((lowest, number) => Math.min(lowest, number), Infinity);
 }
 
 /** Entries in memory from `from` to at most `to`, without gaps: at least one, as many as `maxBytes` allows. */

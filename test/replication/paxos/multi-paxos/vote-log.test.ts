@@ -12,6 +12,9 @@ import {
   storedBallotAt,
   addVote,
   locateVotes,
+  evictBelow,
+  inLogOrder,
+  spanToRead,
 } from '../../../../src/replication/paxos/multi-paxos/vote-log.js';
 
 const ballot = { round: 1, proposer: 'a' };
@@ -49,6 +52,42 @@ describe('vote log', () => {
     ]);
     expect([ballotAt(log, 95), ballotAt(log, 96)]).toEqual([ballot, higher]);
     expect(locateVotes(log, 90)).toEqual({ number: 90, count: 6 });
+  });
+
+  it('reads only the last votes of evicted entries, starting with the wanted entry, in any arrival order', () => {
+    const votes = fc.array(fc.integer({ min: 1, max: 14 }), { maxLength: 30 });
+    const rest = fc.shuffledSubarray([1, 2, 3, 4, 5, 6, 7, 8, 9, 10], { minLength: 10 });
+    fc.assert(
+      fc.property(votes, rest, fc.integer({ min: 1, max: 4 }), (early, late, firstIndex) => {
+        const log = emptyVotes(0);
+        const journal = [...early, ...late.filter((index) => !early.includes(index))].map(entry);
+        for (const vote of journal) addVote(log, ballot, vote);
+        compact(log, 5, firstIndex);
+        evictBelow(log, 11);
+        for (let index = firstIndex; index <= 10; index++) {
+          const { from, to } = spanToRead(log, index);
+          const read = journal.slice(from - 1, to);
+          const isLast = (vote: LogEntry) => vote === journal.findLast((other) => other.index === vote.index);
+          expect(read.every((vote) => vote.index <= 10 && isLast(vote))).toBe(true);
+          for (let count = 1; count <= read.length; count++) {
+            const offsets = inLogOrder(read.slice(0, count)).map((vote) => vote.index - index);
+            expect(offsets).toEqual([...Array(Math.max(offsets.length, 1)).keys()]);
+          }
+        }
+      }),
+    );
+  });
+
+  it('reads many runs at once, and finds the lowest number among 200,000 runs', () => {
+    const log = emptyVotes(0);
+    for (let index = 1; index < 200_000; index += 2)
+      for (const at of [index + 1, index]) addVote(log, ballot, entry(at));
+    evictBelow(log, 101);
+    expect([spanToRead(log, 1), spanToRead(log, 2)]).toEqual([
+      { from: 2, to: 2 },
+      { from: 1, to: 100 },
+    ]);
+    expect(lowestVoteNumberFrom(log, 3)).toBe(3);
   });
 
   it('returns null for slots with no vote', () => {
