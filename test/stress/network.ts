@@ -20,6 +20,8 @@ export interface NetworkConditions {
   /** The share of packets that arrive again, up to five seconds later. */
   readonly redelivery?: number;
   readonly maxMessageBytes?: number;
+  /** The size of the send queue to each peer. A packet stays in it until it is on the wire. */
+  readonly maxQueuedBytes?: number;
 }
 
 /** A bottleneck that transmits packets in sequence, or side by side at equal rates. */
@@ -68,6 +70,9 @@ export class StressNetwork {
   readonly cuts = new Set<string>();
   /** The bytes sent to each node, including those that were lost. */
   readonly bytesTo = new Map<string, number>();
+  /** The bytes that wait for the wire, by sender. */
+  readonly queuedBy = new Map<string, number>();
+  onSend = (_bytes: number): void => {};
   readonly #clock: VirtualClock;
   readonly #random: () => number;
   readonly #wires = new Map<string, Wire>();
@@ -79,9 +84,16 @@ export class StressNetwork {
     this.#random = seededRandom(seed);
   }
 
+  /** How many messages the running transports have dropped without sending them. */
+  get dropped(): number {
+    const peers = [...this.#transports.values()].flatMap((transport) => transport.status().peers);
+    return peers.reduce((sum, { dropped }) => sum + dropped, 0);
+  }
+
   connect(id: string): CustomTransport {
-    const { maxMessageBytes = 8 << 20, isOrdered = false } = this.conditions;
-    const transport = createTransport({ id, maxMessageBytes, send: (packet, to) => this.#send(id, to.id, packet) });
+    const { maxMessageBytes = 8 << 20, maxQueuedBytes = 16 << 20, isOrdered = false } = this.conditions;
+    const limits = { maxMessageBytes, maxQueuedBytes };
+    const transport = createTransport({ id, ...limits, send: (packet, to) => this.#send(id, to.id, packet) });
     Object.assign(transport.channel('any').supports, { ordered: isOrdered }); // all channels share this object
     this.#transports.set(id, transport);
     return transport;
@@ -90,7 +102,12 @@ export class StressNetwork {
   async #send(from: string, to: string, packet: Uint8Array): Promise<void> {
     const { mbitPerSecond, roundTripMs = 2, jitterMs = 0, loss = 0, redelivery = 0 } = this.conditions;
     this.bytesTo.set(to, (this.bytesTo.get(to) ?? 0) + packet.length);
-    if (mbitPerSecond !== undefined) await this.#wireOf(from, to).transmit(packet.length / (125 * mbitPerSecond));
+    this.onSend(packet.length);
+    if (mbitPerSecond !== undefined) {
+      this.queuedBy.set(from, (this.queuedBy.get(from) ?? 0) + packet.length);
+      await this.#wireOf(from, to).transmit(packet.length / (125 * mbitPerSecond));
+      this.queuedBy.set(from, this.queuedBy.get(from)! - packet.length);
+    }
     if (this.cuts.has(`${from}>${to}`) || this.#random() < loss) return;
     const deliver = (): void => this.#transports.get(to)?.receive(packet);
     this.#clock.after(roundTripMs / 2 + jitterMs * this.#random(), deliver);

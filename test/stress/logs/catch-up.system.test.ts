@@ -2,19 +2,19 @@
 import { JournalError } from 'quorate/storage/file';
 import { MemoryJournal } from 'quorate/storage/memory';
 import type { CustomTransport } from 'quorate/transport/custom';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import { StressNetwork } from '../network.js';
-import { LogCluster, PROTOCOLS, type Protocol, type Setup } from './cluster.js';
+import type { LogCluster, Setup } from './cluster.js';
+import { NODES, type Subject } from './subjects.js';
 
 const TRICKLE = { bytes: 10, everyMs: 200 };
 
 /** Opens a cluster with a follower that has just returned, and needs the leader's snapshot. */
-async function openWithLateMember(protocol: Protocol, setup: Setup, restoreMs = 0) {
+async function openWithLateMember(open: Subject['open'], setup: Setup, restoreMs = 0) {
   const reports: string[] = [];
   const onError = ({ message }: Error) => void reports.push(message);
   const options = { trailingEntries: 0, onError, ...setup.options };
-  const cluster = await LogCluster.open(protocol, { ...setup, options });
-  onTestFinished(() => cluster[Symbol.asyncDispose]());
+  const cluster = await open({ ...setup, options });
   cluster.network.cuts.add(cluster.byRole.slice(0, 2).join('>')); // until the member's restore is replaced
   const late = await cluster.leaveBehind();
   cluster.network.cuts.clear();
@@ -61,18 +61,17 @@ function limitDisks(freeBytes: number) {
   spy.mockImplementation(function (this: MemoryJournal, group, chunks, options) {
     return checkpoint.call(this, group, limited(chunks), options);
   });
-  onTestFinished(() => spy.mockRestore());
   return disk;
 }
 
-describe.each(PROTOCOLS)('%s', (protocol) => {
+describe.each(NODES)('%s', (_, { it, open }) => {
   /** A transfer takes about 8 s. */
   const slowTransfer = { snapshotMb: 5, mbitPerSecond: 5 };
 
   describe('with manual snapshots on a timer', () => {
     it.each([0, 5])('a member restores once, and no snapshot waits (trailingEntries: %i)', async (trailingEntries) => {
       const setup = { options: { trailingEntries } };
-      const { cluster, restores, reports, isCaughtUp } = await openWithLateMember(protocol, setup, 20_000);
+      const { cluster, restores, reports, isCaughtUp } = await openWithLateMember(open, setup, 20_000);
       cluster.offer(TRICKLE);
       const waits = snapshotEvery(cluster, 3000);
       await cluster.until(isCaughtUp, 23_000);
@@ -82,7 +81,7 @@ describe.each(PROTOCOLS)('%s', (protocol) => {
     });
 
     it.each([300, 3000])('a transfer ends although it takes longer than the interval of %i ms', async (everyMs) => {
-      const { cluster, problems, restores, isCaughtUp } = await openWithLateMember(protocol, slowTransfer);
+      const { cluster, problems, restores, isCaughtUp } = await openWithLateMember(open, slowTransfer);
       cluster.offer(TRICKLE);
       const waits = snapshotEvery(cluster, everyMs);
       await cluster.until(isCaughtUp, 25_000);
@@ -95,7 +94,7 @@ describe.each(PROTOCOLS)('%s', (protocol) => {
 
     it('a member catches up although each restore takes longer than the trailing entries last', async () => {
       const options = { snapshotEveryEntries: 1000, maxTrailingEntries: 20 };
-      const { cluster, restores, isCaughtUp } = await openWithLateMember(protocol, { options }, 10_000);
+      const { cluster, restores, isCaughtUp } = await openWithLateMember(open, { options }, 10_000);
       cluster.offer(TRICKLE);
       snapshotEvery(cluster, 2000);
       await cluster.until(isCaughtUp, 40_000);
@@ -106,7 +105,7 @@ describe.each(PROTOCOLS)('%s', (protocol) => {
       ['entries', { snapshotEveryEntries: 10, maxTrailingEntries: 10 }],
       ['bytes', { snapshotEveryBytes: 10_000 }],
     ])('the log stays within its limit of %s for a member that never catches up', async (_, options) => {
-      const { cluster, leader, problems } = await openWithLateMember(protocol, { ...slowTransfer, options });
+      const { cluster, leader, problems } = await openWithLateMember(open, { ...slowTransfer, options });
       cluster.offer({ bytes: 1000, everyMs: 200 });
       snapshotEvery(cluster, 1500);
       const lengths = [];
@@ -120,7 +119,7 @@ describe.each(PROTOCOLS)('%s', (protocol) => {
     });
 
     it.each(['crashes', 'stops advancing', 'loses its leader'])('a waiting call ends if the member %s', async (end) => {
-      const { cluster, leader, late } = await openWithLateMember(protocol, slowTransfer);
+      const { cluster, leader, late } = await openWithLateMember(open, slowTransfer);
       cluster.offer(TRICKLE);
       snapshotEvery(cluster, 2000);
       await cluster.clock.run(7000);
@@ -133,8 +132,7 @@ describe.each(PROTOCOLS)('%s', (protocol) => {
       expect(outcome).toBe('pending');
       await cluster.crash(end === 'loses its leader' ? leader.status().id : late);
       if (end === 'stops advancing') {
-        const hung = vi.spyOn(MemoryJournal.prototype, 'checkpoint').mockReturnValueOnce(new Promise(() => {}));
-        onTestFinished(() => hung.mockRestore());
+        vi.spyOn(MemoryJournal.prototype, 'checkpoint').mockReturnValueOnce(new Promise(() => {}));
         await cluster.start(late);
       }
       await cluster.until(() => outcome !== 'pending', end === 'stops advancing' ? 35_000 : 6000);
@@ -143,7 +141,7 @@ describe.each(PROTOCOLS)('%s', (protocol) => {
 
     it('a call waits at most ten minutes for a restore that hangs', async () => {
       const setup = { ...slowTransfer, options: { maxTrailingEntries: 0, heartbeatIntervalMs: 300 } };
-      const { cluster, restores } = await openWithLateMember(protocol, setup, Infinity);
+      const { cluster, restores } = await openWithLateMember(open, setup, Infinity);
       const stop = cluster.offer(TRICKLE);
       const waits = snapshotEvery(cluster, 3000);
       await cluster.until(() => restores.mock.calls.length > 0);
@@ -160,7 +158,7 @@ describe.each(PROTOCOLS)('%s', (protocol) => {
     ['restore', { mbitPerSecond: 20 }, 8500],
   ])('a member restores once if the log grows by 1.7 times `snapshotEveryBytes` in the %s', async (_, setup, ms) => {
     const options = { snapshotEveryBytes: 2e6 };
-    const { cluster, leader, restores, isCaughtUp } = await openWithLateMember(protocol, { ...setup, options }, ms);
+    const { cluster, leader, restores, isCaughtUp } = await openWithLateMember(open, { ...setup, options }, ms);
     const { snapshotIndex } = leader.status();
     cluster.offer({ bytes: 20_000, everyMs: 50 });
     await cluster.clock.run(14_000);
@@ -172,7 +170,7 @@ describe.each(PROTOCOLS)('%s', (protocol) => {
     ['halfway', 1.5e6],
     ['in its last chunk', 3e6],
   ])('a transfer that always fails %s backs off, shows in `problems`, and ends once it fits', async (_, freeBytes) => {
-    const { cluster, late, reports, problems } = await openWithLateMember(protocol, {
+    const { cluster, late, reports, problems } = await openWithLateMember(open, {
       snapshotMb: 3,
       mbitPerSecond: 100,
     });
@@ -185,13 +183,13 @@ describe.each(PROTOCOLS)('%s', (protocol) => {
     expect(cluster.network.bytesTo.get(late)).toBeLessThan(50e6);
     expect(reports.filter((report) => report.includes('does not advance'))).toHaveLength(1);
     disk.freeBytes = Infinity;
-    await cluster.converged(45_000);
-    await cluster.clock.run(500);
+    await cluster.clock.run(45_000); // a fixed time, since the rest of the current backoff is a matter of chance
+    await cluster.converged(0);
     expect(problems()).toEqual([]);
   });
 
   it('a single-chunk snapshot that never fits backs off, and stays in `problems`', async () => {
-    const { cluster, late, reports, problems } = await openWithLateMember(protocol, { roundTripMs: 100 });
+    const { cluster, late, reports, problems } = await openWithLateMember(open, { roundTripMs: 100 });
     limitDisks(0);
     await cluster.clock.run(35_000);
     for (let second = 35; second < 120; second++) {
@@ -203,7 +201,7 @@ describe.each(PROTOCOLS)('%s', (protocol) => {
   });
 
   it('a transfer that starts over once is no problem', async () => {
-    const { cluster, late, reports } = await openWithLateMember(protocol, { snapshotMb: 10, mbitPerSecond: 5 });
+    const { cluster, late, reports } = await openWithLateMember(open, { snapshotMb: 10, mbitPerSecond: 5 });
     await cluster.clock.run(14_000);
     await cluster.crash(late);
     await cluster.start(late);
@@ -213,7 +211,7 @@ describe.each(PROTOCOLS)('%s', (protocol) => {
 
   it.each([1, 2, 3])('the loss of three in ten packets causes no report of a stuck member (seed %i)', async (seed) => {
     const onError = vi.fn();
-    await using cluster = await LogCluster.open(protocol, { seed, options: { onError } });
+    await using cluster = await open({ seed, options: { onError } });
     cluster.network.conditions = { loss: 0.3 };
     await cluster.run({ bytes: 20, everyMs: 100 }, 40_000);
     expect(onError.mock.calls).toEqual([]);
@@ -221,8 +219,7 @@ describe.each(PROTOCOLS)('%s', (protocol) => {
 
   it('a follower that works off its backlog after a pause is not reported as stuck', async () => {
     const [onError, connect] = [vi.fn(), vi.spyOn(StressNetwork.prototype, 'connect')];
-    onTestFinished(() => connect.mockRestore());
-    await using cluster = await LogCluster.open(protocol, { options: { onError } });
+    await using cluster = await open({ options: { onError } });
     const [leader, follower] = cluster.byRole;
     const transport = connect.mock.results[cluster.ids.indexOf(follower)]!.value as CustomTransport;
     const stop = cluster.offer({ bytes: 20, everyMs: 100 });

@@ -1,5 +1,6 @@
 /** Runs whole nodes of any replicated log on a {@link StressNetwork}, with default options. */
 import { memoryStore } from 'quorate/coordination';
+import type { JournalRecord } from 'quorate/core';
 import type { CommittedCommand } from 'quorate/host';
 import { MultiPaxosNode } from 'quorate/paxos';
 import { PrimaryBackupNode } from 'quorate/primary-backup';
@@ -9,19 +10,10 @@ import { VirtualClock } from 'quorate/testing';
 import { ZabNode } from 'quorate/zab';
 import { StressNetwork, type NetworkConditions } from '../network.js';
 import { CORE_NODES } from './core-node.js';
+import { noCosts, type Costs } from './costs.js';
 
 const NODES = { Raft: RaftNode, 'Multi-Paxos': MultiPaxosNode, Zab: ZabNode, 'primary-backup': PrimaryBackupNode };
 export type Protocol = keyof typeof NODES | keyof typeof CORE_NODES;
-export const PROTOCOLS = Object.keys(NODES) as Protocol[];
-
-/** The bare machines, in the host of the guide `hosting-a-core.md`. */
-export const CORES = Object.keys(CORE_NODES) as Protocol[];
-
-/** Each protocol and core with its load on the leader, and each protocol that forwards with its load on the followers. */
-export const PLACEMENTS = [
-  ...[...PROTOCOLS, ...CORES].map((protocol) => [protocol, 'leader'] as const),
-  ...PROTOCOLS.filter((protocol) => protocol !== 'Multi-Paxos').map((protocol) => [protocol, 'followers'] as const),
-];
 
 export interface Setup extends NetworkConditions {
   readonly ids?: string;
@@ -29,7 +21,9 @@ export interface Setup extends NetworkConditions {
   readonly snapshotMb?: number;
   /** How long the state machine takes for a batch of commands, and for a megabyte of a snapshot. */
   readonly workMs?: number;
+  /** How long the disk takes for a write, and for a read. */
   readonly diskMs?: number;
+  readonly readMs?: number;
   /** Where commands are proposed. Followers take turns, and forward them. Default `'leader'`. */
   readonly loadOn?: 'leader' | 'followers';
   readonly options?: object;
@@ -73,14 +67,19 @@ function digestMachine({ snapshotMb = 0, workMs = 0 }: Setup, sleep: (ms: number
   };
 }
 
+const bytesOf = (records: readonly JournalRecord[]): number => records.reduce((sum, { data }) => sum + data.length, 0);
+
 export class LogCluster {
   readonly clock = new VirtualClock();
   readonly network: StressNetwork;
   readonly ids: readonly string[];
-  readonly members = new Map<string, { node: RaftNode<number>; machine: { digest: number } }>();
+  readonly members = new Map<string, { node: RaftNode<number>; machine: ReturnType<typeof digestMachine> }>();
+  /** The costs since the cluster was ready. */
+  costs = noCosts();
   readonly #protocol: Protocol;
   readonly #setup: Setup;
-  readonly #disks: ReadonlyMap<string, MemoryStore>;
+  readonly #disks = new Map<string, MemoryStore>();
+  readonly #unwrittenBytes = new Map<string, number>();
   readonly #store = memoryStore({ clock: this.clock });
   #commands = 0;
   #leftBehind: string | undefined;
@@ -89,16 +88,20 @@ export class LogCluster {
     this.#protocol = protocol;
     this.#setup = setup;
     this.ids = [...(setup.ids ?? 'abc')];
-    this.#disks = new Map(this.ids.map((id) => [id, new MemoryStore()]));
     this.network = new StressNetwork(this.clock, setup, setup.seed ?? 1);
+    this.network.onSend = (bytes) => {
+      this.costs.packets++;
+      this.costs.networkBytes += bytes;
+    };
   }
 
-  static async open(protocol: Protocol, setup: Setup): Promise<LogCluster> {
+  static async open(protocol: Protocol, setup: Setup, costs: Costs = noCosts()): Promise<LogCluster> {
     const cluster = new LogCluster(protocol, setup);
     for (const id of cluster.ids) await cluster.start(id);
     await cluster.until(() => cluster.leader !== undefined);
     await cluster.clock.run(2000);
     cluster.network.bytesTo.clear();
+    cluster.costs = costs;
     return cluster;
   }
 
@@ -113,20 +116,56 @@ export class LogCluster {
   }
 
   async start(id: string): Promise<void> {
-    const { diskMs, seed = 1, loadOn, options } = this.#setup;
-    const journal = new MemoryJournal({ store: this.#disks.get(id)! });
-    const append = journal.append.bind(journal);
-    if (diskMs !== undefined) journal.append = (records) => append(records).then(() => this.#sleep(diskMs));
+    const { seed = 1, loadOn, options } = this.#setup;
+    const journal = this.#openJournal(id);
     const machine = digestMachine(this.#setup, this.#sleep);
     const opening = ({ ...NODES, ...CORE_NODES }[this.#protocol] as typeof RaftNode).open({
       transport: this.network.connect(id),
-      members: Object.fromEntries(this.ids.map((member) => [member, null])),
+      ...(this.ids.includes(id) && { members: Object.fromEntries(this.ids.map((member) => [member, null])) }),
       ...{ journal, stateMachine: machine, clock: this.clock, seed, onError() {}, log() {} },
       ...(this.#protocol === 'primary-backup' && { store: this.#store, key: 'primary' }),
       ...(loadOn === 'followers' && { forwardProposals: true }),
       ...options,
     });
     this.members.set(id, { node: await this.settle(opening), machine });
+  }
+
+  #openJournal(id: string): MemoryJournal {
+    const { diskMs = 0, readMs = 0 } = this.#setup;
+    const store = this.#disks.get(id) ?? this.#disks.set(id, new MemoryStore()).get(id)!;
+    const journal = new MemoryJournal({ store });
+    const [append, read] = [journal.append.bind(journal), journal.read.bind(journal)];
+    journal.append = async (records) => {
+      const bytes = bytesOf(records);
+      this.costs.writes++;
+      this.costs.writtenBytes += bytes;
+      this.#measureMemory(id, bytes);
+      await append(records);
+      await this.#sleep(diskMs);
+      this.#measureMemory(id, -bytes);
+    };
+    journal.read = async (...range) => {
+      const records = await read(...range);
+      this.costs.reads++;
+      this.costs.readBytes += bytesOf(records);
+      await this.#sleep(readMs);
+      return records;
+    };
+    return journal;
+  }
+
+  /** Called before and after each write, since a member writes all that it adds to its log. */
+  #measureMemory(id: string, addedBytes: number): void {
+    const unwritten = (this.#unwrittenBytes.get(id) ?? 0) + addedBytes;
+    this.#unwrittenBytes.set(id, unwritten);
+    const logBytes = this.members.get(id)?.node.status().queues.logBytes ?? 0;
+    const bytes = logBytes + unwritten + (this.network.queuedBy.get(id) ?? 0);
+    this.costs.peakBytes = Math.max(this.costs.peakBytes, bytes);
+  }
+
+  async addLearner(id: string): Promise<void> {
+    await this.start(id);
+    await this.settle(this.leader!.changeMembers({ type: 'add', member: { id, address: null }, as: 'learner' }));
   }
 
   async crash(id: string): Promise<void> {
@@ -158,6 +197,7 @@ export class LogCluster {
       await node.propose(new Uint8Array(bytes).fill(this.#commands++, 0, 1));
       outcome.committed++;
       outcome.slowestMs = Math.max(outcome.slowestMs, this.clock.now() - start);
+      this.costs.slowestCommandMs = Math.max(this.costs.slowestCommandMs, outcome.slowestMs);
     };
     const calls: Promise<unknown>[] = [];
     const tick = (): void => {
@@ -215,6 +255,7 @@ export class LogCluster {
     for (let ms = 0; ms <= limitMs; ms += 50) {
       if (isMet()) return ms;
       await this.clock.run(50);
+      this.costs.waitedMs += 50;
     }
     throw new Error(`not reached in ${limitMs} ms: ${isMet.toString()}`);
   }

@@ -1,7 +1,9 @@
 /** Gives the hosts of the guide `hosting-a-core.md` the part of a node's interface that the stress cluster uses. */
 import { buffer } from 'node:stream/consumers';
+import { vi } from 'vitest';
+import type { MembershipChange } from 'quorate/host';
 import type { RaftNodeOptions } from 'quorate/raft';
-import type { Application, HostOptions } from '../../../examples/core-host/host.js';
+import { Host, type Application, type HostOptions } from '../../../examples/core-host/host.js';
 import { PaxosHost } from '../../../examples/core-host/paxos-host.js';
 import { RaftHost } from '../../../examples/core-host/raft-host.js';
 
@@ -9,6 +11,10 @@ interface DigestMachine {
   apply(commands: { data: Uint8Array }[]): Promise<number[]>;
   snapshot(): AsyncIterable<Uint8Array>;
   restore(chunks: Uint8Array[]): Promise<void>;
+}
+
+interface LogMachine {
+  state(): { log: { bytes: number } };
 }
 
 function applicationOf(machine: DigestMachine): Application & { isRestoring: boolean } {
@@ -27,16 +33,25 @@ function applicationOf(machine: DigestMachine): Application & { isRestoring: boo
 function coreNode(open: (options: HostOptions) => Promise<RaftHost | PaxosHost>) {
   return {
     async open({ transport, journal, clock, members, stateMachine, ...options }: RaftNodeOptions<number>) {
-      const { seed = 1, trailingEntries = 10_000, snapshotEveryEntries = 100_000 } = options;
+      const { seed = 1, trailingEntries = 10_000, snapshotEveryEntries = 100_000, logMemoryBytes = 64 << 20 } = options;
       const application = applicationOf(stateMachine as unknown as DigestMachine);
       let failed: unknown = null;
+      const start = vi.spyOn(Host.prototype as unknown as { start(machine: LogMachine): void }, 'start');
       const host = await open({
-        ...{ transport, journal, clock: clock!, snapshotEveryEntries, tuning: { seed, trailingEntries } },
-        members: Object.keys(members!),
+        ...{
+          transport,
+          journal,
+          clock: clock!,
+          snapshotEveryEntries,
+          tuning: { seed, trailingEntries, logMemoryBytes },
+        },
+        members: Object.keys(members ?? {}),
         application,
         // A snapshot transfer may fail, but the host must not stop.
         onError: () => void host.read().catch((error) => error.cause?.code === 'node-failed' && (failed = error)),
       });
+      const state = start.mock.lastCall![0].state();
+      start.mockRestore();
       const { id } = transport;
       const snapshotIndex = (): number => (application.isRestoring ? 0 : (host['disk'].snapshot?.header.index ?? 0));
       return {
@@ -44,9 +59,11 @@ function coreNode(open: (options: HostOptions) => Promise<RaftHost | PaxosHost>)
           id,
           role: host.leader === id ? 'leader' : 'follower',
           snapshotIndex: snapshotIndex(),
+          queues: { logBytes: state.log.bytes },
           failed,
         }),
         propose: (command: Uint8Array) => host.propose(command),
+        changeMembers: (change: MembershipChange) => host.changeMembers(change),
         async snapshot() {
           const before = snapshotIndex();
           host.snapshot();

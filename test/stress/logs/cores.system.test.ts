@@ -7,8 +7,8 @@ import { PaxosHost } from '../../../examples/core-host/paxos-host.js';
 import { RaftHost } from '../../../examples/core-host/raft-host.js';
 import { seedsFor } from '../../support/budget.js';
 import { StressNetwork, type NetworkConditions } from '../network.js';
-import { CORES, LogCluster } from './cluster.js';
 import { LOSSLESS } from './scenarios.js';
+import { CORES } from './subjects.js';
 
 it.each(['main', 'disk', 'host', 'raft-host', 'paxos-host'])(
   'the guide shows the %s.ts that these tests run',
@@ -18,9 +18,9 @@ it.each(['main', 'disk', 'host', 'raft-host', 'paxos-host'])(
   },
 );
 
-describe.each(CORES)('%s at two fifths of the capacity', (protocol) => {
+describe.each(CORES)('%s at two fifths of the capacity', (_, { it, open }) => {
   it.each(Object.entries(LOSSLESS))('of %s commits all, and sends each byte about once', async (_, network) => {
-    await using cluster = await LogCluster.open(protocol, network);
+    await using cluster = await open(network);
     const { committed, copies } = await cluster.run({ bytes: 1e6, everyMs: 1000 }, 12_000);
     expect(committed).toBe(12);
     expect(copies).toBeLessThanOrEqual(1.2);

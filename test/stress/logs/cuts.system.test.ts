@@ -1,8 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { budget, FIRST_SEED } from '../../support/budget.js';
-import { LogCluster, PLACEMENTS, type Protocol, type Setup } from './cluster.js';
 import { LIGHT_LOAD } from './scenarios.js';
+import { SUBJECTS, type Subject } from './subjects.js';
 
 /** A direction between two members, by their position. Member 0 is the first leader. */
 type Direction = readonly [from: number, to: number];
@@ -19,12 +19,12 @@ function leavesMajority(size: number, cut: readonly Direction[]): boolean {
 }
 
 /** Cuts an idle cluster, in which all logs are up to date. Returns the errors of proposals once it has recovered. */
-async function errorsUnder(protocol: Protocol, setup: Setup, cut: readonly Direction[]): Promise<string[]> {
-  await using cluster = await LogCluster.open(protocol, { ...setup, roundTripMs: 20, seed: FIRST_SEED });
+async function errorsUnder({ open, protocols }: Subject, ids: string, cut: readonly Direction[]): Promise<string[]> {
+  await using cluster = await open({ ids, roundTripMs: 20, seed: FIRST_SEED });
   const { byRole } = cluster;
   for (const [from, to] of cut) cluster.network.cuts.add(`${byRole[from]}>${byRole[to]}`);
   // Zab's election prefers the same candidates in each round, so it needs more rounds to find one that can lead.
-  await cluster.clock.run(protocol === 'Zab' && byRole.length > 3 ? 60_000 : 15_000);
+  await cluster.clock.run(protocols.includes('Zab') && byRole.length > 3 ? 60_000 : 15_000);
   return (await cluster.run(LIGHT_LOAD, 5000)).errors;
 }
 
@@ -39,15 +39,16 @@ const cutsOfFive = range(budget(20, 200))
   .map(() => directionsOf(5).filter(() => random() < 0.4))
   .filter((cut) => leavesMajority(5, cut));
 
-describe.each(PLACEMENTS)(
-  '%s commits commands from the %s during a lasting network partition that leaves a majority',
-  (protocol, loadOn) => {
+describe.each(SUBJECTS)(
+  '%s commits commands during a lasting network partition that leaves a majority',
+  (_, subject) => {
+    const { it } = subject;
     it.each(cutsOfThree.map(titled))('of three members: %s', async (_, cut) => {
-      expect(await errorsUnder(protocol, { ids: 'abc', loadOn }, cut)).toEqual([]);
+      expect(await errorsUnder(subject, 'abc', cut)).toEqual([]);
     });
 
     it.each(cutsOfFive.map(titled))('of five members: %s', async (_, cut) => {
-      expect(await errorsUnder(protocol, { ids: 'abcde', loadOn }, cut)).toEqual([]);
+      expect(await errorsUnder(subject, 'abcde', cut)).toEqual([]);
     });
   },
 );

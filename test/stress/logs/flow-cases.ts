@@ -1,12 +1,9 @@
 /** The scenarios that the quick tests run with the load on the leader, and the system tests with it on the followers. */
-import { expect, it } from 'vitest';
-import { LogCluster, type Protocol, type Setup } from './cluster.js';
+import { expect } from 'vitest';
 import { HALF_LOADS, LIGHT_LOAD, SHORT_LOG, utilization, WAN } from './scenarios.js';
+import type { Subject } from './subjects.js';
 
-type Placement = NonNullable<Setup['loadOn']>;
-
-export function slowLinkCases(protocol: Protocol, loadOn: Placement): void {
-  const open = (setup: Setup) => LogCluster.open(protocol, { ...setup, loadOn });
+export function slowLinkCases({ it, open }: Subject): void {
   const withSnapshot = { ...WAN, snapshotMb: 12, options: SHORT_LOG };
 
   it('sends large commands once, although heartbeats overtake them', async () => {
@@ -67,11 +64,11 @@ export function slowLinkCases(protocol: Protocol, loadOn: Placement): void {
   });
 }
 
-export function outageCases(protocol: Protocol, loadOn: Placement): void {
+export function outageCases({ it, open }: Subject): void {
   it.each([100, 100_000])(
     'resends a lost command of %i bytes promptly, even after an outage delayed an earlier response',
     async (bytes) => {
-      await using cluster = await LogCluster.open(protocol, { roundTripMs: 20, loadOn });
+      await using cluster = await open({ roundTripMs: 20 });
       const [[leader, follower, other], { cuts }] = [cluster.byRole, cluster.network];
       const load = { bytes, everyMs: 100 };
       await cluster.run(load, 300);

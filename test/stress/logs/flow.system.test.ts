@@ -1,7 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import { budget } from '../../support/budget.js';
-import { LogCluster, PLACEMENTS, type Setup } from './cluster.js';
+import type { Setup } from './cluster.js';
 import { HALF_LOADS, LIGHT_LOAD, LOSSLESS, SHORT_LOG, utilization, WAN } from './scenarios.js';
+import { SUBJECTS } from './subjects.js';
 
 const snapshotMb = budget(30, 200);
 const steady = HALF_LOADS['steady commands'];
@@ -13,9 +14,7 @@ const FAULTS = {
   'a slow state machine': { ...WAN, workMs: 100 },
 } satisfies Record<string, Setup>;
 
-describe.each(PLACEMENTS)('%s with its load on the %s', (protocol, loadOn) => {
-  const open = (setup: Setup) => LogCluster.open(protocol, { ...setup, loadOn });
-
+describe.each(SUBJECTS)('%s', (_, { it, open, loadOn }) => {
   describe.each(Object.entries(LOSSLESS))('on %s', (_, network) => {
     it.each(Object.entries(HALF_LOADS))('commits all %s, and sends each byte about once', async (_, load) => {
       await using cluster = await open(network);

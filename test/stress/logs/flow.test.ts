@@ -1,5 +1,5 @@
 import { describe } from 'vitest';
-import { PROTOCOLS } from './cluster.js';
 import { slowLinkCases } from './flow-cases.js';
+import { NODES } from './subjects.js';
 
-describe.each(PROTOCOLS)('%s on a slow link', (protocol) => slowLinkCases(protocol, 'leader'));
+describe.each(NODES)('%s on a slow link', (_, subject) => slowLinkCases(subject));

@@ -1,9 +1,8 @@
-import { describe, expect, it } from 'vitest';
-import { LogCluster, PLACEMENTS, type Load, type Setup } from './cluster.js';
+import { describe, expect } from 'vitest';
+import type { Load, Setup } from './cluster.js';
 import { outageCases, slowLinkCases } from './flow-cases.js';
 import { WAN } from './scenarios.js';
-
-const FORWARDING = PLACEMENTS.flatMap(([protocol, loadOn]) => (loadOn === 'followers' ? [protocol] : []));
+import { FORWARDING } from './subjects.js';
 
 const BURSTS = {
   '8 MB on a slow link': [WAN, { bytes: 100_000, count: 80 }],
@@ -15,23 +14,20 @@ const BURSTS = {
   ],
 } satisfies Record<string, [Setup, Omit<Load, 'everyMs'>]>;
 
-describe.each(FORWARDING)('%s with its load on the followers', (protocol) => {
-  describe('on a slow link', () => slowLinkCases(protocol, 'followers'));
-  if (protocol !== 'primary-backup') outageCases(protocol, 'followers');
+describe.each(FORWARDING)('%s', (_, subject) => {
+  const { it, open, protocols } = subject;
+  describe('on a slow link', () => slowLinkCases(subject));
+  if (!protocols.includes('primary-backup')) outageCases(subject);
 
   it.each(Object.entries(BURSTS))('commits a burst of %s, without an election', async (_, [setup, load]) => {
-    await using cluster = await LogCluster.open(protocol, { ...setup, isOrdered: true, loadOn: 'followers' });
+    await using cluster = await open({ ...setup, isOrdered: true });
     const { term } = cluster.leader!.status();
     const { errors } = await cluster.run({ ...load, everyMs: 1000 }, 1000);
     expect([errors, cluster.leader?.status().term]).toEqual([[], term]);
   });
 
   it('forwards 40 MB a second over a fast link with a round trip of 100 ms', async () => {
-    await using cluster = await LogCluster.open(protocol, {
-      mbitPerSecond: 1000,
-      roundTripMs: 100,
-      loadOn: 'followers',
-    });
+    await using cluster = await open({ mbitPerSecond: 1000, roundTripMs: 100 });
     const load = { bytes: 200_000, count: 2, everyMs: 10 };
     await cluster.run(load, 500);
     const { errors, slowestMs } = await cluster.run(load, 1000);

@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { LogCluster, PROTOCOLS } from './cluster.js';
+import { LogCluster } from './cluster.js';
 import { outageCases } from './flow-cases.js';
+import { NODES } from './subjects.js';
 
-describe.each(PROTOCOLS.filter((protocol) => protocol !== 'primary-backup'))('%s', (protocol) =>
-  outageCases(protocol, 'leader'),
-);
+describe.each(NODES.filter(([title]) => title !== 'primary-backup'))('%s', (_, subject) => outageCases(subject));
 
 it('a stopping leader transfers leadership immediately, even if a proposal forwarded to the old leader is pending', async () => {
   await using cluster = await LogCluster.open('Raft', { options: { forwardProposals: true } });
