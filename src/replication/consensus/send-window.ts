@@ -129,11 +129,18 @@ export function hasBulkCapacity(sender: Sender, window: SendWindow): boolean {
 
 /**
  * The retransmission timeout: the expected time to deliver the bytes in flight, plus safety margins. It doubles after
- * each retransmission, and is capped at ten election timeouts.
+ * each retransmission, and is capped at ten election timeouts. If the member answers heartbeats and few bytes are in
+ * flight, the loss is probably random, so only the time to transmit these bytes doubles.
  */
-export function retransmitTimeoutMs({ options: { electionTimeoutMs } }: Sender, window: SendWindow): number {
+export function retransmitTimeoutMs(
+  { options: { electionTimeoutMs } }: Sender,
+  window: SendWindow,
+  isAnswering = false,
+): number {
   const expectedMs = electionTimeoutMs / 200 + 2 * window.roundTripMs + (1.25 * window.bytes) / window.bytesPerMs;
-  return Math.min(window.backoff * Math.min(expectedMs, 5 * electionTimeoutMs), 10 * electionTimeoutMs);
+  const firstMs = Math.min(expectedMs, 5 * electionTimeoutMs);
+  const doublingMs = isAnswering && window.bytes < BULK_BYTES ? (window.bytes + 1) / INITIAL_BYTES_PER_MS : firstMs;
+  return Math.min(firstMs + (window.backoff - 1) * doublingMs, 10 * electionTimeoutMs);
 }
 
 /** Records a message that takes the member from position `start` to `end`. */
@@ -220,7 +227,7 @@ export function detectLossAtGap(sender: Sender, window: SendWindow): boolean {
 export function detectLoss(sender: Sender, window: SendWindow, answeredRound: number): boolean {
   const { now, options } = sender;
   const oldest = window.inflight[0];
-  const deadline = window.waitingSince + retransmitTimeoutMs(sender, window);
+  const deadline = window.waitingSince + retransmitTimeoutMs(sender, window, true);
   if (oldest === undefined) return window.isRecovering || now >= deadline;
   if (answeredRound <= oldest.round) return false;
   window.deadline ??= deadline;

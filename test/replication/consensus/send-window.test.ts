@@ -86,6 +86,19 @@ describe('a send window', () => {
     expect(times(5, () => lose(1e6))).toEqual([1005, 2010, 4020, 8040, 10_000]);
   });
 
+  it.each([
+    [0, 206],
+    [1249, 718],
+    [50_000, 10_000],
+  ])('doubles only the time to transmit %i bytes while the member answers heartbeats', (bytes, tenthMs) => {
+    const { send, lose, trip, window } = setUp();
+    trip(0, 100);
+    send(bytes);
+    expect(times(10, () => lose(bytes)).at(-1)).toBe(tenthMs);
+    expect(window.timeoutMs).toBe(10_000);
+    expect(times(20, () => lose(bytes)).at(-1)).toBe(10_000);
+  });
+
   it('restarts its timeout when the acknowledged position advances, but not on a duplicate acknowledgement or another send', () => {
     const { send, lose, acknowledgeAfter } = setUp();
     times(2, send.bind(null, 0));
