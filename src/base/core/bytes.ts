@@ -48,17 +48,9 @@ export function copyBytes(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
 
 /** Concatenates byte arrays into memory from {@link allocateBytes}. */
 export function joinBytes(chunks: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
-  return joinBytesWith(allocateBytes, chunks);
-}
-
-/** Concatenates byte arrays into memory from `allocate`. */
-export function joinBytesWith(
-  allocate: (length: number) => Uint8Array<ArrayBuffer>,
-  chunks: readonly Uint8Array[],
-): Uint8Array<ArrayBuffer> {
   let length = 0;
   for (const chunk of chunks) length += chunk.length;
-  const bytes = allocate(length);
+  const bytes = allocateBytes(length);
   let at = 0;
   for (const chunk of chunks) {
     bytes.set(chunk, at);

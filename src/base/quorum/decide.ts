@@ -3,7 +3,7 @@ import { InvalidOptionError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
 import { checkList, checkRecord } from '../core/options.js';
 import { isPromise } from '../core/callback-results.js';
-import { hasReached, highestReached, toComparable, type Converter } from './reached.js';
+import { hasReached, highestReached } from './reached.js';
 import { checkSystem, type QuorumSystem } from './system.js';
 
 /** The result of a vote. `won`: a quorum said yes. `lost`: no quorum can say yes any more. `pending`: still open. */
@@ -49,8 +49,6 @@ export function isQuorum(system: QuorumSystem, set: Iterable<NodeId>): boolean {
   return tally(system, votes) === 'won';
 }
 
-const toIndex: Converter = (member, value) => toComparable(member, value, 0);
-
 /**
  * Returns the commit index: the highest log index that a quorum has reached. `Infinity` for a system without members.
  * Allocates nothing.
@@ -63,5 +61,5 @@ export function committedIndex(system: QuorumSystem, indexes: ArrayLike<number>)
   const { length } = checkSystem('system', system).members;
   if (!(indexes.length >= length))
     throw new RangeError(`indexes has length ${indexes.length}; pass one index for each of the ${length} members`);
-  return highestReached(system, indexes, toIndex);
+  return highestReached(system, indexes, 0);
 }

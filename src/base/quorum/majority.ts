@@ -32,3 +32,20 @@ export function checkMembers(option: string, members: FixedMembers): readonly No
   if (new Set(list).size === list.length) return list;
   throw new InvalidOptionError(option, list.join(), 'a list without duplicates');
 }
+
+/** A buffer that {@link reachedByMajority} reuses, to avoid an allocation per call. */
+const sorted: number[] = [];
+
+/**
+ * The highest value that a majority of the members has reached; `Infinity` without members. The same as `reached` of a
+ * `majority`, without building the system.
+ */
+export function reachedByMajority(members: readonly { id: NodeId }[], valueOf: (id: NodeId) => number): number {
+  for (let i = 0; i < members.length; i++) {
+    const value = valueOf(members[i]!.id);
+    let slot = i;
+    for (; slot > 0 && sorted[slot - 1]! < value; slot--) sorted[slot] = sorted[slot - 1]!;
+    sorted[slot] = value;
+  }
+  return members.length === 0 ? Infinity : sorted[members.length >> 1]!;
+}

@@ -3,18 +3,12 @@
  * four-number header, followed by its parts and their optional weights.
  */
 import { InvalidOptionError } from '../core/errors.js';
-import type { NodeId } from '../core/node-id.js';
 import { checkSystem, MAX_QUORUM_PARTS, type QuorumSystem } from './system.js';
 
 // A scratch stack, reused by all evaluations to avoid allocation. A Float64Array would be slower overall: V8 boxes the
 // integers read from it as doubles, and the boxed values would spread into log entries and messages.
 const values = Array.from({ length: MAX_QUORUM_PARTS }, () => 0);
 const weights = /* @__PURE__ */ values.slice();
-
-/** Replaces a member's value that is not a number. */
-export type Converter = (member: NodeId, value: unknown) => number;
-
-const toValue: Converter = (member, value) => toComparable(member, value, -Infinity);
 
 /**
  * Whether the members whose value is at least `min` form a quorum. Equivalent to
@@ -52,20 +46,14 @@ export function hasReached({ program }: QuorumSystem, memberValues: ArrayLike<nu
 export function reached(system: QuorumSystem, memberValues: ArrayLike<number>): number {
   if (memberValues?.length === undefined)
     throw new InvalidOptionError('values', memberValues, 'an array in the order of system.members');
-  return highestReached(checkSystem('system', system), memberValues, toValue);
+  return highestReached(checkSystem('system', system), memberValues, -Infinity);
 }
 
-/** Whether the members that satisfy `predicate` form a quorum. Allocates, so hot paths use {@link hasReached}. */
-export function isQuorumWhere(system: QuorumSystem, predicate: (member: NodeId) => boolean): boolean {
-  const memberValues = system.members.map((member) => (predicate(member) ? 1 : 0));
-  return highestReached(system, memberValues) > 0;
-}
-
-/** Implements {@link reached}. A caller whose values are all numbers omits `convert`. */
+/** Implements {@link reached}. A member that has no value gets the value `missing`. */
 export function highestReached(
   { program, members }: QuorumSystem,
   memberValues: ArrayLike<number>,
-  convert?: Converter,
+  missing: number,
 ): number {
   let top = 0;
   for (let at = 0; at < program.length;) {
@@ -76,8 +64,8 @@ export function highestReached(
     top -= nestedCount; // pop the results of the nested systems
     for (let i = 0; i < parts; i++) {
       let value = i < nestedCount ? values[top + i]! : memberValues[program[at + i]!]!;
-      if ((typeof value !== 'number' || Number.isNaN(value)) && convert)
-        value = convert(members[program[at + i]!]!, value);
+      if (typeof value !== 'number' || Number.isNaN(value))
+        value = toComparable(members[program[at + i]!]!, value, missing);
       // Insertion sort: keep the values of this system's parts in descending order.
       let slot = top + i;
       for (; slot > top && values[slot - 1]! < value; slot--) {
@@ -102,7 +90,7 @@ export function highestReached(
  * Converts a member's non-numeric value so that `<` orders it numerically. Bigints and dates already compare correctly.
  * Numeric strings are parsed, because '10' < '9' as strings.
  */
-export function toComparable(member: string, value: unknown, missing: number): number {
+function toComparable(member: string, value: unknown, missing: number): number {
   if (value === undefined || value === null || Number.isNaN(value)) return missing;
   const number = Number(value);
   if (typeof value === 'string') {

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/core/node-id.js';
-import { joinMarker, type MarkerState } from '../log/markers.js';
+import { isCount } from '../../base/core/parsing.js';
+import type { MarkerState } from '../log/markers.js';
 
 /*
  * A new member may join under the id of a removed member. While the new member catches up, its log lists that id as a
@@ -15,9 +16,25 @@ export interface Position {
   readonly index: number;
 }
 
+/**
+ * A join position as it is stored under the member's own id in `acquaintances`. A leader's message that allows a member
+ * to rejoin carries it too, in place of a journal identity.
+ */
+export function encodeJoinPosition({ term, index }: Position): string {
+  return `joined ${term} ${index}`;
+}
+
+/** Returns `null` for any other string, such as a journal identity. */
+export function decodeJoinPosition(text = ''): Position | null {
+  const match = /^joined (\d+) (\d+)$/.exec(text);
+  const term = Number(match?.[1]);
+  const index = Number(match?.[2]);
+  return isCount(term) && isCount(index) ? { term, index } : null;
+}
+
 /** This member's join position: the leader's term and commit index when it first replicated to this member. */
 function joinPosition(state: MarkerState, id: NodeId): Position {
-  return joinMarker(id).read(state) ?? { term: 0, index: 0 };
+  return decodeJoinPosition(state.acquaintances[id]) ?? { term: 0, index: 0 };
 }
 
 /** Whether a log that ends at `a` is less up-to-date than a log that ends at `b`. */
@@ -50,5 +67,5 @@ export function recordJoinPosition(
   save: (encoded: string) => void,
 ): void {
   if (existedAtJoin(state, id, leader)) return;
-  save(joinMarker(id).set(state, leader).identity);
+  save((state.acquaintances[id] = encodeJoinPosition(leader)));
 }

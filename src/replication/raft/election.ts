@@ -3,7 +3,6 @@
  * dissertation.
  */
 import type { NodeId } from '../../base/core/node-id.js';
-import { isQuorumWhere } from '../../base/quorum/reached.js';
 import {
   isEligible,
   endsBeforeJoin,
@@ -12,12 +11,12 @@ import {
   leaderIsAlive,
   mayBeRemoved,
   mayVote,
+  tallyVotes,
 } from '../consensus/leader-log/candidates.js';
 import { send, type Server } from '../consensus/leader-log/context.js';
 import { diskStalled } from '../consensus/leader-log/durability.js';
 import { notifyRemoved } from '../consensus/leader-log/membership.js';
 import { becomeLeader } from '../consensus/leader-log/leader.js';
-import { majorityOf } from '../consensus/leader-log/progress.js';
 import type { Protocol } from '../consensus/leader-log/protocol.js';
 import {
   becomeFollower,
@@ -33,7 +32,7 @@ import type { RaftState, Role } from './state.js';
 type Raft = Server<RaftState, ResolvedRaftOptions>;
 
 /** Raft elects a leader with one vote per server and term, and commits the entries that a majority has stored. */
-export const RAFT: Protocol<Raft, VoteMessage> = { receive, electionTimeout, campaign, quorum: majorityOf };
+export const RAFT: Protocol<Raft, VoteMessage> = { receive, electionTimeout, campaign };
 
 /** Rules for all servers (figure 2): first compare the terms, then handle the message. */
 function receive(raft: Raft, from: NodeId, message: VoteMessage): void {
@@ -112,14 +111,11 @@ function askVoters(raft: Raft, message: PreVote | RequestVote): void {
 }
 
 function countVotes(raft: Raft): void {
-  const { role, votes } = raft.state;
-  const majority = majorityOf(raft);
-  const hasWon = isQuorumWhere(majority, (id) => votes[id] === true);
-  const canWin = isQuorumWhere(majority, (id) => votes[id] !== false);
-  if (hasWon) {
-    if (role === 'preCandidate') becomeCandidate(raft, false);
+  const result = tallyVotes(raft);
+  if (result === 'won') {
+    if (raft.state.role === 'preCandidate') becomeCandidate(raft, false);
     else becomeLeader(raft);
-  } else if (!canWin) {
+  } else if (result === 'lost') {
     becomeFollower(raft, raft.state.currentTerm, null); // and wait for the next election timeout
   }
 }

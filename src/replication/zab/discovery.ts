@@ -1,9 +1,7 @@
 import type { NodeId } from '../../base/core/node-id.js';
-import { tally } from '../../base/quorum/decide.js';
-import { endsBeforeJoin, leaderIsAlive, mayVote } from '../consensus/leader-log/candidates.js';
+import { endsBeforeJoin, leaderIsAlive, mayVote, tallyVotes } from '../consensus/leader-log/candidates.js';
 import { send } from '../consensus/leader-log/context.js';
 import { becomeLeader } from '../consensus/leader-log/leader.js';
-import { majorityOf } from '../consensus/leader-log/progress.js';
 import { becomeFollower, randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.js';
 import type { AckEpoch, FollowerInfo, LeaderInfo, Vote } from './messages.js';
 import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.js';
@@ -62,7 +60,7 @@ function recordEpoch(zab: Zab, from: NodeId, acceptedEpoch: number): void {
   const { votes, election } = zab.state;
   votes[from] = true;
   election.greatestEpoch = Math.max(election.greatestEpoch, acceptedEpoch);
-  if (tally(majorityOf(zab), votes) === 'won') proposeEpoch(zab, election.greatestEpoch, false);
+  if (tallyVotes(zab) === 'won') proposeEpoch(zab, election.greatestEpoch, false);
 }
 
 /**
@@ -129,7 +127,7 @@ export function handleAckEpoch(zab: Zab, from: NodeId, message: AckEpoch): void 
 function recordAckEpoch(zab: Zab, from: NodeId, follows: boolean): void {
   const { state } = zab;
   state.votes[from] = follows;
-  const result = tally(majorityOf(zab), state.votes);
+  const result = tallyVotes(zab);
   if (result === 'won') becomeLeader(zab);
   else if (result === 'lost') becomeFollower(zab, state.currentTerm, null); // and wait for the next election
 }

@@ -1,9 +1,7 @@
 import type { NodeId } from '../../base/core/node-id.js';
-import { tally } from '../../base/quorum/decide.js';
-import { isEligible, leaderIsAlive, mayVote } from '../consensus/leader-log/candidates.js';
+import { isEligible, leaderIsAlive, mayVote, tallyVotes } from '../consensus/leader-log/candidates.js';
 import { send } from '../consensus/leader-log/context.js';
 import { diskStalled } from '../consensus/leader-log/durability.js';
-import { majorityOf } from '../consensus/leader-log/progress.js';
 import { randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.js';
 import { becomeElected, join, sendFollowerInfo } from './discovery.js';
 import type { Notification, Vote } from './messages.js';
@@ -129,7 +127,7 @@ function countVotes(zab: Zab): void {
   const { state, options, now } = zab;
   const agreeing = voterIds(zab).filter((id) => state.votes[id] === true);
   if (agreeing.length === voterIds(zab).length) return decide(zab);
-  if (tally(majorityOf(zab), state.votes) !== 'won') return;
+  if (tallyVotes(zab) !== 'won') return;
   state.election.decideAt = Math.min(state.election.decideAt, now + options.finalizeWaitMs);
 }
 

@@ -3,7 +3,6 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { isEligible, mayBeRemoved } from '../consensus/leader-log/candidates.js';
 import { send } from '../consensus/leader-log/context.js';
 import { notifyRemoved } from '../consensus/leader-log/membership.js';
-import { majorityOf } from '../consensus/leader-log/progress.js';
 import type { Protocol } from '../consensus/leader-log/protocol.js';
 import { becomeFollower, randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.js';
 import { handleAckEpoch, handleFollowerInfo, handleLeaderInfo, proposeEpoch, sendLeaderInfo } from './discovery.js';
@@ -16,7 +15,6 @@ export const ZAB: Protocol<Zab, ElectionMessage> = {
   receive,
   electionTimeout,
   campaign,
-  quorum: majorityOf,
   wakeAt,
   wake,
   finishTurn,

@@ -1,3 +1,4 @@
+import { reached } from '../../base/quorum/reached.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { isEligible, lastEntry, mayBeRemoved } from '../../replication/consensus/leader-log/candidates.js';
 import { output, send } from '../../replication/consensus/leader-log/context.js';
@@ -31,7 +32,11 @@ export const PRIMARY_BACKUP: Protocol<PrimaryBackupServer, FailoverMessage, Fail
   receive,
   electionTimeout,
   campaign: (member, isHandover) => promote(member, isHandover ? 'handover' : 'timeout'),
-  quorum,
+  reached(member, valueOf) {
+    const system = quorum(member);
+    return reached(system, system.members.map(valueOf));
+  },
+  mayLead: (member, id) => quorum(member).members.includes(id),
   mayChangeTo,
   // How long the primary may go without a quorum before it steps down. Includes the time to detect a silent backup and
   // remove it from the in-sync set, which restores the quorum.

@@ -44,7 +44,7 @@ export function swapVersions(commit: string, folder: string): void {
 
 /** Re-exports renamed code under its old paths and names. `source` must be a temporary copy of `src`. */
 export function restoreOldNames(source: string, renames: readonly Rename[]): void {
-  for (const { file, movedTo = file, exports = {}, removed = [] } of renames) {
+  for (const { file, movedTo = file, exports = {}, removed = [], rebuilt = '' } of renames) {
     if (!existsSync(join(source, movedTo)) && (movedTo !== file || removed.length === 0))
       throw new Error(`src/${movedTo} does not exist; correct its row in test/compat/previous/renames.ts`);
     const target = `./${relative(dirname(file), movedTo).replace(/\.ts$/, '.js')}`;
@@ -54,7 +54,7 @@ export function restoreOldNames(source: string, renames: readonly Rename[]): voi
     lines.push(...removed.map((name) => `export const ${name} = undefined;\n`));
     if (movedTo !== file) lines.push(`export * from '${target}';\n`);
     mkdirSync(dirname(join(source, file)), { recursive: true });
-    appendFileSync(join(source, file), lines.join(''));
+    appendFileSync(join(source, file), lines.join('') + rebuilt);
   }
 }
 

@@ -8,6 +8,8 @@ export interface Rename {
   readonly exports?: Readonly<Record<string, string>>;
   /** Deleted exports. They become `undefined`, so that a test file still loads, and only the tests that use them fail. */
   readonly removed?: readonly string[];
+  /** Code that rebuilds a deleted export from today's code, for a test file that uses the export while it loads. */
+  readonly rebuilt?: string;
 }
 
 /**
@@ -30,5 +32,14 @@ export const RENAMES: readonly Rename[] = [
     file: 'replication/consensus/leader-log/node/reorder-buffer.ts',
     movedTo: 'replication/consensus/leader-log/reorder-buffer.ts',
     removed: ['ReorderBuffer'],
+  },
+  {
+    file: 'replication/log/markers.ts',
+    rebuilt: `import { decodeJoinPosition as decode, encodeJoinPosition as encode } from '../consensus/joining.js';
+      export const joinMarker = (member) => ({
+        decode,
+        read: ({ acquaintances }) => decode(acquaintances[member]),
+        set: ({ acquaintances }, value) => ({ member, identity: (acquaintances[member] = encode(value)) }),
+      });`,
   },
 ];

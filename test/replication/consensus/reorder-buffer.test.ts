@@ -7,6 +7,8 @@ const configuration = configurationOf(['a', 'b'].map((id) => ({ id, address: nul
 function follower(ordered = false, flowControl = true) {
   const state = initialState({ id: 'b' });
   const machine = create({ id: 'b', flowControl, ordered }, state);
+  /** The offsets that the follower has acknowledged. */
+  const replies: number[] = [];
   const receive = (message: LeaderLogMessage) => machine.step({ type: 'message', from: 'a', message }, 0);
   /** Sends the entry at `index`, and returns the follower's last index. Without data, sends a heartbeat before it. */
   function append(index: number, data: Uint8Array | null = new Uint8Array(), term = 1): number {
@@ -23,13 +25,13 @@ function follower(ordered = false, flowControl = true) {
     return state.log.lastIndex;
   }
   /** The bytes that the host is asked to store. A dot follows the last chunk. */
-  const stored = () =>
-    machine
-      .take()
-      .outputs.map(({ output }) =>
-        output.type === 'receiveSnapshot' ? output.data.join('') + (output.done ? '.' : '') : '',
-      )
+  function stored(): string {
+    const { outputs, messages } = machine.take();
+    for (const { message } of messages) if (message.type === 'installSnapshotReply') replies.push(message.offset);
+    return outputs
+      .map(({ output }) => (output.type === 'receiveSnapshot' ? output.data.join('') + (output.done ? '.' : '') : ''))
       .join('');
+  }
   /** Sends one byte of a snapshot of five. */
   function chunk(offset: number, lastIncludedIndex = 9): string {
     const header = { term: 1, lastIncludedIndex, lastIncludedTerm: 1, configuration };
@@ -41,7 +43,7 @@ function follower(ordered = false, flowControl = true) {
     return stored();
   }
   append(1);
-  return { append, chunk, consumed };
+  return { append, chunk, consumed, replies };
 }
 
 describe('appends that arrive early', () => {
@@ -80,15 +82,17 @@ describe('appends that arrive early', () => {
 describe('out-of-order snapshot chunks', () => {
   it('wait until the host has consumed the previous chunk', () => {
     const { chunk, consumed } = follower();
-    expect([chunk(0), chunk(0), chunk(1), chunk(2), chunk(4), consumed(1)].join()).toBe('0,,,,,12');
+    expect([chunk(0), chunk(0), chunk(1), chunk(2), chunk(4), consumed(1), consumed(2)].join()).toBe('0,,,,,1,2');
   });
 
-  it('are joined with the chunk that closes their gap', () => {
-    const { chunk, consumed } = follower();
-    expect([chunk(0), consumed(1), chunk(4), chunk(3), chunk(2), chunk(1)].join()).toBe('0,,,,,1234.');
+  it('follow the chunk that closes their gap, and share one reply', () => {
+    const { chunk, consumed, replies } = follower();
+    expect([chunk(0), consumed(1), chunk(3), chunk(2), chunk(1)].join()).toBe('0,,,,1');
+    replies.length = 0;
+    expect([[2, 3, 4].map((offset) => consumed(offset)), replies]).toEqual([['2', '3', ''], [4]]);
   });
 
-  it('are never joined with the chunks of another snapshot', () => {
+  it('are never mixed with the chunks of another snapshot', () => {
     const { chunk, consumed } = follower();
     expect([chunk(0), consumed(1), chunk(2), chunk(1, 10), chunk(0, 10), consumed(1, 10), chunk(1, 10)].join()).toBe(
       '0,,,,0,,1',
@@ -104,7 +108,7 @@ describe('a stale out-of-order message', () => {
     expect(append(2, undefined, 2)).toBe(3);
   });
 
-  it('is not joined with the chunks of the current snapshot', () => {
+  it('is not mixed with the chunks of the current snapshot', () => {
     const { append, chunk, consumed } = follower();
     chunk(0);
     consumed(1);

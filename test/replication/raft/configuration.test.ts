@@ -1,13 +1,15 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { seededRandom } from '../../../src/entries/core.js';
 import type { Member } from '../../../src/entries/host.js';
-import { disjointQuorums, isQuorum, requireIntersection } from '../../../src/entries/quorum.js';
+import { disjointQuorums, isQuorum, reached, requireIntersection } from '../../../src/entries/quorum.js';
 import { configurationOf as newConfiguration, type Configuration } from '../../../src/entries/raft.js';
 import {
   isJoint,
   memberIdsIn,
   membersIn,
   quorumIn,
+  reachedIn,
   voterIdsIn,
 } from '../../../src/replication/consensus/leader-log/configuration.js';
 import { nextConfiguration } from '../../../src/replication/consensus/leader-log/membership.js';
@@ -260,4 +262,16 @@ describe('a change between arbitrary configurations', () => {
       expect(new Set(steps.map((configuration) => JSON.stringify(configuration))).size).toBe(steps.length);
     });
   });
+});
+
+it('`reachedIn` agrees with the quorum system of every configuration of up to five servers', () => {
+  const random = seededRandom(1);
+  const subsets = Array.from({ length: 32 }, (_, bits) => [...'abcde'].filter((_, at) => (bits >> at) & 1));
+  for (const [voters, outgoing] of subsets.slice(1).flatMap((voters) => subsets.map((old) => [voters, old] as const))) {
+    const [incoming, old] = [voters, outgoing].map((ids) => ids.map((id) => ({ id, address: null })));
+    const configuration = { voters: incoming!, outgoing: old!, learners: [] };
+    const values = new Map([...'abcde'].map((id) => [id, Math.floor(6 * random())]));
+    const [system, valueOf] = [quorumIn(configuration), (id: string) => values.get(id)!];
+    expect(reachedIn(configuration, valueOf)).toBe(reached(system, system.members.map(valueOf)));
+  }
 });

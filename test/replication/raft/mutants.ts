@@ -261,15 +261,16 @@ export const raftMutants: readonly Mutant[] = [
     name: 'a joint configuration needs the new majority only',
     suite: 'test/replication/raft/joint.test.ts',
     file: 'replication/consensus/leader-log/configuration.ts',
-    find: 'outgoing.length === 0 ? incoming : makeSystem(2, [incoming, majorityOf(idsOf(outgoing))])',
-    replace: 'incoming',
+    find: 'reachedByMajority(outgoing, valueOf)',
+    replace: 'Infinity',
   },
   {
     name: 'counts learners',
     suite: 'test/replication/raft/learners.test.ts',
     file: 'replication/consensus/leader-log/configuration.ts',
-    find: 'const incoming = majorityOf(idsOf(voters));',
-    replace: 'const incoming = majorityOf(idsOf(voters, learners));',
+    find: 'reachedIn({ voters, outgoing }: Configuration, valueOf: (id: NodeId) => number): number {',
+    replace:
+      'reachedIn({ voters, outgoing, learners }: Configuration, valueOf: (id: NodeId) => number): number { voters = [...voters, ...learners];',
   },
   {
     name: 'a learner that is asked to vote does not',

@@ -51,7 +51,7 @@ export const tooLargeMutants: readonly Mutant[] = [
     name: 'a leader steps down for followers that cannot form a quorum',
     suite,
     file,
-    find: '  if (!isQuorumWhere(quorum, (id) => blocked.some((peer) => peer.id === id))) return;\n',
+    find: '  if (reachedIn(configuration, (id) => (blocked.some((peer) => peer.id === id) ? 1 : 0)) === 0) return;\n',
     replace: '  if (blocked.length === 0) return;\n',
   },
   {

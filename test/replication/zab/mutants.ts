@@ -149,7 +149,7 @@ const discoveryBugs: readonly Mutant[] = [
     ],
     [
       'proposes an epoch before a majority has reported its epochs',
-      "if (tally(majorityOf(zab), votes) === 'won') proposeEpoch",
+      "if (tallyVotes(zab) === 'won') proposeEpoch",
       'if (from !== zab.options.id) proposeEpoch',
     ],
     [
@@ -218,7 +218,7 @@ const electionBugs: readonly Mutant[] = [
     ['believes others about its own history', ' || leader === options.id;', ';'],
     ['records votes from non-voters', '  if (!voterIds(zab).includes(from)) return;\n', ''],
     ['counts any vote as its own', '||= leader === state.election.vote!.leader', '= true'],
-    ['decides without a majority', "  if (tally(majorityOf(zab), state.votes) !== 'won') return;\n", ''],
+    ['decides without a majority', "  if (tallyVotes(zab) !== 'won') return;\n", ''],
     [
       'restarts the finalize wait on every vote',
       'Math.min(state.election.decideAt, now + options.finalizeWaitMs)',

@@ -5,12 +5,10 @@
  * identity. `state.admitted` says that it takes part, and `state.introduced` that it needs no more replies.
  */
 import type { NodeId } from '../../../base/core/node-id.js';
-import { majoritySize } from '../../../base/quorum/majority.js';
 import { CLUSTER_ID_KEY } from '../../log/cluster-id.js';
 import { JOINED_IDENTITY } from '../../log/identity-announcer.js';
-import { joinMarker } from '../../log/markers.js';
 import { registerIdentity, recordIntroductionReply } from '../admission.js';
-import { recordJoinPosition, type Position } from '../joining.js';
+import { decodeJoinPosition, encodeJoinPosition, recordJoinPosition, type Position } from '../joining.js';
 import { memberIdsIn, voterIdsIn } from './configuration.js';
 import { hardState, output, saveHardState, send, write, type Server } from './context.js';
 import type { Identity, Introduced, LeaderLogRecord } from './entry.js';
@@ -26,7 +24,7 @@ import { configurationAt, configurationIndex, currentConfiguration, type LeaderL
  */
 export function introductionsNeeded(members: number): number {
   const others = members - 1;
-  const minority = members - majoritySize(members);
+  const minority = Math.floor(others / 2);
   return Math.ceil((others + minority) / 2);
 }
 
@@ -82,7 +80,7 @@ function allowRejoin(server: Server, id: NodeId, identity: string): void {
   if (peer.returning?.identity !== identity) peer.returning = { identity, round };
   const isConfirmed = reachedByQuorum(server, round, (other) => other.round) > peer.returning.round;
   if (isConfirmed && index >= termStartIndex)
-    send(server, id, { type: 'introductionReply', identity, known: joinMarker(id).encode({ term, index }) });
+    send(server, id, { type: 'introductionReply', identity, known: encodeJoinPosition({ term, index }) });
 }
 
 /** Rejoins as a new member. Adopts the leader's term, so that this server acknowledges nothing to an earlier leader. */
@@ -106,7 +104,7 @@ export function handleIntroductionReply(server: Server, from: NodeId, reply: Int
   const denied = Object.values(state.introductions).includes(false);
   const isKnown = recordIntroductionReply(state, from, reply);
   if (isKnown === null || denied) return;
-  const rejoinPosition = joinMarker(server.options.id).decode(reply.known);
+  const rejoinPosition = decodeJoinPosition(reply.known);
   if (rejoinPosition !== null && !state.admitted) return rejoin(server, reply.identity, rejoinPosition);
   if (!isKnown) return deny(server, from);
   const needed = introductionsNeeded(voterIds(server).length);

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
+import type { VoteResult } from '../../../base/quorum/decide.js';
 import { isBeforeJoining } from '../joining.js';
-import { voterIdsIn } from './configuration.js';
+import { reachedIn, voterIdsIn } from './configuration.js';
 import type { Server } from './context.js';
 import { diskStalled } from './durability.js';
 import { lastTerm } from './log.js';
@@ -89,4 +90,11 @@ export function leaderIsAlive(server: Server): boolean {
 /** A server that knows no configuration must not vote: it has lost its journal, or never was a member. */
 export function mayVote(server: Server): boolean {
   return currentConfiguration(server.state).voters.length > 0;
+}
+
+/** The result of the current phase of an election: whether a quorum has said yes, or no quorum can any more. */
+export function tallyVotes({ state }: Server): VoteResult {
+  const { votes } = state;
+  const answer = reachedIn(currentConfiguration(state), (id) => (votes[id] === undefined ? 0 : votes[id] ? 1 : -1));
+  return answer > 0 ? 'won' : answer < 0 ? 'lost' : 'pending';
 }

@@ -101,8 +101,7 @@ export type LeaderLogOutput<Role extends string = string> =
     }
   /**
    * Receive a chunk of the leader's snapshot; offset 0 starts over. Answer `snapshotReceived`. After the last chunk,
-   * store the snapshot like a `checkpoint`, restore the state machine from it, and answer `installed`. With
-   * `flowControl`, `data` may be several chunks in one.
+   * store the snapshot like a `checkpoint`, restore the state machine from it, and answer `installed`.
    */
   | {
       readonly type: 'receiveSnapshot';

@@ -3,8 +3,8 @@
  * (`outgoing`) voters.
  */
 import type { NodeId } from '../../../base/core/node-id.js';
-import { majorityOf } from '../../../base/quorum/majority.js';
-import { makeSystem, type QuorumSystem } from '../../../base/quorum/system.js';
+import { majorityOf, reachedByMajority } from '../../../base/quorum/majority.js';
+import { and, type QuorumSystem } from '../../../base/quorum/system.js';
 import { idsOf, inOrder } from '../../../io/driver/members.js';
 import type { Configuration, Member } from './entry.js';
 
@@ -20,10 +20,7 @@ export function configurationOf(voters: readonly Member[], learners: readonly Me
 
 /** Values derived from a configuration. Configurations are immutable, so the values are computed once. */
 interface MemberSummary {
-  /**
-   * A majority of the voters and, during joint consensus, also a majority of the old voters (Raft paper, section 6).
-   */
-  readonly quorum: QuorumSystem;
+  readonly voters: readonly NodeId[];
   /** The ids of all members, ascending. */
   readonly ids: readonly NodeId[];
 }
@@ -31,27 +28,31 @@ interface MemberSummary {
 const summaries = new WeakMap<Configuration, MemberSummary>();
 
 function summaryOf(configuration: Configuration): MemberSummary {
-  return summaries.get(configuration) ?? summarize(configuration);
+  if (!summaries.has(configuration)) {
+    const { voters, outgoing, learners } = configuration;
+    const ids = idsOf(voters, outgoing, learners);
+    summaries.set(configuration, { voters: [...new Set([...idsOf(voters), ...idsOf(outgoing)])], ids });
+  }
+  return summaries.get(configuration)!;
 }
 
-function summarize(configuration: Configuration): MemberSummary {
-  const { voters, outgoing, learners } = configuration;
+/**
+ * The highest value that a majority of the voters has reached and, during joint consensus, also a majority of the old
+ * voters (Raft paper, section 6).
+ */
+export function reachedIn({ voters, outgoing }: Configuration, valueOf: (id: NodeId) => number): number {
+  return Math.min(reachedByMajority(voters, valueOf), reachedByMajority(outgoing, valueOf));
+}
+
+/** The quorums of a configuration as a quorum system, which {@link reachedIn} evaluates without building it. */
+export function quorumIn({ voters, outgoing }: Configuration): QuorumSystem {
   const incoming = majorityOf(idsOf(voters));
-  // Require both majorities. The `joint` helper does the same, but its argument checks would increase the bundle size.
-  const quorum = outgoing.length === 0 ? incoming : makeSystem(2, [incoming, majorityOf(idsOf(outgoing))]);
-  const summary = { quorum, ids: idsOf(voters, outgoing, learners) };
-  summaries.set(configuration, summary);
-  return summary;
-}
-
-/** The quorum system of a configuration. */
-export function quorumIn(configuration: Configuration): QuorumSystem {
-  return summaryOf(configuration).quorum;
+  return outgoing.length === 0 ? incoming : and(incoming, majorityOf(idsOf(outgoing)));
 }
 
 /** The ids of all voters, including the old voters of a joint configuration. */
 export function voterIdsIn(configuration: Configuration): readonly NodeId[] {
-  return quorumIn(configuration).members;
+  return summaryOf(configuration).voters;
 }
 
 /** The ids of all members, learners too, ascending. */

@@ -3,10 +3,8 @@
  * time, to find where their logs match. Then it pipelines appends, up to the in-flight limits.
  */
 import type { NodeId } from '../../../base/core/node-id.js';
-import { highestReached } from '../../../base/quorum/reached.js';
-import type { QuorumSystem } from '../../../base/quorum/system.js';
 import { newWindow } from '../send-window.js';
-import { memberIdsIn, quorumIn } from './configuration.js';
+import { memberIdsIn, reachedIn } from './configuration.js';
 import type { Server } from './context.js';
 import type { ResolvedLeaderLogOptions } from './options.js';
 import { configurationBefore, currentConfiguration, type PeerState } from './state.js';
@@ -92,32 +90,17 @@ export function clearInflight(peer: PeerState): void {
   peer.inflightBytes.length = 0;
 }
 
-/** A majority of the voters and, during joint consensus, also a majority of the old voters. */
-export function majorityOf({ state }: Server): QuorumSystem {
-  return quorumIn(currentConfiguration(state));
-}
-
-/** A buffer that `reachedByQuorum` reuses, to avoid an allocation per call. */
-const scratchValues: number[] = [];
-
 /**
  * The highest value that a quorum has reached. `peerValue` returns a peer's value. `ownValue` counts only if this
  * server is a voter.
  */
 export function reachedByQuorum(server: Server, ownValue: number, peerValue: (peer: PeerState) => number): number {
-  const { peers } = server.state;
-  const quorum = server.protocol.quorum(server);
-  let next = 0; // Cursor into `peers`. Both lists are sorted by id, so a search is rarely needed.
-  for (let i = 0; i < quorum.members.length; i++) {
-    const id = quorum.members[i]!;
-    if (id === server.options.id) {
-      scratchValues[i] = ownValue;
-      continue;
-    }
-    if (peers[next]?.id !== id) next = peers.findIndex((peer) => peer.id === id);
+  const valueOf = (id: NodeId): number => {
+    if (id === server.options.id) return ownValue;
+    const peer = peerOf(server, id);
     // A member without a peer counts as 0. That happens if the protocol stores its quorum outside the log, and the
     // quorum still lists a removed member.
-    scratchValues[i] = next < 0 ? 0 : peerValue(peers[next++]!);
-  }
-  return highestReached(quorum, scratchValues);
+    return peer === undefined ? 0 : peerValue(peer);
+  };
+  return server.protocol.reached?.(server, valueOf) ?? reachedIn(currentConfiguration(server.state), valueOf);
 }

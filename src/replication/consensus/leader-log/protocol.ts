@@ -1,5 +1,4 @@
 import type { NodeId } from '../../../base/core/node-id.js';
-import type { QuorumSystem } from '../../../base/quorum/system.js';
 import type { Server } from './context.js';
 import type { Configuration } from './entry.js';
 
@@ -25,8 +24,13 @@ export interface Protocol<ProtocolServer extends Server = Server, Message = unkn
   electionTimeout(server: ProtocolServer): void;
   /** Tries to become leader now: as the only voter, or in a leadership transfer. Calls `becomeLeader` on success. */
   campaign(server: ProtocolServer, isHandover: boolean): void;
-  /** On leaders: the members that must have an entry before it is committed, and must confirm a read. */
-  quorum(server: ProtocolServer): QuorumSystem;
+  /**
+   * On leaders: the highest value that a quorum has reached, such as the index to commit. Default: a majority of the
+   * voters.
+   */
+  reached?(server: ProtocolServer, valueOf: (id: NodeId) => number): number;
+  /** On leaders: whether this voter may take over in a leadership transfer. Default: yes. */
+  mayLead?(server: ProtocolServer, id: NodeId): boolean;
   /** How long a leader may go without replies from a quorum before it steps down. Default: an election timeout. */
   maxSilenceMs?(server: ProtocolServer): number;
   /** On leaders: whether a membership change may proceed to this configuration now. Default: yes. */

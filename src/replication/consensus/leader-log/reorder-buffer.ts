@@ -3,7 +3,6 @@
  * handled again once the gap before them has closed. To the other rules this looks like a network that duplicates
  * messages.
  */
-import { joinBytesWith } from '../../../base/core/bytes.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { MAX_INFLIGHT_BYTES, MAX_INFLIGHT_MESSAGES } from '../send-window.js';
 import type { Server } from './context.js';
@@ -20,18 +19,15 @@ export interface EarlyMessage {
   readonly bytes: number;
 }
 
-/** Buffers a message of the leader if it is early. Returns the message that the follower should handle now. */
-export function reorder({ state, options }: Server, from: NodeId, message: Replication): Replication {
+/** Buffers a message of the leader if it is early. The follower still answers it, which reports the gap. */
+export function bufferIfEarly({ state, options }: Server, from: NodeId, message: Replication): void {
   const isAppend = message.type === 'appendEntries';
   // On an ordered transport a gap is a loss, and the leader resends all appends after it.
-  if (!options.flowControl || (isAppend && options.ordered)) return message;
-  if (from !== state.leader || !isCurrent(state, message)) return message;
+  if (!options.flowControl || (isAppend && options.ordered)) return;
   const position = isAppend ? message.prevLogIndex : message.offset;
-  if (isEarly(state, position)) {
-    const bytes = isAppend ? entriesBytes(message.entries) : message.data.length;
-    if (bytes > 0) insert((state.earlyMessages ??= []), { message, position, bytes });
-  } else if (!isAppend && position === state.install!.offset) return withFollowingChunks(state, message);
-  return message;
+  if (from !== state.leader || !isEarly(state, position) || !isCurrent(state, message)) return;
+  const bytes = isAppend ? entriesBytes(message.entries) : message.data.length;
+  if (bytes > 0) insert((state.earlyMessages ??= []), { message, position, bytes });
 }
 
 /** Removes and returns a buffered message whose gap has closed. Empties a buffer that has become obsolete. */
@@ -62,23 +58,4 @@ function insert(buffer: EarlyMessage[], added: EarlyMessage): void {
   let total = 0;
   const firstOverLimit = buffer.findIndex(({ bytes }) => (total += bytes) > 2 * MAX_INFLIGHT_BYTES);
   buffer.splice(firstOverLimit < 0 ? MAX_INFLIGHT_MESSAGES : Math.min(firstOverLimit, MAX_INFLIGHT_MESSAGES));
-}
-
-/** Joins the next chunk with those that follow it, so that one reply tells the leader where to continue. */
-function withFollowingChunks({ earlyMessages }: LeaderLogState, first: InstallSnapshot): InstallSnapshot {
-  const chunks = [first];
-  for (let end = first.offset + first.data.length; earlyMessages?.[0]?.position === end;) {
-    const { message, bytes } = earlyMessages.shift()!;
-    chunks.push(message as InstallSnapshot);
-    end += bytes;
-  }
-  if (chunks.length === 1) return first;
-  return {
-    ...first,
-    data: joinBytesWith(
-      (length) => new Uint8Array(length),
-      chunks.map(({ data }) => data),
-    ),
-    done: chunks.at(-1)!.done,
-  };
 }

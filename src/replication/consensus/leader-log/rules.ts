@@ -35,7 +35,7 @@ import type { Introduction, IntroductionReply, LeaderLogMessage, Removed } from 
 import { checkQuorum } from './leader.js';
 import { peerOf, startProbing } from './progress.js';
 import { reads } from './reads.js';
-import { reorder } from './reorder-buffer.js';
+import { bufferIfEarly } from './reorder-buffer.js';
 import {
   advanceCommit,
   handleAppendEntriesReply,
@@ -72,9 +72,8 @@ export function receive(server: Server, from: NodeId, message: LeaderLogMessage)
   switch (type) {
     case 'appendEntries':
     case 'installSnapshot':
-      return hasAlwaysLedAlone(server)
-        ? deny(server, from)
-        : receiveInTerm(server, from, reorder(server, from, message));
+      bufferIfEarly(server, from, message);
+      return hasAlwaysLedAlone(server) ? deny(server, from) : receiveInTerm(server, from, message);
     case 'appendEntriesReply':
     case 'installSnapshotReply':
     case 'readIndex':

@@ -50,13 +50,16 @@ export function emitSnapshotChunk(server: Server, { offset, data, done }: Instal
   output(server, { type: 'receiveSnapshot', index, term, configuration, offset, data, done, firstIndex, carry });
 }
 
-/** Acknowledges a chunk that the host has consumed. */
+/**
+ * Acknowledges a chunk that the host has consumed. If the next chunk is buffered, the reply waits for that one, so that
+ * the leader does not resend it.
+ */
 export function handleSnapshotReceived(server: Server, index: number, offset: number): void {
-  const { install } = server.state;
+  const { install, earlyMessages } = server.state;
   if (install?.index !== index) return;
   install.offset = offset;
   install.busy = false;
-  replyToLeader(server, install, false);
+  if (earlyMessages?.[0]?.position !== offset) replyToLeader(server, install, false);
 }
 
 /** Replaces the whole log, once the snapshot is durable and the state machine is restored (rules 7 and 8). */

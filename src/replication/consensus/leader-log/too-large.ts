@@ -1,5 +1,4 @@
-import { isQuorumWhere } from '../../../base/quorum/reached.js';
-import { quorumIn } from './configuration.js';
+import { reachedIn, voterIdsIn } from './configuration.js';
 import { output, send, type Server } from './context.js';
 import { clearInflight, isRecentlyActive, startProbing } from './progress.js';
 import { becomeFollower } from './roles.js';
@@ -57,11 +56,11 @@ export function oversizedIndexOf({ lacks = 0, matchIndex }: PeerState): number {
  */
 export function stepDownIfBlocked(server: Server): void {
   const { state } = server;
-  const quorum = quorumIn(currentConfiguration(state));
+  const configuration = currentConfiguration(state);
   const blocked = state.peers.filter((peer) => {
-    return oversizedIndexOf(peer) > 0 && isRecentlyActive(server, peer) && quorum.members.includes(peer.id);
+    return oversizedIndexOf(peer) > 0 && isRecentlyActive(server, peer) && voterIdsIn(configuration).includes(peer.id);
   });
-  if (!isQuorumWhere(quorum, (id) => blocked.some((peer) => peer.id === id))) return;
+  if (reachedIn(configuration, (id) => (blocked.some((peer) => peer.id === id) ? 1 : 0)) === 0) return;
   const [best] = blocked.sort((a, b) => b.matchIndex - a.matchIndex);
   send(server, best!.id, { type: 'timeoutNow', term: state.currentTerm });
   becomeFollower(server, state.currentTerm, null);

@@ -32,7 +32,7 @@ export function bestSuccessor(server: Server): NodeId | undefined {
 
 function canTakeOver(server: Server, id: NodeId): boolean {
   const { state, options, protocol } = server;
-  if (!protocol.quorum(server).members.includes(id)) return false;
+  if (protocol.mayLead?.(server, id) === false) return false;
   return id !== options.id && currentConfiguration(state).voters.some((voter) => voter.id === id);
 }
 
