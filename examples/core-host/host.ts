@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { QuorateError, type Channel, type Clock, type Journal, type Machine, type Transport } from 'quorate/core';
-import { ChannelDriver, type LogMachineCommand, type LogMachineOptions, type LogMachineOutput } from 'quorate/host';
-import type { MembershipChange } from 'quorate/host';
+import { ChannelDriver, NotLeaderError, type Member, type MembershipChange, type Refusal } from 'quorate/host';
+import type { LogMachineCommand, LogMachineOptions, LogMachineOutput } from 'quorate/host';
 import type { Disk, Snapshot } from './disk.js';
 
 /** The replicated state. The host calls one method at a time. */
@@ -17,7 +17,7 @@ export interface HostOptions {
   readonly journal: Journal;
   readonly clock: Clock;
   readonly application: Application;
-  /** The initial members; none for a server that joins later. */
+  /** The ids of the initial members, whose addresses the transport knows; none for a server that joins later. */
   readonly members: readonly string[];
   readonly snapshotEveryEntries: number;
   readonly tuning?: Partial<LogMachineOptions>;
@@ -30,6 +30,12 @@ type Call = { resolve(result: unknown): void; reject(error: unknown): void };
 
 const CALL_TIMEOUT_MS = 10_000;
 const MAX_CHUNK_BYTES = 256 * 1024;
+
+/** A refused request had no effect, except for a leadership transfer that timed out. */
+function errorFor({ reason, leader }: { reason: Refusal; leader: string | null }): Error {
+  if (reason === 'notLeader') return new NotLeaderError(leader);
+  return new QuorateError(reason, `refused: ${reason}`, { outcome: reason === 'timeout' ? 'unknown' : 'failed' });
+}
 
 /** The part of a host that Raft and Multi-Paxos share. */
 export abstract class Host<Entry extends AnyEntry, Record, Header extends { index: number }, Command, Output> {
@@ -63,16 +69,17 @@ export abstract class Host<Entry extends AnyEntry, Record, Header extends { inde
   async propose(command: Uint8Array): Promise<unknown> {
     if (command.length > this.channel.supports.maxBytes - 1024)
       throw new QuorateError('too-large', 'the command does not fit into a message');
-    return this.#call((id) => ({ type: 'propose', id, payloads: [Uint8Array.from(command)] }));
+    return this.call((id) => ({ type: 'propose', id, payloads: [Uint8Array.from(command)] }));
   }
 
   /** Resolves once the application reflects every command that was acknowledged before the call. */
   async read(): Promise<void> {
-    await this.#call((id) => ({ type: 'read', id }));
+    await this.call((id) => ({ type: 'read', id }));
   }
 
+  /** Call it on the leader. Start a new server first, with an empty disk and no `members`. */
   async changeMembers(change: MembershipChange): Promise<void> {
-    await this.#call((id) => ({ type: 'changeMembers', id, change }));
+    await this.call((id) => ({ type: 'changeMembers', id, change }));
   }
 
   /** Takes a snapshot. The machine then asks to store it, with the output `checkpoint`. */
@@ -135,9 +142,9 @@ export abstract class Host<Entry extends AnyEntry, Record, Header extends { inde
         this.#reads.set(output.id, output.index);
         return this.#advanceTo(this.#applied);
       case 'membersChanged':
-        return this.#calls.get(output.id)?.resolve(undefined);
+        return this.resolve(output.id);
       case 'refused':
-        return this.#calls.get(output.id)?.reject(new QuorateError(output.reason, `refused: ${output.reason}`));
+        return this.#calls.get(output.id)?.reject(errorFor(output));
       case 'lost':
         return this.#calls
           .get(output.id)
@@ -148,6 +155,31 @@ export abstract class Host<Entry extends AnyEntry, Record, Header extends { inde
       case 'denied':
         return this.#driver.fail(new QuorateError('journal-lost', `${output.by} knows this server with another disk`));
     }
+  }
+
+  /** Gives the machine a request, and waits for the output with the same id. */
+  protected async call(commandWith: (id: number) => Command | LogMachineCommand<Entry>): Promise<unknown> {
+    this.#driver.requireOpen();
+    const id = ++this.#lastId;
+    const result = new Promise((resolve, reject) => this.#calls.set(id, { resolve, reject }));
+    const cancelTimer = this.options.clock.after(CALL_TIMEOUT_MS, () => {
+      this.#calls.get(id)!.reject(new QuorateError('timeout', 'no decision yet', { outcome: 'unknown' }));
+      this.command({ type: 'cancelChange', id }); // an unfinished membership change would block all others
+      for (const [name, proposal] of this.#proposals) if (proposal === id) this.#proposals.delete(name);
+    });
+    this.command(commandWith(id));
+    return result.finally(() => (cancelTimer(), this.#calls.delete(id)));
+  }
+
+  protected resolve(id: number, result?: unknown): void {
+    this.#calls.get(id)?.resolve(result);
+  }
+
+  /** Tells the transport where the members are. */
+  protected connectTo(members: readonly Member[]): void {
+    const { transport } = this.options;
+    for (const { id, address } of members)
+      if (address !== null && id !== transport.id) transport.setAddress(id, address);
   }
 
   protected accepted(id: number, entryName: string): void {
@@ -178,18 +210,6 @@ export abstract class Host<Entry extends AnyEntry, Record, Header extends { inde
     );
   }
 
-  async #call(commandWith: (id: number) => LogMachineCommand<Entry>): Promise<unknown> {
-    this.#driver.requireOpen();
-    const id = ++this.#lastId;
-    const result = new Promise((resolve, reject) => this.#calls.set(id, { resolve, reject }));
-    const cancelTimer = this.options.clock.after(CALL_TIMEOUT_MS, () => {
-      this.#calls.get(id)!.reject(new QuorateError('timeout', 'no decision yet', { outcome: 'unknown' }));
-      for (const [name, proposal] of this.#proposals) if (proposal === id) this.#proposals.delete(name);
-    });
-    this.command(commandWith(id));
-    return result.finally(() => (cancelTimer(), this.#calls.delete(id)));
-  }
-
   /** Runs the calls of the application one at a time. A failure stops the server, whose state is then unknown. */
   #enqueue(task: () => Promise<void>): void {
     this.#tasks = this.#tasks
@@ -201,7 +221,7 @@ export abstract class Host<Entry extends AnyEntry, Record, Header extends { inde
     const commands = entries.filter(({ type }) => type === 'command');
     const results = await this.options.application.apply(commands.map(({ data }) => data as Uint8Array));
     commands.forEach((entry, i) => {
-      this.#calls.get(this.#proposals.get(this.nameOf(entry)) ?? 0)?.resolve(results[i]);
+      this.resolve(this.#proposals.get(this.nameOf(entry)) ?? 0, results[i]);
       this.#proposals.delete(this.nameOf(entry));
     });
     this.#advanceTo(entries.at(-1)!.index);
@@ -216,7 +236,6 @@ export abstract class Host<Entry extends AnyEntry, Record, Header extends { inde
 
   #advanceTo(applied: number): void {
     this.#applied = applied;
-    for (const [id, index] of this.#reads)
-      if (index <= applied && this.#reads.delete(id)) this.#calls.get(id)?.resolve(undefined);
+    for (const [id, index] of this.#reads) if (index <= applied && this.#reads.delete(id)) this.resolve(id);
   }
 }

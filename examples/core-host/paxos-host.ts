@@ -34,7 +34,9 @@ export class PaxosHost extends Host<LogEntry, MultiPaxosRecord, SnapshotHeader, 
       (header) => paxos.replayMultiPaxosSnapshot(state, header),
       (record) => paxos.replayMultiPaxos(state, record),
     );
-    await host.start(paxos.createMultiPaxos(machineOptions, state), paxos.parseMultiPaxosMessage);
+    const machine = paxos.createMultiPaxos(machineOptions, state);
+    for (const { data } of state.memberships) host.connectTo([...data.voters, ...data.learners]);
+    await host.start(machine, paxos.parseMultiPaxosMessage);
     return host;
   }
 
@@ -66,7 +68,7 @@ export class PaxosHost extends Host<LogEntry, MultiPaxosRecord, SnapshotHeader, 
           { type: 'installFailed' },
         );
       case 'membership':
-        return; // a notification, which needs no answer
+        return this.connectTo([...output.membership.voters, ...output.membership.learners]);
       default:
         return this.deliverShared(output);
     }

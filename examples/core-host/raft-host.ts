@@ -27,8 +27,14 @@ export class RaftHost extends Host<Entry, RaftRecord, SnapshotHeader, RaftComman
       (header) => raft.replaySnapshot(state, header),
       (record) => raft.replay(state, record),
     );
+    for (const { configuration } of state.configurations) host.#useConfiguration(configuration);
     await host.start(raft.create(machineOptions, state), raft.parseMessage);
     return host;
+  }
+
+  /** Hands leadership to a voter; by default to the one that is best prepared. */
+  async transferLeadership(to: string | null = null): Promise<void> {
+    await this.call((id) => ({ type: 'transfer', id, to }));
   }
 
   protected nameOf({ index, term }: { index: number; term: number }): string {
@@ -56,13 +62,19 @@ export class RaftHost extends Host<Entry, RaftRecord, SnapshotHeader, RaftComman
       case 'abandonSnapshot':
         return void (this.#chunks = []);
       case 'configuration':
+        return this.#useConfiguration(output.configuration);
+      case 'transferred':
+        return this.resolve(output.id);
       case 'drained':
       case 'removed':
-      case 'transferred':
         return; // notifications, which need no answer
       default:
         return this.deliverShared(output);
     }
+  }
+
+  #useConfiguration({ voters, outgoing, learners }: raft.Configuration): void {
+    this.connectTo([...outgoing, ...voters, ...learners]);
   }
 
   #readChunk({ to, index, offset, maxBytes }: RaftOutput & { type: 'readSnapshot' }): void {
@@ -78,6 +90,7 @@ export class RaftHost extends Host<Entry, RaftRecord, SnapshotHeader, RaftComman
     this.command({ type: 'snapshotReceived', index, offset: offset + data.length });
     if (!output.done) return;
     const snapshot = { header: { index, term, configuration }, data: Buffer.concat(this.#chunks.splice(0)) };
+    this.#useConfiguration(configuration);
     const stored = this.disk.save(async () => snapshot, firstIndex, carry);
     this.install(stored, () => ({ type: 'installed', index }), { type: 'installFailed', index });
   }

@@ -33,7 +33,7 @@ function servers(open: typeof RaftHost.open | typeof PaxosHost.open, conditions:
   const network = new StressNetwork(clock, conditions, seed);
   const disks = new Map<string, MemoryStore>();
   const running = new Map<string, { host: RaftHost | PaxosHost; list: number[]; isUp: boolean }>();
-  const errors: string[] = [];
+  const [errors, addresses]: [string[], string[]] = [[], []];
   async function start(id: string, members = ['a', 'b', 'c']): Promise<void> {
     const journal = new MemoryJournal({ store: disks.get(id) ?? disks.set(id, new MemoryStore()).get(id)! });
     const server = { list: [] as number[], isUp: true };
@@ -45,7 +45,9 @@ function servers(open: typeof RaftHost.open | typeof PaxosHost.open, conditions:
     };
     const tuning = { seed, trailingEntries: 3, maxTrailingEntries: 3, logMemoryBytes: 200, electionTimeoutMs: 300 };
     const onError = (error: unknown) => errors.push(isQuorateError(error) ? error.code : String(error));
-    const parts = { transport: network.connect(id), journal, clock, application, onError };
+    const transport = network.connect(id);
+    transport.setAddress = (member, address) => void addresses.push(`${member} at ${address}`);
+    const parts = { transport, journal, clock, application, onError };
     const [host] = await Promise.all([open({ ...parts, members, snapshotEveryEntries: 25, tuning }), clock.run(10)]);
     running.set(id, Object.assign(server, { host }));
   }
@@ -55,7 +57,7 @@ function servers(open: typeof RaftHost.open | typeof PaxosHost.open, conditions:
     running.delete(id);
   }
   const leader = () => [...running].find(([id, { host }]) => host.leader === id)?.[1].host;
-  return { clock, network, disks, running, errors, start, crash, leader };
+  return { clock, network, disks, running, errors, addresses, start, crash, leader };
 }
 
 /** Delays appends and checkpoints alike, so that they keep their order. */
@@ -116,6 +118,29 @@ describe.each([
     expect(running.get('b')!.list).toHaveLength(40);
   });
 
+  it('takes another membership change after a new server has not answered', async () => {
+    const { clock, start, leader } = servers(open, {});
+    await start('a', ['a']);
+    await clock.run(1000);
+    const add = leader()!.changeMembers({ type: 'add', member: { id: 'b', address: null }, as: 'voter' });
+    await Promise.all([expect(add).rejects.toMatchObject({ code: 'timeout' }), clock.run(11_000)]);
+    const remove = leader()!.changeMembers({ type: 'remove', member: 'b' });
+    await Promise.all([expect(remove).resolves.toBeUndefined(), clock.run(1000)]);
+  });
+
+  it('tells its transport the address of a new member, also after a restart', async () => {
+    const { clock, addresses, start, crash, leader } = servers(open, {});
+    await start('a', ['a']);
+    await clock.run(1000);
+    const add = leader()!.changeMembers({ type: 'add', member: { id: 'b', address: 'b:1' }, as: 'learner' });
+    await Promise.all([add, clock.run(1000)]);
+    expect(addresses.splice(0)).toContain('b at b:1');
+    crash('a');
+    await start('a', ['a']);
+    await clock.run(1000);
+    expect(addresses).toContain('b at b:1');
+  });
+
   it('stops a server that comes back without its disk', async () => {
     const { clock, disks, errors, start, crash } = servers(open, {});
     for (const id of 'abc') await start(id);
@@ -126,4 +151,13 @@ describe.each([
     await clock.run(2000);
     expect(errors).toEqual(['journal-lost']);
   });
+});
+
+it("the guide's host of Raft transfers leadership", async () => {
+  const { clock, running, start, leader } = servers(RaftHost.open, {});
+  for (const id of 'abc') await start(id);
+  await clock.run(2000);
+  const [successor, { host }] = [...running].find(([, server]) => server.host !== leader())!;
+  await Promise.all([(leader() as RaftHost).transferLeadership(successor), clock.run(100)]);
+  expect(leader()).toBe(host);
 });

@@ -79,8 +79,9 @@ export type LeaderLogOutput<Role extends string = string> =
   /** The role, the term or the leader changed. */
   | { readonly type: 'role'; readonly role: Role; readonly term: number; readonly leader: NodeId | null }
   /**
-   * Store the snapshot that the host took at `index` as a checkpoint, with the records in `carry`, which must survive
-   * compaction. Answer `compacted`, or nothing if it failed.
+   * Store the snapshot that the host took at `index` as a checkpoint, together with `carry`. That replaces the records
+   * other than entries that were written before this output; later records must be kept. Answer `compacted`, or nothing
+   * if it failed.
    */
   | {
       readonly type: 'checkpoint';

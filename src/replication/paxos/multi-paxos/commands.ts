@@ -38,7 +38,8 @@ export type MultiPaxosOutput =
   | ({ readonly type: 'checkpoint' } & Checkpoint)
   /**
    * Fetch another member's checkpoint that covers at least `index`, store it, and restore the state machine from it.
-   * Answer `installed` or `installFailed`, and apply nothing until then.
+   * Answer `installed` or `installFailed`, and apply nothing until then. `carry` replaces only the records written
+   * before this output. The machine keeps writing during the download, and those records must survive.
    */
   | ({ readonly type: 'fetchCheckpoint'; readonly from: NodeId; readonly index: number } & Kept)
   /** The role or the leader changed. */
@@ -53,7 +54,7 @@ export type MultiPaxosOutput =
 export interface Kept {
   /** The number of the first vote to keep. */
   readonly keepFrom: number;
-  /** The records other than votes, which are rewritten with the checkpoint so that they survive compaction. */
+  /** Replaces the records other than votes that were written before this output. Later records must be kept. */
   readonly carry: readonly MultiPaxosRecord[];
 }
 
