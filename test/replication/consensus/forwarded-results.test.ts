@@ -1,11 +1,11 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/base/core/errors.js';
+import { describe, expect, it, vi } from 'vitest';
+import { QuorateError, type Outcome } from '../../../src/base/core/errors.js';
 import type { CallOptions } from '../../../src/io/requests/call-options.js';
 import { packResult, unpackResult } from '../../../src/replication/consensus/leader-log/forwarded-result.js';
 import { PositionedBody } from '../../../src/replication/consensus/leader-log/forwarding-channel.js';
-import { MAX_FORWARDED } from '../../../src/replication/consensus/leader-log/forwarding.js';
+import { MAX_FORWARDED, type OnReceipt } from '../../../src/replication/consensus/leader-log/forwarding.js';
 import { ForwardedProposals } from '../../../src/replication/consensus/leader-log/node/forwarded-proposals.js';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import { CountingClock } from '../../io/driver/counting-clock.js';
@@ -14,10 +14,14 @@ const nextTask = () => new Promise(setImmediate);
 
 /** A follower that has forwarded the one-byte `commands`. An outcome is a result or an error code. */
 function follower(...commands: number[]) {
-  const replies: ((reply: unknown) => void)[] = [];
+  const requests: { resolve(reply: unknown): void; reject(error: unknown): void; onReceipt: OnReceipt }[] = [];
   const outcomes: unknown[] = [];
   const log = { index: 0, checkCommand() {}, onResults(_entries: unknown[], _results: unknown[]) {} };
-  const forwarding = { propose: () => new Promise((resolve) => replies.push(resolve)), awaitDrained: vi.fn() };
+  const forwarding = {
+    propose: (_leader: string, _term: number, { onReceipt }: { onReceipt: OnReceipt }) =>
+      new Promise((resolve, reject) => requests.push({ resolve, reject, onReceipt })),
+    awaitDrained: vi.fn(),
+  };
   const clock = new VirtualClock();
   const timers = new CountingClock(clock);
   const options = { clock: timers, callTimeoutMs: 1000 };
@@ -37,7 +41,15 @@ function follower(...commands: number[]) {
       .then((outcome) => (outcomes[request] = outcome));
   }
   async function reply(request: number, index: number, term = 1): Promise<void> {
-    replies[request]!(new PositionedBody(null, term, index));
+    requests[request]!.resolve(new PositionedBody(null, term, index));
+    await nextTask();
+  }
+  async function receipt(request: number, index: number, term = 1): Promise<void> {
+    requests[request]!.onReceipt({ term, index }, () => {}, 0);
+    await nextTask();
+  }
+  async function fail(request: number, outcome: Outcome = 'unknown'): Promise<void> {
+    requests[request]!.reject(new QuorateError('connection-lost', 'lost', { outcome }));
     await nextTask();
   }
   /** Applies a batch of commands, in which `null` is a no-op. */
@@ -56,7 +68,8 @@ function follower(...commands: number[]) {
     return new WeakRef(result);
   }
   for (const command of commands) propose(command);
-  return { clock, timers, state, forwarding, log, proposals, outcomes, propose, reply, apply, applyTracked };
+  const actions = { propose, reply, receipt, fail, apply, applyTracked };
+  return { clock, timers, state, forwarding, log, proposals, outcomes, ...actions };
 }
 
 async function isReleased(result: WeakRef<object>): Promise<boolean> {
@@ -202,6 +215,62 @@ it.each(['applied', 'in a snapshot', 'closed'])(
     expect(timers.armed).toBe(0);
   },
 );
+
+describe('a forwarded proposal with a receipt', () => {
+  it('leaves the result of another term to the proposal that it belongs to', async () => {
+    const { apply, receipt, outcomes } = follower(1, 1);
+    await apply([1], ['x'], 2);
+    await receipt(0, 1, 1);
+    await receipt(1, 1, 2);
+    expect(outcomes).toEqual(['replaced', 'x']);
+  });
+
+  it('gets its result if an equal command has settled before it was applied', async () => {
+    const { apply, receipt, outcomes } = follower(1, 1);
+    await receipt(0, 1);
+    await apply([1], ['x']);
+    await apply([1], ['y']);
+    await receipt(1, 2);
+    expect(outcomes).toEqual(['x', 'y']);
+  });
+
+  it('waits for the local log until its original deadline if its request ends with an unknown outcome', async () => {
+    const { clock, receipt, fail, outcomes } = follower(1);
+    await receipt(0, 1);
+    await clock.run(400);
+    await fail(0);
+    await clock.run(599);
+    expect(outcomes).toEqual(['pending']);
+    await clock.run(2);
+    expect(outcomes).toEqual(['connection-lost']);
+  });
+
+  it('rejects at once if its request has certainly failed', async () => {
+    const { receipt, fail, outcomes } = follower(1);
+    await receipt(0, 1);
+    await fail(0, 'failed');
+    expect(outcomes).toEqual(['connection-lost']);
+  });
+
+  it('rejects once a snapshot covers its entry, unless a reply can still arrive', async () => {
+    const { proposals, receipt, fail, apply, log, outcomes } = follower(1, 2, 3);
+    for (const request of [0, 1, 2]) await receipt(request, request + 1);
+    for (const request of [1, 2]) await fail(request);
+    proposals.overtaken((log.index = 2));
+    await apply([3], ['z']);
+    expect(outcomes).toEqual(['pending', 'connection-lost', 'z']);
+  });
+
+  it.each(['applied', 'closed'])('leaves no timer if it is %s before or after its request fails', async (end) => {
+    const { timers, proposals, receipt, fail, apply, outcomes } = follower(1, 2);
+    for (const request of [0, 1]) await receipt(request, request + 1);
+    await fail(0);
+    if (end === 'closed') proposals.close(new QuorateError('closed', 'closed'));
+    else await apply([1, 2], ['x', 'y']);
+    await fail(1);
+    expect([timers.armed, outcomes]).toEqual([0, end === 'closed' ? ['closed', 'closed'] : ['x', 'y']]);
+  });
+});
 
 it("the leader's result is left out of a reply if it could exceed the transport's message size", () => {
   const result = 'x'.repeat(500);

@@ -9,6 +9,10 @@ function follower(ordered = false, flowControl = true) {
   const machine = create({ id: 'b', flowControl, ordered }, state);
   /** The offsets that the follower has acknowledged. */
   const replies: number[] = [];
+  /** Whether each of those replies allows the leader to send several chunks at once. */
+  const pipelined: boolean[] = [];
+  /** The `firstIndex` of each chunk that the host is asked to store. */
+  const firstIndexes: unknown[] = [];
   const receive = (message: LeaderLogMessage) => machine.step({ type: 'message', from: 'a', message }, 0);
   /** Sends the entry at `index`, and returns the follower's last index. Without data, sends a heartbeat before it. */
   function append(index: number, data: Uint8Array | null = new Uint8Array(), term = 1): number {
@@ -27,14 +31,19 @@ function follower(ordered = false, flowControl = true) {
   /** The bytes that the host is asked to store. A dot follows the last chunk. */
   function stored(): string {
     const { outputs, messages } = machine.take();
-    for (const { message } of messages) if (message.type === 'installSnapshotReply') replies.push(message.offset);
+    for (const { message } of messages) {
+      if (message.type !== 'installSnapshotReply') continue;
+      replies.push(message.offset);
+      pipelined.push(message.pipelined === true);
+    }
+    for (const { output } of outputs) if (output.type === 'receiveSnapshot') firstIndexes.push(output.firstIndex);
     return outputs
       .map(({ output }) => (output.type === 'receiveSnapshot' ? output.data.join('') + (output.done ? '.' : '') : ''))
       .join('');
   }
   /** Sends one byte of a snapshot of five. */
-  function chunk(offset: number, lastIncludedIndex = 9): string {
-    const header = { term: 1, lastIncludedIndex, lastIncludedTerm: 1, configuration };
+  function chunk(offset: number, lastIncludedIndex = 9, term = 1): string {
+    const header = { term, lastIncludedIndex, lastIncludedTerm: term, configuration };
     receive({ type: 'installSnapshot', ...header, offset, data: Uint8Array.of(offset), done: offset === 4 });
     return stored();
   }
@@ -43,7 +52,7 @@ function follower(ordered = false, flowControl = true) {
     return stored();
   }
   append(1);
-  return { append, chunk, consumed, replies };
+  return { append, chunk, consumed, replies, pipelined, firstIndexes };
 }
 
 describe('appends that arrive early', () => {
@@ -108,6 +117,19 @@ describe('a stale out-of-order message', () => {
     expect(append(2, undefined, 2)).toBe(3);
   });
 
+  it('does not hold up the chunks of a snapshot that begins later', () => {
+    const { append, chunk, consumed } = follower();
+    append(3);
+    expect([chunk(0), chunk(2), chunk(1), consumed(1), consumed(2), chunk(3), consumed(3)].join()).toBe('0,,,1,2,,3');
+  });
+
+  it('does not outlast its term in the buffer', () => {
+    const { append } = follower();
+    append(4);
+    append(2, null, 2);
+    expect([4, 3, 2].map((index) => append(index, undefined, 2))).toEqual([1, 1, 4]);
+  });
+
   it('is not mixed with the chunks of the current snapshot', () => {
     const { append, chunk, consumed } = follower();
     chunk(0);
@@ -115,4 +137,21 @@ describe('a stale out-of-order message', () => {
     append(3);
     expect(chunk(1)).toBe('1');
   });
+});
+
+it.each([true, false])('a follower asks for pipelined chunks only with `flowControl` (%s)', (flowControl) => {
+  const { chunk, consumed, pipelined } = follower(false, flowControl);
+  chunk(0);
+  consumed(1);
+  expect(pipelined).toEqual([flowControl]);
+});
+
+it.each([
+  ['ends before', 1, 10],
+  ['has entries of a deposed leader after', 12, 13],
+])('a received snapshot replaces the whole log if the log %s its index', (_, lastIndex, firstIndex) => {
+  const { append, chunk, firstIndexes } = follower();
+  for (let index = 2; index <= lastIndex; index++) append(index);
+  chunk(0, 9, 2);
+  expect(firstIndexes).toEqual([firstIndex]);
 });

@@ -504,3 +504,47 @@ it.each([
   }
   expect([host.failures.length, host.stored.length]).toEqual([dropped, 6 - dropped]);
 });
+
+describe('while a member catches up from a snapshot', () => {
+  /** An outpaced member that needs the log from `needed` on. Up to 5 trailing entries are kept. */
+  function hostWith(needed: number, options: Partial<SnapshotTakingOptions> = {}) {
+    const member = { needed, isOutpaced: true };
+    const oldestNeeded = (members: string) => (members === 'all' || member.isOutpaced ? member.needed : Infinity);
+    return { member, host: new Host(undefined, { maxTrailingEntries: 5, oldestNeeded, ...options }) };
+  }
+
+  it.each([
+    ['the stored snapshot', 0, {}, 15],
+    ['an entry before the trailing entries', 5, {}, 15],
+    ['the first trailing entry', 6, {}, 10],
+    ['the stored snapshot, but the disk is low', 0, { isDiskLow: () => true }, 10],
+    ['the stored snapshot, and the bytes are limited', 0, { snapshotEveryBytes: 30 }, 6],
+    ['an entry beyond the byte limit', 1, { snapshotEveryBytes: 25 }, 3],
+  ])('if it needs %s (%i, %j), the automatic snapshot is at entry %i', async (_, needed, options, index) => {
+    const { host } = hostWith(needed, options);
+    await host.apply(16);
+    expect(host.asked[0]).toBe(index);
+  });
+
+  it('callers share one postponed snapshot, each time that the member would be set back', async () => {
+    const { host, member } = hostWith(0);
+    for (const index of [3, 6]) {
+      member.needed = 0;
+      await host.apply(3);
+      let pauses = 0;
+      const pause = async () => void (++pauses === 3 && (member.needed = Infinity));
+      const calls = [host.taking.takeForCaller(pause), host.taking.takeForCaller(pause)];
+      expect([await Promise.all(calls), pauses]).toEqual([[index, index], 3]);
+    }
+  });
+
+  it('a caller does not wait if the member is not outpaced, or if nothing is new', async () => {
+    const { host, member } = hostWith(0);
+    const take = () => host.taking.takeForCaller(() => expect.unreachable());
+    await host.apply(3);
+    member.isOutpaced = false;
+    expect(await take()).toBe(3);
+    member.isOutpaced = true;
+    expect(await take()).toBe(3);
+  });
+});

@@ -1,6 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { initialMultiPaxosState } from '../../../../src/entries/paxos/core.js';
 import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/entry.js';
+import { evictSettled } from '../../../../src/replication/paxos/multi-paxos/state.js';
 import {
   ballotAt,
   compact,
@@ -118,4 +120,16 @@ it('the vote log counts but does not store a replayed vote for a compacted slot'
   addVote(log, cast, { type: 'noop', index: 5, ballot: cast, data: null }, 9);
   expect(log).toMatchObject({ voteCount: 9, bytes: 0, runs: [], entries: [] });
   expect(storedBallotAt(log, 5)).toBeNull();
+});
+
+it.each([
+  ['a follower evicts', { role: 'follower' }, 76],
+  ['a follower that installs a snapshot keeps', { role: 'follower', installing: true }, 11],
+  ['a leader keeps', { role: 'leader' }, 11],
+] as const)('beyond its memory limit, %s the chosen entries that it has not applied', (_, member, memoryFrom) => {
+  const log = emptyVotes(50 * 65);
+  for (let index = 1; index <= 100; index++) addVote(log, ballot, entry(index));
+  const progress = { acceptedIndex: 100, chosenIndex: 100, lastApplied: 10 };
+  evictSettled({ ...initialMultiPaxosState({ id: 'a' }), ...member, ...progress, log });
+  expect(log.memoryFrom).toBe(memoryFrom);
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createMultiPaxos, initialMultiPaxosState, replayMultiPaxos } from '../../../../src/entries/paxos/core.js';
-import { bootstrapRecords } from './script.js';
+import { bootstrapRecords, leaderOf, Member } from './script.js';
 
 const OPTIONS = { id: 'a', electionTimeoutMs: 10_000, heartbeatIntervalMs: 10, maxAcceptBytes: 1, flowControl: true };
 const ballot = { round: 1, proposer: 'a' };
@@ -90,4 +90,11 @@ it('a leader resends an acknowledged entry if the reply to a later heartbeat lac
   accept(0);
   propose(1);
   expect([accept(1, 'b', 0), pass(10), accept(0), pass(100), pass(100)].flat()).toEqual([1]);
+});
+
+it.each([
+  ['a follower', () => new Member(bootstrapRecords(), { flowControl: true })],
+  ['a leader without `flowControl`', () => leaderOf()],
+])('%s ignores the report of a dropped message', (_, create) => {
+  expect(create().command({ type: 'unreachable', peer: 'b' }).messages).toEqual([]);
 });
