@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { openSession, withSessions, type Proposer } from '../../../src/entries/host/sessions.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
-import { Ledger } from './ledger.js';
+import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
+import { Ledger, Log } from './ledger.js';
 import { PROTOCOLS, startCluster } from './session-cluster.js';
 
 const MINUTE = 60_000;
@@ -85,6 +86,35 @@ describe('an idle session survives', () => {
     expect(stateMachine.status().logTimeMs - 1.7e12).toBeLessThan(4 * MINUTE);
     await expect(idle.propose(COMMAND)).resolves.toBeDefined();
   });
+
+  it('restarts from snapshots between the sessions of a host whose clock is a year ahead', async () => {
+    const { servers, settle, start } = await startCluster({ machine, ids: ['a'] });
+    let server = servers[0]!;
+    await openAt(server.node, 0);
+    for (let run = 0; run < 5; run++) {
+      await openAt(server.node, 365 * DAY + run);
+      await settle(server.node.snapshot());
+      await Promise.all([server.node.close(), server.transport.close(), server.journal.close()]);
+      server = await start('a', server.store);
+      await settle(server.node.ready());
+    }
+    expect(server.stateMachine.status().logTimeMs - 1.7e12).toBeLessThan(8 * MINUTE);
+  });
+});
+
+it('a state machine without a node opens a checked session after a long gap', async () => {
+  const log = new Log();
+  await log.open('first');
+  const open = encodeSessionCommand({ type: 'open', stampMs: log.nowMs + DAY, id: 'second' });
+  log.machine.checkCommand?.(open);
+  expect(await log.appendOne(open)).toMatchObject({ type: 'opened' });
+});
+
+it('a clock that was far ahead stops no expiry once all sessions have closed', async () => {
+  const { node, idle, stateMachine } = await withIdleSession();
+  await Promise.all([(await openAt(node, 365 * DAY)).close(), idle.close()]);
+  for (let run = 0; run < 40; run++) await (await openAt(node, run * DAY)).propose(COMMAND);
+  expect(stateMachine.status().sessions).toBe(17);
 });
 
 it('a member proposes nothing by itself for sessions that open in quick succession, or on an empty table', async () => {

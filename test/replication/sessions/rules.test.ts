@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { plainCommand, sessionRules, withSessions } from '../../../src/entries/host/sessions.js';
+import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.js';
 import { randomLog, digest } from './random-log.js';
 import { bytes, collect, splitChunks, Ledger, Log, refused, result } from './ledger.js';
 
@@ -117,6 +118,16 @@ it("the wrapped state machine's `checkCommand` receives only its own commands", 
   const machine = withSessions(Object.assign(new Ledger(), { checkCommand }));
   for (const command of [plainCommand(bytes('x')), sessionRules(), bytes('y')]) machine.checkCommand?.(command);
   expect(checked).toEqual(['x']);
+});
+
+it('`checkCommand` checks the command of an unknown session, and lets a truncated command pass', () => {
+  const checked: Uint8Array[] = [];
+  const machine = withSessions(
+    Object.assign(new Ledger(), { checkCommand: (data: Uint8Array) => void checked.push(data) }),
+  );
+  const command = encodeSessionCommand(new Log().command(7, 1, 'x'));
+  for (const data of [command, command.subarray(0, 6)]) machine.checkCommand?.(data);
+  expect(checked).toEqual([bytes('x')]);
 });
 
 it('a snapshot has format version 2 under the new rules, and 1 under the old rules', async () => {
