@@ -118,12 +118,14 @@ const broadcastBugs: readonly Mutant[] = [
       'reachedByQuorum(server, state.log.lastIndex,',
     ],
   ]),
-  ...planted(`${LOG}/replication`, 'simulation.system', [
+  ...planted(`${LOG}/replication`, 'synchronisation', [
     [
       'accepts an update from an earlier epoch',
       '  if (order.term !== state.currentTerm) return refuse(server, id);\n',
       '',
     ],
+  ]),
+  ...planted(`${LOG}/replication`, 'simulation.system', [
     [
       'accepts an update without its predecessor',
       '  if (order.after !== 0 && order.after !== state.lastInOrder) return refuse(server, id);\n',

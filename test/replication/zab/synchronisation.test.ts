@@ -161,3 +161,16 @@ describe('a new leader', () => {
     expect(a.state.commitIndex).toBe(3);
   });
 });
+
+it('a leader refuses an update that was made in an earlier epoch', () => {
+  const a = new Server('a', { log: [1] });
+  a.elect();
+  const { currentTerm, log } = a.state;
+  const appended = [currentTerm - 1, currentTerm].map((term, id) => {
+    const { lastIndex } = log;
+    const order = { term, after: 0 };
+    a.step({ type: 'command', command: { type: 'proposeInOrder', id: id + 1, payloads: [Uint8Array.of(1)], order } });
+    return log.lastIndex - lastIndex;
+  });
+  expect(appended).toEqual([0, 1]);
+});
