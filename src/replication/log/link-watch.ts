@@ -60,6 +60,8 @@ export class LinkWatch {
     if (chunk === undefined) return;
     const { snapshotIndex, offset } = chunk;
     const transfer = (link.transfer ??= { snapshotIndex, offset, highestOffset: 0, restarts: 0 });
+    // Requests that were made for the previous snapshot are answered from the new one. They begin no attempt.
+    if (transfer.snapshotIndex !== snapshotIndex && offset > 0) return;
     if (transfer.snapshotIndex !== snapshotIndex) transfer.highestOffset = 0;
     else if (offset === 0 && transfer.offset > 0) transfer.restarts++;
     Object.assign(transfer, chunk, { highestOffset: Math.max(transfer.highestOffset, offset) });

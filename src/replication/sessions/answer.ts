@@ -61,7 +61,7 @@ const REFUSAL_MESSAGES: Readonly<Record<SessionRefusal, string>> = {
   malformed:
     'the state machine could not read the command: propose it through a session or plainCommand, with the same version of quorate',
   'too-many-sessions':
-    'the limit of open sessions is reached: close unused sessions, or propose sessionLimits with a higher maxSessions',
+    'the limit of open sessions is reached: close unused sessions, or raise maxSessions (an option of a state or an app; otherwise propose sessionLimits)',
 };
 
 /** The session is not open any more. Code `session-expired`. Open another one. */

@@ -10,17 +10,26 @@ import { FIRST_RULES } from './rules.js';
 import { encodeSessionCommand } from './session-command.js';
 import type { SessionState, SessionTable } from './table.js';
 
+/** An `open` that is refused or lost is never applied, so only this many ids are remembered. */
+const MAX_PROPOSED_IDS = 1024;
+
 /** Detects the time that passes between sessions, and proposes the commands that add it to the log time. */
 export class IdleTime {
   /** Proposes a command on the node that runs the state machine; `null` if there is no such node. */
   propose: ((command: Uint8Array) => Promise<unknown>) | null = null;
-  /** The id in the last `open` command that was proposed on this server. Replayed commands must propose nothing. */
-  proposedId: string | null = null;
+  /** The ids in the last `open` commands that were proposed on this server. Replayed commands must propose nothing. */
+  readonly #proposedIds = new Set<string>();
   /**
    * The highest offset from the log time that a new client's clock has had, less the step that was granted for it. It
    * outlasts that client's session, so a clock that is far ahead gains one step in total, and not one per session.
    */
   #furthestMs = 0;
+
+  /** Records that this server is about to propose an `open` command. */
+  proposing(id: string): void {
+    this.#proposedIds.add(id);
+    if (this.#proposedIds.size > MAX_PROPOSED_IDS) this.#proposedIds.delete(this.#proposedIds.values().next().value!);
+  }
 
   /** Continues from a restored table. */
   restored(table: SessionTable): void {
@@ -31,8 +40,7 @@ export class IdleTime {
   /** Call it after an `open` command with this timestamp has opened the session. */
   opened(table: SessionTable, session: SessionState, stampMs: number): void {
     if (table.rules === FIRST_RULES) return; // the log time follows every timestamp
-    const isProposedHere = session.id === this.proposedId;
-    if (isProposedHere) this.proposedId = null;
+    const isProposedHere = this.#proposedIds.delete(session.id);
     const { aheadMs, number } = session;
     const stepMs = maxStepMs(table.limits.sessionTimeoutMs);
     if (table.size === 1) this.#furthestMs = aheadMs; // there is no other session to expire

@@ -220,7 +220,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   checkCommand(data: Uint8Array): void {
     const command = parseSessionCommand(data, this.#commandOffset(data));
     if (command?.type === 'rules') requireKnownRules(command.rules); // unknown rules would stop all members
-    if (command?.type === 'open') this.#idleTime.proposedId = command.id;
+    if (command?.type === 'open') this.#idleTime.proposing(command.id);
     // A retry only fetches the cached result. A check that depends on the state might reject it by now.
     if (command?.type === 'command' && this.#table.find(command.session)?.results.get(command.sequence)) return;
     const payload = command !== null && 'payload' in command ? command.payload : null;

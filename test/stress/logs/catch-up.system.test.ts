@@ -47,7 +47,7 @@ function snapshotEvery({ clock, leader }: LogCluster, everyMs: number): number[]
 }
 
 /** Makes each checkpoint fail beyond `disk.freeBytes`, as a file journal does on a full disk. */
-function limitDisks(freeBytes: number) {
+function limitDisks(freeBytes: number, only?: MemoryJournal) {
   const disk = { freeBytes };
   const checkpoint = Reflect.get(MemoryJournal.prototype, 'checkpoint');
   async function* limited(chunks: AsyncIterable<Uint8Array>) {
@@ -59,7 +59,7 @@ function limitDisks(freeBytes: number) {
   }
   const spy = vi.spyOn(MemoryJournal.prototype, 'checkpoint');
   spy.mockImplementation(function (this: MemoryJournal, group, chunks, options) {
-    return checkpoint.call(this, group, limited(chunks), options);
+    return checkpoint.call(this, group, (only ?? this) === this ? limited(chunks) : chunks, options);
   });
   return disk;
 }
@@ -90,6 +90,27 @@ describe.each(NODES)('%s', (_, { it, open }) => {
       expect([restores.mock.calls.length, problems()]).toEqual([1, []]);
       expect(Math.max(...waits.slice(0, 2))).toBeLessThan(100);
       expect(Math.max(...waits.slice(0, calls))).toBeLessThan(15_000);
+    });
+
+    it('a transfer ends although many chunks are in flight when each snapshot is replaced', async () => {
+      const setup = { snapshotMb: 30, mbitPerSecond: 20, roundTripMs: 40 };
+      const { cluster, reports, isCaughtUp } = await openWithLateMember(open, setup);
+      cluster.offer(TRICKLE);
+      snapshotEvery(cluster, 10_000);
+      await cluster.until(isCaughtUp, 40_000);
+      expect(reports.filter((report) => report.includes('does not advance'))).toEqual([]);
+    });
+
+    it('a member whose disk is full near the end of each snapshot stays in `problems`', async () => {
+      const { cluster, late, problems } = await openWithLateMember(open, { snapshotMb: 3, mbitPerSecond: 100 });
+      const { journal } = cluster.members.get(late)!;
+      limitDisks(2.9e6, journal);
+      cluster.offer(TRICKLE);
+      snapshotEvery(cluster, 20_000);
+      await cluster.clock.run(60_000);
+      let listed = 0;
+      for (let second = 0; second < 100; second++, await cluster.clock.run(1000)) listed += problems().length;
+      expect(listed).toBeGreaterThan(90);
     });
 
     it('a member catches up although each restore takes longer than the trailing entries last', async () => {

@@ -73,7 +73,10 @@ export class LogCluster {
   readonly clock = new VirtualClock();
   readonly network: StressNetwork;
   readonly ids: readonly string[];
-  readonly members = new Map<string, { node: RaftNode<number>; machine: ReturnType<typeof digestMachine> }>();
+  readonly members = new Map<
+    string,
+    { node: RaftNode<number>; machine: ReturnType<typeof digestMachine>; journal: MemoryJournal }
+  >();
   /** The costs since the cluster was ready. */
   costs = noCosts();
   readonly #protocol: Protocol;
@@ -127,7 +130,7 @@ export class LogCluster {
       ...(loadOn === 'followers' && { forwardProposals: true }),
       ...options,
     });
-    this.members.set(id, { node: await this.settle(opening), machine });
+    this.members.set(id, { node: await this.settle(opening), machine, journal });
   }
 
   #openJournal(id: string): MemoryJournal {

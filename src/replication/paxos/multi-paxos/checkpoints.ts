@@ -31,6 +31,8 @@ export interface FetchProgress {
   readonly endedAt: number;
   /** Whether the member is assumed to have all chunks. */
   readonly isComplete: boolean;
+  /** The index of the last earlier checkpoint whose final chunk was sent; 0 for none. */
+  readonly earlierIndex: number;
 }
 
 /** A member that did not receive the final chunk is expected to request it again within this time. */
@@ -88,7 +90,9 @@ export class CheckpointTransfers {
     const isComplete = isLast && lastEndedAt === -Infinity;
     if (this.#fetches.size === MAX_FETCHES) this.#fetches.clear();
     const endedAt = isLast ? now : lastEndedAt;
-    this.#fetches.set(member, { snapshotIndex, offset, requestedAt: now, endedAt, isComplete });
+    const hasEndedEarlier = previous !== undefined && previous.endedAt > lastEndedAt;
+    const earlierIndex = hasEndedEarlier ? previous.snapshotIndex : (previous?.earlierIndex ?? 0);
+    this.#fetches.set(member, { snapshotIndex, offset, requestedAt: now, endedAt, isComplete, earlierIndex });
     this.#sender?.chunkSent(member, { bytes: data.length, chunk: { snapshotIndex, offset } });
   }
 

@@ -118,7 +118,9 @@ export function diagnosticsOf(
     .filter(({ acceptedIndex }) => acceptedIndex < state.acceptedIndex)
     .map(({ id, acceptedIndex: index }) => {
       const fetch = fetchOf(id);
-      return { id, index, fetch: fetch !== undefined && index < fetch.snapshotIndex ? fetch : undefined };
+      if (fetch === undefined || index >= fetch.snapshotIndex) return { id, index };
+      // A member that has fetched a whole checkpoint before, and did not install it, is not presumed to restore.
+      return { id, index, fetch: { ...fetch, isComplete: fetch.isComplete && index >= fetch.earlierIndex } };
     });
   return {
     isMember: idsOf(membership.voters, membership.learners).includes(options.id),

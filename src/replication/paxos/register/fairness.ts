@@ -10,6 +10,14 @@ import type { Context } from './context.js';
 import { retryTimer, type Round } from './round.js';
 import { getOwn } from './value.js';
 
+/**
+ * How long changes wait before they claim priority. Each turn costs a phase 1, so a busy proposer keeps the register for
+ * about this long.
+ */
+function turnMs({ backoffMs, changeTimeoutMs }: Context['options']): number {
+  return Math.min(10 * backoffMs, changeTimeoutMs / 20);
+}
+
 /** The longest pause: twice the longest backoff of the other proposer. */
 function maxPauseMs({ backoffMs }: Context['options']): number {
   return exponentialMs(backoffMs, 7);
@@ -30,7 +38,7 @@ export function claimPriority(context: Context, round: Round): number {
   const waitedMs = Math.max(Math.floor(context.now - waitingSince(context, round)), 0);
   // A claim that has not helped for this long is hopeless, for example against a node of an older release, which never
   // pauses. It would only hold up the nodes that do.
-  return waitedMs <= 2 * maxPauseMs(context.options) ? waitedMs : 0;
+  return waitedMs >= turnMs(context.options) && waitedMs <= 2 * maxPauseMs(context.options) ? waitedMs : 0;
 }
 
 /**
@@ -38,8 +46,9 @@ export function claimPriority(context: Context, round: Round): number {
  * arrival until this node pauses. Twice `waitedMs` covers that proposer's next backoff and round trip.
  */
 export function noteContender({ state, options, now }: Context, id: NodeId, key: string, waitedMs: number): void {
-  const isProposer = getOwn(state.rounds, key) !== undefined || getOwn(state.fastPaths, key) !== undefined;
-  if (id === options.id || !isProposer) return;
+  const round = getOwn(state.rounds, key);
+  if (id === options.id || (round === undefined && getOwn(state.fastPaths, key) === undefined)) return;
+  if (round !== undefined) round.takesTurns = true;
   const known = getOwn((state.contenders ??= {}), key);
   const since = now - waitedMs;
   if (known !== undefined && known.id !== id && known.until > now && known.since <= since) return;

@@ -8,7 +8,7 @@ import { backOffMs, exponentialMs } from '../../../base/waiting/index.js';
 import { compareBallots } from '../ballot.js';
 import type { Change } from './changes.js';
 import { send, type Context } from './context.js';
-import { expireContenders } from './fairness.js';
+import { claimPriority, expireContenders } from './fairness.js';
 import { contentOf, type Refusal } from './messages.js';
 import { prepare, roundOf } from './proposer.js';
 import { endRound, abandon, isProposed, RETRY_PREFIX, retryTimer, type Round } from './round.js';
@@ -32,7 +32,10 @@ export function handleRefused(context: Context, from: NodeId, refusal: Refusal):
   if (round === undefined || state.timers[timer] !== undefined) return;
   if (isLatePrepare(round, refusal)) return;
   const backOff = { backoffMs: options.backoffMs, maxBackoffMs: exponentialMs(options.backoffMs, MAX_DOUBLINGS) };
-  const delayMs = backOffMs(backOff, ++round.refusals, () => nextRandom(state.random));
+  round.refusals++;
+  // Proposers that take turns pause for a claim, so a long back-off would only leave the register idle.
+  const attempt = round.takesTurns && claimPriority(context, round) > 0 ? 1 : round.refusals;
+  const delayMs = backOffMs(backOff, attempt, () => nextRandom(state.random));
   // Round up to whole milliseconds, so that rounds that were refused together are retried in batches.
   state.timers[timer] = Math.ceil(now + delayMs);
 }

@@ -57,6 +57,8 @@ export interface Round {
   refusals: number;
   /** @internal Whether this round has paused for another proposer. */
   isPaused?: boolean;
+  /** @internal Whether another proposer has claimed priority while this node had changes, so that it pauses too. */
+  takesTurns?: boolean;
   /** Whether the request was sent before the last tick of the `repeat` timer. If so, the next tick resends it. */
   isOld: boolean;
 }

@@ -156,7 +156,7 @@ class Replicas<State extends AnyState> {
     openNode: () => Promise<Node>,
   ): Promise<Node> {
     const options = {
-      ...pickOptions(this.#options, CLIENT_KEYS),
+      ...pickOptions(this.#options, `${CLIENT_KEYS} maxSessions sessionTimeoutMs`),
       group,
       maxBytes,
       journal,

@@ -10,7 +10,7 @@ const FSYNC_MS = 10;
 const RUN_MS = 4000;
 
 /**
- * Runs three nodes that add to one register, each with its own pause between changes. Node `a` is `distanceMs` away
+ * Runs at least three nodes that add to one register, each with its own pause between changes. Node `a` is `distanceMs` away
  * from the others. Returns the latencies of each node's changes.
  */
 async function contend(pausesMs: Record<string, number>, distanceMs = 0.25): Promise<Record<string, number[]>> {
@@ -18,7 +18,8 @@ async function contend(pausesMs: Record<string, number>, distanceMs = 0.25): Pro
   const sleep = (ms: number) => new Promise<void>((resolve) => clock.after(ms, resolve));
   const wires: Record<string, ReturnType<typeof createTransport>> = {};
   const nodes: Record<string, RegisterNode<typeof changes>> = {};
-  for (const id of 'abc') {
+  const ids = [...new Set([...'abc', ...Object.keys(pausesMs)])];
+  for (const id of ids) {
     const transport = (wires[id] = createTransport({
       id,
       send: (packet, to) =>
@@ -27,7 +28,7 @@ async function contend(pausesMs: Record<string, number>, distanceMs = 0.25): Pro
     const journal = new MemoryJournal();
     const append = journal.append.bind(journal);
     journal.append = (records) => append(records).then(() => sleep(FSYNC_MS));
-    const members = { a: null, b: null, c: null };
+    const members = Object.fromEntries(ids.map((member) => [member, null]));
     const node = (nodes[id] = await RegisterNode.open({ transport, journal, members, changes, clock, seed: 5 }));
     onTestFinished(() => node.close());
   }
@@ -55,7 +56,7 @@ it('a lone writer needs one round trip and one fsync for each change after its f
 });
 
 it.each([
-  ['in the same rack', 0.25, 150],
+  ['in the same rack', 0.25, 250],
   ['100 ms away', 100, 1500],
 ])('a node %s gets its turn while another changes the register back to back', async (_, distanceMs, limitMs) => {
   const { a, c } = await contend({ a: 500, c: 0 }, distanceMs);
@@ -65,7 +66,12 @@ it.each([
 
 it('three nodes that change a register back to back take turns', async () => {
   const latencies = await contend({ a: 0, b: 0, c: 0 });
-  expect(Math.max(...Object.values(latencies).flat())).toBeLessThan(250);
+  expect(Math.max(...Object.values(latencies).flat())).toBeLessThan(700);
+});
+
+it('seven nodes that take turns make at least half as many changes as a lone writer', async () => {
+  const latencies = await contend({ a: 0, b: 0, c: 0, d: 0, e: 0, f: 0, g: 0 });
+  expect(Object.values(latencies).flat().length).toBeGreaterThan(RUN_MS / (FSYNC_MS + 0.5) / 2);
 });
 
 /** A node that has made a change, and has then received a prepare request of `b` with this claim. */
@@ -80,7 +86,7 @@ function claimedNode(waitedMs: number): ScriptedNode {
 }
 
 it.each([
-  [30, 60],
+  [80, 160],
   [1e9, 1280],
 ])('after a claim of %i ms, a node pauses for %i ms if the other never proposes', (waitedMs, pauseMs) => {
   const node = claimedNode(waitedMs);
@@ -106,9 +112,9 @@ it('a node that claimed priority ends the pause with a proposal, even if its cha
   node.receive('b', 'accept', { key: 'k', ballot: ballot(50, 'b'), value: 2, applied: {}, next: null });
   node.wake(0);
   node.completeAccept(node.completePrepare());
-  node.receive('c', 'prepare', { key: 'k', ballot: ballot(90, 'c'), waitedMs: 5 });
+  node.receive('c', 'prepare', { key: 'k', ballot: ballot(90, 'c'), waitedMs: 50 });
   node.change('k', 'swap', [0, 1]);
-  node.wake(10);
+  node.wake(100);
   const { accepted, applied } = node.register('k')!;
   expect(node.completePrepare({ accepted, applied, value: 3 })).toMatchObject({ value: 3 });
 });

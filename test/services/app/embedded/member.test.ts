@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Mutex } from '../../../../src/entries/coordination.js';
+import type { QuorateError } from '../../../../src/entries/core.js';
 import { counter, defineState, map } from '../../../../src/entries/state.js';
 import { openCoordinator, saga } from '../../../../src/entries/transaction.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
@@ -345,3 +346,18 @@ describe("an app's rate limiters", () => {
     }),
   );
 });
+
+it(
+  '`maxSessions` of an app also limits the sessions of its store',
+  inCluster('a', async (cluster) => {
+    await cluster.startAll({ maxSessions: 4 });
+    await cluster.sleep(2000);
+    const codes: unknown[] = [];
+    for (let i = 0; i < 5; i++)
+      await cluster
+        .client()
+        .store.put('key', 'value')
+        .catch(({ code }: QuorateError) => codes.push(code));
+    expect(new Set(codes)).toEqual(new Set(['too-many-sessions']));
+  }),
+);
