@@ -186,6 +186,20 @@ describe('a forwarded proposal that the leader has appended', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
+  it('does not disturb the other answers of its batch if its receipt arrives after an abort', async () => {
+    const { cluster, leader, propose } = await start();
+    leader.notebook.beforeApply = () => deferred().promise;
+    const controller = new AbortController();
+    const answers: (() => unknown)[] = [];
+    intercept(leader.transport, CHANNEL, (_to, _message, send) => (answers.push(send), null));
+    const [aborted, next] = [propose('x', controller.signal), propose('y')];
+    await cluster.until('the receipts', () => answers.length > 0);
+    controller.abort();
+    await aborted;
+    for (const send of answers) send();
+    expect(await cluster.settled(next)).toBe('2: y');
+  });
+
   it('resolves if its receipt is lost', async () => {
     const { cluster, leader, propose } = await start();
     let answers = 0;
@@ -277,4 +291,23 @@ it("the leader's `overloaded` is both an `OverloadedError` and a `RequestError` 
   expect([error instanceof OverloadedError, error instanceof RequestError]).toEqual([true, true]);
   expect(error).toMatchObject({ name: 'RequestError', constructor: RequestError, code: 'overloaded' });
   expect(meaningOf(error)).toEqual(meaningOf(new RequestError('overloaded', '')));
+});
+
+it("the follower's `drained` waits until an overloaded leader accepts proposals again", async () => {
+  const { cluster, leader, node } = await start({ maxUncommittedBytes: 1000 });
+  let isCut = true;
+  intercept(leader.transport, 'raft', (_to, _message, send) => (isCut ? null : send()));
+  await cluster.failure(Promise.all([1, 2].map(() => node.propose(new Uint8Array(600)))));
+  const drained = node.drained().then(() => 'drained');
+  await cluster.run(30);
+  expect(await Promise.race([drained, Promise.resolve('pending')])).toBe('pending');
+  isCut = false;
+  expect(await cluster.settled(drained)).toBe('drained');
+});
+
+it("a leader's other refusals are no `OverloadedError` on the follower", async () => {
+  const { cluster, leader, node } = await start();
+  Object.assign(leader.notebook, { checkCommand: () => expect.unreachable() });
+  const error = await cluster.failure(node.propose(line('x')));
+  expect([error instanceof OverloadedError, error instanceof RequestError]).toEqual([false, true]);
 });

@@ -25,6 +25,7 @@ function after(checks: string) {
 it.each([
   ['receives the snapshot', '1s', 0],
   ['restores it', '1s 1r', 21],
+  ['restores a snapshot that it received between two checks', '1r', 21],
   ['needs the entries after it', '1s 1r 1e', 21],
   ['has kept its entries through the next snapshot', '1s 1r 1e 2e', Infinity],
   ['never needed a snapshot', '1e', Infinity],
@@ -41,6 +42,10 @@ it('a restore stops counting after 600 checks', () => {
 
 it('a follower is forgotten once it has caught up', () => {
   expect(['1s', '1s 1u'].map((checks) => after(checks).catchUps.isEmpty)).toEqual([false, true]);
+});
+
+it('a follower that never needed a snapshot is not outpaced', () => {
+  expect(after('1e').catchUps.isOutpaced('b')).toBe(false);
 });
 
 it('a follower stays outpaced through a silence in which the leader takes a snapshot', () => {

@@ -534,6 +534,7 @@ describe('while a member catches up from a snapshot', () => {
       let pauses = 0;
       const pause = async () => void (++pauses === 3 && (member.needed = Infinity));
       const calls = [host.taking.takeForCaller(pause), host.taking.takeForCaller(pause)];
+      expect(host.asked).not.toContain(index);
       expect([await Promise.all(calls), pauses]).toEqual([[index, index], 3]);
     }
   });

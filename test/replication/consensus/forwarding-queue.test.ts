@@ -1,0 +1,103 @@
+import { expect, it, vi } from 'vitest';
+import { QuorateError, TimeoutError } from '../../../src/base/core/errors.js';
+import type { DropReason } from '../../../src/base/core/transport.js';
+import { RequestError } from '../../../src/io/requests/request.js';
+import type { PositionedBody } from '../../../src/replication/consensus/leader-log/forwarding-channel.js';
+import { ForwardingQueue } from '../../../src/replication/consensus/leader-log/forwarding-queue.js';
+import type { OnReceipt } from '../../../src/replication/consensus/leader-log/forwarding.js';
+import { NotLeaderError } from '../../../src/replication/log/log-errors.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+
+/** Fills the initial window by itself. */
+const LARGE = new Uint8Array(300_000);
+
+/** The queue of a follower of `a`, whose requests the test answers. */
+function follower(maxUncommittedBytes = 1000) {
+  const clock = new VirtualClock();
+  const state = { leader: 'a' as string | null, currentTerm: 1 };
+  const requests: {
+    to: string;
+    term: number;
+    onReceipt: OnReceipt;
+    resolve(reply: null): void;
+    reject(error: unknown): void;
+  }[] = [];
+  const forwarding = {
+    lastDrop: null as DropReason | null,
+    propose: (to: string, { term }: PositionedBody, _options: unknown, onReceipt: OnReceipt) =>
+      new Promise((resolve, reject) => requests.push({ to, term, onReceipt, resolve, reject })),
+    probe: vi.fn(() => new Promise(() => {})),
+    awaitDrained: vi.fn(),
+  };
+  const tuning = { id: 'b', electionTimeoutMs: 1000, maxInflightBytes: 1, maxUncommittedBytes };
+  const queue = new ForwardingQueue(
+    { clock, callTimeoutMs: 1000, tuning } as never,
+    state as never,
+    forwarding as never,
+  );
+  function propose(command = LARGE): void {
+    queue.propose('a', state.currentTerm, { command, options: undefined, onReceipt() {} }).catch(() => {});
+  }
+  return { clock, state, requests, forwarding, propose };
+}
+
+it('a proposal names the new term if the same leader was elected again', () => {
+  const { state, requests, propose } = follower();
+  propose();
+  state.currentTerm = 2;
+  propose();
+  expect(requests.map(({ term }) => term)).toEqual([1, 2]);
+});
+
+it('a waiting proposal goes to the last leader while no leader is known', () => {
+  const { state, requests, propose } = follower();
+  propose();
+  propose();
+  state.leader = null;
+  requests[0]!.onReceipt({ term: 1, index: 1 }, () => {}, 0);
+  expect(requests.map(({ to }) => to)).toEqual(['a', 'a']);
+});
+
+it.each([
+  ['a refusal', 2, new RequestError('overloaded', '')],
+  ['`not-leader`', 2, new NotLeaderError(null)],
+  ['a lost connection', 2, new QuorateError('connection-lost', '')],
+  ['a timeout', 1, new TimeoutError('the request', 1)],
+])('after %s of the request that fills the window, %i requests have been sent', async (_, count, error) => {
+  const { clock, requests, propose } = follower();
+  propose();
+  propose();
+  requests[0]!.reject(error);
+  await clock.run(1);
+  expect(requests).toHaveLength(count);
+});
+
+it('a request that the transport has dropped takes no space in the window', () => {
+  const { requests, forwarding, propose } = follower();
+  forwarding.lastDrop = 'dropped';
+  propose();
+  propose();
+  expect(requests).toHaveLength(2);
+});
+
+it('the window holds back a proposal until its deadline if the leader sends receipts', async () => {
+  const { clock, requests, propose } = follower();
+  propose(Uint8Array.of(1));
+  requests[0]!.onReceipt({ term: 1, index: 1 }, () => {}, 0);
+  requests[0]!.resolve(null);
+  propose();
+  propose();
+  await clock.run(2000);
+  expect(requests).toHaveLength(2);
+});
+
+it.each([
+  [1000, 64],
+  [80 << 20, 80],
+])('with `maxUncommittedBytes` %i, %i MiB may wait, and the next caller is held', (maxUncommittedBytes, count) => {
+  const { forwarding, propose } = follower(maxUncommittedBytes);
+  const mebibyte = new Uint8Array(1 << 20);
+  for (let i = 0; i <= count; i++) propose(mebibyte);
+  expect(() => propose(mebibyte)).toThrow(expect.objectContaining({ code: 'overloaded' }));
+  expect(forwarding.awaitDrained.mock.calls).toEqual([['a']]);
+});
