@@ -295,13 +295,14 @@ it("the leader's `overloaded` is both an `OverloadedError` and a `RequestError` 
 
 it("the follower's `drained` waits until an overloaded leader accepts proposals again", async () => {
   const { cluster, leader, node } = await start({ maxUncommittedBytes: 1000 });
-  let isCut = true;
-  intercept(leader.transport, 'raft', (_to, _message, send) => (isCut ? null : send()));
-  await cluster.failure(Promise.all([1, 2].map(() => node.propose(new Uint8Array(600)))));
+  const gate = deferred();
+  leader.notebook.beforeApply = () => gate.promise;
+  await cluster.settled(node.propose(new Uint8Array(600)));
+  expect(await cluster.failure(node.propose(new Uint8Array(600)))).toBeInstanceOf(OverloadedError);
   const drained = node.drained().then(() => 'drained');
   await cluster.run(30);
   expect(await Promise.race([drained, Promise.resolve('pending')])).toBe('pending');
-  isCut = false;
+  gate.resolve();
   expect(await cluster.settled(drained)).toBe('drained');
 });
 

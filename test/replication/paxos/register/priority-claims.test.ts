@@ -16,10 +16,10 @@ function claim(node: ScriptedNode, from: string, round: number, waitedMs: number
 
 it('a deletion claims priority after a pause', () => {
   const node = proposer();
-  claim(node, 'b', 50, 30);
+  claim(node, 'b', 50, 150);
   node.delete('k');
-  node.wake(60);
-  expect(node.items('prepare')).toMatchObject([{ waitedMs: 60 }]);
+  node.wake(300);
+  expect(node.items('prepare')).toMatchObject([{ waitedMs: 300 }]);
 });
 
 it('a change claims no priority once it has waited for twice the longest pause', () => {
@@ -36,12 +36,12 @@ it('a change claims no priority once it has waited for twice the longest pause',
 
 it('a paused change does not wait for a claim that is younger than itself', () => {
   const node = proposer();
-  claim(node, 'b', 50, 30);
+  claim(node, 'b', 50, 150);
   node.change('k', 'add', 1);
-  node.wake(55);
+  node.wake(295);
   claim(node, 'b', 60, 20);
   node.wake(5);
-  expect(node.items('prepare')).toMatchObject([{ waitedMs: 60 }]);
+  expect(node.items('prepare')).toMatchObject([{ waitedMs: 300 }]);
 });
 
 it('an older claim that has run out does not hide the claim of another node', () => {
@@ -55,6 +55,6 @@ it('an older claim that has run out does not hide the claim of another node', ()
 
 it('a node keeps no claim for a register that it does not change', () => {
   const node = new ScriptedNode();
-  claim(node, 'b', 50, 30);
+  claim(node, 'b', 50, 150);
   expect(node.machine.state().contenders ?? {}).toEqual({});
 });
