@@ -222,7 +222,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   // ## Sessions and replicated state
   'already-answered': withUnknownOutcome(REFUSED), // Another client uses the same session. Give each its own.
   'async-function': WRONG_CALL, // A state's function is async. Make it synchronous.
-  'command-rejected': REFUSED, // The state machine's `checkCommand` rejected the command. The message says why.
+  'command-rejected': REFUSED, // The state machine's `checkCommand` rejected the command. The server's `onError` has the reason.
   'command-unavailable': REFUSED, // Some member runs a version without this command. Upgrade that member, then call again.
   'function-failed': OTHER, // A state's function threw. Check `cause`.
   'no-batches': REFUSED, // The member accepts only one command per request. Clients adapt automatically.

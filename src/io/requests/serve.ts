@@ -197,6 +197,9 @@ export class RequestServer {
     const envelope = toErrorEnvelope(this.#options.multiStep === true ? afterUserCode(error) : error, run, id);
     const isCancelled = request.aborted && meaningOf(error).kind === 'stopped'; // the handler honored its abort signal
     if (envelope.code === 'internal' && !isCancelled) this.#options.onError(error, request);
+    // A rejection withholds the message of its cause, as `internal` does.
+    const isOwnRejection = isQuorateError(error, 'command-rejected') && error.cause !== undefined;
+    if (isOwnRejection) this.#options.onError(error.cause, request);
     if (request.aborted) return;
     try {
       const reason = this.#options.send(from, envelope);

@@ -37,8 +37,7 @@ import type {
 import { LivenessProbe } from './liveness-probe.js';
 import { RoundTrips } from './round-trips.js';
 import { runningGroupsOf } from './running-logs.js';
-import type { ReplicatedLog } from './replicated-log.js';
-import { routeWrapperProposals } from './snapshot-contract.js';
+import { routeWrapperProposals, type ProposingNode } from './snapshot-contract.js';
 import { SnapshotTaking, type StoredSnapshot } from './snapshot-taking.js';
 import type { MembershipManager } from './membership-manager.js';
 import { DivergenceDetector } from './divergence-detector.js';
@@ -114,8 +113,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#clusterGate = new ClusterGate(options, this.#report, (encoded) =>
       this.driver.command({ type: 'noteCluster', note: encoded }),
     );
-    internalsOf(events).clusterId = this.#clusterGate.id;
-    routeWrapperProposals(stateMachine, events as typeof events & ReplicatedLog);
+    Object.assign(internalsOf(events), { clusterId: this.#clusterGate.id, snapshotAtOnce: () => this.snapshot(true) });
+    routeWrapperProposals(stateMachine, events as typeof events & ProposingNode);
     this.#limits = { reads: options.maxPendingReads, proposedBytes: options.maxProposedBytes };
     this.messageLimits = new MessageLimits(options, (limit) => this.driver.command(limit));
     this.log = new AppliedLog<Command, Entry, Result>({
@@ -320,11 +319,12 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     return true;
   }
 
-  /** Takes a snapshot for a caller. */
-  async snapshot(): Promise<number> {
+  /** Takes a snapshot for a caller. An urgent one waits for no member that catches up. */
+  async snapshot(isUrgent = false): Promise<number> {
     this.driver.requireOpen();
     this.#snapshotCalls++;
-    const taken = this.snapshots.takeForCaller(() => this.heartbeat().then(() => this.driver.requireOpen()));
+    const pause = (): Promise<void> => this.heartbeat().then(() => this.driver.requireOpen());
+    const taken = isUrgent ? this.snapshots.take() : this.snapshots.takeForCaller(pause);
     return holdProcessUntil(this.#options.clock, taken).finally(() => this.#snapshotCalls--);
   }
 

@@ -24,6 +24,8 @@ interface NodeInternals {
    * lagging members.
    */
   diskGuard?: { reserveOf(disk: DiskUsage): number; isLow(): boolean };
+  /** Like `snapshot`, but waits for no member that catches up. Absent for a custom log implementation. */
+  snapshotAtOnce?: () => Promise<number>;
   readonly failureListeners: (() => void)[];
 }
 
@@ -37,4 +39,9 @@ export function internalsOf(node: object): NodeInternals {
   const internals = (node as { readonly [INTERNALS]?: NodeInternals })[INTERNALS] ?? { failureListeners: [] };
   Reflect.set(node, INTERNALS, internals); // does not throw for a frozen custom node
   return internals;
+}
+
+/** Takes a snapshot for a task that must not wait for other members, such as a shutdown. */
+export function snapshotAtOnce(node: { snapshot(): Promise<number> }): Promise<number> {
+  return internalsOf(node).snapshotAtOnce?.() ?? node.snapshot();
 }

@@ -40,11 +40,12 @@ export function routeWrapperWarnings(machine: AnyStateMachine, node: LogOptions)
   wrappers.get(machine)?.setWarner(createWarnOnce(node));
 }
 
+export interface ProposingNode {
+  propose(command: Uint8Array): Promise<unknown>;
+}
+
 /** Lets a wrapper propose its own commands on the node that runs it. */
-export function routeWrapperProposals(
-  machine: AnyStateMachine,
-  node: { propose(command: Uint8Array): Promise<unknown> },
-): void {
+export function routeWrapperProposals(machine: AnyStateMachine, node: ProposingNode): void {
   wrappers.get(machine)?.setProposer?.((command) => node.propose(command));
 }
 

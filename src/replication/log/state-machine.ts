@@ -50,8 +50,8 @@ const rejections = /* @__PURE__ */ sharedWeakMap<object, true>('state-machine.re
 export function throwForRemoteCaller(error: unknown): never {
   const isRejection = Object(error) !== error || rejections.has(error as object); // a log itself throws only objects
   if (!isRejection || isQuorateError(error)) throw error;
-  const reason = isError(error) ? error.message : String(error);
-  throw new QuorateError('command-rejected', `the command was rejected: ${reason}`, { cause: error });
+  const message = "the server's checkCommand threw; it sends the reason only if it throws a QuorateError";
+  throw new QuorateError('command-rejected', message, { cause: error });
 }
 
 /**

@@ -64,7 +64,7 @@ export interface AskOptions extends RequestOptions {
  * member. A {@link LeaderRoute} on the same `requests` reaches this member too.
  *
  * If `checkCommand` throws a `QuorateError`, the client gets its code. Any other error arrives as `command-rejected`,
- * with its message.
+ * without its message, and goes to the `onError` of `requests`.
  */
 export function serveClients(requests: Requests, log: ReplicatedLog): void {
   const notifier = new LeaderNotifier(log, clockOf(requests), MAX_LEADER_POLLS);
@@ -92,7 +92,7 @@ function proposeEach(log: ReplicatedLog, commands: readonly unknown[]): Promise<
   if (commands.length > MAX_BATCH_COMMANDS) throw noBatchesError();
   const answerTo = async (command: unknown): Promise<unknown> => {
     try {
-      return await log.propose(command as Uint8Array);
+      return await Promise.resolve(log.propose(command as Uint8Array)).catch(throwForRemoteCaller);
     } catch (error) {
       if (isQuorateError(error) && error.outcome === 'failed') return 'send-alone';
       throw error;

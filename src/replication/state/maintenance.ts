@@ -5,6 +5,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { resolveLogOption, reporter, warn, type Report } from '../../base/core/report.js';
 import { inMicrotask } from '../../base/core/microtask.js';
 import { isExpectedError } from '../../io/driver/node-events.js';
+import { snapshotAtOnce } from '../log/node-internals.js';
 import type { MemberProblem } from '../log/problems.js';
 import { EffectComparison } from './calls/comparison.js';
 import type { CheckedSettings } from './client.js';
@@ -235,7 +236,7 @@ export class ReplicaMaintenance {
     const { machine, node } = this.#parts;
     await this.#pendingSwitch;
     if (machine.contents.chain === null && machine.contents.store.canRedo && machine.hasRunCalls)
-      await node.snapshot().catch(this.#reportFailure);
+      await snapshotAtOnce(node).catch(this.#reportFailure);
   }
 
   readonly #reportFailure = (error: unknown): void => void (isExpectedError(error) || this.#report(error));

@@ -218,19 +218,24 @@ it.each(['applied', 'in a snapshot', 'closed'])(
 
 describe('a forwarded proposal with a receipt', () => {
   it('leaves the result of another term to the proposal that it belongs to', async () => {
-    const { apply, receipt, outcomes } = follower(1, 1);
+    const { apply, receipt, reply, outcomes } = follower(1, 1);
     await apply([1], ['x'], 2);
     await receipt(0, 1, 1);
     await receipt(1, 1, 2);
+    await reply(1, 1, 2);
     expect(outcomes).toEqual(['replaced', 'x']);
   });
 
   it('gets its result if an equal command has settled before it was applied', async () => {
-    const { apply, receipt, outcomes } = follower(1, 1);
+    const { clock, apply, receipt, reply, outcomes } = follower(1, 1);
     await receipt(0, 1);
     await apply([1], ['x']);
+    await reply(0, 1);
     await apply([1], ['y']);
     await receipt(1, 2);
+    await clock.run(99);
+    expect(outcomes).toEqual(['x', 'pending']);
+    await clock.run(2); // the leader has been silent for a tenth of `callTimeoutMs`
     expect(outcomes).toEqual(['x', 'y']);
   });
 

@@ -125,6 +125,19 @@ describe('a proposal that waits for the window', () => {
     expect(cluster.clock.now() - startedAt).toBeCloseTo(1000, -1);
   });
 
+  it('has one `callTimeoutMs` for its wait and its answer', async () => {
+    const { cluster, leader, link, block, propose } = await start();
+    const startedAt = cluster.clock.now();
+    const calls = Promise.all([block(), propose('x')]);
+    await cluster.run(300);
+    intercept(leader.transport, 'raft', (_to, message, send) =>
+      (message as { entries?: unknown[] }).entries?.length ? null : send(),
+    );
+    link.isCut = false;
+    expect(await cluster.settled(calls)).toEqual(['timeout unknown', 'timeout unknown']);
+    expect(cluster.clock.now() - startedAt).toBeCloseTo(1000, -1);
+  });
+
   it('is never sent if its signal aborts', async () => {
     const { cluster, link, block, node, propose } = await start();
     void block();
@@ -185,6 +198,28 @@ describe('a forwarded proposal that the leader has appended', () => {
     expect(await cluster.settled(propose('x', signal))).toBe('1: x');
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
+
+  it("waits for the leader's slower state machine while that makes progress", async () => {
+    const { cluster, leader, propose } = await start({ callTimeoutMs: 2000, maxApplyBytes: 1 });
+    leader.notebook.beforeApply = () => new Promise((resolve) => cluster.clock.after(150, resolve));
+    const before = leader.node.status().appliedIndex;
+    const appliedWhenDone = (text: string) => propose(text).then(() => leader.node.status().appliedIndex - before);
+    expect(await cluster.settled(Promise.all([...'abcde'].map(appliedWhenDone)))).toEqual([1, 2, 3, 4, 5]);
+  });
+
+  it.each(['a new leader commits an entry', 'its node closes'])(
+    'that is applied here stops waiting for the leader once %s',
+    async (end) => {
+      const { cluster, leader, otherId, node, propose } = await start({ callTimeoutMs: 5000 });
+      leader.notebook.beforeApply = () => deferred().promise;
+      const call = propose('x');
+      await cluster.run(50);
+      expect(await Promise.race([call, Promise.resolve('pending')])).toBe('pending');
+      void (end === 'its node closes' ? node.close() : leader.node.transferLeadership(otherId));
+      await cluster.run(50);
+      expect(await Promise.race([call, Promise.resolve('pending')])).toBe('1: x');
+    },
+  );
 
   it('does not disturb the other answers of its batch if its receipt arrives after an abort', async () => {
     const { cluster, leader, propose } = await start();

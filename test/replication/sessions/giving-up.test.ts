@@ -34,14 +34,15 @@ function losingFirstAnswer(route: Proposer, onLoss: () => void, isApplied: boole
 
 describe('a remote session whose command `checkCommand` rejects', () => {
   it.each(PROTOCOLS)('fails that command, and applies the others once and in order on %s', async (_, Node) => {
-    const { clock, settle, connect, applied } = await recording(rejectZero, { Node });
+    const { clock, settle, connect, applied, reported } = await recording(rejectZero, { Node });
     const session = await settle(openSession(connect().route, { clock, maxOutstanding: 1 }));
     const results = await settle(
       Promise.allSettled([1, 0, 2, 0, 3].map((byte) => session.propose(Uint8Array.of(byte)))),
     );
-    const message = 'the command was rejected: the amount must be positive';
+    const message = expect.not.stringContaining('amount');
     const rejected = { reason: { code: 'command-rejected', outcome: 'failed', message } };
     expect(results).toMatchObject([{ value: 1 }, rejected, { value: 2 }, rejected, { value: 3 }]);
+    expect(reported).toEqual(Array(2).fill(new Error('the amount must be positive')));
     await clock.run(500);
     expect(Object.values(applied)).toEqual(Array(3).fill([1, 2, 3]));
   });

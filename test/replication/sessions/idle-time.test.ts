@@ -42,6 +42,12 @@ describe('abandoned sessions of short jobs', () => {
     expect(follower.stateMachine.status().sessions).toBe(17);
   });
 
+  it('expire if they are always opened in pairs, and the second clock is a little behind', async () => {
+    const { node, stateMachine } = await withIdleSession();
+    for (let run = 1; run <= 60; run++) await Promise.all([openAt(node, run * DAY), openAt(node, run * DAY - 3)]);
+    expect(stateMachine.status().sessions).toBeLessThan(40);
+  });
+
   it('expire after about the timeout, and not earlier, if the jobs are frequent', async () => {
     const { node, stateMachine } = await withIdleSession();
     for (let run = 1; run <= 200; run++) await (await openAt(node, run * MINUTE)).propose(COMMAND);

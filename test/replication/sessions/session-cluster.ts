@@ -29,6 +29,8 @@ export async function startCluster({ machine, Node = RaftNode, ids = ['a', 'b', 
   const clock = new VirtualClock();
   const network = new MemoryNetwork({ clock, latencyMs: 1, codec: messagePackCodec() });
   const members = Object.fromEntries(ids.map((id) => [id, null]));
+  /** The errors that the servers' request handlers have reported. */
+  const reported: unknown[] = [];
   let clients = 0;
 
   /** Advances the clock until the promise settles, for at most a minute. */
@@ -47,7 +49,10 @@ export async function startCluster({ machine, Node = RaftNode, ids = ['a', 'b', 
     const options = { transport, journal, stateMachine, members, clock, seed: 1, onError() {}, ...rest };
     const node = await (Node as typeof RaftNode).open(options);
     onTestFinished(() => node.close());
-    serveClients(openRequests(transport.channel('clients'), { clock, onError() {} }), wrap?.(node) ?? node);
+    serveClients(
+      openRequests(transport.channel('clients'), { clock, onError: (error) => reported.push(error) }),
+      wrap?.(node) ?? node,
+    );
     return { id, node, transport, stateMachine, store, journal };
   }
 
@@ -59,5 +64,5 @@ export async function startCluster({ machine, Node = RaftNode, ids = ['a', 'b', 
 
   const servers = await Promise.all(ids.map((id) => start(id)));
   await settle(Promise.all(servers.map(({ node }) => node.ready())));
-  return { clock, network, servers, settle, start, connect };
+  return { clock, network, servers, settle, start, connect, reported };
 }

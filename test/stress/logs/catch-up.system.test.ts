@@ -3,6 +3,7 @@ import { JournalError } from 'quorate/storage/file';
 import { MemoryJournal } from 'quorate/storage/memory';
 import type { CustomTransport } from 'quorate/transport/custom';
 import { describe, expect, vi } from 'vitest';
+import { snapshotAtOnce } from '../../../src/replication/log/node-internals.js';
 import { StressNetwork } from '../network.js';
 import type { LogCluster, Setup } from './cluster.js';
 import { NODES, type Subject } from './subjects.js';
@@ -90,6 +91,16 @@ describe.each(NODES)('%s', (_, { it, open }) => {
       expect([restores.mock.calls.length, problems()]).toEqual([1, []]);
       expect(Math.max(...waits.slice(0, 2))).toBeLessThan(100);
       expect(Math.max(...waits.slice(0, calls))).toBeLessThan(15_000);
+    });
+
+    it("the library's own snapshots, as at a shutdown, wait for no member", async () => {
+      const { cluster, leader } = await openWithLateMember(open, slowTransfer);
+      cluster.offer(TRICKLE);
+      const waits = snapshotEvery(cluster, 1000);
+      await cluster.until(() => waits.at(-2) === Infinity);
+      const start = cluster.clock.now();
+      await cluster.settle(snapshotAtOnce(leader));
+      expect(cluster.clock.now() - start).toBeLessThan(200);
     });
 
     it('a transfer ends although many chunks are in flight when each snapshot is replaced', async () => {

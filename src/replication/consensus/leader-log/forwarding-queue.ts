@@ -32,14 +32,16 @@ interface Link {
   sendsReceipts: boolean;
   /** Whether the leader has replied to a proposal. */
   hasReplied: boolean;
+  /** How long the last proposal took from its request to its reply; 0 after a proposal that did not have to wait. */
+  replyMs: number;
 }
 
 /**
  * Sends a follower's proposals in order, as the {@link ForwardingWindow} allows. A proposal that waits has had no
  * effect, so it can go to the next leader, and its errors have the outcome `failed`.
  *
- * A proposal waits for at most `callTimeoutMs`, and then has that time again for its answer. With one deadline for
- * both, a lasting overload would fill the link with proposals that are about to time out.
+ * The wait counts towards `callTimeoutMs`, and ends early if the time that is left is too short for a reply. A lasting
+ * overload would otherwise fill the link with proposals that are about to time out.
  */
 export class ForwardingQueue {
   readonly #options: ResolvedNodeOptions<unknown>;
@@ -65,6 +67,7 @@ export class ForwardingQueue {
     const link = this.#linkTo(leader, term);
     const bytes = proposal.command.length;
     if (this.#waiting.size === 0 && link.window.hasCapacity(bytes)) {
+      link.replyMs = 0;
       const reply = this.#send(link, proposal);
       if (reply !== null) return reply;
       // Other traffic has filled the send queue, so no acknowledgement will tell when it has space.
@@ -93,6 +96,7 @@ export class ForwardingQueue {
         window: new ForwardingWindow(this.#options.tuning),
         sendsReceipts: false,
         hasReplied: false,
+        replyMs: 0,
       };
     return this.#link;
   }
@@ -130,8 +134,13 @@ export class ForwardingQueue {
     // The former leader would have given the same answer.
     if (link.leader === this.#options.tuning.id)
       return this.#rejectWhile(always, () => new NotLeaderError(link.leader));
+    const earliest = this.#clock.now() + link.replyMs;
+    this.#rejectWhile(
+      ({ deadline }) => deadline <= earliest,
+      () => new TimeoutError('the wait to forward the proposal', this.#options.callTimeoutMs, { outcome: 'failed' }),
+    );
     for (let next = this.#waiting.first; next !== undefined; next = this.#waiting.first) {
-      const reply = this.#maySend(link, next) ? this.#send(link, next) : null;
+      const reply = this.#maySend(link, next) ? this.#send(link, next, next.deadline - this.#clock.now()) : null;
       if (reply === null) return;
       this.#remove(next);
       reply.then(next.resolve, next.reject);
@@ -142,21 +151,30 @@ export class ForwardingQueue {
    * Without receipts, the window mistakes a queue on the way back for its own, and may be far too small. So a leader of
    * an older version gets every proposal that has waited for half of its time.
    */
-  #maySend({ window, hasReplied, sendsReceipts }: Link, { command, deadline }: WaitingProposal): boolean {
-    if (window.hasCapacity(command.length)) return true;
-    return hasReplied && !sendsReceipts && deadline - this.#clock.now() <= this.#options.callTimeoutMs / 2;
+  #maySend({ window, hasReplied, sendsReceipts }: Link, proposal: WaitingProposal): boolean {
+    if (window.hasCapacity(proposal.command.length)) return true;
+    return hasReplied && !sendsReceipts && proposal.deadline - this.#clock.now() <= this.#options.callTimeoutMs / 2;
   }
 
   /** Returns `null` if the send queue is full. */
-  #send(link: Link, { command, options, onReceipt }: Proposal): Promise<unknown> | null {
+  #send(
+    link: Link,
+    { command, options, onReceipt }: Proposal,
+    timeoutMs = this.#options.callTimeoutMs,
+  ): Promise<unknown> | null {
     const { leader, term, window } = link;
     const request = new PositionedBody(command, term, ++this.#lastTicket);
-    const reply = this.#forwarding.propose(leader, request, options, (position, endRequest, leaderTime) => {
-      link.sendsReceipts = true;
-      onReceipt(position, endRequest, leaderTime);
-      window.acknowledge(mark, this.#clock.now(), leaderTime);
-      this.#sendWaiting();
-    });
+    const reply = this.#forwarding.propose(
+      leader,
+      request,
+      { signal: options?.signal, timeoutMs },
+      (position, endRequest, leaderTime) => {
+        link.sendsReceipts = true;
+        onReceipt(position, endRequest, leaderTime);
+        window.acknowledge(mark, this.#clock.now(), leaderTime);
+        this.#sendWaiting();
+      },
+    );
     if (this.#forwarding.lastDrop === 'queue-full') {
       reply.catch(doNothing);
       window.queueFull();
@@ -165,9 +183,11 @@ export class ForwardingQueue {
     if (this.#forwarding.lastDrop !== null) return reply;
     const mark = window.sent(command.length, this.#clock.now());
     this.#releaseOn(reply, window, mark.end, mark);
-    if (link.sendsReceipts) return reply;
-    reply.then(() => (link.hasReplied = true), doNothing);
-    if (window.isProbeDue) this.#probe(link, mark);
+    reply.then(() => {
+      link.hasReplied = true;
+      link.replyMs = this.#clock.now() - mark.at;
+    }, doNothing);
+    if (!link.sendsReceipts && window.isProbeDue) this.#probe(link, mark);
     return reply;
   }
 
@@ -196,15 +216,11 @@ export class ForwardingQueue {
   #scheduleCheck(): void {
     const { first } = this.#waiting;
     if (first === undefined || this.#cancelTimer !== undefined) return;
-    const { callTimeoutMs, tuning } = this.#options;
+    const { tuning } = this.#options;
     const delayMs = Math.min(tuning.electionTimeoutMs / 10, Math.max(0, first.deadline - this.#clock.now()));
     this.#cancelTimer = this.#clock.after(delayMs, () => {
       this.#cancelTimer = undefined;
       const now = this.#clock.now();
-      this.#rejectWhile(
-        ({ deadline }) => deadline <= now,
-        () => new TimeoutError('the wait to forward the proposal', callTimeoutMs, { outcome: 'failed' }),
-      );
       this.#sendWaiting();
       if (this.#waiting.size > 0 && this.#link!.window.isStalled(now)) this.#probe(this.#link!);
       this.#scheduleCheck();

@@ -4,7 +4,7 @@ import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
 import type { DropReason } from '../../../base/core/transport.js';
 import { groupChannelName } from '../../../io/driver/group.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
-import { openRequests, RequestError, type Requests } from '../../../io/requests/request.js';
+import { openRequests, RequestError, type RequestOptions, type Requests } from '../../../io/requests/request.js';
 import type { RequestContext } from '../../../io/requests/serve.js';
 import { restrictToOwnCluster } from '../../log/cluster-requests.js';
 import { NotLeaderError } from '../../log/log-errors.js';
@@ -126,19 +126,19 @@ export class Forwarding {
   async propose(
     leader: NodeId,
     command: PositionedBody | Uint8Array,
-    options: CallOptions = {},
+    { signal, timeoutMs = this.#timeoutMs }: RequestOptions = {},
     onReceipt?: OnReceipt,
   ): Promise<unknown> {
     const ticket = command instanceof PositionedBody ? command.index : 0;
     this.#channel.lastDrop = 'dropped'; // in case the request fails before it reaches the channel
     try {
-      const reply = this.#requests.request(leader, command, { signal: options.signal, timeoutMs: this.#timeoutMs });
+      const reply = this.#requests.request(leader, command, { signal, timeoutMs });
       const id = this.#channel.lastId;
       const endRequest = (): void => this.#channel.endRequest(leader, id);
       if (onReceipt) this.#receipts.set(ticket, (position, leaderTime) => onReceipt(position, endRequest, leaderTime));
       return await reply;
     } catch (error) {
-      if (isQuorateError(error, 'overloaded') && error !== options.signal?.reason) {
+      if (isQuorateError(error, 'overloaded') && error !== signal?.reason) {
         if (error instanceof RequestError) Object.setPrototypeOf(error, leaderOverloadedPrototype());
         if (error instanceof OverloadedError) void this.awaitDrained(leader);
       }

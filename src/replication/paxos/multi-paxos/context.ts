@@ -119,7 +119,9 @@ export function output({ turn }: Node, value: MultiPaxosOutput): void {
 
 /** Asks the host to read entries that are no longer in memory from the journal, starting at `index`. */
 export function readVotes(node: Node, reader: string, index: number, maxBytes: number): void {
-  output(node, { type: 'readLog', reader, ...spanToRead(node.state.log, index), maxBytes });
+  // Without flow control, larger reads would only make each needless retransmission larger.
+  const span = spanToRead(node.state.log, index, node.options.flowControl ? undefined : 0);
+  output(node, { type: 'readLog', reader, ...span, maxBytes });
 }
 
 /** Refuses a request of the host, with the reason and the current leader. */

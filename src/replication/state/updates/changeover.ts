@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/core/clock.js';
 import { crc32 } from '../../../base/core/crc32.js';
 import { soon } from '../../../base/waiting/index.js';
+import { snapshotAtOnce } from '../../log/node-internals.js';
 import type { ReplicatedLog } from '../../log/replicated-log.js';
 import type { StateContents } from '../contents.js';
 import { encodeSnapshot } from '../snapshot.js';
@@ -57,5 +58,5 @@ export async function finishFormatSwitch(
   for (const _ of work) await yieldToLoop();
   if (!needsSnapshot) return;
   const { appliedIndex } = log.status();
-  while ((await log.snapshot()) < appliedIndex); // the call may join a snapshot that started earlier
+  while ((await snapshotAtOnce(log)) < appliedIndex); // the call may join a snapshot that started earlier
 }

@@ -15,6 +15,7 @@ import { ForwardingQueue } from '../forwarding-queue.js';
 import { MAX_FORWARDED, type Forwarding, type OnReceipt } from '../forwarding.js';
 import type { LeaderLogState } from '../state.js';
 import { AppendedProposals } from './appended-proposals.js';
+import { AwaitedReplies } from './awaited-replies.js';
 import type { Host } from './host.js';
 import type { ResolvedNodeOptions } from './options.js';
 
@@ -57,8 +58,9 @@ interface AppliedEntry<Result> {
  * machine. The leader's receipt has the log position of the entry. It may arrive after the follower has applied the
  * entry, so results are cached while a position is unknown.
  *
- * The leader's later reply repeats the position, and matters only if the follower has not applied the entry by then. It
- * proves that the command is committed, so `callTimeoutMs` does not apply after it: a caller would repeat the command.
+ * The leader's later reply repeats the position. It proves that the command is committed, so `callTimeoutMs` does not
+ * apply after it: a caller would repeat the command. While replies keep coming, a call also waits for its own, so that
+ * a follower's callers cannot outrun the leader's state machine.
  */
 export class ForwardedProposals<Result> {
   readonly #clock: Clock;
@@ -75,6 +77,7 @@ export class ForwardedProposals<Result> {
   readonly #appended = new AppendedProposals<Proposal<Result>>();
   /** The committed proposals that are not applied here yet, by index. */
   readonly #awaitingApply = new Map<number, Proposal<Result>>();
+  readonly #awaitingReply: AwaitedReplies<Proposal<Result>>;
   #pendingCount = 0;
   /** Set by `finish`, and resolved when the last pending proposal settles. */
   #allSettled: Deferred | null = null;
@@ -94,6 +97,7 @@ export class ForwardedProposals<Result> {
     this.#clock = options.clock;
     this.#forwarding = forwarding;
     this.#log = log;
+    this.#awaitingReply = new AwaitedReplies(options.clock, options.callTimeoutMs / 10);
     log.onResults = (entries, results) => this.#handleApplied(entries, results);
   }
 
@@ -132,6 +136,7 @@ export class ForwardedProposals<Result> {
     proposal.endRequest?.();
     proposal.failure?.cancelTimer();
     this.#unansweredRequests.delete(proposal);
+    this.#awaitingReply.delete(proposal);
     if (proposal.position !== undefined) this.#appended.take(proposal.position);
   }
 
@@ -154,11 +159,18 @@ export class ForwardedProposals<Result> {
     proposal.endRequest = endRequest;
     const entry = this.#locate(proposal, position);
     if (this.#mayApply(position.index)) this.#appended.add(position, proposal);
-    else if (entry !== undefined) settle(proposal, entry);
+    else if (entry !== undefined) this.#settleAfterReply(proposal, entry);
+  }
+
+  /** Settles a proposal whose index is applied here, at once if its reply can no longer confirm it. */
+  #settleAfterReply(proposal: Proposal<Result>, entry: AppliedEntry<Result>): void {
+    if (proposal.failure !== undefined || entry.term !== proposal.position!.term) settle(proposal, entry);
+    else this.#awaitingReply.add(proposal, entry.term, () => settle(proposal, entry));
   }
 
   #handleReply(proposal: Proposal<Result>, reply: unknown, options: CallOptions | undefined): void {
-    if (proposal.isSettled) return;
+    if (reply instanceof PositionedBody) this.#awaitingReply.heardReply();
+    if (proposal.isSettled || this.#awaitingReply.release(proposal)) return;
     if (this.#closeReason !== null) return proposal.reject(this.#closeReason);
     if (!(reply instanceof PositionedBody)) {
       // A leader that runs an older library version replies with the result instead of a log position. The read waits
@@ -180,7 +192,7 @@ export class ForwardedProposals<Result> {
 
   /** An appended entry can outlive its leader, so the local log has until the deadline to decide an unknown outcome. */
   #handleError(proposal: Proposal<Result>, error: unknown): void {
-    if (proposal.isSettled) return;
+    if (proposal.isSettled || this.#awaitingReply.release(proposal)) return;
     const { position, deadline } = proposal;
     const leftMs = deadline - this.#clock.now();
     const isUndecided = isQuorateError(error) && error.outcome === 'unknown' && this.#closeReason === null;
@@ -218,13 +230,15 @@ export class ForwardedProposals<Result> {
       const proposal = this.#awaitingApply.get(index);
       this.#awaitingApply.delete(index);
       const appended = this.#appended.take({ term, index });
-      if (appended !== undefined) settle(appended, entry);
+      if (appended !== undefined) this.#settleAfterReply(appended, entry);
       if (proposal !== undefined) settle(proposal, entry);
       else if (appended === undefined && type === 'command' && this.#fingerprints.has(fingerprintOf(data)))
         this.#results.set(index, entry);
     }
     // Terms never decrease along a log, so the remaining entries of earlier terms can no longer be committed.
-    for (const proposal of this.#appended.takeAll(entries.at(-1)!.term, Infinity)) proposal.reject(replacedError());
+    const { term } = entries.at(-1)!;
+    for (const proposal of this.#appended.takeAll(term, Infinity)) proposal.reject(replacedError());
+    this.#awaitingReply.releaseBefore(term); // a former leader may never apply its last entries
     // Evict the results that were applied before the oldest unanswered request was sent, and any beyond the size limit.
     const [oldest] = this.#unansweredRequests;
     for (const index of this.#results.keys()) {
@@ -255,6 +269,7 @@ export class ForwardedProposals<Result> {
   close(reason: Error): void {
     this.#closeReason = reason;
     this.#cancelCheck?.();
+    this.#awaitingReply.releaseBefore(Infinity);
     for (const proposal of this.#appended.takeAll(Infinity, Infinity)) proposal.reject(reason);
     for (const proposal of this.#awaitingApply.values()) proposal.reject(reason);
     this.#awaitingApply.clear();
