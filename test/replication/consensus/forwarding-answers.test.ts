@@ -25,7 +25,7 @@ function leader() {
   const channel = new AnswerChannel({ trySend } as never, { clock: timers, timeoutMs: 1000, onReceipt() {} });
   const reply = (id: number, body: unknown = new BatchedBody(null, 1, id)) =>
     channel.trySend('b', { type: 'reply', run: 1, id, body });
-  const receipt = (id: number) => channel.sendReceipt('b', [1, id, 1, id]);
+  const receipt = (id: number) => channel.sendAnswer('b', [1, id, 1, id]);
   return { clock, timers, link, sent, channel, reply, receipt };
 }
 

@@ -235,6 +235,13 @@ describe('a forwarded proposal that the leader has appended', () => {
     expect(await cluster.settled(next)).toBe('2: y');
   });
 
+  it('resolves after two round trips', async () => {
+    const { cluster, propose } = await start();
+    const call = propose('x');
+    await cluster.run(5);
+    expect(await Promise.race([call, Promise.resolve('pending')])).toBe('1: x');
+  });
+
   it('resolves if its receipt is lost', async () => {
     const { cluster, leader, propose } = await start();
     let answers = 0;

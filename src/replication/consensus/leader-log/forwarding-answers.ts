@@ -23,7 +23,7 @@ const MAX_BATCH_ANSWERS = 128;
 /** The limit on unsent answers to one follower: a receipt and a reply for each proposal that it may have pending. */
 const MAX_UNSENT_ANSWERS = 524_288;
 
-/** How long a reply waits to share a message with a receipt, and how long answers wait after a full send queue. */
+/** How long answers wait after a full send queue. */
 const FLUSH_DELAY_MS = 10;
 
 interface Outbox {
@@ -77,7 +77,7 @@ export class AnswerChannel implements Channel {
     const envelope = message as Envelope;
     if (envelope.type === 'reply' && envelope.body instanceof BatchedBody) {
       const { term, index, body } = envelope.body;
-      this.#outboxOf(to)?.batched.push([envelope.run, envelope.id, term, index, body]);
+      this.sendAnswer(to, [envelope.run, envelope.id, term, index, body]);
       return null;
     }
     const reason = trySend(this.#channel, to, message);
@@ -87,14 +87,15 @@ export class AnswerChannel implements Channel {
       this.lastDrop = reason;
     } else if (reason === 'queue-full' && envelope.type !== 'cancel') {
       this.#outboxOf(to)?.single.push(envelope);
+      this.#flushLater();
       return null;
     }
     return reason;
   }
 
-  /** Sends a receipt at the end of this turn. */
-  sendReceipt(to: NodeId, receipt: Receipt): void {
-    this.#outboxOf(to)?.batched.push(receipt);
+  /** Sends an answer at the end of this turn. */
+  sendAnswer(to: NodeId, answer: Receipt | Reply): void {
+    this.#outboxOf(to)?.batched.push(answer);
     if (this.#isFlushQueued) return;
     this.#isFlushQueued = true;
     inMicrotask(() => this.#flush());
@@ -104,7 +105,6 @@ export class AnswerChannel implements Channel {
   #outboxOf(to: NodeId): Outbox | undefined {
     const outbox = this.#outboxes.get(to) ?? { batched: [], single: [], lastSentAt: this.#options.clock.now() };
     this.#outboxes.set(to, outbox);
-    this.#flushLater();
     return outbox.batched.length + outbox.single.length < MAX_UNSENT_ANSWERS ? outbox : undefined;
   }
 

@@ -102,7 +102,7 @@ export class Forwarding {
     let position: Position;
     const onAppended: OnAppended = (index, entryTerm) => {
       position = { term: entryTerm, index };
-      if (ticket > 0) this.#channel.sendReceipt(context.from, [context.run, ticket, entryTerm, index]);
+      if (ticket > 0) this.#channel.sendAnswer(context.from, [context.run, ticket, entryTerm, index]);
     };
     const maxBytes = this.#channel.maxBytesTo(context.from) ?? this.#channel.supports.maxBytes;
     const Reply = ticket > 0 ? BatchedBody : PositionedBody;
