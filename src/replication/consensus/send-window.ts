@@ -75,7 +75,7 @@ export interface SendWindow {
   backoff: number;
   /** Whether a message that was suspected to be lost has ever turned out to be only delayed. */
   hasSeenDelay: boolean;
-  fastRetransmitsLeft: number;
+  fastRetries: number;
   /** The position of the last heartbeat or commit notice. */
   lastEmptyPosition: number;
   /** Whether the member has ever discarded an early message; see {@link detectDrop}. */
@@ -102,7 +102,7 @@ export function newWindow(): SendWindow {
     deadline: null,
     backoff: 1,
     hasSeenDelay: false,
-    fastRetransmitsLeft: 0,
+    fastRetries: 0,
     lastEmptyPosition: -1,
     hasDroppedEarly: false,
     presumedLost: null,
@@ -231,10 +231,10 @@ export function detectLoss(sender: Sender, window: SendWindow, answeredRound: nu
   if (oldest === undefined) return window.isRecovering || now >= deadline;
   if (answeredRound <= oldest.round) return false;
   window.deadline ??= deadline;
-  if (window.fastRetransmitsLeft > 0 && !window.isRecovering) window.fastRetransmitsLeft--;
+  if (window.fastRetries > 0 && !window.isRecovering) window.fastRetries--;
   else if (now < window.deadline) return false;
   else if (!window.hasSeenDelay && !options.ordered && window.baseDelayMs < Infinity)
-    window.fastRetransmitsLeft = MAX_FAST_RETRANSMITS;
+    window.fastRetries = MAX_FAST_RETRANSMITS;
   markLost(window);
   return true;
 }

@@ -26,7 +26,7 @@ not-(encodable|json|plain-data|symmetric) policy-order quorums-disjoint read-onl
 session-in-use too-(deep|large|many-channels) transaction-over unknown-option unsupported-type wrong-(host|method)`);
 /** The error codes that mean a valid call was permanently refused. They are copied from the error table too. */
 const PERMANENT_CODES = /* @__PURE__ */ anyOf(`aborted-by-operator already-(answered|exists)
-branch-(committed|ended|lost|prepared) change-rejected checked-too-early command-unavailable decided empty ended
+branch-(committed|ended|lost|prepared) change-rejected checked-too-early command-(rejected|unavailable) decided empty ended
 erased exhausted failed-precondition final in-fleet journal-backup leadership-open lease-exists lock-timeout
 missing-table no-(batches|fencing|permission|rollout|strategy|such-version|versions)
 not-(conformant|found|in-doubt|prepared|raft|supported) out-of-range overflow permission-denied prepare-disabled

@@ -333,8 +333,7 @@ export function replaySnapshot(state: LeaderLogState, snapshot: SnapshotHeader):
 
 /** The error for a journal that lacks entries. Restoring an older copy is not a remedy: votes would be lost. */
 export function inconsistentJournalError(problem: string): QuorateError {
-  const remedy =
-    'do not restart the member on this journal; replace the member with a new one, which gets the log from the others';
+  const remedy = 'do not restart on it; replace the member with a new one';
   return new QuorateError('journal-inconsistent', `the journal ${problem}; ${remedy}`);
 }
 
