@@ -233,10 +233,18 @@ describe('a forwarded proposal with a receipt', () => {
     await reply(0, 1);
     await apply([1], ['y']);
     await receipt(1, 2);
-    await clock.run(99);
+    await clock.run(499);
     expect(outcomes).toEqual(['x', 'pending']);
-    await clock.run(2); // the leader has been silent for a tenth of `callTimeoutMs`
+    await clock.run(2); // the leader has been silent for half of `callTimeoutMs`
     expect(outcomes).toEqual(['x', 'y']);
+  });
+
+  it('resolves with the reply to a later proposal, if its own reply is lost', async () => {
+    const { apply, receipt, reply, outcomes } = follower(1, 2, 3);
+    for (const request of [0, 1, 2]) await receipt(request, request + 1);
+    await apply([1, 2, 3], ['x', 'y', 'z']);
+    await reply(1, 2);
+    expect(outcomes).toEqual(['x', 'y', 'pending']);
   });
 
   it('waits for the local log until its original deadline if its request ends with an unknown outcome', async () => {

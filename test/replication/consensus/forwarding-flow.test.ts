@@ -138,6 +138,22 @@ describe('a proposal that waits for the window', () => {
     expect(cluster.clock.now() - startedAt).toBeCloseTo(1000, -1);
   });
 
+  it.each(["a slow command in the leader's state machine", 'its node, which gets no entries'])(
+    'does not fail early because of %s',
+    async (cause) => {
+      const { cluster, leader, id, node, transport, link } = await start({
+        electionTimeoutMs: 2000,
+        callTimeoutMs: 2000,
+      });
+      intercept(transport, CHANNEL, (_to, _message, send) => (cluster.clock.after(300, send), null));
+      if (cause.startsWith('its')) intercept(leader.transport, 'raft', (to, _, send) => (to === id ? null : send()));
+      else leader.notebook.beforeApply = () => new Promise((resolve) => cluster.clock.after(900, resolve));
+      for (let i = 0; i < 5; i++) void outcomeOf(node.propose(LARGE));
+      await cluster.run(1900);
+      expect(link.commands).toBe(5);
+    },
+  );
+
   it('is never sent if its signal aborts', async () => {
     const { cluster, link, block, node, propose } = await start();
     void block();

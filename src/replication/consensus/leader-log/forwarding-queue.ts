@@ -32,21 +32,23 @@ interface Link {
   sendsReceipts: boolean;
   /** Whether the leader has replied to a proposal. */
   hasReplied: boolean;
-  /** How long the last proposal took from its request to its reply; 0 after a proposal that did not have to wait. */
-  replyMs: number;
+  /** The index in the leader's last reply. */
+  repliedIndex: number;
+  /** The receipts of the waiting period whose entries may not be committed yet, oldest first. */
+  readonly uncommitted: { readonly index: number; readonly sentAt: number }[];
 }
 
 /**
  * Sends a follower's proposals in order, as the {@link ForwardingWindow} allows. A proposal that waits has had no
  * effect, so it can go to the next leader, and its errors have the outcome `failed`.
  *
- * The wait counts towards `callTimeoutMs`, and ends early if the time that is left is too short for a reply. A lasting
+ * The wait counts towards `callTimeoutMs`, and ends early if the time that is left is too short for a commit. A lasting
  * overload would otherwise fill the link with proposals that are about to time out.
  */
 export class ForwardingQueue {
   readonly #options: ResolvedNodeOptions<unknown>;
   readonly #clock: Clock;
-  readonly #state: Pick<LeaderLogState, 'leader' | 'currentTerm'>;
+  readonly #state: Pick<LeaderLogState, 'leader' | 'currentTerm' | 'commitIndex'>;
   readonly #forwarding: Forwarding;
   readonly #waiting = new LinkedMap<WaitingProposal, WaitingProposal>();
   #waitingBytes = 0;
@@ -67,7 +69,7 @@ export class ForwardingQueue {
     const link = this.#linkTo(leader, term);
     const bytes = proposal.command.length;
     if (this.#waiting.size === 0 && link.window.hasCapacity(bytes)) {
-      link.replyMs = 0;
+      link.uncommitted.length = 0;
       const reply = this.#send(link, proposal);
       if (reply !== null) return reply;
       // Other traffic has filled the send queue, so no acknowledgement will tell when it has space.
@@ -96,7 +98,8 @@ export class ForwardingQueue {
         window: new ForwardingWindow(this.#options.tuning),
         sendsReceipts: false,
         hasReplied: false,
-        replyMs: 0,
+        repliedIndex: 0,
+        uncommitted: [],
       };
     return this.#link;
   }
@@ -134,17 +137,25 @@ export class ForwardingQueue {
     // The former leader would have given the same answer.
     if (link.leader === this.#options.tuning.id)
       return this.#rejectWhile(always, () => new NotLeaderError(link.leader));
-    const earliest = this.#clock.now() + link.replyMs;
+    const earliest = this.#clock.now() + 1.5 * this.#commitDelayMs(link); // the delay grows during an overload
     this.#rejectWhile(
       ({ deadline }) => deadline <= earliest,
       () => new TimeoutError('the wait to forward the proposal', this.#options.callTimeoutMs, { outcome: 'failed' }),
     );
     for (let next = this.#waiting.first; next !== undefined; next = this.#waiting.first) {
-      const reply = this.#maySend(link, next) ? this.#send(link, next, next.deadline - this.#clock.now()) : null;
+      const leftMs = Math.max(next.deadline - this.#clock.now(), 1);
+      const reply = this.#maySend(link, next) ? this.#send(link, next, leftMs) : null;
       if (reply === null) return;
       this.#remove(next);
       reply.then(next.resolve, next.reject);
     }
+  }
+
+  /** For how long the oldest proposal that is appended but not committed has been under way. */
+  #commitDelayMs({ uncommitted, repliedIndex }: Link): number {
+    const committed = Math.max(this.#state.commitIndex, repliedIndex); // a lagging follower learns it only from replies
+    while (uncommitted.length > 0 && uncommitted[0]!.index <= committed) uncommitted.shift();
+    return uncommitted.length === 0 ? 0 : this.#clock.now() - uncommitted[0]!.sentAt;
   }
 
   /**
@@ -170,6 +181,8 @@ export class ForwardingQueue {
       { signal: options?.signal, timeoutMs },
       (position, endRequest, leaderTime) => {
         link.sendsReceipts = true;
+        if (this.#waiting.size > 0 && link.uncommitted.at(-1)?.sentAt !== mark.at)
+          link.uncommitted.push({ index: position.index, sentAt: mark.at });
         onReceipt(position, endRequest, leaderTime);
         window.acknowledge(mark, this.#clock.now(), leaderTime);
         this.#sendWaiting();
@@ -183,9 +196,9 @@ export class ForwardingQueue {
     if (this.#forwarding.lastDrop !== null) return reply;
     const mark = window.sent(command.length, this.#clock.now());
     this.#releaseOn(reply, window, mark.end, mark);
-    reply.then(() => {
+    reply.then((body) => {
       link.hasReplied = true;
-      link.replyMs = this.#clock.now() - mark.at;
+      if (body instanceof PositionedBody) link.repliedIndex = body.index;
     }, doNothing);
     if (!link.sendsReceipts && window.isProbeDue) this.#probe(link, mark);
     return reply;

@@ -42,6 +42,13 @@ export class AwaitedReplies<Proposal> {
     return waiting !== undefined;
   }
 
+  /** Like `release`, but first settles the earlier proposals, whose replies may have been lost. */
+  releaseUpTo(proposal: Proposal): boolean {
+    if (!this.#waiting.has(proposal)) return false;
+    for (const earlier of this.#waiting.keys()) if (this.release(earlier) && earlier === proposal) break;
+    return true;
+  }
+
   /** Settles the proposals of earlier terms. */
   releaseBefore(term: number): void {
     for (const [proposal, waiting] of this.#waiting) {

@@ -97,7 +97,7 @@ export class ForwardedProposals<Result> {
     this.#clock = options.clock;
     this.#forwarding = forwarding;
     this.#log = log;
-    this.#awaitingReply = new AwaitedReplies(options.clock, options.callTimeoutMs / 10);
+    this.#awaitingReply = new AwaitedReplies(options.clock, options.callTimeoutMs / 2);
     log.onResults = (entries, results) => this.#handleApplied(entries, results);
   }
 
@@ -170,7 +170,7 @@ export class ForwardedProposals<Result> {
 
   #handleReply(proposal: Proposal<Result>, reply: unknown, options: CallOptions | undefined): void {
     if (reply instanceof PositionedBody) this.#awaitingReply.heardReply();
-    if (proposal.isSettled || this.#awaitingReply.release(proposal)) return;
+    if (proposal.isSettled || this.#awaitingReply.releaseUpTo(proposal)) return;
     if (this.#closeReason !== null) return proposal.reject(this.#closeReason);
     if (!(reply instanceof PositionedBody)) {
       // A leader that runs an older library version replies with the result instead of a log position. The read waits

@@ -27,9 +27,9 @@ export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<R
    * `callTimeoutMs`. If the follower receives the command inside a snapshot, or is removed, the call resolves with the
    * leader's result. That needs plain data of up to 1 KiB; otherwise the call rejects with `proposal-lost`.
    *
-   * A follower sends only as much as its link to the leader can carry. Further proposals wait in order, for up to
-   * `callTimeoutMs`, and then reject with `timeout` and the outcome `failed`. One that is sent has `callTimeoutMs` from
-   * then on. It is never sent again, so it times out if the transport loses it.
+   * A follower sends only as much as its link to the leader can carry. Further proposals wait in order. One rejects with
+   * `timeout` and the outcome `failed` once too little of its `callTimeoutMs` is left for a commit. A proposal is never
+   * sent twice, so it times out if the transport loses it.
    * @defaultValue `false`: callers learn the leader and then call it directly
    */
   readonly forwardProposals?: boolean;
