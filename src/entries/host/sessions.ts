@@ -4,6 +4,7 @@
  *
  * @module host/sessions
  */
+export { QuorateError } from '../../base/core/errors.js';
 export type { NodeId } from '../../base/core/node-id.js';
 export type { ReplicatedLog } from '../../replication/log/replicated-log.js';
 export { resultOf, SessionExpiredError } from '../../replication/sessions/answer.js';
