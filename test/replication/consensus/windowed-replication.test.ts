@@ -109,7 +109,7 @@ describe('a snapshot transfer with a send window', () => {
       return sent;
     }
     expect(serve(reject(server, 1, 1))).toEqual([0]);
-    return { read, serve, receive, heartbeat, answer: (offset: number) => serve(receive(offset)) };
+    return { server, read, serve, receive, heartbeat, answer: (offset: number) => serve(receive(offset)) };
   }
 
   it('sends each chunk once, and grows the window with each reply', () => {
@@ -118,6 +118,14 @@ describe('a snapshot transfer with a send window', () => {
 
   it('sends one chunk at a time to a follower that does not buffer out-of-order chunks', () => {
     expect([1, 2, 3].map(transfer({}).answer)).toEqual([[1], [2], [3]]);
+  });
+
+  it('does not start over for a follower that has every byte, although the checkpoint is replaced', () => {
+    const { server, answer, receive } = transfer();
+    [1, 2, 3, 6, 7].forEach(answer);
+    expect(receive(12).outputsOf('readSnapshot')).toMatchObject([{ offset: 12 }]);
+    const step = server.command({ type: 'snapshotRead', to: 'b', index: 1, offset: 12, data: null, done: false });
+    expect(step.sent('installSnapshot')).toMatchObject([{ lastIncludedIndex: 1, offset: 12, done: true }]);
   });
 
   it('ignores duplicate and stale replies', () => {
