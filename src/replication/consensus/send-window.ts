@@ -203,8 +203,8 @@ export function markEarly(window: SendWindow, start: number): void {
 }
 
 /**
- * Whether the member discarded an early message instead of buffering it, as members without flow control do. The sign
- * is that the member has acknowledged everything before that message, but not the message itself.
+ * Whether the member discarded an early message instead of buffering it, as members without flow control do. Such a
+ * member's acknowledgement stops just before the early message.
  */
 export function detectDrop(window: SendWindow): boolean {
   const oldest = window.inflight[0];

@@ -151,7 +151,7 @@ export class ForwardingQueue {
     }
   }
 
-  /** For how long the oldest proposal that is appended but not committed has been under way. */
+  /** The time since the oldest appended but uncommitted proposal was sent; 0 if there is none. */
   #commitDelayMs({ uncommitted, repliedIndex }: Link): number {
     const committed = Math.max(this.#state.commitIndex, repliedIndex); // a lagging follower learns it only from replies
     while (uncommitted.length > 0 && uncommitted[0]!.index <= committed) uncommitted.shift();
