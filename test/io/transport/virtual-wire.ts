@@ -17,6 +17,8 @@ const RETRANSMIT_MS = 200;
 export class VirtualWire {
   /** The bytes that a connection carries per {@link SLOW_MS}. Unlimited by default. */
   bytesAtATime = Infinity;
+  /** The time that each packet takes, in addition to {@link LATENCY_MS}. */
+  delayMs = 0;
   /** The connections that were made, in order. */
   readonly flows: VirtualConnection[] = [];
   readonly #partitioned = new Set<string>();
@@ -67,15 +69,25 @@ export class VirtualWire {
       if (flow.isOver) return;
       const accept = this.#listening.get(to);
       if (!this.canReach(from, to)) systemClock.after(SYN_RETRY_MS, sendSyn);
-      else if (accept === undefined) flow.end(Object.assign(new Error('nobody listens'), { code: 'ECONNREFUSED' }));
-      else {
-        flow.ends[0].isUnanswered = false;
-        this.dispatch(from, () => flow.ends[0].listener?.connected());
-        this.dispatch(to, () => accept(flow.ends[1]));
+      else if (accept === undefined) {
+        this.travel(2, () => flow.end(Object.assign(new Error('nobody listens'), { code: 'ECONNREFUSED' })));
+      } else {
+        this.travel(2, () => {
+          if (flow.isOver) return;
+          flow.ends[0].isUnanswered = false;
+          this.dispatch(from, () => flow.ends[0].listener?.connected());
+          this.travel(1, () => this.dispatch(to, () => accept(flow.ends[1])));
+        });
       }
     };
     systemClock.after(LATENCY_MS, sendSyn);
     return flow.ends[0];
+  }
+
+  /** Calls `arrive` after `trips` times {@link delayMs}. */
+  travel(trips: number, arrive: () => void): void {
+    if (this.delayMs === 0) arrive();
+    else systemClock.after(trips * this.delayMs, arrive);
   }
 
   canReach(from: string, to: string): boolean {
@@ -157,7 +169,8 @@ class VirtualSocket implements ByteStream {
     const other = ends[0] === this ? ends[1] : ends[0];
     this.#flow.isOver = true;
     systemClock.after(0, () => this.listener?.closed(null));
-    if (wire.canReach(this.machine, this.host)) wire.dispatch(other.machine, () => other.listener?.closed(null));
+    if (!wire.canReach(this.machine, this.host)) return;
+    wire.travel(1, () => wire.dispatch(other.machine, () => other.listener?.closed(null)));
   }
 
   #send(backoffMs: number): void {
@@ -173,7 +186,7 @@ class VirtualSocket implements ByteStream {
     const chunks = this.written.slice(this.#sent, isSlow ? this.#sent + 1 : undefined);
     this.#sent += chunks.length;
     systemClock.after(isSlow ? SLOW_MS : LATENCY_MS, () => {
-      for (const chunk of chunks) wire.dispatch(other.machine, () => other.listener?.data(chunk));
+      for (const chunk of chunks) wire.travel(1, () => wire.dispatch(other.machine, () => other.listener?.data(chunk)));
       this.#send(RETRANSMIT_MS);
     });
   }

@@ -12,6 +12,8 @@ export interface ByteStream {
   readonly host: string;
   /** Whether the remote machine has not answered the dial at all. Omitted if the stream cannot tell. */
   readonly isUnanswered?: boolean;
+  /** The step of a dial that is not finished, such as `the TLS handshake`. Omitted if the stream cannot tell. */
+  readonly steps?: { readonly pending: string | undefined };
   /** The peer's certificate; `null` if none was requested. Read it only after data has arrived. */
   readonly certificate: PeerCertificate | null;
   /** Starts sending events to `listener`. Call it once, in the turn in which the stream was created or accepted. */
@@ -53,6 +55,8 @@ export interface StreamRefusal {
 export interface ByteStreamListener {
   /** Called when a dialed stream becomes writable. */
   connected(): void;
+  /** Called when a step before the stream is writable has finished, such as the TCP connect or the TLS handshake. */
+  progressed?(): void;
   /**
    * Called with received bytes. If `isBorrowed`, the memory is reused after this call; otherwise it is never modified.
    */
@@ -76,8 +80,12 @@ export interface StreamConnector {
    * @throws InvalidOptionError naming `option`
    */
   checkAddress(option: string, address: unknown): string;
-  /** Starts dialing. The returned stream reports any failure. */
-  dial(address: string, id: NodeId): ByteStream;
+  /**
+   * Starts dialing. The returned stream reports any failure.
+   *
+   * @param timeoutMs - roughly how long the dial may take, to be divided among the addresses of a host
+   */
+  dial(address: string, id: NodeId, timeoutMs: number): ByteStream;
   /** Calls `accept` with each incoming stream, and `failed` for each accept error. Call it once. */
   listen(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void;
   /** Stops listening at once. Resolves when the port is free, which waits for the accepted streams to close. */

@@ -99,8 +99,14 @@ export class Connection {
   readonly handshake: Handshake;
   /** Whether the stream ever became writable, even if the handshake did not finish. */
   wasConnected = false;
+  /** Whether this side has dialed and sent its hello. */
+  hasSentHello = false;
   /** The number of pongs received before the connection was open. */
   pongCount = 0;
+  /** When the connection was dialed or accepted, in monotonic milliseconds. */
+  readonly startedAt: number;
+  /** When the handshake last made progress or a pong arrived, in monotonic milliseconds. */
+  heardAt = 0;
   /** When the connection opened, in monotonic milliseconds. */
   openedAt = 0;
   /** The peer's address and, if known, its id. For logs and error messages. */
@@ -117,7 +123,7 @@ export class Connection {
   readonly #limits: ConnectionLimits;
   readonly #parser: FrameParser;
   #streamClosed = false;
-  readonly #stopAwaitingHello: Cancel;
+  #cancelDeadline: Cancel | undefined;
   #fillingBuffer = new SendBuffer();
   #flushingBuffer = new SendBuffer();
   #isWriting = false;
@@ -148,15 +154,16 @@ export class Connection {
       frame: (bytes) => this.#onFrame(bytes),
       badLength: (length) => this.#badLength(length),
     });
-    this.#stopAwaitingHello = onDeadline(systemClock, localOptions.handshakeTimeoutMs, () =>
-      this.refuse('handshake-timeout', `no hello within ${localOptions.handshakeTimeoutMs} ms`),
-    );
+    this.#onProgress();
+    this.startedAt = this.heardAt;
     this.closed = new Promise((resolve) => {
       stream.begin({
         connected: () => {
           this.wasConnected = true;
+          this.#onProgress();
           owner.connected(this);
         },
+        progressed: () => this.#onProgress(),
         data: (chunk, isBorrowed) => {
           this.#parser.push(chunk, isBorrowed);
           this.#liveness?.received(this.#parser.bufferedBytes > 0 || this.#unansweredBytes > MAX_UNANSWERED_BYTES);
@@ -182,6 +189,16 @@ export class Connection {
   /** The peer's certificate. */
   get certificate(): PeerCertificate | null {
     return this.#stream.certificate;
+  }
+
+  /** Whether the remote machine is known not to have answered the dial. */
+  get isUnanswered(): boolean {
+    return this.#stream.isUnanswered === true;
+  }
+
+  /** Whether the remote machine is known to have accepted the dial. */
+  get wasAnswered(): boolean {
+    return this.heardAt > this.startedAt;
   }
 
   /** Bytes that were accepted for sending and have not been handed to the system. */
@@ -210,6 +227,12 @@ export class Connection {
     this.#liveness?.received(false);
   }
 
+  /** Starts the handshake of a dialed connection. */
+  sendHello(): void {
+    this.hasSentHello = true;
+    this.sendControl(this.handshake.start(this.dialedId!));
+  }
+
   /** Sends a frame of the handshake. */
   sendControl(body: Uint8Array): void {
     if (this.ended) return;
@@ -223,7 +246,7 @@ export class Connection {
     this.openedAt = now;
     this.remote = `${hello.id} at ${this.remote}`;
     this.#parser.maxFrameBytes = this.#limits.maxFrameBytes;
-    this.#stopAwaitingHello();
+    this.#cancelDeadline?.();
     const { silenceTimeoutMs } = this.#limits;
     this.#liveness = new Liveness(this.#owner.ticker, this.supportsPing, silenceTimeoutMs, {
       sendKeepAlive: (isPing) => this.#sendKeepAlive(isPing),
@@ -259,6 +282,18 @@ export class Connection {
   /** Closes the connection because of the peer's behavior or identity. The owner counts the refusal. */
   refuse(reason: RefusalReason, detail: string, cause?: unknown): void {
     if (!this.ended) this.#end(this.#refusal(reason, detail, cause));
+  }
+
+  /** Closes the connection because its handshake has made no progress for `ms` milliseconds. */
+  timeOut(ms: number): void {
+    this.refuse('handshake-timeout', `${this.describeWait()} within ${ms} ms`);
+  }
+
+  /** Says which step of the handshake has not finished. */
+  describeWait(): string {
+    if (this.wasConnected || this.dialedId === null) return 'no hello';
+    const step = this.#stream.steps?.pending;
+    return step === undefined ? 'no answer' : `no answer to ${step}`;
   }
 
   /** Like `refuse`, but first sends the reason to the peer, which is waiting for a reply to its hello. */
@@ -297,6 +332,15 @@ export class Connection {
       this.#closeGracefully(graceMs);
     }
     await this.closed;
+  }
+
+  /** Restarts the handshake's deadline. Only whole steps count, so that a peer cannot extend it byte by byte. */
+  #onProgress(): void {
+    if (this.ended) return;
+    const { handshakeTimeoutMs } = this.#limits;
+    this.heardAt = performance.now();
+    this.#cancelDeadline?.();
+    this.#cancelDeadline = onDeadline(systemClock, handshakeTimeoutMs, () => this.timeOut(handshakeTimeoutMs));
   }
 
   #refusal(reason: RefusalReason, detail: string, cause?: unknown): ConnectionRefusedError {
@@ -365,6 +409,7 @@ export class Connection {
     if (channel === CONTROL && bytes[1] === 0 && (bytes.length === 2 || (bytes.length === 3 && bytes[2] === 0))) {
       this.#onKeepAlive(bytes.length === 3);
     } else if (this.hello === null) {
+      this.#onProgress();
       if (channel === CONTROL) this.#owner.handshakeFrame(this, bytes.subarray(1));
       else this.refuse('malformed', 'its first frame is not a hello');
     } else if (channel === CONTROL) {
@@ -389,6 +434,7 @@ export class Connection {
     if (isPing) this.#sendKeepAlive(false);
     if (isPing || this.hello !== null || this.dialedId === null) return;
     this.pongCount++;
+    this.heardAt = performance.now();
     this.#owner.connected(this);
   }
 
@@ -409,7 +455,7 @@ export class Connection {
   #markEnded(refusal: ConnectionRefusedError | null): void {
     if (this.ended) return;
     this.ended = true;
-    this.#stopAwaitingHello();
+    this.#cancelDeadline?.();
     this.#liveness?.end();
     this.#owner.ended(this, refusal);
   }

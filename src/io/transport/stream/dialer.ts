@@ -1,13 +1,128 @@
-/** The reconnect loop of the TCP and WebSocket transports. */
+/**
+ * How the TCP and WebSocket transports dial a peer. One attempt is patient: it may take as long as a slow link or a busy
+ * peer needs, provided that it makes progress within `handshakeTimeoutMs`. While it is stalled, quick attempts run
+ * beside it, one after another, in case it was lost in an outage that has ended since.
+ */
 import pRetry, { type Options } from 'p-retry';
+import type { Cancel } from '../../../base/core/clock.js';
 import { systemClock } from '../../../base/core/system.js';
-import { backOffMs, holdProcess, sleepInBackground } from '../../../base/waiting/index.js';
+import { backOffMs, holdProcess, onAbort, onDeadline, sleepInBackground } from '../../../base/waiting/index.js';
+import type { Connection } from './connection.js';
 import type { CheckedStreamOptions } from './options.js';
 
 /**
- * Calls `attempt` repeatedly until it resolves to `'stop'` or the signal aborts. An attempt lasts as long as its
- * connection. `'again'` means that the connection was long-lived: redial at once and reset the backoff. A rejection
- * means that it ended quickly: increase the backoff.
+ * How long a nearby peer may leave a TCP connect unanswered. TCP waits a second before it resends a SYN, so after an
+ * outage a new attempt reaches the peer sooner.
+ */
+const NEARBY_MS = 250;
+
+/** The owner of a {@link Dialer}. */
+export interface DialerOwner {
+  readonly options: CheckedStreamOptions;
+  /** Starts an attempt; returns `null` if the peer no longer needs one. */
+  dial(isPatient: boolean): Connection | null;
+  /** Called when an attempt has closed, and also when the patient attempt stalls. */
+  failed(attempt: Connection): void;
+  /** Called after `dial` has returned `null`. */
+  stopped(): void;
+}
+
+/** A peer's attempts to connect: at most one patient attempt, and at most one quick attempt. */
+export class Dialer {
+  /** Only this attempt ever sends a hello: the peer would replace the first accepted connection with the second. */
+  patient: Connection | null = null;
+  /** Whether the peer has ever accepted a connection at its current address within {@link NEARBY_MS}. */
+  isNearby = false;
+  #quick: Connection | null = null;
+  #loop: AbortController | null = null;
+
+  /** Dials until `owner` needs no more attempts. Does nothing if it is already dialing. */
+  start(owner: DialerOwner): void {
+    if (this.#loop !== null) return;
+    const loop = (this.#loop = new AbortController());
+    void keepDialing(() => this.#dial(owner, loop.signal), owner.options, loop.signal).then(() => {
+      if (this.#loop !== loop) return;
+      this.#loop = null;
+      owner.stopped();
+    });
+  }
+
+  /** Stops dialing, and ends all attempts. */
+  stop(): void {
+    this.#loop?.abort();
+    this.#loop = null;
+    this.keepOnly(null);
+  }
+
+  /** Makes `attempt` the patient attempt, and ends the other. */
+  keepOnly(attempt: Connection | null): void {
+    const attempts = [this.patient, this.#quick];
+    this.patient = attempt;
+    this.#quick = null;
+    for (const other of attempts) if (other !== attempt) other?.destroy();
+  }
+
+  /** Forgets an attempt that has ended or opened. */
+  remove(attempt: Connection): void {
+    if (this.patient === attempt) this.patient = null;
+    if (this.#quick === attempt) this.#quick = null;
+  }
+
+  /** Records that an attempt has become writable. */
+  connected(attempt: Connection): void {
+    this.isNearby ||= performance.now() - attempt.startedAt < NEARBY_MS;
+  }
+
+  /** One call of `keepDialing`: starts an attempt, and waits until it stalls or its connection closes. */
+  async #dial(owner: DialerOwner, signal: AbortSignal): Promise<'again' | 'stop'> {
+    const { quickTimeoutMs, reconnectMaxMs } = owner.options;
+    if (this.patient !== null) await this.#untilStalled(this.patient, quickTimeoutMs, signal);
+    const attempt = signal.aborted ? null : owner.dial(this.patient === null);
+    if (attempt === null) return 'stop';
+    if (this.patient === null) this.patient = attempt;
+    else this.#quick = attempt;
+    void attempt.closed.then(() => signal.aborted || owner.failed(attempt));
+    const stalledMs = await this.#untilStalled(attempt, quickTimeoutMs, signal);
+    if (stalledMs !== null) {
+      if (attempt === this.patient) owner.failed(attempt);
+      else attempt.timeOut(stalledMs);
+      return 'again';
+    }
+    const longMs = Math.min(this.isNearby ? NEARBY_MS : quickTimeoutMs, reconnectMaxMs);
+    if (performance.now() - attempt.startedAt >= longMs) return 'again';
+    throw new Error('the attempt ended quickly');
+  }
+
+  /**
+   * Resolves to the timeout when an attempt has heard nothing for that long, or to `null` when its stream closes or the
+   * signal aborts.
+   */
+  #untilStalled(attempt: Connection, quickTimeoutMs: number, signal: AbortSignal): Promise<number | null> {
+    return new Promise((resolve) => {
+      let cancelTimer: Cancel | undefined;
+      const finish = (stalledMs: number | null): void => {
+        cancelTimer?.();
+        unwatch();
+        resolve(stalledMs);
+      };
+      const unwatch = onAbort(signal, () => finish(null));
+      void attempt.closed.then(() => finish(null));
+      const check = (): void => {
+        if (attempt.hello !== null || attempt.ended) return;
+        const timeoutMs = this.isNearby && attempt.isUnanswered ? Math.min(NEARBY_MS, quickTimeoutMs) : quickTimeoutMs;
+        const remainingMs = attempt.heardAt + timeoutMs - performance.now();
+        if (remainingMs > 0) cancelTimer = onDeadline(systemClock, Math.ceil(remainingMs), check);
+        else finish(timeoutMs);
+      };
+      check();
+    });
+  }
+}
+
+/**
+ * Calls `attempt` repeatedly until it resolves to `'stop'` or the signal aborts. `'again'` means that the attempt or its
+ * connection took long: redial at once and reset the backoff. A rejection means that it ended quickly: increase the
+ * backoff.
  *
  * Keeps the process alive, as an open connection does. Never rejects.
  */

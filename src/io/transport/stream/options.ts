@@ -2,7 +2,7 @@ import type { Codec } from '../../../base/core/codec.js';
 import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptions, defaultUpTo } from '../../../base/core/options.js';
-import type { ReportOptions } from '../../../base/core/report.js';
+import { createWarnOnce, type ReportOptions, type WarnOnce } from '../../../base/core/report.js';
 import { systemRandomId } from '../../../base/core/system.js';
 import type { Codecs } from '../codec-port.js';
 import { checkAddresses, checkCodecs, checkConnectionReports, type Reports } from '../options.js';
@@ -53,9 +53,11 @@ export interface StreamTransportOptions extends ReportOptions {
    */
   readonly maxConnections?: number;
   /**
-   * How long connecting and the handshake may take, in milliseconds.
+   * How long each step of connecting may take, in milliseconds: the lookup and TCP, TLS, the WebSocket upgrade, and each
+   * message of the handshake. Browsers do not show their steps, so there it covers all steps up to the upgrade.
    *
-   * @defaultValue 2000. That allows for one lost packet, which TCP sends again after one second
+   * @defaultValue 2000 before a second attempt starts, which allows for one lost packet. The first attempt continues
+   * beside it, and is closed after 12,000 without progress, as is an incoming connection
    */
   readonly handshakeTimeoutMs?: number;
   /**
@@ -69,7 +71,8 @@ export interface StreamTransportOptions extends ReportOptions {
   readonly silenceTimeoutMs?: number;
   /**
    * How often to ping the peers that this node has dialed, in milliseconds; 0 for never. Pings of a few bytes keep
-   * proxies from closing idle connections, and detect lost connections so that they are reopened.
+   * proxies from closing idle connections, and detect lost connections so that they are reopened. If you set this
+   * option, the node also pings the peers that have dialed it, and so notices clients that vanish behind a proxy.
    *
    * @defaultValue 25,000 over WebSockets, because proxies usually allow 30 s or more of idle time. 0 over TCP, where
    * the operating system probes idle connections (see `keepAliveMs`)
@@ -111,8 +114,9 @@ export interface StreamTransportOptions extends ReportOptions {
    * Called for refused connections and failed dials, once per reason and peer until that peer connects. Use it only for
    * logging; `status().refused` counts every refusal.
    *
-   * @defaultValue none: a misconfigured peer is reported to `onError` or `log`. Peers that are down, and unknown
-   * callers, show only in `log`, at the level `debug`
+   * @defaultValue none: a misconfigured peer is reported to `onError` or `log`. A peer that has not connected after 12 s
+   * causes one warning, and so does reaching `maxConnections`. Otherwise, peers that are down, and unknown callers, show
+   * only in `log`, at the level `debug`
    */
   readonly onConnectionProblem?: (error: QuorateError) => void;
   /** @deprecated The former name of `onConnectionProblem`. */
@@ -129,6 +133,12 @@ export interface CheckedStreamOptions
   extends Codecs, Reports, Required<Pick<StreamTransportOptions, PassThroughOption>> {
   readonly addresses: ReadonlyMap<NodeId, string>;
   readonly prover: Prover | null;
+  /** How long an attempt to connect may make no progress before it counts as stalled. */
+  readonly quickTimeoutMs: number;
+  /** Whether `pingIntervalMs` also applies to incoming connections. */
+  readonly pingsIncoming: boolean;
+  /** Warns of a lasting problem, unless the user receives all problems through `onConnectionProblem`. */
+  readonly warnOnce: WarnOnce | null;
   /** The DNS domain, if this node is a pod of a StatefulSet. */
   readonly domain?: string | undefined;
 }
@@ -139,6 +149,12 @@ type PassThroughOption =
   | 'cluster'
   | 'incarnation'
   | Extract<keyof StreamTransportOptions, `max${string}` | `${string}Ms`>;
+
+/**
+ * The default of `handshakeTimeoutMs`. After an outage, Chromium delays each WebSocket by up to 5 s, and then needs
+ * three round trips, of up to 2 s each.
+ */
+export const PATIENT_TIMEOUT_MS = 12_000;
 
 const LONGEST_TIMER_MS = 0x7fff_ffff;
 
@@ -164,14 +180,17 @@ export function checkStreamOptions(
       min: maxFrameBytes + 256,
     }),
     maxConnections: checkNumber('maxConnections', options.maxConnections ?? 1024, { min: 1 }),
-    handshakeTimeoutMs: checkMilliseconds('handshakeTimeoutMs', options.handshakeTimeoutMs ?? 2000, 1),
+    handshakeTimeoutMs: checkMilliseconds('handshakeTimeoutMs', options.handshakeTimeoutMs ?? PATIENT_TIMEOUT_MS, 1),
+    quickTimeoutMs: options.handshakeTimeoutMs ?? 2000,
     reconnectMinMs: checkMilliseconds('reconnectMinMs', reconnectMinMs, 1),
     reconnectMaxMs: checkMilliseconds('reconnectMaxMs', reconnectMaxMs, reconnectMinMs),
     silenceTimeoutMs: checkMilliseconds('silenceTimeoutMs', options.silenceTimeoutMs ?? 5000, 1000),
     pingIntervalMs: checkMilliseconds('pingIntervalMs', options.pingIntervalMs ?? pingIntervalMs, 0),
+    pingsIncoming: options.pingIntervalMs !== undefined,
     closeGraceMs: checkMilliseconds('closeGraceMs', options.closeGraceMs ?? 200, 0),
     prover: createProver(options.secret),
     ...checkConnectionReports(options),
+    warnOnce: (options.onConnectionProblem ?? options.onRefused) ? null : createWarnOnce(options),
   };
 }
 

@@ -9,31 +9,24 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import { reasonOf } from '../../../base/core/reason.js';
 import { systemClock } from '../../../base/core/system.js';
 import type { PeerProblem } from '../../../base/core/transport.js';
-import { onAbort, onDeadline } from '../../../base/waiting/index.js';
 import { Counters } from '../counters.js';
 import type { ByteStream, StreamConnector } from './byte-stream.js';
 import type { InboundChannel } from './channel-numbers.js';
 import { Connection, type ConnectionOwner } from './connection.js';
-import { keepDialing } from './dialer.js';
 import { findCertificateMismatch, type Verdict } from './handshake.js';
 import type { Hello } from './hello.js';
-import type { CheckedStreamOptions } from './options.js';
+import { PATIENT_TIMEOUT_MS, type CheckedStreamOptions } from './options.js';
 import { keepsCurrent, Peer, resolveDialRace } from './peer.js';
-import { isMisconfiguration, problemOfDial, problemOfRefusal, SAME_ID } from './problem.js';
+import { isMisconfiguration, problemOfDial, problemOfRefusal, problemOfStall, SAME_ID } from './problem.js';
 import { Ticker } from './ticker.js';
 import { ConnectionRefusedError } from './refusal.js';
 import { LogThrottle } from './log-throttle.js';
 
 /**
- * How many pongs a new connection needs before it replaces a silent connection. By the second pong, a peer that was
- * only busy will also have answered on the old connection.
+ * How many pongs a new connection needs before it replaces a silent connection or a stalled handshake. By the
+ * second pong, a peer that was only busy will also have answered on the old connection.
  */
 const PONGS_TO_REPLACE = 2;
-
-/** The connect timeout, as a multiple of the time that the last successful connect took. */
-const CONNECT_TIMEOUT_FACTOR = 4;
-/** The lower bound of the connect timeout. */
-const MIN_CONNECT_TIMEOUT_MS = 250;
 
 /** Receives the events of {@link PeerConnections}. */
 export interface PeerConnectionsListener {
@@ -80,6 +73,8 @@ export class PeerConnections implements ConnectionOwner {
       stream.destroy();
       const detail = `${this.#acceptedCount} connections are open, which is the limit`;
       this.#report(new ConnectionRefusedError('too-many-connections', stream.remote, detail), stream.host, true);
+      const describe = (): string => `${this.#options.id} refuses connections: ${detail}; raise maxConnections`;
+      if (!this.#closed) this.#options.warnOnce?.(describe(), 'connection-refused', describe);
       return;
     }
     this.#acceptedCount++;
@@ -118,6 +113,8 @@ export class PeerConnections implements ConnectionOwner {
     peer.address = target;
     peer.problem = null;
     peer.hasNewAddress = true;
+    peer.dialer.isNearby = false;
+    peer.waitingSince = peer.connection === null ? performance.now() : null;
     if (target !== null) peer.connection?.ping();
     this.#redial(peer);
   }
@@ -126,7 +123,7 @@ export class PeerConnections implements ConnectionOwner {
   async close(): Promise<void> {
     this.#closed = true;
     this.#stopPinging?.();
-    for (const peer of this.peers.values()) peer.dialing?.abort();
+    for (const peer of this.peers.values()) peer.dialer.stop();
     const { closeGraceMs } = this.#options;
     await Promise.all(Array.from(this.#connections, (connection) => connection.close(closeGraceMs)));
     this.ticker.stop();
@@ -135,21 +132,26 @@ export class PeerConnections implements ConnectionOwner {
   // The ConnectionOwner methods, which connections call.
 
   connected(connection: Connection): void {
-    const { dialedId } = connection;
-    if (dialedId === null) return;
-    const mismatch = findCertificateMismatch(dialedId, connection.certificate);
-    const peer = this.peers.get(dialedId);
-    if (peer?.probe?.connection === connection) {
-      if (!peer.isResponsive) peer.connectMs = performance.now() - peer.probe.dialedAt;
-      return connection.destroy();
-    }
-    if (peer?.attempt === connection && connection.pongCount === 0) peer.connectMs = performance.now() - peer.dialedAt;
-    if (mismatch !== null) connection.refuse(mismatch.reason, mismatch.detail); // before sending any hello
-    else if (!peer?.connection || peer.hasNewAddress || connection.pongCount >= PONGS_TO_REPLACE) {
-      connection.sendControl(connection.handshake.start(dialedId));
-    } else if (peer.connection.supportsPing) connection.ping();
+    const peer = this.peers.get(connection.dialedId ?? '');
+    if (peer === undefined || connection.ended || connection.hasSentHello) return;
+    const { dialer, connection: current } = peer;
+    dialer.connected(connection);
+    const mismatch = findCertificateMismatch(peer.id, connection.certificate);
+    const isProven = connection.pongCount >= PONGS_TO_REPLACE;
+    if (mismatch !== null) {
+      connection.refuse(mismatch.reason, mismatch.detail); // before sending any hello
+    } else if (dialer.patient?.hasSentHello && !isProven && peer.features?.includes('ping') !== false) {
+      // The patient attempt is either lost or slow. If it is slow, it answers a ping as soon as this attempt does.
+      dialer.patient.ping();
+      connection.ping();
+    } else if (dialer.patient?.hasSentHello && dialer.patient.heardAt > connection.startedAt) {
+      connection.destroy();
+    } else if (current === null || peer.hasNewAddress || isProven) {
+      dialer.keepOnly(connection);
+      connection.sendHello();
+    } else if (current.supportsPing) connection.ping();
     // The peer does not support pings, so a successful connect is the only evidence that it is alive.
-    else peer.connection.markReachable();
+    else current.markReachable();
   }
 
   livenessChanged(connection: Connection): void {
@@ -178,9 +180,14 @@ export class PeerConnections implements ConnectionOwner {
     // evict real peers from the throttle.
     const source = connection.dialedId ?? connection.handshake.claimedId ?? connection.host;
     if (refusal !== null) this.#report(refusal, source, isUnidentified || !isMisconfiguration(problem));
+    const peer = this.peers.get(connection.dialedId ?? '');
+    if (peer !== undefined && isMisconfiguration(problem)) peer.waitingSince = null; // reported above
+    const isQuick = peer?.dialer.patient !== connection;
     if (connection.hello !== null) this.#onLost(connection, connection.hello.id);
-    else if (connection.dialedId !== null) this.#onAttemptFailed(connection, connection.dialedId);
-    this.#recordProblem(connection, problem);
+    else if (peer !== undefined) this.#onAttemptEnded(peer, connection);
+    if (peer === undefined || refusal?.reason !== 'handshake-timeout') this.#recordProblem(connection, problem);
+    // On a slow link, quick attempts always time out, and only the patient attempt finds the real problem.
+    else if (!isQuick) this.#recordProblem(connection, problemOfStall(refusal.detail, connection.wasAnswered));
   }
 
   /** Records a disconnected peer's latest problem, whichever side dialed. */
@@ -191,7 +198,9 @@ export class PeerConnections implements ConnectionOwner {
 
   #pingRegularly(intervalMs: number): void {
     this.#stopPinging = systemClock.after(intervalMs, () => {
-      for (const { connection } of this.peers.values()) if (connection?.dialedId) connection.ping();
+      for (const { connection } of this.peers.values()) {
+        if (connection?.dialedId || this.#options.pingsIncoming) connection?.ping();
+      }
       this.#pingRegularly(intervalMs);
     });
   }
@@ -221,20 +230,16 @@ export class PeerConnections implements ConnectionOwner {
     this.#listener.channels.notifyGone(peer.id);
   }
 
-  #onAttemptFailed(connection: Connection, id: NodeId): void {
-    const peer = this.peers.get(id);
-    if (peer?.attempt !== connection) return;
-    peer.attempt = null;
-    const standby = peer.standby;
+  #onAttemptEnded(peer: Peer, attempt: Connection): void {
+    const { dialer, standby } = peer;
+    dialer.remove(attempt);
+    if (standby === null || dialer.patient?.handshake.hasSentLastFrame) return;
     peer.standby = null;
-    if (standby !== null && !standby.connection.ended && !this.#closed)
-      this.#adopt(peer, standby.connection, standby.hello);
+    if (!standby.connection.ended && !this.#closed) this.#adopt(peer, standby.connection, standby.hello);
   }
 
   #redial(peer: Peer): void {
-    peer.probe?.connection.destroy();
-    peer.dialing?.abort();
-    peer.dialing = null;
+    peer.dialer.stop();
     this.#reconcile(peer);
   }
 
@@ -245,70 +250,27 @@ export class PeerConnections implements ConnectionOwner {
       if (peer.connection === null && this.peers.get(peer.id) === peer) this.peers.delete(peer.id);
       return;
     }
-    if (peer.dialing !== null) return;
-    const dialing = new AbortController();
-    peer.dialing = dialing;
-    void keepDialing(() => this.#dial(peer, dialing.signal), this.#options, dialing.signal).then(() => {
-      if (peer.dialing !== dialing) return;
-      peer.dialing = null;
-      this.#reconcile(peer);
+    peer.dialer.start({
+      options: this.#options,
+      dial: (isPatient) =>
+        peer.isResponsive || peer.address === null ? null : this.#dial(peer, peer.address, isPatient),
+      failed: (attempt) => this.#onAttemptFailed(peer, attempt),
+      stopped: () => this.#reconcile(peer),
     });
   }
 
-  /** One attempt of `keepDialing`: dials, and waits until the connection closes. */
-  async #dial(peer: Peer, signal: AbortSignal): Promise<'again' | 'stop'> {
-    if (peer.isResponsive || peer.address === null) return 'stop';
-    peer.dialedAt = performance.now();
-    const startedAt = peer.dialedAt;
-    const stream = this.#beginDial(peer.address, peer.id);
-    const connection = new Connection(stream, peer.id, this.#options, this);
-    peer.attempt = connection;
-    this.#connections.add(connection);
-    const connectTimeoutMs = this.#connectTimeoutFor(peer);
-    let hasTimedOut = false;
-    const cancelTimeout = onDeadline(systemClock, connectTimeoutMs, () => {
-      hasTimedOut = stream.isUnanswered === true;
-      if (hasTimedOut) connection.refuse('handshake-timeout', `no answer within ${connectTimeoutMs} ms`);
-    });
-    await untilClosed(connection, signal);
-    cancelTimeout();
-    if (!signal.aborted && !connection.wasConnected) this.#checkSilentPeerAfterFailedDial(peer, connection.error);
-    if (peer.isResponsive) return 'stop';
-    if (!signal.aborted && connection.hello === null && connection.handshake.peerRefusalReason === null)
-      this.#confirmLoss(peer, connection.error);
-    if (hasTimedOut && !signal.aborted) this.#probeConnectTime(peer, peer.address);
-    const why = connection.error === null ? '' : ` (${reasonOf(connection.error)})`;
-    const message = `cannot connect to ${connection.remote}${why}; retrying`;
-    const error = new QuorateError('dial-failed', message, { cause: connection.error ?? undefined });
-    if (connection.error !== null && !signal.aborted) {
-      this.#recordProblem(connection, problemOfDial(connection.error, peer.address));
-      this.#reportOnce(error, peer.id, error.code, true);
-    }
-    if (performance.now() - startedAt >= Math.min(connectTimeoutMs, this.#options.reconnectMaxMs)) return 'again';
-    throw error;
-  }
-
   /**
-   * Measures the connect time again, with an extra dial that gets the full handshake timeout.
-   *
-   * Regular dials use a short timeout based on the last connect time, so that they reconnect quickly after a partition.
-   * If the route or the DNS lookup has become slower, they all time out until this probe updates `connectMs`.
-   */
-  #probeConnectTime(peer: Peer, address: string): void {
-    if (peer.probe?.connection.ended === false) return;
-    if (this.#connectTimeoutFor(peer) === this.#options.handshakeTimeoutMs) return;
-    const connection = new Connection(this.#beginDial(address, peer.id), peer.id, this.#options, this);
-    peer.probe = { connection, dialedAt: performance.now() };
-    this.#connections.add(connection);
-  }
-
-  /**
-   * Starts a dial. If the connector throws synchronously, the error is reported here, since there is no stream to
+   * Starts an attempt. If the connector throws synchronously, the error is reported here, since there is no stream to
    * report it and retries will fail too.
    */
-  #beginDial(address: string, id: NodeId): ByteStream {
+  #dial({ id, problem }: Peer, address: string, isPatient: boolean): Connection {
+    const { handshakeTimeoutMs, quickTimeoutMs } = this.#options;
+    // The first attempt moves on quickly from a host's dead address; later patient attempts wait for a slow address.
+    const timeoutMs = isPatient && problem !== null ? handshakeTimeoutMs : quickTimeoutMs;
     try {
-      return this.#connector.dial(address, id);
+      const connection = new Connection(this.#connector.dial(address, id, timeoutMs), id, this.#options, this);
+      this.#connections.add(connection);
+      return connection;
     } catch (cause) {
       const error = new QuorateError('dial-failed', `cannot dial ${id} (${reasonOf(cause)}); retrying`, { cause });
       this.#reportOnce(error, id, error.code, false);
@@ -316,17 +278,32 @@ export class PeerConnections implements ConnectionOwner {
     }
   }
 
-  /**
-   * The connect timeout for a peer. TCP waits a second before it resends a SYN, so after an outage a nearby peer is
-   * reached sooner by redialing.
-   */
-  #connectTimeoutFor({ connectMs }: Peer): number {
-    const { handshakeTimeoutMs } = this.#options;
-    if (connectMs === null) return handshakeTimeoutMs;
-    return Math.min(
-      handshakeTimeoutMs,
-      Math.max(MIN_CONNECT_TIMEOUT_MS, Math.ceil(CONNECT_TIMEOUT_FACTOR * connectMs)),
-    );
+  /** Draws conclusions from an attempt that has closed or stalled. */
+  #onAttemptFailed(peer: Peer, attempt: Connection): void {
+    const { error: cause } = attempt;
+    if (!peer.isResponsive && !attempt.wasConnected) this.#checkSilentPeerAfterFailedDial(peer, cause);
+    if (peer.isResponsive || peer.address === null || this.#closed) return;
+    if (attempt.hello === null && attempt.handshake.peerRefusalReason === null) this.#confirmLoss(peer, cause);
+    if (cause !== null) {
+      const message = `cannot connect to ${attempt.remote} (${reasonOf(cause)}); retrying`;
+      this.#recordProblem(attempt, problemOfDial(cause, peer.address));
+      this.#reportOnce(new QuorateError('dial-failed', message, { cause }), peer.id, 'dial-failed', true);
+    } else if (!attempt.ended && peer.problem === null) {
+      this.#recordProblem(attempt, problemOfStall(`${attempt.describeWait()} yet`, attempt.wasAnswered));
+    }
+    this.#warnIfNeverConnected(peer);
+    // The peer's own connection works, and ours would have been accepted by now.
+    if (peer.standby !== null && performance.now() - peer.standby.connection.heardAt >= this.#options.quickTimeoutMs)
+      peer.dialer.keepOnly(null);
+  }
+
+  /** Warns once if a peer has not connected for longer than slow links and the startup of a cluster usually take. */
+  #warnIfNeverConnected(peer: Peer): void {
+    const { id, problem, waitingSince } = peer;
+    if (problem === null || waitingSince === null || performance.now() - waitingSince < PATIENT_TIMEOUT_MS) return;
+    peer.waitingSince = null;
+    const message = `${this.#options.id} cannot connect to ${id} and keeps trying: ${problem.message}; ${problem.remedy}`;
+    this.#options.warnOnce?.(message, 'dial-failed', () => message);
   }
 
   /**
@@ -352,11 +329,12 @@ export class PeerConnections implements ConnectionOwner {
    */
   #onAuthenticated(connection: Connection, hello: Hello): void {
     const peer = this.peers.get(hello.id) ?? new Peer(hello.id);
+    const attempt = peer.dialer.patient;
     if (peer.connection !== null && this.#keepsCurrent(peer.connection, connection, hello)) {
       this.#refuseDuplicate(connection);
-    } else if (peer.attempt === null || peer.attempt === connection) {
+    } else if (attempt === null || attempt === connection) {
       this.#adopt(peer, connection, hello);
-    } else if (resolveDialRace(this.#options.id, peer.id, peer.attempt.handshake.hasSentLastFrame) === 'take') {
+    } else if (resolveDialRace(this.#options.id, peer.id, attempt.handshake.hasSentLastFrame) === 'take') {
       this.#adopt(peer, connection, hello);
     } else {
       if (peer.standby !== null) this.#refuseDuplicate(peer.standby.connection);
@@ -366,12 +344,11 @@ export class PeerConnections implements ConnectionOwner {
 
   /** Makes this the peer's connection, and closes all other connections and attempts for that peer. */
   #adopt(peer: Peer, connection: Connection, hello: Hello): void {
-    const { attempt, standby, connection: current } = peer;
-    peer.attempt = null;
+    const { dialer, standby, connection: current } = peer;
     peer.standby = null;
     peer.connection = null;
-    if (attempt !== connection) attempt?.destroy();
-    peer.probe?.connection.destroy();
+    dialer.remove(connection);
+    dialer.keepOnly(null);
     if (standby !== null && standby.connection !== connection) this.#refuseDuplicate(standby.connection);
     this.#reportReplaced(peer, current, hello);
     this.peers.set(peer.id, peer);
@@ -380,6 +357,7 @@ export class PeerConnections implements ConnectionOwner {
     peer.features = hello.features;
     const isNewClash = peer.recordIncarnation(hello.incarnation, performance.now());
     peer.hasNewAddress = false;
+    peer.waitingSince = null;
     connection.open(hello, performance.now());
     if (connection.dialedId === null) connection.sendControl(connection.handshake.acceptance());
     this.#logThrottle.connected(hello.id);
@@ -415,7 +393,7 @@ export class PeerConnections implements ConnectionOwner {
     this.#silentPeers.delete(connectedPeer);
     for (const peer of this.#silentPeers) {
       this.#silentPeers.delete(peer);
-      if (peer.attempt?.wasConnected !== true) this.#redial(peer);
+      if (peer.dialer.patient?.wasConnected !== true) this.#redial(peer);
     }
   }
 
@@ -425,7 +403,7 @@ export class PeerConnections implements ConnectionOwner {
       { dialer: dialerOf(current), incarnation: current.hello!.incarnation },
       { dialer: dialerOf(next), incarnation: hello.incarnation },
       performance.now() - current.openedAt,
-      this.#options.handshakeTimeoutMs,
+      this.#options.quickTimeoutMs,
     );
   }
 
@@ -448,20 +426,4 @@ export class PeerConnections implements ConnectionOwner {
   #reportOnce(error: QuorateError, source: string, reason: string, isExpected: boolean): void {
     if (this.#logThrottle.shouldReport(source, reason)) this.#options.reportProblem(error, isExpected);
   }
-}
-
-/**
- * Resolves when the stream is closed, or when the signal aborts. An abort destroys the connection unless it is open.
- */
-function untilClosed(connection: Connection, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const unwatch = onAbort(signal, () => {
-      if (connection.hello === null) connection.destroy();
-      resolve();
-    });
-    void connection.closed.then(() => {
-      unwatch();
-      resolve();
-    });
-  });
 }

@@ -5,6 +5,7 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { PeerProblem, PeerStatus } from '../../../base/core/transport.js';
 import type { Connection, LossCause } from './connection.js';
+import { Dialer } from './dialer.js';
 import type { Hello } from './hello.js';
 import { SAME_ID } from './problem.js';
 
@@ -23,17 +24,11 @@ export class Peer {
   hasNewAddress = false;
   /** The open connection that carries messages. */
   connection: Connection | null = null;
-  /** When the peer was last dialed, in monotonic milliseconds. */
-  dialedAt = 0;
-  /** How long the last successful dial took to connect; `null` if there was none. */
-  connectMs: number | null = null;
-  /** A dial that only measures `connectMs`, and when it began. */
-  probe: { readonly connection: Connection; readonly dialedAt: number } | null = null;
-  /** Aborts the running dial loop. */
-  dialing: AbortController | null = null;
-  /** The connection that this side is dialing and that is not open yet. */
-  attempt: Connection | null = null;
-  /** An incoming connection that waits for the outcome of `attempt`. */
+  /** The connections that this side is dialing. */
+  readonly dialer = new Dialer();
+  /** Since when the peer has had its address without connecting; `null` once it has connected or a warning was given. */
+  waitingSince: number | null = null;
+  /** An incoming connection that waits for the outcome of the patient attempt. */
   standby: { readonly connection: Connection; readonly hello: Hello } | null = null;
   /** The features that the peer announced when it last connected; `null` if it never connected. */
   features: readonly string[] | null = null;
@@ -113,7 +108,7 @@ export interface CompetingConnection {
  * old connection must be dead or the peer has restarted.
  *
  * @param ageMs - how long the current connection has been open
- * @param windowMs - the maximum age at which the dials count as simultaneous: the longest that a dial can take
+ * @param windowMs - the maximum age at which the dials count as simultaneous
  */
 export function keepsCurrent(
   current: CompetingConnection,

@@ -11,7 +11,7 @@ const REMEDIES: Readonly<Record<PeerProblemReason, string>> = {
   'no-answer': 'check that it runs, that its address is correct, and that no firewall blocks it',
   'unknown-host': 'correct the host name in its address',
   unreachable: 'check that it runs and that its address is correct',
-  'hung-up': 'check that it runs, and that all nodes have the option tls, or none',
+  'hung-up': 'check that it runs, that it is below its maxConnections, and that all nodes have the option tls, or none',
   'other-cluster': 'give all nodes and clients the same option cluster',
   'other-secret': 'give all nodes the same option secret',
   certificate: 'give each node a certificate for its id, signed by an authority in tls.ca of all others',
@@ -55,6 +55,16 @@ export function problemOfDial(error: Error & { readonly code?: string }, address
   const reason = SYSTEM_CODES[error.code ?? ''] ?? 'unreachable';
   const message = reason === 'not-listening' ? `nothing listens at ${address}` : `${address}: ${reasonOf(error)}`;
   return problem(reason, message);
+}
+
+/**
+ * The problem of an attempt that has stalled or timed out.
+ *
+ * @param isAnswered - whether the remote machine has accepted the connection, so that no firewall is to blame
+ */
+export function problemOfStall(message: string, isAnswered: boolean): PeerProblem {
+  const remedy = 'check its load and any proxy in front of it; on a slow link, raise handshakeTimeoutMs';
+  return { ...problem('no-answer', message), ...(isAnswered && { remedy }) };
 }
 
 /**

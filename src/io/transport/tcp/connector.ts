@@ -1,14 +1,16 @@
 import { createServer, isIP, type AddressInfo, type Server, type Socket } from 'node:net';
 import { connect as connectSecurely, createServer as createSecureServer, type Server as SecureServer } from 'node:tls';
 import { formatAddress, parseAddress, type HostPort } from '../../../base/core/address.js';
+import type { NodeId } from '../../../base/core/node-id.js';
 import type { ByteStream } from '../stream/byte-stream.js';
 import { checkAddress, listen } from './address.js';
 import { PendingStreams } from './pending-stream.js';
 import { refusalByTls } from './certificate.js';
+import { attemptTimeoutOption } from './dial-steps.js';
 import type { CheckedTcpOptions } from './options.js';
 import type { SecureConnector } from './secure-node.js';
 import { sharedLookup } from './shared-lookup.js';
-import { attemptTimeoutOption, SocketStream } from './socket-stream.js';
+import { SocketStream } from './socket-stream.js';
 import type { CheckedTls } from './tls-options.js';
 
 /** Dials and accepts sockets, plain or with TLS. */
@@ -47,11 +49,11 @@ export class TcpConnector implements SecureConnector {
     if (this.#server !== null) (this.#server as SecureServer).setSecureContext(tls.context);
   }
 
-  dial(address: string): ByteStream {
-    const { stream, keepAliveMs } = this.#options;
+  dial(address: string, _id: NodeId, timeoutMs: number): ByteStream {
+    const { keepAliveMs } = this.#options;
     const endpoint = {
       ...parseAddress('address', address),
-      ...attemptTimeoutOption(stream.handshakeTimeoutMs),
+      ...attemptTimeoutOption(timeoutMs),
       lookup: this.#lookup,
     };
     if (this.#tls === null) return SocketStream.dial(endpoint, keepAliveMs);
@@ -62,7 +64,9 @@ export class TcpConnector implements SecureConnector {
     const nameOption = hasName && !this.#withoutServerName.has(address) && { servername };
     const socket = connectSecurely({ ...endpoint, ...nameOption, ...this.#tls.context, ...verifyOptions });
     if (hasName) this.#toggleServerNameOnFailure(socket, address);
-    return new SocketStream(socket, keepAliveMs, true);
+    const stream = new SocketStream(socket, keepAliveMs, true);
+    stream.steps.watch(socket, endpoint.host);
+    return stream;
   }
 
   /**

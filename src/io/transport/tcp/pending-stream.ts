@@ -50,6 +50,7 @@ export class PendingStream implements ByteStream {
       return;
     }
     this.#inner = inner;
+    this.#listener.progressed?.();
     inner.begin(this.#listener);
   }
 

@@ -3,6 +3,7 @@ import { TLSSocket } from 'node:tls';
 import { formatAddress } from '../../../base/core/address.js';
 import type { ByteStream, ByteStreamListener, PeerCertificate } from '../stream/byte-stream.js';
 import { peerCertificate, refusalByTls } from './certificate.js';
+import { DialSteps } from './dial-steps.js';
 
 /** The read buffer that all outgoing sockets without TLS share. */
 let sharedReadBuffer: Uint8Array | undefined;
@@ -11,6 +12,7 @@ let sharedReadBuffer: Uint8Array | undefined;
 export class SocketStream implements ByteStream {
   readonly remote: string;
   readonly host: string;
+  readonly steps = new DialSteps();
   readonly #socket: Socket;
   readonly #requiresCertificate: boolean;
   #certificate: PeerCertificate | null = null;
@@ -27,6 +29,7 @@ export class SocketStream implements ByteStream {
       return true;
     };
     const stream = new SocketStream(connect({ ...endpoint, onread: { buffer, callback } }), keepAliveMs, false);
+    stream.steps.watch(stream.#socket, endpoint.host!);
     return stream;
   }
 
@@ -57,6 +60,7 @@ export class SocketStream implements ByteStream {
   begin(listener: ByteStreamListener): void {
     const socket = this.#socket;
     this.#listener = listener;
+    this.steps.listener = listener;
     socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => listener.connected());
     socket.on('data', (chunk: Uint8Array) => listener.data(chunk, false));
     socket.once('close', () => listener.closed(socket.errored, refusalByTls(socket.errored)));
@@ -78,12 +82,4 @@ export class SocketStream implements ByteStream {
 /** Enables TCP keep-alive, unless `keepAliveMs` is 0. Rounds up, since Node.js rounds down to whole seconds. */
 export function keepAlive(socket: Socket, keepAliveMs: number): void {
   if (keepAliveMs > 0) socket.setKeepAlive(true, Math.ceil(keepAliveMs / 1000) * 1000);
-}
-
-/**
- * How long Node.js tries each address of a host: a quarter of the timeout, since its default of 250 ms is too short for
- * distant peers.
- */
-export function attemptTimeoutOption(handshakeTimeoutMs: number): { autoSelectFamilyAttemptTimeout: number } {
-  return { autoSelectFamilyAttemptTimeout: Math.max(250, Math.floor(handshakeTimeoutMs / 4)) };
 }

@@ -55,7 +55,6 @@ class PlatformStream implements ByteStream {
   readonly certificate = null;
   readonly #socket: PlatformWebSocket;
   #listener: ByteStreamListener | null = null;
-  #broken = false;
   #stopPolling: Cancel | undefined;
 
   constructor(socket: PlatformWebSocket, url: string) {
@@ -65,8 +64,11 @@ class PlatformStream implements ByteStream {
     socket.binaryType = 'arraybuffer';
     socket.addEventListener('open', () => this.#listener?.connected());
     socket.addEventListener('message', ({ data }) => this.#onMessage(data));
-    socket.addEventListener('error', () => (this.#broken = true));
-    socket.addEventListener('close', () => this.#onClosed());
+    // An error ends the connection, and early versions of Node.js 22 emit no `close` after a failed connect.
+    socket.addEventListener('error', () =>
+      this.#onClosed(new Error('the WebSocket broke, and the platform does not tell why')),
+    );
+    socket.addEventListener('close', () => this.#onClosed(null));
   }
 
   begin(listener: ByteStreamListener): void {
@@ -111,13 +113,12 @@ class PlatformStream implements ByteStream {
   }
 
   #refuse(refusal: StreamRefusal): void {
-    this.#onClosed(refusal);
+    this.#onClosed(null, refusal);
     this.#socket.close(1000);
   }
 
-  #onClosed(refusal?: StreamRefusal): void {
-    const broken = this.#broken ? new Error('the WebSocket broke, and the platform does not tell why') : null;
-    this.#detachListener()?.closed(broken, refusal);
+  #onClosed(error: Error | null, refusal?: StreamRefusal): void {
+    this.#detachListener()?.closed(error, refusal);
   }
 
   /** Removes and returns the listener, so that it gets no further socket events. */

@@ -1,7 +1,8 @@
+import type { NodeId } from '../../../../base/core/node-id.js';
 import type { ByteStream } from '../../stream/byte-stream.js';
+import { attemptTimeoutOption } from '../../tcp/dial-steps.js';
 import type { SecureConnector } from '../../tcp/secure-node.js';
 import { sharedLookup } from '../../tcp/shared-lookup.js';
-import { attemptTimeoutOption } from '../../tcp/socket-stream.js';
 import type { CheckedTls } from '../../tcp/tls-options.js';
 import { checkUrl } from '../address.js';
 import { dialPlatform } from '../platform-stream.js';
@@ -40,18 +41,21 @@ export class WebSocketConnector implements SecureConnector {
     this.#acceptor?.renew(tls);
   }
 
-  dial(url: string): ByteStream {
-    const { WebSocket, keepAliveMs, stream } = this.#options;
+  dial(url: string, _id: NodeId, timeoutMs: number): ByteStream {
+    const { WebSocket, keepAliveMs } = this.#options;
     const tls = this.#tls;
     if (WebSocket !== null) return dialPlatform(WebSocket, url);
     const secured = tls === null ? {} : { ...tls.context, ...SKIP_HOSTNAME_CHECK };
     const ws = new this.#ws.WebSocket(url, {
       ...WS_OPTIONS,
-      ...attemptTimeoutOption(stream.handshakeTimeoutMs),
+      ...attemptTimeoutOption(timeoutMs),
       ...secured,
       lookup: this.#lookup,
+      finishRequest: (request) =>
+        request.once('socket', (socket) => stream.steps.watch(socket, request.host, 'the WebSocket upgrade')).end(),
     });
-    return new WsStream(ws, null, { remote: url, host: url, keepAliveMs, certified: tls !== null });
+    const stream = new WsStream(ws, null, { remote: url, host: url, keepAliveMs, certified: tls !== null });
+    return stream;
   }
 
   listen(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {

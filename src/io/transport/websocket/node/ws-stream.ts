@@ -3,6 +3,7 @@ import { TLSSocket } from 'node:tls';
 import type { WebSocket } from 'ws';
 import type { ByteStream, ByteStreamListener, PeerCertificate, StreamRefusal } from '../../stream/byte-stream.js';
 import { peerCertificate, refusalByTls } from '../../tcp/certificate.js';
+import { DialSteps } from '../../tcp/dial-steps.js';
 import { keepAlive } from '../../tcp/socket-stream.js';
 import { sendInParts } from '../message.js';
 
@@ -24,6 +25,7 @@ export interface WsStreamOptions {
 export class WsStream implements ByteStream {
   readonly remote: string;
   readonly host: string;
+  readonly steps = new DialSteps();
   readonly #ws: WebSocket;
   readonly #options: WsStreamOptions;
   #certificate: PeerCertificate | null = null;
@@ -51,6 +53,7 @@ export class WsStream implements ByteStream {
 
   begin(listener: ByteStreamListener): void {
     const ws = this.#ws;
+    this.steps.listener = listener;
     ws.once('open', () => listener.connected());
     if (this.#socket === null) ws.once('open', () => this.#reportPartialData(listener));
     else this.#reportPartialData(listener);

@@ -1,0 +1,31 @@
+import { isIP, type Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import type { ByteStreamListener } from '../stream/byte-stream.js';
+
+/** Follows a dialed socket through its lookup, connect and TLS handshake, so that a timeout can name the slow step. */
+export class DialSteps {
+  /** The step that is not finished, such as `the TLS handshake`. */
+  pending: string | undefined;
+  /** Told of each step that the remote machine has answered. */
+  listener: ByteStreamListener | null = null;
+
+  /** @param lastStep - the step that follows when the socket is ready */
+  watch(socket: Socket, host: string, lastStep?: string): void {
+    const advance = (step: string | undefined): void => {
+      this.pending = step;
+      this.listener?.progressed?.();
+    };
+    this.pending = isIP(host) === 0 ? 'the DNS lookup' : 'the TCP connect';
+    socket.once('lookup', () => (this.pending = 'the TCP connect'));
+    socket.once('connect', () => advance(socket instanceof TLSSocket ? 'the TLS handshake' : lastStep));
+    socket.once('secureConnect', () => advance(lastStep));
+  }
+}
+
+/**
+ * How long Node.js tries each address of a host: a quarter of the timeout, since its default of 250 ms is too short for
+ * distant peers.
+ */
+export function attemptTimeoutOption(timeoutMs: number): { autoSelectFamilyAttemptTimeout: number } {
+  return { autoSelectFamilyAttemptTimeout: Math.max(250, Math.floor(timeoutMs / 4)) };
+}

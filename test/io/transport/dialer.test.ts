@@ -1,0 +1,258 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import type { StreamNode } from '../../../src/io/transport/stream/node.js';
+import type { StreamTransportOptions } from '../../../src/io/transport/stream/options.js';
+import { VirtualWire } from './virtual-wire.js';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+const isConnected = (node: StreamNode) => node.status().peers[0]?.connected === true;
+const openFlows = (wire: VirtualWire) => wire.flows.filter(({ isOver }) => !isOver);
+
+/** Records each connect and disconnect that a node sees. */
+function eventsOf(node: StreamNode): boolean[] {
+  const events: boolean[] = [];
+  node.channel('watch').listen({ message() {}, peer: (_id, up) => events.push(up) });
+  return events;
+}
+
+/** Creates `a`, which dials `b`, and records its warnings. */
+function dialerOn(wire: VirtualWire, options: Partial<StreamTransportOptions> = {}) {
+  const warnings: string[] = [];
+  const log = (level: string, message: string) => void (level === 'debug' || warnings.push(`${level}: ${message}`));
+  return { a: wire.node('a', { addresses: { b: 'b' }, log, ...options }), warnings };
+}
+
+/** Connects `a` to `b`, then cuts `b` off until the patient attempt has stalled. */
+async function partitioned() {
+  const wire = new VirtualWire();
+  wire.node('b');
+  const { a, warnings } = dialerOn(wire, { reconnectMinMs: 1 });
+  await pass(100);
+  wire.cut('b');
+  wire.flows[0]!.end(null);
+  await pass(600);
+  return { wire, a, warnings };
+}
+
+/** Makes the next `count` connections carry no data, as a proxy does that has lost its backend. */
+function swallow(wire: VirtualWire, count: number, from = 'a'): void {
+  const dial = wire.dial.bind(wire);
+  vi.spyOn(wire, 'dial').mockImplementation((dialer, to) => {
+    const stream = dial(dialer, to);
+    if (dialer === from && count-- > 0) wire.flows.at(-1)!.isForgotten = true;
+    return stream;
+  });
+}
+
+describe('on a slow link', () => {
+  const roundTrips = [2, 240, 260, 600, 1000, 1900, 2000, 2100, 5000];
+
+  it.each(roundTrips)('the first attempt connects, and stays connected, at a round trip of %i ms', async (ms) => {
+    const wire = Object.assign(new VirtualWire(), { delayMs: ms / 2 });
+    const { a, warnings } = dialerOn(wire);
+    const events = [eventsOf(a), eventsOf(wire.node('b'))];
+    await pass(2 * ms + 10);
+    expect(isConnected(a)).toBe(true);
+    await pass(30_000);
+    expect({ events, warnings }).toEqual({ events: [[true], [true]], warnings: [] });
+    expect(openFlows(wire)).toEqual([wire.flows[0]]);
+  });
+
+  it.each(roundTrips)('two nodes that dial each other keep one connection at a round trip of %i ms', async (ms) => {
+    for (const offset of [0, 0.25, 0.5, 1, 1.5]) {
+      const wire = Object.assign(new VirtualWire(), { delayMs: ms / 2 });
+      const [a, b] = [dialerOn(wire).a, wire.node('b')];
+      const events = [eventsOf(a), eventsOf(b)];
+      await pass(offset * ms);
+      b.setAddress('a', 'a');
+      await pass(30_000);
+      expect([offset, events, openFlows(wire).length]).toEqual([offset, [[true], [true]], 1]);
+      await Promise.all([a.close(), b.close(), pass(10_000)]);
+    }
+  });
+
+  it('reconnects to a peer that was nearby before', async () => {
+    const { wire, a } = await partitioned();
+    wire.delayMs = 1000;
+    wire.heal();
+    await pass(5100);
+    expect(isConnected(a)).toBe(true);
+  });
+
+  it('applies `handshakeTimeoutMs` to each step, and not to their sum', async () => {
+    const wire = Object.assign(new VirtualWire(), { delayMs: 200 });
+    wire.node('b', { handshakeTimeoutMs: 500 });
+    const { a } = dialerOn(wire, { handshakeTimeoutMs: 500 });
+    await pass(810);
+    expect(isConnected(a)).toBe(true);
+  });
+
+  it("shows the patient attempt's problem, although quick attempts keep timing out", async () => {
+    const wire = Object.assign(new VirtualWire(), { delayMs: 1500 });
+    const { a } = dialerOn(wire);
+    await pass(3100);
+    for (let second = 0; second < 20; second++, await pass(1000)) {
+      expect(a.status().peers[0]!.problem?.reason).toBe('not-listening');
+    }
+  });
+});
+
+describe('during a partition', () => {
+  it('keeps one patient and one quick attempt open', async () => {
+    const { wire } = await partitioned();
+    for (let step = 0; step < 100; step++, await pass(310)) expect(openFlows(wire).length).toBeLessThanOrEqual(2);
+  });
+
+  it.each([0, 3100, 11_500, 60_000])('reconnects to a nearby peer within 260 ms, after %i ms more', async (ms) => {
+    const { wire, a, warnings } = await partitioned();
+    await pass(ms);
+    wire.heal();
+    await pass(260);
+    expect([isConnected(a), openFlows(wire).length, warnings]).toEqual([true, 1, []]);
+  });
+
+  it('dials a peer that has never answered only every 2 s, also after its address has changed', async () => {
+    const { wire, a } = await partitioned();
+    wire.cut('c');
+    a.setAddress('b', 'c');
+    const before = wire.flows.length;
+    await pass(10_100);
+    expect(wire.flows.length - before).toBe(5);
+  });
+
+  it.each(['the address is removed', 'the node closes'])('ends both attempts when %s', async (event) => {
+    const { wire, a } = await partitioned();
+    expect(openFlows(wire)).toHaveLength(2);
+    if (event === 'the node closes') void a.close();
+    else a.setAddress('b', null);
+    await pass(10);
+    expect(openFlows(wire)).toHaveLength(0);
+  });
+});
+
+describe('a hello without an answer', () => {
+  it.each([1, 3, 7])('is replaced by the first attempt that works, after %i lost ones', async (count) => {
+    const wire = new VirtualWire();
+    swallow(wire, count);
+    wire.node('b');
+    const { a } = dialerOn(wire);
+    await pass(count * 2010 + 10);
+    expect([isConnected(a), openFlows(wire).length]).toEqual([true, 1]);
+  });
+
+  it('is not replaced if the peer was only busy', async () => {
+    const wire = new VirtualWire();
+    const b = wire.node('b');
+    wire.pause('b');
+    const events = [eventsOf(dialerOn(wire).a), eventsOf(b)];
+    await pass(9000);
+    wire.resume('b');
+    await pass(30_000);
+    expect(events).toEqual([[true], [true]]);
+    expect(openFlows(wire)).toEqual([wire.flows[0]]);
+  });
+
+  it("delays the peer's own connection by at most two quick attempts", async () => {
+    const wire = new VirtualWire();
+    swallow(wire, Infinity);
+    const [{ a }, b] = [dialerOn(wire), wire.node('b')];
+    await pass(100);
+    b.setAddress('a', 'a');
+    await pass(4000);
+    expect([isConnected(a), isConnected(b)]).toEqual([true, true]);
+  });
+
+  it('is closed by the dialer after 12 s', async () => {
+    const wire = new VirtualWire();
+    wire.listen('b', (stream) => stream.begin({ connected() {}, data() {}, closed() {} }));
+    dialerOn(wire);
+    await pass(11_990);
+    expect(wire.flows[0]!.isOver).toBe(false);
+    await pass(20);
+    expect(wire.flows[0]!.isOver).toBe(true);
+  });
+});
+
+it('closes an incoming connection that sends nothing for 12 s', async () => {
+  const wire = new VirtualWire();
+  const b = wire.node('b');
+  wire.dial('x', 'b');
+  await pass(11_990);
+  expect(b.status().refused).toEqual({});
+  await pass(20);
+  expect(b.status().refused).toEqual({ 'handshake-timeout': 1 });
+});
+
+describe('a peer that never connects', () => {
+  const cases: [string, (wire: VirtualWire) => void, string][] = [
+    ['nothing listens', () => {}, 'nothing listens at b; start it'],
+    ['packets are dropped', (wire) => wire.cut('b'), 'no answer within 12000 ms; check that it runs'],
+    [
+      'it accepts connections and stays silent',
+      (wire) => (wire.node('b'), wire.pause('b')),
+      'no hello within 12000 ms; check its load',
+    ],
+  ];
+
+  it.each(cases)('causes one warning with the reason if %s', async (_name, prepare, reason) => {
+    const wire = new VirtualWire();
+    prepare(wire);
+    const onError = vi.fn();
+    const { warnings } = dialerOn(wire, { onError });
+    await pass(11_000);
+    expect(warnings).toEqual([]);
+    await pass(60_000);
+    expect(warnings).toEqual([expect.stringContaining(`warn: a cannot connect to b and keeps trying: ${reason}`)]);
+    expect(onError).not.toHaveBeenCalled();
+  });
+
+  it('has a problem in the status as soon as the first attempt stalls', async () => {
+    const wire = new VirtualWire();
+    wire.cut('b');
+    const { a } = dialerOn(wire);
+    await pass(2010);
+    expect(a.status().peers[0]!.problem).toMatchObject({ reason: 'no-answer', message: 'no answer yet' });
+  });
+
+  it('causes no second report if it is misconfigured', async () => {
+    const wire = new VirtualWire();
+    wire.node('b', { cluster: 'other', onError() {} });
+    const { warnings } = dialerOn(wire);
+    await pass(60_000);
+    expect(warnings).toEqual(['error: a transport has a problem']);
+  });
+
+  it('causes no warning if `onConnectionProblem` receives the problems', async () => {
+    const { warnings } = dialerOn(new VirtualWire(), { onConnectionProblem() {} });
+    await pass(60_000);
+    expect(warnings).toEqual([]);
+  });
+});
+
+it('warns once when `maxConnections` turns clients away', async () => {
+  const wire = new VirtualWire();
+  const log = vi.fn();
+  wire.node('b', { maxConnections: 1, log });
+  wire.node('x', { addresses: { b: 'b' } });
+  await pass(100);
+  dialerOn(wire);
+  await pass(5000);
+  expect(log.mock.calls.filter(([level]) => level === 'warn').map(([, message]) => message)).toEqual([
+    'b refuses connections: 1 connections are open, which is the limit; raise maxConnections',
+  ]);
+});
+
+it.each([
+  ['notices a vanished client if it sets `pingIntervalMs`', { pingIntervalMs: 1000 }, false],
+  ['does not ping its clients by default', {}, true],
+])('a server %s', async (_name, options, staysConnected) => {
+  const wire = new VirtualWire();
+  const b = wire.node('b', options);
+  dialerOn(wire);
+  await pass(100);
+  wire.cut('a');
+  await pass(60_000);
+  expect(isConnected(b)).toBe(staysConnected);
+});
