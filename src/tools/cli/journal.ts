@@ -1,5 +1,5 @@
 import { readdir, rm } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
 import { checkNodeId } from '../../base/core/node-id.js';
 import { decryptReplay } from '../../io/storage/encrypted/decrypt.js';
@@ -13,7 +13,7 @@ import {
   type JournalBackup,
 } from '../../io/storage/file/backup.js';
 import { inspectFileJournal, type JournalReport } from '../../io/storage/file/inspect.js';
-import type { FileLayer } from '../../io/storage/file/file-layer.js';
+import { syncParent, type FileLayer } from '../../io/storage/file/file-layer.js';
 import { nodeFileLayer } from '../../io/storage/file/node-file-layer.js';
 import { openFileJournal } from '../../io/storage/file/open.js';
 import { backUpRegularly } from '../../io/storage/file/regular-backups.js';
@@ -88,7 +88,8 @@ async function restore(command: RestoreCommand, print: Print, fileLayer: FileLay
     // Rename the directories only once all are complete, because journals from two different restores must not be
     // mixed.
     for (const directory of directories) await fileLayer.rename(`${directory}.unfinished`, directory);
-    for (const directory of [target, dirname(target)]) await fileLayer.syncDirectory(directory, 'journal-parent');
+    await fileLayer.syncDirectory(target, 'journal-parent');
+    await syncParent(fileLayer, target, 'journal-parent');
   } catch (error) {
     for (const name of await readdir(target)) await rm(join(target, name), { recursive: true, force: true });
     throw copyFailure('The new cluster', target, error);

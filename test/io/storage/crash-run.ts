@@ -14,6 +14,8 @@ export interface CrashRunOptions {
   readonly seed: number;
   /** Syncs with this purpose do nothing. */
   readonly ignored?: SyncPurpose;
+  /** Whether the records look encrypted, under a key that changes often, so that the journal erases old records. */
+  readonly changesKeys?: boolean;
 }
 
 /**
@@ -36,8 +38,10 @@ class CrashRun {
   /** Set after the first successful open, from which point the directory must reject other owners. */
   #owned = false;
   #nextId = 1;
+  readonly #changesKeys: boolean;
 
-  constructor({ seed, ignored }: CrashRunOptions) {
+  constructor({ seed, ignored, changesKeys = false }: CrashRunOptions) {
+    this.#changesKeys = changesKeys;
     this.#random = seededRandom(seed);
     this.#layer = new ForgetfulFileLayer(this.#random);
     this.#layer.ignored = ignored;
@@ -192,7 +196,7 @@ class CrashRun {
     const id = this.#nextId++;
     const data = new Uint8Array(8 + Math.floor(this.#random() ** 3 * 1500)).fill(this.#random() < 0.1 ? 0 : id & 0xff);
     new DataView(data.buffer).setUint32(0, id);
-    return data;
+    return this.#changesKeys ? Uint8Array.of(0xc1, 1, id >> 2, ...new Uint8Array(37), ...data) : data;
   }
 
   #pick<T>(values: readonly T[]): T {

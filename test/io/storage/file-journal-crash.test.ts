@@ -29,6 +29,10 @@ describe('a file journal on a disk that loses unsynced writes', () => {
     }
   });
 
+  it.each(SEEDS)('keeps acknowledged writes while it erases the records of old keys (seed %i)', (seed) =>
+    crashRun({ seed, changesKeys: true }),
+  );
+
   it.each(budget<SyncPurpose[]>(['stub-file'], Object.keys(PURPOSES) as SyncPurpose[]))(
     'fails the crash test if the %s sync is skipped',
     async (ignored) => {

@@ -41,8 +41,8 @@ export const storageMutants: readonly Mutant[] = [
     name: 'the directory of a backup is not synced',
     suite: 'test/io/storage/backup.system.test.ts',
     file: 'io/storage/file/backup.ts',
-    find: "await fileLayer.syncDirectory(directory, 'segment-directory');",
-    replace: 'void directory;',
+    find: "  await fileLayer.syncDirectory(to, 'segment-directory');\n  await syncParent(",
+    replace: '  await syncParent(',
   },
   {
     name: 'a backup is not verified against its source',

@@ -33,8 +33,11 @@ export class EncryptedJournal implements Journal {
     return sharedSymbol('EncryptedJournal');
   }
 
-  readonly #journal: Journal & Partial<Pick<FileJournal, 'directory' | 'status' | 'groupsWithData'>>;
+  readonly #journal: Journal & Partial<Pick<FileJournal, 'directory' | 'status' | 'groupsWithData' | 'eraseRetired'>>;
   #ciphers: Ciphers;
+  /** Writes in progress, which a replay does not show yet, each with the id of its key. */
+  readonly #writes = new Set<{ readonly keyId: string }>();
+  #lastAppend: Promise<void> | undefined;
 
   /** @throws InvalidOptionError */
   constructor(journal: Journal, options: EncryptionOptions) {
@@ -70,27 +73,34 @@ export class EncryptedJournal implements Journal {
    * @throws InvalidOptionError
    */
   useKeys(options: EncryptionOptions): void {
-    this.#ciphers = new Ciphers('useKeys', options);
+    const ciphers = new Ciphers('useKeys', options);
+    // Appends finish in order, so the last append stands for all appends under the previous key.
+    if (this.#lastAppend !== undefined) this.#track(this.#lastAppend).catch(() => undefined);
+    this.#lastAppend = undefined;
+    this.#ciphers = ciphers;
   }
 
   /**
    * The ids (see `keyId`) of the keys that the journal needs, plus `plain` if some data is not encrypted. Reads the
    * whole journal.
+   *
+   * If the wrapped journal is a file journal, data under any other key is gone from its files, and so from new backups,
+   * when this resolves. The same holds for unencrypted data, except for the record files of streams.
    */
   async keysInUse(): Promise<string[]> {
-    const keyIds = new Set<string>();
+    const keyIds = new Set([...this.#writes].map(({ keyId }) => keyId));
     for await (const item of this.#journal.replay()) {
       keyIds.add(keyIdOf(item.type === 'record' ? item.record.data : await readHeader(item.chunks)));
     }
+    for (const keyId of (await this.#journal.eraseRetired?.()) ?? []) keyIds.add(keyId);
     return [...keyIds].sort();
   }
 
   append(records: readonly JournalRecord[]): Promise<void> {
     try {
       const { records: cipher } = this.#ciphers;
-      return this.#journal.append(
-        checkList('records', records, 'records').map((record) => cipher.seal(checkRecord(record))),
-      );
+      const sealed = checkList('records', records, 'records').map((record) => cipher.seal(checkRecord(record)));
+      return (this.#lastAppend = this.#journal.append(sealed));
     } catch (error) {
       return Promise.reject(error);
     }
@@ -128,7 +138,8 @@ export class EncryptedJournal implements Journal {
     checkCheckpoint(group, chunks, options);
     const { records, checkpoints } = this.#ciphers;
     const carriedRecords = options.carry.map((record) => records.seal(record));
-    await this.#journal.checkpoint(group, checkpoints.seal(group, chunks), { ...options, carry: carriedRecords });
+    const sealed = checkpoints.seal(group, chunks);
+    await this.#track(this.#journal.checkpoint(group, sealed, { ...options, carry: carriedRecords }));
   }
 
   wantedCheckpoint(group: string): Pick<CheckpointOptions, 'keepFrom'> | null {
@@ -155,5 +166,16 @@ export class EncryptedJournal implements Journal {
   /** Closes the journal at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** Counts the newest key as in use until a write has settled. */
+  async #track(written: Promise<void>): Promise<void> {
+    const write = { keyId: this.newestKeyId };
+    this.#writes.add(write);
+    try {
+      await written;
+    } finally {
+      this.#writes.delete(write);
+    }
   }
 }

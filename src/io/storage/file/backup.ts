@@ -3,14 +3,14 @@
  * journal can stay in use. All file access goes through a `FileLayer`, which tests can replace.
  */
 import { rmdir } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { ReplayItem } from '../../../base/core/journal.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { Lifetime } from '../../../base/waiting/lifetime.js';
 import { manifestsIn } from '../../driver/record-files.js';
 import { openAttachedFiles, type SourceFile } from './attached.js';
 import { corruption, unusableDirectory } from './errors.js';
-import type { FileLayer, OpenFile } from './file-layer.js';
+import { syncParent, type FileLayer, type OpenFile } from './file-layer.js';
 import {
   inspectFileJournal,
   openFrozenJournal,
@@ -196,7 +196,8 @@ export async function copyJournal(source: BackupSource, to: string, fileLayer: F
   for (const file of source.files) await copyFile(fileLayer, file, join(to, file.name));
   const metadata = { ...source.metadata, takenAt: source.metadata.takenAt ?? new Date().toISOString() };
   await writeMetadata(fileLayer, join(to, BACKUP_NAME), metadata);
-  for (const directory of [to, dirname(to)]) await fileLayer.syncDirectory(directory, 'segment-directory');
+  await fileLayer.syncDirectory(to, 'segment-directory');
+  await syncParent(fileLayer, to, 'segment-directory');
 }
 
 async function copyFile(fileLayer: FileLayer, from: SourceFile, path: string): Promise<void> {

@@ -76,6 +76,16 @@ export class BatchWriter {
     await this.#running;
   }
 
+  /** Makes the next batch begin a new segment. Resolves when the last segment's file no longer changes. */
+  endSegment(last: Segment): Promise<void> {
+    return (last.ended ??= this.#journal.changeFiles(async () => {
+      await this.#inFlight?.finished.promise;
+      // Recovery accepts zero padding only in the last segment.
+      await last.trim();
+      await last.file.sync('segment-data');
+    }, last.path));
+  }
+
   /** Rejects all pending appends after the journal has stopped. A write in flight may still reach the disk. */
   abandon(): void {
     const { failure, alreadyFailedError } = this.#journal;
@@ -155,11 +165,13 @@ export class BatchWriter {
   async #commit(batch: Batch): Promise<void> {
     const { directory, segments } = this.#journal;
     const last = segments.at(-1);
-    const isFull = last === undefined || last.stub || last.fileBytes >= this.#limits.segmentBytes;
+    const isFull =
+      last === undefined || last.stub || last.ended !== undefined || last.fileBytes >= this.#limits.segmentBytes;
     const path = isFull ? segmentPath(directory, batch.start) : last.path;
     const { clock } = this.#limits;
     const begunAt = clock.now();
     try {
+      if (last?.ended !== undefined) await last.ended;
       batch.publish(await (isFull ? this.#beginSegment(path, batch) : this.#appendToSegment(last, batch)));
       this.syncSeconds.add((clock.now() - begunAt) / 1000);
       batch.finish();

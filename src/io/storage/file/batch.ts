@@ -5,6 +5,7 @@
 import type { JournalRecord } from '../../../base/core/journal.js';
 import { deferred } from '../../../base/waiting/index.js';
 import type { GroupState } from './group-state.js';
+import { addToRanges, protectionOfRecord } from './protection.js';
 import { encodeFrame, frameSize } from './record-format.js';
 import type { Segment } from './segment.js';
 
@@ -16,6 +17,7 @@ interface Frame {
   readonly group: GroupState;
   readonly index: number;
   readonly size: number;
+  readonly protection: number;
 }
 
 /** The frames that one write and one fsync make durable, in a reusable buffer. */
@@ -65,16 +67,18 @@ export class Batch {
     const location = { position: this.end, batchStart: this.start, salt };
     const size = encodeFrame(this.#buffer, this.length, record, location);
     this.length += size;
-    this.#frames.push({ group, index: record.index, size });
+    const protection = protectionOfRecord(record.data, 0, record.data.length);
+    this.#frames.push({ group, index: record.index, size, protection });
   }
 
   /** Makes the frames visible to readers, once they are durable in `segment`. */
   publish(segment: Segment): void {
     let position = this.start;
-    for (const { group, index, size } of this.#frames) {
+    for (const { group, index, size, protection } of this.#frames) {
       // Index 0 marks a record that is not a log entry, such as a vote.
       if (index === 0) group.unindexed.put(group.unindexed.last + 1, position, size);
       else group.entries.put(index, position, size);
+      addToRanges(group.ranges, protection, position, size);
       group.queuedBytes -= size;
       position += size;
     }

@@ -10,6 +10,7 @@ import { crc32 } from './crc32.js';
 import { corruption } from './errors.js';
 import type { FileLayer, OpenFile } from './file-layer.js';
 import { checkFormat } from './format.js';
+import { KEY_PREFIX_BYTES, protectionAt } from './protection.js';
 import { SharedFile } from './shared-file.js';
 
 /** Checkpoint data is checksummed in blocks of this size, so that any chunk can be read and verified on its own. */
@@ -62,6 +63,7 @@ interface StoredFooter extends Omit<CheckpointFooter, 'carry'> {
  */
 export class CheckpointFile extends SharedFile {
   readonly footer: CheckpointFooter;
+  #protection: number | undefined;
 
   constructor(path: string, footer: CheckpointFooter, file: OpenFile) {
     super(path, file);
@@ -74,6 +76,15 @@ export class CheckpointFile extends SharedFile {
     signal?.throwIfAborted();
     yield { type: 'checkpoint', group, chunks: this.chunks(signal) };
     for (const data of carry) yield { type: 'record', record: { group, index: 0, data } };
+  }
+
+  /** The key that encrypted the data, if any; see protection.ts. */
+  async protection(): Promise<number> {
+    if (this.#protection !== undefined) return this.#protection;
+    const prefix = new Uint8Array(KEY_PREFIX_BYTES);
+    this.retain();
+    await this.read(prefix, 0).finally(() => this.release());
+    return (this.#protection = protectionAt(prefix, 0));
   }
 
   /** Reads and verifies a chunk of the data. */

@@ -8,6 +8,7 @@ import type { CheckpointOptions } from '../../../base/core/journal.js';
 import { Interruptible } from '../../../base/waiting/index.js';
 import type { BatchWriter } from './batch-writer.js';
 import { CheckpointDataWriter, CheckpointFile, checkpointPath, type CheckpointFooter } from './checkpoint-file.js';
+import { eraseRetired, type DeadRange } from './erase.js';
 import { FileInUseError, type OpenFile } from './file-layer.js';
 import type { GroupState } from './group-state.js';
 import { METADATA_NAME, TEMPORARY_SUFFIX, writeMetadata } from './metadata.js';
@@ -30,13 +31,17 @@ interface CheckpointPlan {
 export class CheckpointWriter {
   readonly #journal: JournalState;
   readonly #batches: BatchWriter;
-  readonly #running = new Set<Promise<void>>();
+  readonly #running = new Set<Promise<unknown>>();
+  /** The running checkpoints whose data is complete, so that they wait only for the disk. */
+  readonly #committing = new Set<Promise<unknown>>();
   /** One per running checkpoint. Lets `stop` interrupt the wait for the next chunk. */
   readonly #chunkWaits = new Set<Interruptible>();
   /** The reason passed to `stop`. Once set, checkpoints no longer wait for chunks. */
   #stopReason: Error | undefined;
   /** Serializes space reclamation, which rewrites the metadata and modifies the segment list. */
-  #reclaiming: Promise<void> = Promise.resolve();
+  #reclaiming: Promise<unknown> = Promise.resolve();
+  /** Whether a power loss could bring back a file that a checkpoint has replaced. */
+  #hasUnsyncedRemovals = false;
   /** The paths of superseded checkpoints that are still on the disk. */
   readonly #supersededPaths = new Set<string>();
 
@@ -54,9 +59,27 @@ export class CheckpointWriter {
       boundary: this.#batches.end,
       next: Math.max(group.next, options.keepFrom),
     };
-    const running = this.#write(plan, chunks).finally(() => this.#running.delete(running));
-    this.#running.add(running);
-    return running;
+    return track(this.#running, this.#write(plan, chunks));
+  }
+
+  /**
+   * Durably removes the files and the records of retired protections; see erase.ts. Resolves to the ranges that
+   * remain. Never rejects.
+   */
+  eraseRetired(): Promise<DeadRange[]> {
+    const journal = this.#journal;
+    const run = async (): Promise<DeadRange[]> => {
+      if (this.#hasUnsyncedRemovals) {
+        this.#hasUnsyncedRemovals = false;
+        const sync = (): Promise<void> => journal.fileLayer.syncDirectory(journal.directory, 'stub-directory');
+        await journal.changeFiles(sync).catch(() => undefined); // the next call of the journal reports the failure
+      }
+      return eraseRetired(journal, this.#batches);
+    };
+    return track(
+      this.#running,
+      Promise.allSettled(this.#committing).then(() => this.#enqueue(run)),
+    );
   }
 
   /** Aborts checkpoints that are waiting for chunks, and resolves when no checkpoint is in progress. */
@@ -70,18 +93,18 @@ export class CheckpointWriter {
     const journal = this.#journal;
     const path = checkpointPath(journal.directory, plan.group.name, plan.sequence);
     const file = await this.#changeTemporaryFile(() => journal.fileLayer.open(path + TEMPORARY_SUFFIX, 'create'));
-    let old: CheckpointFile | undefined;
-    try {
-      const footer = await this.#writeFile(file, plan, chunks);
-      const checkpoint = new CheckpointFile(path, footer, file);
-      old = await journal.changeFiles(() => this.#commit(plan.group, checkpoint, plan.options.keepFrom), path);
-    } catch (error) {
+    const discard = async (error: unknown): Promise<never> => {
       // Remove the temporary file; the previous checkpoint stays current. After a disk error the journal has failed,
       // and only reopening it shows which checkpoint is current.
       await Promise.allSettled([file.close(), journal.fileLayer.remove(path + TEMPORARY_SUFFIX)]);
       throw error;
-    }
-    await this.#reclaim(old);
+    };
+    const checkpoint = new CheckpointFile(path, await this.#writeFile(file, plan, chunks).catch(discard), file);
+    const committed = journal.changeFiles(() => this.#commit(plan.group, checkpoint, plan.options.keepFrom), path);
+    await track(
+      this.#committing,
+      committed.then((old) => this.#reclaim(old), discard),
+    );
     requestCheckpoints(journal, plan.group);
   }
 
@@ -153,6 +176,7 @@ export class CheckpointWriter {
   #reclaim(old: CheckpointFile | undefined): Promise<void> {
     const journal = this.#journal;
     const run = async (): Promise<void> => {
+      this.#hasUnsyncedRemovals = true;
       if (old !== undefined) this.#supersededPaths.add(old.path);
       await writeMetadata(journal.fileLayer, join(journal.directory, METADATA_NAME), journal.currentMetadata());
       for (const path of this.#supersededPaths) {
@@ -164,10 +188,24 @@ export class CheckpointWriter {
     const postponeIfInUse = (error: unknown): void => {
       if (!(error instanceof FileInUseError)) throw error;
     };
-    const reclaimed = this.#reclaiming.then(() => journal.changeFiles(() => run().catch(postponeIfInUse)));
-    this.#reclaiming = reclaimed.catch(() => undefined);
-    return reclaimed;
+    return this.#enqueue(async () => {
+      await journal.changeFiles(() => run().catch(postponeIfInUse));
+      await eraseRetired(journal, this.#batches);
+    });
   }
+
+  #enqueue<T>(job: () => Promise<T>): Promise<T> {
+    const result = this.#reclaiming.then(job);
+    this.#reclaiming = result.catch(() => undefined);
+    return result;
+  }
+}
+
+/** Keeps a promise in a set until it settles. */
+function track<T>(set: Set<Promise<unknown>>, promise: Promise<T>): Promise<T> {
+  const tracked = promise.finally(() => set.delete(tracked));
+  set.add(tracked);
+  return tracked;
 }
 
 /**

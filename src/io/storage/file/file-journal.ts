@@ -13,7 +13,9 @@ import { waitAtMost } from '../../../base/waiting/index.js';
 import { checkCheckpoint, checkCheckpointRead, checkRead, checkReplay } from '../check-records.js';
 import { BatchWriter } from './batch-writer.js';
 import { CheckpointWriter } from './checkpoint-writer.js';
+import { findRetired } from './erase.js';
 import type { FileJournalLimits } from './options.js';
+import { nameOfProtection } from './protection.js';
 import { readEntries } from './record-reader.js';
 import { replay, replayGroup } from './replay.js';
 import type { JournalState } from './store.js';
@@ -164,6 +166,17 @@ export class FileJournal implements Journal {
     const before = this.#claimedSegment;
     this.#claimedSegment = this.#state.segments.at(-1)?.base ?? 0;
     return this.#claimedSegment > before;
+  }
+
+  /**
+   * Erases the records under each key, or under none, that no live data uses. Resolves to the names, as in `keysInUse`,
+   * of those that could not be erased yet.
+   *
+   * @internal
+   */
+  async eraseRetired(): Promise<string[]> {
+    const remaining = await (this.#closing === undefined ? this.#checkpoints.eraseRetired() : findRetired(this.#state));
+    return remaining.map(({ protection }) => nameOfProtection(protection));
   }
 
   /** A verified chunk of the current checkpoint; null when there is none. */

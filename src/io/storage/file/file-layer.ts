@@ -1,3 +1,5 @@
+import { dirname } from 'node:path';
+
 /**
  * The reason for a sync: one name for each place where the journal syncs. Tests turn off one purpose at a time and
  * check that a crash then loses data, which shows that each sync is needed.
@@ -71,4 +73,17 @@ export interface FileLayer {
    * @throws JournalError with code `journal-locked` when another journal holds it
    */
   lock(directory: string): Promise<() => Promise<void>>;
+}
+
+/**
+ * Makes a directory's own name durable. Like PostgreSQL, skips a parent that this process may not read, or whose file
+ * system cannot sync directories, as with the read-only image above a container's volume.
+ */
+export async function syncParent(fileLayer: FileLayer, directory: string, purpose: SyncPurpose): Promise<void> {
+  try {
+    await fileLayer.syncDirectory(dirname(directory), purpose);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== 'EACCES' && code !== 'EINVAL') throw error;
+  }
 }

@@ -1,5 +1,6 @@
 import type { CheckpointFile } from './checkpoint-file.js';
 import { EntryTable } from './entry-table.js';
+import type { ProtectedRange } from './protection.js';
 
 /**
  * The in-memory state of one group, which is one of the logs that share a file journal. Positions are byte offsets in
@@ -14,6 +15,8 @@ export class GroupState {
    * numbered in append order.
    */
   readonly unindexed = new EntryTable();
+  /** The protections of the records on the disk, live or not, in append order. */
+  ranges: ProtectedRange[] = [];
   /** The highest index allowed for the next entry, counting appends in flight; Infinity if any index is allowed. */
   next = 1;
   /** The tentative value of {@link GroupState.next} while an append is being validated. */

@@ -127,7 +127,8 @@ export async function listenFailure(directory: string, error: NodeJS.ErrnoExcept
 
 /**
  * Checks whether a process listens on the socket (`held`) or not (`stale`). Returns `denied` if access is denied. Any
- * other inconclusive result, such as a full backlog, counts as `held`.
+ * other inconclusive result, such as a full backlog on Linux, counts as `held`. macOS reports a full backlog as
+ * ECONNREFUSED, which cannot be told from a stale socket.
  */
 function probeLock(path: string): Promise<'held' | 'stale' | 'denied'> {
   return new Promise((resolve) => {

@@ -1,6 +1,7 @@
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { JournalError, missingFile } from './errors.js';
 import { FileJournal } from './file-journal.js';
+import { syncParent } from './file-layer.js';
 import {
   BACKUP_NAME,
   checkOwner,
@@ -18,7 +19,7 @@ import { openFailure } from './system-failure.js';
 
 /**
  * Opens the journal in a directory, and creates the directory if it is missing. After a crash it recovers: it truncates
- * an incomplete last write and removes unfinished files.
+ * an incomplete last write and removes unfinished files. It also erases records that a change of encryption left behind.
  *
  * O(bytes of the segments): all of them are read and verified.
  *
@@ -33,7 +34,11 @@ export async function openFileJournal(options: FileJournalOptions): Promise<File
   const unlock = await withOpenErrors(directory, () => fileLayer.lock(directory));
   try {
     const state = await withOpenErrors(directory, () => loadState(checked));
-    return new FileJournal(state, checked, unlock);
+    const journal = new FileJournal(state, checked, unlock);
+    await journal.eraseRetired();
+    if (state.failure === undefined) return journal;
+    await state.closeFiles();
+    throw openFailure(directory, state.failure.cause);
   } catch (error) {
     await unlock();
     throw error;
@@ -68,7 +73,7 @@ async function loadOrCreateMetadata(options: CheckedFileJournalOptions, names: r
   }
   if (names.length > 0) throw missingFile(path, 'this file names the cluster and node of the journal');
   // The directory may have just been created, by this process or by one that crashed before this sync.
-  await fileLayer.syncDirectory(dirname(directory), 'journal-parent');
+  await syncParent(fileLayer, directory, 'journal-parent');
   const metadata = newMetadata(options);
   await writeMetadata(fileLayer, path, metadata);
   return metadata;

@@ -66,7 +66,8 @@ function unneededRuns(journal: JournalState): Segment[][] {
   );
 }
 
-function isNeeded(groups: Iterable<GroupState>, segment: Segment): boolean {
+/** Whether any of the groups has a live record in a segment, or in another range of positions. */
+export function isNeeded(groups: Iterable<GroupState>, segment: Pick<Segment, 'base' | 'end'>): boolean {
   for (const group of groups) {
     for (const table of [group.entries, group.unindexed]) {
       if (table.countBefore(segment.end) > table.countBefore(segment.base)) return true;

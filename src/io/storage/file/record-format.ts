@@ -1,6 +1,7 @@
 /** Encodes and decodes the records in the segment files of a file journal. */
 import type { JournalRecord } from '../../../base/core/journal.js';
 import { crc32 } from './crc32.js';
+import { protectionOfRecord } from './protection.js';
 
 /**
  * A record on the disk, a frame, little-endian:
@@ -36,6 +37,8 @@ export interface Frame {
   readonly group: string;
   /** Size of the frame in bytes. */
   readonly size: number;
+  /** The key that encrypted the data, if any; see protection.ts. */
+  readonly protection: number;
 }
 
 /** The size of a record's frame in bytes. */
@@ -98,12 +101,14 @@ export function decodeFrame(
   const { position, salt } = expected;
   if (crc32(source.subarray(offset + 4, offset + size), salt) !== source.readUInt32LE(offset)) return undefined;
   const nameStart = offset + FRAME_HEADER_BYTES;
+  const dataStart = nameStart + source.readUInt8(offset + 28);
   return {
     position,
     batchStart: position - source.readUInt32LE(offset + 8),
     index: source.readDoubleLE(offset + 20),
-    group: source.toString('latin1', nameStart, nameStart + source.readUInt8(offset + 28)),
+    group: source.toString('latin1', nameStart, dataStart),
     size,
+    protection: protectionOfRecord(source, dataStart, offset + size),
   };
 }
 

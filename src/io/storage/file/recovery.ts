@@ -9,6 +9,7 @@ import { isTornWrite, hasUnwrittenBytes } from './damage.js';
 import { corruption, missingFile } from './errors.js';
 import type { GroupState } from './group-state.js';
 import { METADATA_NAME } from './metadata.js';
+import { addToRanges } from './protection.js';
 import type { Frame } from './record-format.js';
 import { RecordScanner } from './record-scanner.js';
 import {
@@ -203,6 +204,7 @@ async function loadFrames(journal: JournalState, segment: Segment, isLast: boole
 function indexFrame(journal: JournalState, segment: Segment, frame: Frame): void {
   const { index, position, size } = frame;
   const group = journal.group(frame.group);
+  addToRanges(group.ranges, frame.protection, position, size);
   if (index === 0) {
     if (position >= group.boundary) group.unindexed.put(group.unindexed.last + 1, position, size);
   } else if (position < group.boundary) {

@@ -36,6 +36,8 @@ export class Segment extends SharedFile {
   size = 0;
   /** For a stub: the paths of the files that it has yet to replace on the disk, starting with its own path. */
   pendingPaths: readonly string[] | undefined;
+  /** Set if the segment takes no more frames although it is not full. Resolves when the next segment may begin. */
+  ended: Promise<void> | undefined;
 
   constructor(path: string, range: Pick<Segment, 'base' | 'end' | 'stub'>, file: OpenFile) {
     super(path, file);

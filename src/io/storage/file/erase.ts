@@ -1,0 +1,130 @@
+/**
+ * Erases the records that a change of encryption has left behind. A protection (a key, or none) is retired when no live
+ * record or checkpoint has it. Its records may share a segment with live records, so that segment is replaced by a copy
+ * in which their data is overwritten. The frames keep their positions and headers, so recovery is unaffected.
+ */
+import { join } from 'node:path';
+import type { BatchWriter } from './batch-writer.js';
+import { corruption } from './errors.js';
+import type { OpenFile } from './file-layer.js';
+import type { GroupState } from './group-state.js';
+import { METADATA_NAME, TEMPORARY_SUFFIX, writeMetadata } from './metadata.js';
+import { ERASED_BYTE, type ProtectedRange } from './protection.js';
+import { isNeeded } from './reclaim.js';
+import { encodeFrame, type Frame } from './record-format.js';
+import { RecordScanner } from './record-scanner.js';
+import { encodeSegmentHeader, Segment } from './segment.js';
+import type { JournalState } from './store.js';
+
+/** A range without live records. It has its own `end`, because an append may extend `source` meanwhile. */
+export interface DeadRange extends Readonly<ProtectedRange> {
+  readonly group: GroupState;
+  readonly source: ProtectedRange;
+}
+
+/**
+ * Erases all records with a retired protection. Must not run concurrently with `reclaim`.
+ *
+ * Never rejects: no stored data depends on a copy, so the next call retries after an error such as a full disk.
+ *
+ * @returns the ranges that may still be on the disk
+ */
+export async function eraseRetired(journal: JournalState, batches: BatchWriter): Promise<DeadRange[]> {
+  const retired = await findRetired(journal);
+  if (retired.length > 0 && !(await erase(journal, batches, retired).catch(() => false))) return retired;
+  for (const { source, end } of retired) source.base = end;
+  const stored = journal.segments.filter(({ stub, pendingPaths }) => !stub || pendingPaths !== undefined);
+  for (const group of journal.groups.values()) {
+    group.ranges = group.ranges.filter((range) => stored.some((segment) => overlap(segment, range)));
+  }
+  return [];
+}
+
+/** Returns the ranges of all retired protections. Changes no file. */
+export async function findRetired(journal: JournalState): Promise<DeadRange[]> {
+  const live = new Set<number>();
+  const dead: DeadRange[] = [];
+  for (const group of journal.groups.values()) {
+    for (const range of group.ranges) {
+      if (live.has(range.protection) || isNeeded([group], range)) live.add(range.protection);
+      else dead.push({ ...range, group, source: range });
+    }
+  }
+  const retired = new Set(dead.map(({ protection }) => protection).filter((protection) => !live.has(protection)));
+  for (const { checkpoint } of journal.groups.values()) {
+    if (retired.size === 0) break;
+    // If a checkpoint is unreadable, its protection counts as retired. That is safe, since only dead records are erased.
+    await checkpoint?.protection().then(
+      (protection) => retired.delete(protection),
+      () => undefined,
+    );
+  }
+  return dead.filter(({ protection }) => retired.has(protection));
+}
+
+/** Resolves to whether all records in the ranges are gone. */
+async function erase(journal: JournalState, batches: BatchWriter, ranges: readonly DeadRange[]): Promise<boolean> {
+  const { fileLayer, directory, failure } = journal;
+  if (failure !== undefined) return false;
+  const rangesByGroup = new Map<string, DeadRange[]>(ranges.map(({ group }) => [group.name, []]));
+  for (const range of ranges) rangesByGroup.get(range.group.name)!.push(range);
+  const isErased = ({ group, position }: Frame): boolean =>
+    rangesByGroup.get(group)?.some(({ base, end }) => base <= position && position < end) === true;
+  const segments = journal.segments.filter((segment) => ranges.some((range) => overlap(segment, range)));
+  // A new metadata file makes a backup that is opening the files start again. Otherwise the backup could have an erased
+  // entry, but lack the newer segment with the entry that replaced it.
+  await writeMetadata(fileLayer, join(directory, METADATA_NAME), journal.currentMetadata());
+  for (const segment of segments.filter(({ stub }) => !stub)) {
+    if (segment === journal.segments.at(-1)) await batches.endSegment(segment);
+    await replaceByCopy(journal, segment, isErased);
+  }
+  await journal.changeFiles(() => fileLayer.syncDirectory(directory, 'stub-directory'));
+  return segments.every(({ pendingPaths }) => pendingPaths === undefined);
+}
+
+/** Replaces a segment that receives no more frames. Both files have the same live records, so either may survive. */
+async function replaceByCopy(journal: JournalState, old: Segment, isErased: (frame: Frame) => boolean): Promise<void> {
+  const { fileLayer, segments } = journal;
+  const temporaryPath = old.path + TEMPORARY_SUFFIX;
+  const copy = new Segment(old.path, old, await fileLayer.open(temporaryPath, 'create'));
+  copy.ended = Promise.resolve();
+  try {
+    await copyFrames(journal, old, copy.file, isErased);
+    await copy.file.sync('stub-file');
+    segments[segments.indexOf(old)] = copy;
+    await old.release(); // Windows cannot replace an open file
+    await fileLayer.rename(temporaryPath, old.path);
+  } catch (error) {
+    await Promise.allSettled([segments.includes(copy) ? null : copy.release(), fileLayer.remove(temporaryPath)]);
+    throw error;
+  }
+}
+
+async function copyFrames(
+  { salt, metadata }: JournalState,
+  from: Segment,
+  to: OpenFile,
+  isErased: (frame: Frame) => boolean,
+): Promise<void> {
+  const scanner = new RecordScanner(from, { from: from.base, end: from.end, salt });
+  let pending = [encodeSegmentHeader(metadata.format, from.base)];
+  for (let offset = 0; ;) {
+    const next = scanner.next();
+    if (next === 'invalid') throw corruption(from.path, from.offsetOf(scanner.position), 'a record is damaged');
+    if (typeof next === 'object') {
+      const [record, frame] = [scanner.record(next), Buffer.allocUnsafe(next.size)];
+      if (isErased(next)) record.data.fill(ERASED_BYTE);
+      encodeFrame(frame, 0, record, { position: next.position, batchStart: next.batchStart, salt });
+      pending.push(frame);
+      continue;
+    }
+    if (pending.length > 0) await to.write(Buffer.concat(pending), offset);
+    if (next === 'end') return;
+    [pending, offset] = [[], from.offsetOf(scanner.position)];
+    await scanner.fill();
+  }
+}
+
+function overlap(segment: Segment, range: Readonly<ProtectedRange>): boolean {
+  return Math.max(segment.base, range.base) < Math.min(segment.end, range.end);
+}
