@@ -5,7 +5,7 @@
 import { SEALED } from '../../../base/core/sealed.js';
 
 /** The protection of unencrypted data. */
-export const PLAIN = -1;
+const PLAIN = -1;
 
 /** The protection of a record that has no content: it is empty, or was erased. */
 const BLANK = -2;
