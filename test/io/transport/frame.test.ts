@@ -75,6 +75,16 @@ describe('FrameParser and SendBuffer', () => {
     expect(fill()).toBe(fill());
   });
 
+  it('keeps little memory in idle send buffers, and never gives two of them the same memory', () => {
+    const buffers = Array.from({ length: 20 }, () => new SendBuffer());
+    for (let round = 0; round < 3; round++) {
+      for (const buffer of buffers) buffer.append(1, new Uint8Array(600_000));
+      expect(new Set(buffers.map((buffer) => buffer.view().buffer)).size).toBe(20);
+      for (const buffer of buffers) buffer.clear();
+      expect(buffers.map((buffer) => buffer.view().buffer.byteLength)).toEqual(Array(20).fill(4096));
+    }
+  });
+
   it('reuses a small send buffer, and shrinks a very large buffer on clear()', () => {
     const buffer = new SendBuffer();
     buffer.append(1, new Uint8Array(10_000));

@@ -2,8 +2,14 @@ import { LENGTH_BYTES, writeLength } from './frame.js';
 
 const INITIAL_BYTES = 4096;
 
-/** A larger buffer is released after sending, so that one burst does not hold memory permanently. */
-const MAX_RETAINED_BYTES = 1 << 20;
+/** A connection gives up a larger buffer after sending, so that idle connections hold little memory. */
+const MAX_RETAINED_BYTES = 1 << 14;
+
+const MAX_SPARE_BYTES = 1 << 20;
+const MAX_SPARES = 8;
+
+/** The buffers that connections gave up last. Reusing one is much faster than allocating one for each large write. */
+const spares: Uint8Array<ArrayBuffer>[] = [];
 
 /**
  * A growable, reusable buffer of outgoing frames. Each connection alternates between two: one fills while the other is
@@ -35,7 +41,9 @@ export class SendBuffer {
   /** Empties the buffer, and keeps its memory unless it is large. */
   clear(): void {
     this.#used = 0;
-    if (this.#bytes.length > MAX_RETAINED_BYTES) this.#bytes = new Uint8Array(INITIAL_BYTES);
+    if (this.#bytes.length <= MAX_RETAINED_BYTES) return;
+    if (this.#bytes.length <= MAX_SPARE_BYTES && spares.push(this.#bytes) > MAX_SPARES) spares.shift();
+    this.#bytes = new Uint8Array(INITIAL_BYTES);
   }
 
   #reserve(length: number): number {
@@ -43,9 +51,10 @@ export class SendBuffer {
     this.#used += length;
     if (this.#used > this.#bytes.length) {
       let size = 2 * this.#bytes.length;
-      // Powers of two, so that a size within MAX_RETAINED_BYTES is not rounded up past it.
+      // Powers of two, so that a size within MAX_SPARE_BYTES is not rounded up past it.
       while (size < this.#used) size *= 2;
-      const grown = new Uint8Array(size);
+      const isSpareUsable = size > MAX_RETAINED_BYTES && size <= (spares.at(-1)?.length ?? 0);
+      const grown = isSpareUsable ? spares.pop()! : new Uint8Array(size);
       grown.set(this.#bytes.subarray(0, at));
       this.#bytes = grown;
     }
