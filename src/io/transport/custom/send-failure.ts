@@ -19,6 +19,8 @@ export interface SendFailure {
 interface HttpResponse {
   readonly body?: { readonly cancel?: () => unknown; readonly dump?: () => unknown } | null;
   readonly resume?: () => unknown;
+  readonly complete?: boolean;
+  readonly readableLength?: number;
 }
 
 const TOO_LARGE = 413;
@@ -50,7 +52,11 @@ export function failureOfError(error: unknown): SendFailure {
  */
 export function failureOfResult(result: unknown, to: NodeId, packetBytes: number): SendFailure | null {
   const status = responseStatusOf(result);
-  if (!(typeof status === 'number' && status >= 300 && status < 600)) return null;
+  if (typeof status !== 'number') return null;
+  if (!(status >= 300 && status < 600)) {
+    releaseIfEmpty(result as HttpResponse);
+    return null;
+  }
   discardBody(result as HttpResponse).catch(() => {}); // rejects if `send` has already read the body
   const isTooLarge = status === TOO_LARGE;
   const isExpected = TEMPORARY_STATUSES.includes(status);
@@ -64,6 +70,14 @@ export function failureOfResult(result: unknown, to: NodeId, packetBytes: number
     isExpected,
     isTooLarge,
   };
+}
+
+/**
+ * Frees the socket of a `node:http` response without a body, which is otherwise held until the response is read. The
+ * body of a successful response is never discarded, because the program may read it later.
+ */
+function releaseIfEmpty(response: HttpResponse): void {
+  if (response.complete === true && response.readableLength === 0) response.resume?.();
 }
 
 /** Discards the response body, because an unread body keeps its connection busy. */
