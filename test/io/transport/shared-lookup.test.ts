@@ -1,8 +1,14 @@
 import dns, { type LookupAddress } from 'node:dns';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import dnsPromises from 'node:dns/promises';
+import { syncBuiltinESMExports } from 'node:module';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { openGossipTransport } from '../../../src/entries/transport/gossip.js';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
+import { openUdpTransport } from '../../../src/entries/transport/udp.js';
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
-import { sharedLookup } from '../../../src/io/transport/tcp/shared-lookup.js';
+import { shared } from '../../../src/base/core/copies.js';
+import { MAX_ENTRIES, SharedLookups } from '../../../src/io/transport/tcp/shared-lookup.js';
+import { nextTurn } from '../../support/next-turn.js';
 
 type Answer = (error: null, addresses: LookupAddress[]) => void;
 
@@ -10,7 +16,7 @@ it.each([
   ['TCP', openTcpTransport],
   ['WebSocket', openWebSocketTransport],
 ] as const)(
-  'repeated %s dials start at most two DNS lookups, and can use the lookup result of an abandoned dial',
+  'repeated %s dials start one DNS lookup, and can use the lookup result of an abandoned dial',
   async (_, open) => {
     await using a = await open({ id: 'a', cluster: 'x', listen: { host: '127.0.0.1', port: 0 } });
     await using b = await open({ id: 'b', cluster: 'x', listen: null, handshakeTimeoutMs: 60_000 });
@@ -23,22 +29,159 @@ it.each([
       b.setAddress('a', a.address!.replace('127.0.0.1', 'localhost'));
       await new Promise(setImmediate);
     }
-    expect(answers).toHaveLength(2);
+    expect(answers).toHaveLength(1);
     answers[0]!(null, [{ address: '127.0.0.1', family: 4 }]);
     await b.connected('a');
   },
 );
 
-it('each finished DNS lookup allows exactly one new lookup to start', () => {
-  const answers: Answer[] = [];
-  const hold = (_host: string, _options: unknown, answer: Answer): void => void answers.push(answer);
-  const spy = vi.spyOn(dns, 'lookup').mockImplementation(hold as never);
-  onTestFinished(() => spy.mockRestore());
-  const lookup = sharedLookup();
-  const started = [0, 1, 2].map((finishing) => {
-    for (let dial = 0; dial < 5; dial++) lookup('localhost', {}, () => {});
-    answers[finishing]!(null, []);
-    return answers.length;
+/** A resolver whose lookups end when the test says so, and the clock by which they are timed. */
+function standInResolver() {
+  const pending: { host: string; end: (isFound: boolean) => void }[] = [];
+  let now = performance.now();
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now);
+  const start = (host: string): Promise<string> =>
+    new Promise((resolve, reject) =>
+      pending.push({ host, end: (isFound) => (isFound ? resolve(host) : reject(new Error('not found'))) }),
+    );
+  const end = async (host: string, isFound: boolean, afterMs = 0): Promise<void> => {
+    now += afterMs;
+    expect(running()).toContain(host);
+    pending.splice(running().indexOf(host), 1)[0]!.end(isFound);
+    await nextTurn();
+  };
+  const running = (): string[] => pending.map(({ host }) => host);
+  const owners: SharedLookups<string>[] = [];
+  const open = () => {
+    const lookups = new SharedLookups<string>();
+    owners.push(lookups);
+    const ask = (host: string): Promise<unknown> =>
+      lookups.lookUp(host, () => start(host)).catch((error: { code?: string }) => error.code);
+    return { ask, askAll: (...hosts: string[]) => hosts.map(ask), close: () => lookups.close() };
+  };
+  /** Makes the names known as dead. */
+  const kill = async (...hosts: string[]): Promise<void> => {
+    for (const host of hosts) {
+      void open().ask(host);
+      await end(host, false, 5000);
+    }
+  };
+  // The schedule belongs to the thread, which other tests have used and will use.
+  const reset = (): void =>
+    Object.values(shared<Record<string, Set<unknown>>>('lookups', {})).forEach((set) => set.clear());
+  reset();
+  vi.stubEnv('UV_THREADPOOL_SIZE', undefined);
+  onTestFinished(() => {
+    for (const owner of owners) owner.close();
+    reset();
+    clock.mockRestore();
+    vi.unstubAllEnvs();
   });
-  expect(started).toEqual([2, 3, 4]);
+  return { start, end, running, open, kill };
+}
+
+describe('the lookups of all transports', () => {
+  it('run one at a time and in turns for dead names, and at once for a healthy name', async () => {
+    const { open, kill, end, running } = standInResolver();
+    await kill('x', 'y', 'z');
+    const [a, b] = [open(), open()];
+    for (const host of ['x', 'y', 'z']) void [a.ask(host), b.ask(host)];
+    for (const host of ['x', 'y', 'z', 'x']) {
+      const healthy = a.ask('healthy');
+      expect(running()).toEqual([host, 'healthy']);
+      await end('healthy', true);
+      expect(await healthy).toBe('healthy');
+      await end(host, false, 5000);
+    }
+  });
+
+  it('stop treating a name as dead once it is found', async () => {
+    const { open, kill, end, running } = standInResolver();
+    await kill('x', 'y');
+    const [first] = open().askAll('x', 'y');
+    await end('x', true);
+    expect(await first).toBe('x');
+    void open().ask('x');
+    expect(running()).toEqual(['y', 'x']);
+  });
+
+  it('leave a thread free after the first failure if many names die at once', async () => {
+    const { open, end, running } = standInResolver();
+    const { ask, askAll } = open();
+    void askAll('v', 'w', 'x', 'y', 'z');
+    expect(running()).toEqual(['v', 'w']);
+    await end('v', false, 5000);
+    void ask('v');
+    for (const host of ['w', 'x', 'y', 'z', 'v']) {
+      expect(running()).toEqual([host]);
+      await end(host, false, 5000);
+    }
+  });
+
+  it('do not queue a name that fails fast behind dead names', async () => {
+    const { open, kill, end, running } = standInResolver();
+    await kill('x', 'y');
+    const { ask, askAll } = open();
+    void askAll('x', 'y');
+    for (let round = 0; round < 3; round++) {
+      void ask('unknown');
+      expect(running()).toEqual(['x', 'unknown']);
+      await end('unknown', false, 249);
+    }
+  });
+
+  it('give a dead name its turn while other lookups never pause', async () => {
+    const { open, kill, end, running } = standInResolver();
+    await kill('x');
+    const { ask, askAll } = open();
+    void askAll('p', 'q', 'x');
+    for (let round = 0; round < 40 && !running().includes('x'); round++) {
+      const host = running()[0]!;
+      await end(host, true);
+      void ask(host);
+    }
+    expect(running()).toContain('x');
+  });
+
+  it('use more threads if the pool has more', () => {
+    const { open, running } = standInResolver();
+    vi.stubEnv('UV_THREADPOOL_SIZE', '8');
+    void open().askAll('u', 'v', 'w', 'x', 'y');
+    expect(running()).toHaveLength(4);
+  });
+
+  it('refuse callers and names beyond the limit', async () => {
+    const { open } = standInResolver();
+    const { ask, close } = open();
+    const callers = Array.from({ length: MAX_ENTRIES + 1 }, () => ask('x'));
+    const names = Array.from({ length: MAX_ENTRIES + 2 }, (_, index) => ask(`host-${index}`));
+    close();
+    const results = await Promise.all([callers[0], callers[1], names.at(-2), names.at(-1), ask('y')]);
+    expect(results).toEqual(['overloaded', 'closed', 'closed', 'overloaded', 'closed']);
+  });
+
+  it.each([
+    ['TCP', openTcpTransport, ''],
+    ['WebSocket', openWebSocketTransport, 'ws://'],
+    ['UDP', openUdpTransport, ''],
+    ['gossip', openGossipTransport, ''],
+  ] as const)('include those of %s, whose queued lookups never run after `close`', async (_, open, scheme) => {
+    const onError = vi.fn();
+    await using transport = await open({ id: 'a', cluster: 'x', listen: { host: '127.0.0.1', port: 0 }, onError });
+    const { start, kill, end, running } = standInResolver();
+    const hold = (host: string, _options: unknown, done: () => void): void => void start(host).catch(done);
+    const spies = [
+      vi.spyOn(dns, 'lookup').mockImplementation(hold as never),
+      vi.spyOn(dnsPromises, 'lookup').mockImplementation(start as never),
+    ];
+    syncBuiltinESMExports();
+    onTestFinished(() => (spies.forEach((spy) => spy.mockRestore()), syncBuiltinESMExports()));
+    await kill('x.test', 'y.test', 'z.test');
+    for (const id of ['x', 'y', 'z']) transport.setAddress(id, `${scheme}${id}.test:1`);
+    await nextTurn();
+    expect(running()).toEqual(['x.test']);
+    await transport.close();
+    await end('x.test', false, 5000);
+    expect([running(), onError.mock.calls]).toEqual([[], []]);
+  });
 });

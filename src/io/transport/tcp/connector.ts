@@ -92,6 +92,7 @@ export class TcpConnector implements SecureConnector {
   }
 
   async close(): Promise<void> {
+    this.#lookup.close();
     const server = this.#server;
     if (server !== null) await new Promise<void>((resolve) => server.close(() => resolve()));
   }

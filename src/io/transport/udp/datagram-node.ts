@@ -66,6 +66,7 @@ export abstract class DatagramNode<NodeChannel extends CodecChannel> implements 
   }
 
   close(): Promise<void> {
+    this.#resolver.close?.();
     return (this.#closing ??= this.release());
   }
 

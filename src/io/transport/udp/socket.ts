@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { isIPv6 } from 'node:net';
 import { formatAddress } from '../../../base/core/address.js';
 import { listenError } from '../tcp/address.js';
+import { SharedLookups } from '../tcp/shared-lookup.js';
 import type { CheckedOptions } from './options.js';
 import type { AddressResolver } from './target.js';
 
@@ -40,10 +41,12 @@ export async function bindSocket(options: Omit<CheckedOptions, 'secrets'>): Prom
     throw listenError(error, listen);
   });
   const { address, port } = socket.address();
+  const lookups = new SharedLookups<string[]>();
   const resolver = {
     ipv6,
     mapped: address === '::',
-    lookup: addressesOf,
+    lookup: (name: string) => lookups.lookUp(name, () => addressesOf(name)),
+    close: () => lookups.close(),
     now: () => performance.now(),
     resolveEveryMs,
     failed: onLookupFailed,

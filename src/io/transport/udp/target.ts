@@ -1,7 +1,7 @@
 /** Resolves the configured host name of a UDP peer to an IP address, and keeps the result up to date. */
 import { isIPv4, isIPv6 } from 'node:net';
 import { formatAddress, type HostPort } from '../../../base/core/address.js';
-import { QuorateError } from '../../../base/core/errors.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 
 /** Where datagrams go: an IP address in the form that the socket takes, and a port. */
 export interface Endpoint {
@@ -17,6 +17,8 @@ export interface AddressResolver {
   readonly mapped: boolean;
   /** Resolves a host name to its addresses, best first. */
   readonly lookup: (host: string) => Promise<readonly string[]>;
+  /** Rejects the pending lookups, and all later ones, with a `ClosedError`. */
+  readonly close?: () => void;
   /** Monotonic milliseconds. */
   readonly now: () => number;
   /** How long a lookup result is cached. */
@@ -81,6 +83,7 @@ export class Target {
       },
       (cause: unknown) => {
         this.#pendingLookup = null;
+        if (isQuorateError(cause, 'closed')) return;
         this.#nextLookupAt = now() + RETRY_MS;
         this.#fail('was not found; the last known address is used until a lookup succeeds', cause);
       },

@@ -63,6 +63,7 @@ export class WebSocketConnector implements SecureConnector {
   }
 
   async close(): Promise<void> {
+    this.#lookup.close();
     await this.#acceptor?.close();
   }
 }
