@@ -40,6 +40,7 @@ export { checkNodeId, isNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../base/
 export { checkOptionNames, type OptionNames, type NumberRange } from '../base/core/options.js';
 export { reasonOf } from '../base/core/reason.js';
 export { nextRandom, seededRandom, seedRandom, type RandomState } from '../base/core/random.js';
+export { drained } from '../base/waiting/drained.js';
 export { sleepInBackground as pause } from '../base/waiting/sleep.js';
 export { isSealed, SEALED } from '../base/core/sealed.js';
 export type {

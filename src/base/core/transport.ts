@@ -1,3 +1,4 @@
+import type { Clock } from './clock.js';
 import type { Codec } from './codec.js';
 import type { NodeId } from './node-id.js';
 
@@ -83,6 +84,12 @@ export interface Channel {
    */
   advisedBytesTo?(to: NodeId): number | undefined;
   /**
+   * The queue that `drained` watches. `null` if the peer is unreachable, and `undefined` if the queue is not known.
+   *
+   * @internal
+   */
+  sendQueueTo?(to: NodeId): SendQueue | null | undefined;
+  /**
    * Describes this side of the channel, as of now. A custom transport may omit this method, but the option `loopback` of
    * `openRequests` needs it.
    */
@@ -95,6 +102,26 @@ export interface Channel {
    * @throws QuorateError with code `channel-in-use` if the channel already has a listener
    */
   listen(listener: ChannelListener): () => void;
+}
+
+/** The messages that wait to be sent to one peer. @internal */
+export interface SendQueue {
+  /** The size of the queue. A queue of messages that are not encoded counts each as one byte. */
+  readonly queuedBytes: number;
+  /** The clock of a simulated network. */
+  readonly clock?: Clock | null;
+  /**
+   * Set by `drained`. The transport calls each watcher with the number of bytes that have just left the queue, or with
+   * `null` if the connection has ended.
+   */
+  watchers?: Set<(bytes: number | null) => void>;
+  /** How often `drained` has waited for this queue. */
+  waits?: number;
+}
+
+/** Tells the watchers of a queue how many bytes have left it, or with `null` that the connection has ended. @internal */
+export function reportDrain(queue: SendQueue, bytes: number | null): void {
+  queue.watchers?.forEach((watcher) => watcher(bytes));
 }
 
 /** The local side of a {@link Channel}: what is needed to treat a node's message to itself like any other. */

@@ -2,7 +2,14 @@
 import { callListeners } from '../../base/core/call-listener.js';
 import type { Codec } from '../../base/core/codec.js';
 import type { NodeId } from '../../base/core/node-id.js';
-import type { Channel, ChannelListener, ChannelSupport, DropReason, LocalEnd } from '../../base/core/transport.js';
+import type {
+  Channel,
+  ChannelListener,
+  ChannelSupport,
+  DropReason,
+  LocalEnd,
+  SendQueue,
+} from '../../base/core/transport.js';
 import { inMicrotask } from '../../base/core/microtask.js';
 
 /** What a {@link LocalChannel} needs from the transport that it belongs to. */
@@ -23,6 +30,8 @@ export interface ChannelHost {
   maxBytesTo(to: NodeId, channel: LocalChannel): number | undefined;
   /** See `Channel.advisedBytesTo`. */
   advisedBytesTo?(to: NodeId): number;
+  /** See `Channel.sendQueueTo`. */
+  sendQueueTo?(to: NodeId): SendQueue | null;
 }
 
 /** The longest name of a channel, in characters. */
@@ -73,6 +82,10 @@ export class LocalChannel implements Channel {
 
   advisedBytesTo(to: NodeId): number | undefined {
     return this.#host.advisedBytesTo?.(to);
+  }
+
+  sendQueueTo(to: NodeId): SendQueue | null | undefined {
+    return this.#host.sendQueueTo?.(to);
   }
 
   localEnd(this: LocalChannel & { readonly codec?: Codec | null }): LocalEnd {

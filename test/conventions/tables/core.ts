@@ -1,3 +1,6 @@
+import { deferred } from '../../../src/base/waiting/index.js';
+import { drained } from '../../../src/entries/core.js';
+import { createTransport } from '../../../src/entries/transport/custom.js';
 import type { Tables } from '../table.js';
 
 export default {
@@ -12,6 +15,20 @@ export default {
       readCount readText reasonOf seedRandom seededRandom streamOf systemClock systemNow systemRandom
       systemSeed tell trySend wellFormed withAnySignal writeCount
       httpStatusOf isFinal meaningOf wasNotSent`,
-    rows: {},
+    rows: {
+      drained: {
+        make: 'its only option is the signal, and a check for unknown options does not fit the size limit of core',
+        waits: {
+          call: {
+            prepare({ keep }) {
+              const sent = deferred();
+              const channel = keep(createTransport({ id: 'a', send: () => sent.promise })).channel('c');
+              channel.send('b', 1);
+              return { call: (options) => drained(channel, 'b', options), answer: () => sent.resolve() };
+            },
+          },
+        },
+      },
+    },
   },
 } satisfies Tables;

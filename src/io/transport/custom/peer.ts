@@ -58,6 +58,18 @@ export class Peer {
     return this.isDown || performance.now() - this.#failure.at < RECENT_PROBLEM_MS ? this.#failure.problem : undefined;
   }
 
+  /**
+   * Whether the last packet reached the peer. An HTTP error counts: the peer's handler may have delivered the packet and
+   * still replied 404.
+   */
+  get isReached(): boolean {
+    return !this.isDown || this.problem?.reason === 'refused';
+  }
+
+  get queuedBytes(): number {
+    return this.counts.queuedBytes;
+  }
+
   /** The size to which protocols should limit their batches. */
   get advisedBytes(): number {
     return this.#sizeLimit?.advisedBytes ?? Infinity;

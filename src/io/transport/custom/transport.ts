@@ -1,14 +1,16 @@
 import { LinkedMap } from '../../../base/collections/linked-map.js';
 import { copyBytes } from '../../../base/core/bytes.js';
 import { checkNodeId, isNodeId, type NodeId } from '../../../base/core/node-id.js';
-import type {
-  Channel,
-  ChannelOptions,
-  DropReason,
-  PeerProblem,
-  PeerStatus,
-  Transport,
-  TransportStatus,
+import {
+  reportDrain,
+  type Channel,
+  type ChannelOptions,
+  type DropReason,
+  type PeerProblem,
+  type PeerStatus,
+  type SendQueue,
+  type Transport,
+  type TransportStatus,
 } from '../../../base/core/transport.js';
 import { Channels } from '../channels.js';
 import { CodecChannel } from '../codec-port.js';
@@ -164,7 +166,8 @@ export class CustomNode implements CustomTransport, ChannelHost {
    * Sends an address probe or its echo. Failures are not reported, because the address being tested may not be the
    * address that messages use.
    */
-  async #sendControl({ id, counts }: Peer, address: string, channel: string, body: Uint8Array): Promise<void> {
+  async #sendControl(peer: Peer, address: string, channel: string, body: Uint8Array): Promise<void> {
+    const { id, counts } = peer;
     if (counts.queuedBytes >= this.#options.maxQueuedBytes || body.length > MIN_CHARGED_BYTES) return;
     counts.queuedBytes += MIN_CHARGED_BYTES;
     await Promise.resolve()
@@ -172,6 +175,7 @@ export class CustomNode implements CustomTransport, ChannelHost {
       .then((result) => failureOfResult(result, id, body.length)) // releases the body of an error response
       .catch(() => {});
     counts.queuedBytes -= MIN_CHARGED_BYTES;
+    reportDrain(peer, MIN_CHARGED_BYTES);
   }
 
   #encode(to: NodeId, channel: string, body: Uint8Array): Uint8Array<ArrayBuffer> {
@@ -196,10 +200,7 @@ export class CustomNode implements CustomTransport, ChannelHost {
     };
   }
 
-  #statusOf({ id, counts, isDown, problem }: Peer): PeerStatus {
-    // A peer that answers with an HTTP error counts as connected: its handler may have delivered the packet and still
-    // replied 404.
-    const isReached = !isDown || problem?.reason === 'refused';
+  #statusOf({ id, counts, isReached, problem }: Peer): PeerStatus {
     return {
       id,
       ...(this.#options.address !== null && { address: this.#addresses.get(id) ?? null }),
@@ -214,6 +215,7 @@ export class CustomNode implements CustomTransport, ChannelHost {
   }
 
   close(): Promise<void> {
+    for (const peer of this.#peers.values()) reportDrain(peer, null);
     return (this.#closing ??= Promise.resolve().then(async () => void (await this.#options.close())));
   }
 
@@ -238,6 +240,10 @@ export class CustomNode implements CustomTransport, ChannelHost {
 
   advisedBytesTo(to: NodeId): number {
     return this.#peers.get(to)?.advisedBytes ?? Infinity;
+  }
+
+  sendQueueTo(to: NodeId): SendQueue | null {
+    return this.isOpen && this.#addressOf(to) !== undefined ? this.#peer(to) : null;
   }
 
   trySend(channel: LocalChannel, to: NodeId, message: unknown): DropReason | null {
@@ -271,9 +277,10 @@ export class CustomNode implements CustomTransport, ChannelHost {
       failure = failureOfError(error);
     }
     peer.counts.queuedBytes -= queuedBytes;
-    if (failure === null) return peer.recordSuccess(messageBytes);
-    const shouldReport = peer.recordFailure(messageBytes, failure);
-    if (shouldReport && this.#closing === null) this.#options.reportProblem(failure.error, failure.isExpected);
+    if (failure === null) peer.recordSuccess(messageBytes);
+    else if (peer.recordFailure(messageBytes, failure) && this.#closing === null)
+      this.#options.reportProblem(failure.error, failure.isExpected);
+    reportDrain(peer, peer.isReached ? queuedBytes : null);
   }
 
   /** Returns the address to pass to `send`, or `undefined` if the node cannot be reached. */

@@ -50,6 +50,10 @@ export class PacketSocket {
     return this.#canSend;
   }
 
+  get isDestroyed(): boolean {
+    return this.#socket.destroyed;
+  }
+
   /** The bytes queued but not yet sent. */
   get queuedBytes(): number {
     return this.#socket.writableLength;

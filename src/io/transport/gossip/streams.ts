@@ -4,7 +4,7 @@
  */
 import { connect, type Server, type Socket } from 'node:net';
 import type { NodeId } from '../../../base/core/node-id.js';
-import type { DropReason } from '../../../base/core/transport.js';
+import { reportDrain, type DropReason } from '../../../base/core/transport.js';
 import type { Counters } from '../counters.js';
 import { LENGTH_BYTES } from '../stream/frame.js';
 import type { UdpPeer } from '../udp/peers.js';
@@ -78,6 +78,7 @@ export class GossipConnections {
     peer.queuedBytes += length;
     socket.send(bytes, (error) => {
       peer.queuedBytes -= length;
+      reportDrain(peer, error || socket.isDestroyed ? null : length);
       if (!error) return;
       peer.sent--; // the connection broke before the write
       peer.dropped++;

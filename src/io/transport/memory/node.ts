@@ -6,6 +6,7 @@ import type {
   ChannelOptions,
   DropReason,
   PeerStatus,
+  SendQueue,
   Transport,
   TransportStatus,
 } from '../../../base/core/transport.js';
@@ -110,6 +111,10 @@ export class MemoryNode implements Transport, ChannelHost {
     return this.#isLinked(to)
       ? Math.min(this.maxMessageBytes, this.#network.nodes.get(to)!.maxMessageBytes)
       : undefined;
+  }
+
+  sendQueueTo(to: NodeId): SendQueue | null {
+    return this.#isLinked(to) ? (this.#peers.get(to)?.outbox.sendQueue ?? null) : null;
   }
 
   #enqueue(outbox: DeliveryQueue, to: NodeId, packet: MemoryPacket): DropReason | null {

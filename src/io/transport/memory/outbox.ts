@@ -1,6 +1,7 @@
 import { isBytes } from '../../../base/core/bytes.js';
 import type { Cancel } from '../../../base/core/clock.js';
 import { inMicrotask } from '../../../base/core/microtask.js';
+import { reportDrain, type SendQueue } from '../../../base/core/transport.js';
 import { Transmitter } from './bandwidth.js';
 import type { MemoryNetworkCore } from './node.js';
 
@@ -16,6 +17,8 @@ export interface MemoryPacket {
  * latency have passed.
  */
 export class DeliveryQueue {
+  /** This queue as `drained` sees it. It counts messages, since they may not be encoded. */
+  readonly sendQueue: SendQueue & { queuedBytes: number };
   readonly #network: MemoryNetworkCore;
   readonly #deliver: (packet: MemoryPacket) => void;
   #queue: QueuedPacket[] = [];
@@ -29,6 +32,7 @@ export class DeliveryQueue {
   constructor(network: MemoryNetworkCore, deliver: (packet: MemoryPacket) => void) {
     this.#network = network;
     this.#deliver = deliver;
+    this.sendQueue = { queuedBytes: 0, clock: network.clock };
     this.#transmitter = network.bytesPerSecond < Infinity ? new Transmitter() : null;
   }
 
@@ -45,10 +49,11 @@ export class DeliveryQueue {
   /** Queues a message. Returns false if too many messages are in flight. */
   add(packet: MemoryPacket): boolean {
     const { latencyMs, bytesPerSecond, clock, maxQueuedMessages } = this.#network;
-    if (this.#queue.length - this.#deliveredCount >= maxQueuedMessages) return false;
+    if (this.sendQueue.queuedBytes >= maxQueuedMessages) return false;
     const now = this.#isInstant ? 0 : clock!.now();
     const transmitMs = this.#transmitter?.transmit(packet.content, now, bytesPerSecond) ?? 0;
     this.#queue.push({ packet, dueAt: now + transmitMs + latencyMs });
+    this.sendQueue.queuedBytes++;
     this.#schedule();
     return true;
   }
@@ -57,6 +62,8 @@ export class DeliveryQueue {
   clear(): void {
     this.#queue = [];
     this.#deliveredCount = 0;
+    this.sendQueue.queuedBytes = 0;
+    reportDrain(this.sendQueue, null);
     if (this.#transmitter === null) return;
     // Reset the link and cancel the timer. The timer is set for a dropped message, and would delay a new message that
     // is due sooner.
@@ -87,6 +94,8 @@ export class DeliveryQueue {
     const queue = this.#queue;
     const end = queue.length;
     while (this.#queue === queue && this.#deliveredCount < end && queue[this.#deliveredCount]!.dueAt <= now) {
+      this.sendQueue.queuedBytes--;
+      reportDrain(this.sendQueue, 1);
       this.#deliver(queue[this.#deliveredCount++]!.packet);
     }
     if (this.#deliveredCount * 2 >= this.#queue.length) {

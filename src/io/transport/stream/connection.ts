@@ -6,7 +6,7 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { systemClock } from '../../../base/core/system.js';
-import type { DropReason } from '../../../base/core/transport.js';
+import { reportDrain, type DropReason } from '../../../base/core/transport.js';
 import { inMicrotask } from '../../../base/core/microtask.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import { isChannelName } from '../port.js';
@@ -398,6 +398,7 @@ export class Connection {
   };
 
   readonly #onWritten = (): void => {
+    reportDrain(this, this.#flushingBuffer.used);
     this.#flushingBuffer.clear();
     this.#isWriting = false;
     this.#flush();
@@ -455,6 +456,7 @@ export class Connection {
   #markEnded(refusal: ConnectionRefusedError | null): void {
     if (this.ended) return;
     this.ended = true;
+    reportDrain(this, null);
     this.#cancelDeadline?.();
     this.#liveness?.end();
     this.#owner.ended(this, refusal);

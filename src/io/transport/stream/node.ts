@@ -2,7 +2,14 @@ import { ClosedError } from '../../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { systemClock } from '../../../base/core/system.js';
-import type { Channel, ChannelOptions, DropReason, Transport, TransportStatus } from '../../../base/core/transport.js';
+import type {
+  Channel,
+  ChannelOptions,
+  DropReason,
+  SendQueue,
+  Transport,
+  TransportStatus,
+} from '../../../base/core/transport.js';
 import { checkSignal, WaitingCalls, holdProcessUntil } from '../../../base/waiting/index.js';
 import { Channels } from '../channels.js';
 import type { LocalChannel, ChannelHost } from '../port.js';
@@ -119,6 +126,10 @@ export class StreamNode implements StreamTransport, ChannelHost, PeerConnections
 
   maxBytesTo(to: NodeId): number | undefined {
     return this.#connections.peers.get(to)?.connection?.maxMessageBytes ?? undefined;
+  }
+
+  sendQueueTo(to: NodeId): SendQueue | null {
+    return this.#connections.peers.get(to)?.connection ?? null;
   }
 
   // The PeerConnectionsListener methods.

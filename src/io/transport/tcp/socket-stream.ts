@@ -67,7 +67,9 @@ export class SocketStream implements ByteStream {
   }
 
   write(bytes: Uint8Array, written: () => void): void {
-    if (!this.#socket.destroyed) this.#socket.write(bytes, written);
+    const socket = this.#socket;
+    // Node.js also calls back if the socket is destroyed during the write, and then passes no error.
+    if (!socket.destroyed) socket.write(bytes, (error) => error || socket.destroyed || written());
   }
 
   end(): void {

@@ -1,7 +1,15 @@
 import type { RemoteInfo, Socket } from 'node:dgram';
 import { parseAddress } from '../../../base/core/address.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
-import type { Channel, ChannelOptions, DropReason, Transport, TransportStatus } from '../../../base/core/transport.js';
+import {
+  reportDrain,
+  type Channel,
+  type ChannelOptions,
+  type DropReason,
+  type SendQueue,
+  type Transport,
+  type TransportStatus,
+} from '../../../base/core/transport.js';
 import { Channels } from '../channels.js';
 import type { CodecChannel } from '../codec-port.js';
 import { Counters } from '../counters.js';
@@ -67,6 +75,7 @@ export abstract class DatagramNode<NodeChannel extends CodecChannel> implements 
 
   close(): Promise<void> {
     this.#resolver.close?.();
+    for (const peer of this.#peers) reportDrain(peer, null);
     return (this.#closing ??= this.release());
   }
 
@@ -98,6 +107,12 @@ export abstract class DatagramNode<NodeChannel extends CodecChannel> implements 
     return isReachable ? channel.supports.maxBytes : undefined;
   }
 
+  sendQueueTo(to: NodeId): SendQueue | null {
+    const peer = this.#peers.get(to);
+    // A gossip peer without an address can still have messages queued, on a connection that it has opened.
+    return this.isOpen && peer !== undefined && (peer.queuedBytes > 0 || peer.endpoint() !== null) ? peer : null;
+  }
+
   // Hooks and helpers for subclasses.
 
   protected abstract createChannel(name: string): NodeChannel;
@@ -127,6 +142,7 @@ export abstract class DatagramNode<NodeChannel extends CodecChannel> implements 
     this.#socket.send(bytes, port, address, (error) => {
       peer.queuedBytes -= length;
       this.#queuedBytes -= length;
+      reportDrain(peer, length);
       if (error === null) return;
       peer.sent--; // the OS rejected it: no route, or too large for the interface
       peer.dropped++;

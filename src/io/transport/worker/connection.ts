@@ -5,7 +5,7 @@
  */
 import { FEATURES } from '../../../base/core/features.js';
 import type { NodeId } from '../../../base/core/node-id.js';
-import type { DropReason, PeerStatus } from '../../../base/core/transport.js';
+import { reportDrain, type DropReason, type PeerStatus } from '../../../base/core/transport.js';
 import { encoder } from '../../../base/core/utf8.js';
 import { inMicrotask } from '../../../base/core/microtask.js';
 import { ConnectionRefusedError, type RefusalReason } from '../stream/refusal.js';
@@ -166,7 +166,10 @@ export class PortConnection {
       this.refuse('malformed', `it acknowledged ${packets} of ${this.#inFlight.length} pending packets`);
       return;
     }
-    for (const size of this.#inFlight.splice(0, packets)) this.#inFlightBytes -= size;
+    for (const size of this.#inFlight.splice(0, packets)) {
+      this.#inFlightBytes -= size;
+      reportDrain(this, size);
+    }
     if (packets > 0) this.#scheduleFlush();
   }
 
@@ -217,6 +220,7 @@ export class PortConnection {
     if (this.#ended) return;
     this.#ended = true;
     this.#port.close();
+    reportDrain(this, null);
     this.#owner.ended(this, refusal);
   }
 }

@@ -2,7 +2,14 @@ import { ClosedError, InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { systemClock } from '../../../base/core/system.js';
-import type { Channel, ChannelOptions, DropReason, Transport, TransportStatus } from '../../../base/core/transport.js';
+import type {
+  Channel,
+  ChannelOptions,
+  DropReason,
+  SendQueue,
+  Transport,
+  TransportStatus,
+} from '../../../base/core/transport.js';
 import { checkSignal, WaitingCalls } from '../../../base/waiting/index.js';
 import { Channels } from '../channels.js';
 import { CodecChannel } from '../codec-port.js';
@@ -121,6 +128,11 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
 
   maxBytesTo(to: NodeId): number | undefined {
     return this.#connections.get(to)?.maxMessageBytes;
+  }
+
+  sendQueueTo(to: NodeId): SendQueue | null {
+    const connection = this.#connections.get(to);
+    return connection?.isOpen === true ? connection : null;
   }
 
   // The ConnectionOwner methods, which connections call.

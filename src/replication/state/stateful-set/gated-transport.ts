@@ -6,6 +6,7 @@ import {
   type ChannelOptions,
   type DropReason,
   type LocalEnd,
+  type SendQueue,
   type Transport,
   type TransportStatus,
 } from '../../../base/core/transport.js';
@@ -98,6 +99,10 @@ class GatedChannel implements Channel {
 
   maxBytesTo(to: NodeId): number | undefined {
     return this.#channel?.maxBytesTo?.(to);
+  }
+
+  sendQueueTo(to: NodeId): SendQueue | null | undefined {
+    return this.#channel === null ? null : this.#channel.sendQueueTo?.(to);
   }
 
   localEnd(): LocalEnd | undefined {

@@ -14,6 +14,7 @@ import {
   type ChannelSupport,
   type DropReason,
   type LocalEnd,
+  type SendQueue,
   type Transport,
   type TransportStatus,
 } from '../../../base/core/transport.js';
@@ -145,6 +146,10 @@ class RecordingChannel implements Channel {
 
   advisedBytesTo(to: NodeId): number | undefined {
     return this.#inner.advisedBytesTo?.(to);
+  }
+
+  sendQueueTo(to: NodeId): SendQueue | null | undefined {
+    return this.#inner.sendQueueTo?.(to);
   }
 
   localEnd(): LocalEnd | undefined {

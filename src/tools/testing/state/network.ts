@@ -153,6 +153,8 @@ export class FaultyNetwork {
       supports: { ...channel.supports, ordered: this.#isLikeTcp },
       send: (to, message) => channel.send(to, message),
       trySend: (to, message) => trySend(channel, to, message),
+      // Disturbances apply at the receiver, so the sender's queue is always empty by the next timer.
+      sendQueueTo: (to) => channel.sendQueueTo?.(to) && { queuedBytes: 0, clock: this.#clock },
       localEnd: () => channel.localEnd?.(),
       listen,
     };

@@ -69,7 +69,7 @@ export class WsStream implements ByteStream {
     const ws = this.#ws;
     if (ws.readyState !== ws.OPEN) return;
     const sent = (error?: Error | null): void => {
-      if (!error) written();
+      if (!error && this.#socket?.destroyed !== true) written();
     };
     sendInParts(bytes, (part, last) => (last ? ws.send(part, sent) : ws.send(part)));
   }
