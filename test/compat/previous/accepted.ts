@@ -159,6 +159,28 @@ export const ACCEPTED: readonly Accepted[] = [
   },
   {
     reason: 'internal or wording',
+    change:
+      'A transport runs one DNS lookup per name, because two took all the threads that the process has for lookups.',
+    tests: [
+      {
+        file: 'io/transport/shared-lookup.test.ts',
+        name: 'repeated TCP dials start at most two DNS lookups, and can use the lookup result of an abandoned dial',
+        failsWith: 'to have a length of 2',
+      },
+      {
+        file: 'io/transport/shared-lookup.test.ts',
+        name: 'repeated WebSocket dials start at most two DNS lookups, and can use the lookup result of an abandoned dial',
+        failsWith: 'to have a length of 2',
+      },
+      {
+        file: 'io/transport/shared-lookup.test.ts',
+        name: 'each finished DNS lookup allows exactly one new lookup to start',
+        failsWith: 'is not a function',
+      },
+    ],
+  },
+  {
+    reason: 'internal or wording',
     change: 'The message of `QuorumNotReachedError` also says why members refused.',
     tests: [
       {
