@@ -64,7 +64,7 @@ export class GossipConnections {
     this.#refused = refused;
     this.#owner = owner;
     server.on('connection', (socket: Socket) => this.#accept(socket));
-    server.on('error', () => refused.add('accept-failed')); // e.g. too many open files; the server keeps listening
+    server.on('error', () => refused.add('accept-failed')); // the server keeps listening
   }
 
   /** Sends bytes to a peer over an existing or a new connection, and updates the peer's counters. */

@@ -16,6 +16,11 @@ export interface ByteStream {
   readonly steps?: { readonly pending: string | undefined };
   /** The peer's certificate; `null` if none was requested. Read it only after data has arrived. */
   readonly certificate: PeerCertificate | null;
+  /**
+   * Decides whether the peer of an incoming stream may use the id that it claims: resolves to `null` if so. Never
+   * rejects. Call it at most once, after data has arrived. Absent if every id is allowed.
+   */
+  readonly admit?: ((id: NodeId) => Promise<StreamRefusal | null>) | undefined;
   /** Starts sending events to `listener`. Call it once, in the turn in which the stream was created or accepted. */
   begin(listener: ByteStreamListener): void;
   /**

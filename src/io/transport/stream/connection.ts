@@ -146,7 +146,7 @@ export class Connection {
   ) {
     this.#stream = stream;
     this.dialedId = dialedId;
-    this.handshake = new Handshake(localOptions, dialedId, () => stream.certificate);
+    this.handshake = new Handshake(localOptions, dialedId, () => stream.certificate, stream);
     this.#owner = owner;
     this.#limits = localOptions;
     this.remote = dialedId ?? stream.remote;

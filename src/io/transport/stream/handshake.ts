@@ -3,7 +3,7 @@
  * is the side that listened.
  */
 import type { NodeId } from '../../../base/core/node-id.js';
-import type { CertificateNames, PeerCertificate, StreamRefusal } from './byte-stream.js';
+import type { ByteStream, CertificateNames, PeerCertificate, StreamRefusal } from './byte-stream.js';
 import {
   encodeHello,
   encodeProof,
@@ -17,6 +17,7 @@ import {
   type HandshakeFrame,
   type Hello,
 } from './hello.js';
+import { NOT_ADMITTED } from './problem.js';
 import type { Prover, Role, Transcript } from './prover.js';
 import type { RefusalReason } from './refusal.js';
 
@@ -77,6 +78,7 @@ export class Handshake {
   readonly #local: LocalIdentity;
   readonly #dialedId: NodeId | null;
   readonly #certificate: () => PeerCertificate | null;
+  readonly #stream: Pick<ByteStream, 'admit'>;
   #expectedFrame: HandshakeFrame['type'] | 'nothing' = 'hello';
   #localHello: Uint8Array | null = null;
   #remoteHello: Hello | null = null;
@@ -85,8 +87,15 @@ export class Handshake {
   /**
    * @param dialed - the node that this side dialed; `null` for an incoming connection
    * @param certificate - returns the peer's certificate; called once its hello has arrived
+   * @param stream - has the last word on a peer that has passed all other checks
    */
-  constructor(local: LocalIdentity, dialed: NodeId | null, certificate: () => PeerCertificate | null) {
+  constructor(
+    local: LocalIdentity,
+    dialed: NodeId | null,
+    certificate: () => PeerCertificate | null,
+    stream: Pick<ByteStream, 'admit'> = {},
+  ) {
+    this.#stream = stream;
     this.#local = local;
     this.#dialedId = dialed;
     this.#certificate = certificate;
@@ -104,7 +113,7 @@ export class Handshake {
     return this.#local.prover === null ? this.#hello(this.#remoteHello!.id) : encodeWelcome();
   }
 
-  /** Handles a frame from the peer. Returns a promise only if a proof must be computed. Never rejects. */
+  /** Handles a frame from the peer. Returns a promise only if it must wait for a proof or `admit`. Never rejects. */
   receive(body: Uint8Array): Verdict | Promise<Verdict> {
     const expected = this.#expectedFrame;
     this.#expectedFrame = 'nothing';
@@ -116,6 +125,8 @@ export class Handshake {
     }
     if (frame.type === 'refused') {
       this.peerRefusalReason = frame.reason;
+      if (frame.reason === 'not-admitted')
+        return this.#refuse(frame.reason, `${NOT_ADMITTED.message}; ${NOT_ADMITTED.remedy}`, false);
       return this.#refuse('refused-by-peer', `the reason it gave is: ${frame.reason}`, false);
     }
     if (frame.type !== expected) return this.#refuse('malformed', `it sent ${frame.type} out of turn`, false);
@@ -130,14 +141,14 @@ export class Handshake {
     this.#remoteHello = hello;
     const { prover } = this.#local;
     const certificate = this.#certificate();
-    if (prover === null && certificate === null) this.claimedId = hello.id;
+    if (prover === null && certificate === null && !this.#stream.admit) this.claimedId = hello.id;
     const mismatch =
       findIncompatibility({ version: PROTOCOL_VERSION, cluster: this.#local.cluster }, hello) ??
       findMismatch(this.#local, hello, this.#dialedId) ??
       findCertificateMismatch(hello.id, certificate) ??
       compareSecrets(prover !== null, hello.nonce !== null);
     if (mismatch !== null) return this.#refuse(mismatch.reason, mismatch.detail);
-    if (prover === null) return { type: 'accepted', hello };
+    if (prover === null) return this.#accept(hello);
     this.#expectedFrame = 'proof';
     if (this.#dialedId !== null) {
       this.#transcript = { dialer: this.#localHello!, acceptor: body };
@@ -156,11 +167,19 @@ export class Handshake {
         'its proof is wrong: it has another secret, or replays a recorded handshake',
       );
     }
-    if (this.#dialedId === null) return { type: 'accepted', hello: this.#remoteHello! };
+    if (this.#dialedId === null) return this.#accept(this.#remoteHello!);
     const verdict = await this.#prove(prover, 'dialer', []);
     this.#expectedFrame = 'welcome';
     this.hasSentLastFrame = true;
     return verdict;
+  }
+
+  #accept(hello: Hello): Verdict | Promise<Verdict> {
+    const accepted = { type: 'accepted', hello } as const;
+    const admission = this.#stream.admit?.(hello.id);
+    return (
+      admission?.then((refusal) => (refusal ? this.#refuse(refusal.reason, refusal.detail) : accepted)) ?? accepted
+    );
   }
 
   async #prove(prover: Prover, role: Role, before: readonly Uint8Array[]): Promise<Verdict> {

@@ -27,6 +27,8 @@ export interface StreamTransport extends Transport {
    * Resolves once the peer is connected, or immediately if it already is. It also waits for a peer that has no address.
    *
    * @throws ClosedError if the transport closes before the peer connects; `signal.reason` if the signal aborts first
+   * @throws ConnectionRefusedError with reason `not-admitted` if the peer's option `admit` refuses an attempt that began
+   * after this call. The transport keeps redialing
    */
   connected(id: NodeId, options?: { readonly signal?: AbortSignal }): Promise<void>;
 }
@@ -55,7 +57,8 @@ export class StreamNode implements StreamTransport, ChannelHost, PeerConnections
     connector.listen(
       (stream) => this.#connections.accept(stream),
       (error) => {
-        this.#connections.refused.add('accept-failed'); // e.g. too many open files; the server keeps listening
+        // The server keeps listening. Too many open files do not get here: libuv closes such connections silently.
+        this.#connections.refused.add('accept-failed');
         options.report(error);
       },
     );
@@ -77,7 +80,14 @@ export class StreamNode implements StreamTransport, ChannelHost, PeerConnections
   async connected(id: NodeId, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     checkSignal(checkOptionKeys('connected', options, 'signal').signal);
     if (this.#closing !== null) throw new ClosedError('the transport');
-    const isConnected = (): true | undefined => Boolean(this.#connections.peers.get(id)?.connection) || undefined;
+    const calledAt = performance.now();
+    const isConnected = (): true | undefined => {
+      const peer = this.#connections.peers.get(id);
+      if (peer?.connection) return true;
+      // An earlier attempt may have carried the cookie from before a login.
+      if (peer?.notAdmitted && peer.notAdmitted.startedAt > calledAt) throw peer.notAdmitted.error;
+      return undefined;
+    };
     if (!isConnected()) await this.#waiters.until({ clock: systemClock, signal: options.signal }, isConnected);
   }
 
@@ -154,6 +164,10 @@ export class StreamNode implements StreamTransport, ChannelHost, PeerConnections
   notify(id: NodeId, up: boolean): void {
     if (up) this.#waiters.check();
     this.channels.notify(id, up);
+  }
+
+  notAdmitted(): void {
+    this.#waiters.check();
   }
 
   async #close(): Promise<void> {

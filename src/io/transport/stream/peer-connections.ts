@@ -17,7 +17,14 @@ import { findCertificateMismatch, type Verdict } from './handshake.js';
 import type { Hello } from './hello.js';
 import { PATIENT_TIMEOUT_MS, type CheckedStreamOptions } from './options.js';
 import { keepsCurrent, Peer, resolveDialRace } from './peer.js';
-import { isMisconfiguration, problemOfDial, problemOfRefusal, problemOfStall, SAME_ID } from './problem.js';
+import {
+  isMisconfiguration,
+  NOT_ADMITTED,
+  problemOfDial,
+  problemOfRefusal,
+  problemOfStall,
+  SAME_ID,
+} from './problem.js';
 import { Ticker } from './ticker.js';
 import { ConnectionRefusedError } from './refusal.js';
 import { LogThrottle } from './log-throttle.js';
@@ -34,6 +41,8 @@ export interface PeerConnectionsListener {
   message(peer: Peer, channel: InboundChannel, body: Uint8Array): void;
   /** Called when a peer connects or disconnects. */
   notify(id: NodeId, up: boolean): void;
+  /** Called when {@link Peer.notAdmitted} changes. */
+  notAdmitted(): void;
   /** Told of a disconnect instead of `notify` if the peer may only be slow, and again if it turns out to be gone. */
   readonly channels: { notifyTimedOut(id: NodeId): void; notifyGone(id: NodeId): void };
 }
@@ -188,6 +197,10 @@ export class PeerConnections implements ConnectionOwner {
     if (peer === undefined || refusal?.reason !== 'handshake-timeout') this.#recordProblem(connection, problem);
     // On a slow link, quick attempts always time out, and only the patient attempt finds the real problem.
     else if (!isQuick) this.#recordProblem(connection, problemOfStall(refusal.detail, connection.wasAnswered));
+    if (peer !== undefined && problem === NOT_ADMITTED) {
+      peer.notAdmitted = { error: refusal!, startedAt: connection.startedAt };
+      this.#listener.notAdmitted();
+    }
   }
 
   /** Records a disconnected peer's latest problem, whichever side dialed. */

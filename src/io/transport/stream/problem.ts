@@ -53,7 +53,8 @@ const SYSTEM_CODES: Readonly<Record<string, PeerProblemReason>> = {
 /** Why a dial failed. */
 export function problemOfDial(error: Error & { readonly code?: string }, address: string): PeerProblem {
   const reason = SYSTEM_CODES[error.code ?? ''] ?? 'unreachable';
-  const message = reason === 'not-listening' ? `nothing listens at ${address}` : `${address}: ${reasonOf(error)}`;
+  const [shown] = address.split('?'); // the query of a URL may hold a token
+  const message = reason === 'not-listening' ? `nothing listens at ${shown}` : `${shown}: ${reasonOf(error)}`;
   return problem(reason, message);
 }
 
@@ -77,6 +78,7 @@ export function problemOfRefusal(
   peerReason: string | null,
 ): PeerProblem | null {
   if ((peerReason ?? reason) === 'duplicate') return null;
+  if (peerReason === 'not-admitted') return NOT_ADMITTED;
   const [kind, meaning] = PROBLEMS_BY_REASON.get(peerReason ?? reason) ?? ['refused', detail];
   return problem(kind, peerReason === null ? detail : meaning);
 }
@@ -86,6 +88,7 @@ export function problemOfRefusal(
  * itself.
  */
 export function isMisconfiguration(problem: PeerProblem | null): boolean {
+  if (problem === NOT_ADMITTED) return true;
   return problem !== null && problem.reason !== 'no-answer' && problem.reason !== 'refused';
 }
 
@@ -94,6 +97,13 @@ export const SAME_ID: PeerProblem = problem(
   'same-id',
   'two processes connect with this id and keep replacing each other',
 );
+
+/** The problem of a node that the peer's option `admit` refuses. */
+export const NOT_ADMITTED: PeerProblem = {
+  reason: 'refused',
+  message: 'it does not admit this node',
+  remedy: 'connect with a cookie or token that is valid for this id',
+};
 
 function problem(reason: PeerProblemReason, message: string): PeerProblem {
   return { reason, message, remedy: REMEDIES[reason] };

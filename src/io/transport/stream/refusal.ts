@@ -21,6 +21,10 @@ export type RefusalReason =
   | 'tls'
   /** The other side is a web page whose origin is not in the option `origins`. */
   | 'origin'
+  /** The server's option `admit` did not return `true`. The server and the refused node both use this reason. */
+  | 'not-admitted'
+  /** The option `admit` threw, or did not answer in time. */
+  | 'admit-failed'
   /** The other side has the id of this node. */
   | 'own-id'
   /** The dialed address leads to a different node than the dialing side expected. */

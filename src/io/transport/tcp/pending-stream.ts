@@ -9,6 +9,7 @@ import type { ByteStream, ByteStreamListener, PeerCertificate, StreamRefusal } f
 export class PendingStream implements ByteStream {
   readonly remote: string;
   readonly host: string;
+  admit: ByteStream['admit'];
   readonly #socket: Socket;
   #listener: ByteStreamListener | null = null;
   #inner: ByteStream | null = null;

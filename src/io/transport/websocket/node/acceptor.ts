@@ -9,6 +9,7 @@ import { listen } from '../../tcp/address.js';
 import { PendingStreams, PendingStream } from '../../tcp/pending-stream.js';
 import { refusalByTls } from '../../tcp/certificate.js';
 import type { CheckedTls } from '../../tcp/tls-options.js';
+import { Admission } from './admission.js';
 import { WS_OPTIONS, type Ws } from './load-ws.js';
 import type { CheckedWebSocketOptions } from './options.js';
 import { pathOf, handleUpgrades } from './shared-server.js';
@@ -28,6 +29,7 @@ export class Acceptor {
   readonly #server: Server | SecureServer;
   readonly #ownsServer: boolean;
   readonly #upgrades: WebSocketServer;
+  readonly #admission: Admission | undefined;
   /** The streams whose upgrade `ws` is handling. Keyed by socket, which is how `ws` reports a bad request. */
   readonly #upgradingStreams = new WeakMap<Duplex, PendingStream>();
   /** Stops accepting upgrades. */
@@ -39,6 +41,7 @@ export class Acceptor {
     userServer: Server | SecureServer | null,
   ) {
     this.#options = options;
+    this.#admission = options.admit && new Admission(options.admit, options.stream);
     this.#ownsServer = userServer === null;
     this.#server = userServer ?? createHttpServer(options);
     this.#upgrades = new WebSocketServer({ noServer: true, clientTracking: false, ...WS_OPTIONS });
@@ -79,6 +82,7 @@ export class Acceptor {
 
   async close(): Promise<void> {
     this.#stopAccepting();
+    this.#admission?.close();
     if (this.#ownsServer) await new Promise<void>((resolve) => void this.#server.close(() => resolve()));
   }
 
@@ -131,6 +135,7 @@ export class Acceptor {
       const { remote, host } = stream;
       const requiresCertificate = tls?.clientCertificates === true;
       this.#upgradingStreams.set(socket, stream);
+      this.#admission?.guard(stream, request);
       this.#upgrades.handleUpgrade(request, socket, head, (ws) =>
         stream.upgrade(new WsStream(ws, socket, { remote, host, keepAliveMs, certified: requiresCertificate })),
       );

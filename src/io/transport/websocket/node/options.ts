@@ -1,8 +1,9 @@
-import { Server as HttpServer } from 'node:http';
+import { Server as HttpServer, type IncomingMessage } from 'node:http';
 import { Server as HttpsServer } from 'node:https';
 import type { HostPort } from '../../../../base/core/address.js';
 import { InvalidOptionError } from '../../../../base/core/errors.js';
-import { checkList, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
 import { hasUnsetSecret, warnOfUnsetSecret } from '../../secrets.js';
 import { checkStreamOptions, checkMilliseconds, STREAM_KEYS, type CheckedStreamOptions } from '../../stream/options.js';
 import { checkListen } from '../../tcp/address.js';
@@ -40,6 +41,18 @@ export interface WebSocketNodeTransportOptions extends WebSocketTransportOptions
    */
   readonly origins?: readonly string[];
   /**
+   * Decides whether an incoming connection may use the `id` that it claims. It gets the upgrade request, with its
+   * cookies and URL. Only `true` admits. Check the id as well as the user: an admitted connection replaces the open
+   * connection with the same id.
+   *
+   * It is called once for each incoming connection, including those of other servers, after `origins`, `cluster`, `tls`
+   * and `secret` have been checked. A refused peer gets the reason `not-admitted`, and keeps redialing. If the function
+   * throws, or takes longer than `handshakeTimeoutMs`, the connection is refused too, and the failure goes to `onError`.
+   *
+   * @defaultValue none: a peer that passes the other checks is admitted
+   */
+  readonly admit?: (request: IncomingMessage, id: NodeId) => boolean | Promise<boolean>;
+  /**
    * Encrypts all connections, and identifies peers by their certificates; see {@link TlsOptions}. Addresses are then
    * `wss://...`. If you pass your own server, it uses its own certificates, and must request client certificates and
    * trust the same certificate authorities.
@@ -68,6 +81,7 @@ export interface CheckedWebSocketOptions {
   readonly listen: WebSocketListen | null;
   readonly path: string;
   readonly origins: readonly string[];
+  readonly admit: WebSocketNodeTransportOptions['admit'];
   readonly tls: CheckedTls | null;
   readonly keepAliveMs: number;
   readonly WebSocket: WebSocketConstructor | null;
@@ -76,7 +90,7 @@ export interface CheckedWebSocketOptions {
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): CheckedWebSocketOptions {
   const { id, listen, tls, WebSocket } = checkOptions('options', options, 'an object with an id and a cluster');
-  checkOptionKeys('openWebSocketTransport', options, `${STREAM_KEYS} WebSocket listen origins tls keepAliveMs`);
+  checkOptionKeys('openWebSocketTransport', options, `${STREAM_KEYS} WebSocket listen origins admit tls keepAliveMs`);
   const checkAddress = tls === undefined ? checkUrl : checkSecureUrl;
   if (tls !== undefined && WebSocket !== undefined) {
     throw new InvalidOptionError('WebSocket', WebSocket, 'left out when the option tls is set');
@@ -88,6 +102,7 @@ export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): C
     stream: checkStreamOptions(options, checkAddress, PING_INTERVAL_MS),
     ...checkListenOption(listen),
     origins: checkOrigins(options.origins ?? []),
+    admit: options.admit === undefined ? undefined : checkFunction('admit', options.admit),
     tls: tls === undefined ? null : checkTls(id, tls, listen !== null && !('server' in listen)),
     keepAliveMs: checkMilliseconds('keepAliveMs', options.keepAliveMs ?? 10_000, 0),
     WebSocket: WebSocket ?? null,

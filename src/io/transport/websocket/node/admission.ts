@@ -1,0 +1,57 @@
+import type { IncomingMessage } from 'node:http';
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { reasonOf } from '../../../../base/core/reason.js';
+import { systemClock } from '../../../../base/core/system.js';
+import { withTimeout } from '../../../../base/waiting/index.js';
+import type { StreamRefusal } from '../../stream/byte-stream.js';
+import type { CheckedStreamOptions } from '../../stream/options.js';
+import { ConnectionRefusedError } from '../../stream/refusal.js';
+import type { PendingStream } from '../../tcp/pending-stream.js';
+import type { WebSocketNodeTransportOptions } from './options.js';
+
+/** The option `admit`. */
+type Admit = NonNullable<WebSocketNodeTransportOptions['admit']>;
+
+/** Calls the option `admit` for incoming streams, and reports its failures. */
+export class Admission {
+  readonly #admit: Admit;
+  readonly #options: CheckedStreamOptions;
+  /** The failure reported last, until a peer is admitted. Refused peers keep redialing, and would flood the log. */
+  #lastFailure: string | null = null;
+  #isClosed = false;
+
+  constructor(admit: Admit, options: CheckedStreamOptions) {
+    this.#admit = admit;
+    this.#options = options;
+  }
+
+  /** Makes the stream's handshake depend on `admit`. The stream keeps the request only until then. */
+  guard(stream: PendingStream, request: IncomingMessage): void {
+    stream.admit = (id) => {
+      stream.admit = undefined;
+      return this.#ask(request, id, stream.remote);
+    };
+  }
+
+  /** Stops reporting, since a call that is still running may fail only because the program is shutting down. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  async #ask(request: IncomingMessage, id: NodeId, remote: string): Promise<StreamRefusal | null> {
+    const admit = this.#admit;
+    const limit = { clock: systemClock, timeoutMs: this.#options.handshakeTimeoutMs, letsProcessExit: true };
+    try {
+      const answer: unknown = await withTimeout({ ...limit, what: 'admit' }, () => admit(request, id));
+      if (answer !== true) return { reason: 'not-admitted', detail: `admit did not return true for ${id}` };
+      this.#lastFailure = null;
+      return null;
+    } catch (cause) {
+      const detail = `the option admit failed: ${reasonOf(cause)}`;
+      if (detail !== this.#lastFailure && !this.#isClosed)
+        this.#options.report(new ConnectionRefusedError('admit-failed', `${id} at ${remote}`, detail, cause));
+      this.#lastFailure = detail;
+      return { reason: 'admit-failed', detail };
+    }
+  }
+}
