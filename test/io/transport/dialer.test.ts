@@ -132,6 +132,39 @@ describe('during a partition', () => {
   });
 });
 
+describe('in a browser, which opens one WebSocket at a time', () => {
+  /** Connects at the given round trip, then loses the connection in a partition. */
+  async function outage(roundTripMs: number) {
+    const wire = Object.assign(new VirtualWire(), { delayMs: roundTripMs / 2 });
+    const dial = wire.dial.bind(wire);
+    vi.spyOn(wire, 'dial').mockImplementation((from, to) =>
+      Object.assign(dial(from, to), { isExclusive: true, isUnanswered: undefined }),
+    );
+    wire.node('b');
+    const { a } = dialerOn(wire);
+    await pass(5000);
+    wire.cut('b');
+    wire.flows[0]!.end(null);
+    await pass(10);
+    return { wire, a, first: wire.flows.at(-1)! };
+  }
+
+  it('starts with five quick attempts alone if the link was fast', async () => {
+    const { wire, a } = await outage(10);
+    for (let attempt = 0; attempt < 5; attempt++, await pass(2010))
+      expect(openFlows(wire)).toEqual([wire.flows.at(-1)]);
+    expect(a.status().peers[0]!.problem?.reason).toBe('no-answer');
+    await pass(2010);
+    expect(openFlows(wire)).toHaveLength(2);
+  });
+
+  it('starts with the patient attempt if the link was slow', async () => {
+    const { first } = await outage(1200);
+    await pass(11_000);
+    expect(first.isOver).toBe(false);
+  });
+});
+
 describe('a hello without an answer', () => {
   it.each([1, 3, 7])('is replaced by the first attempt that works, after %i lost ones', async (count) => {
     const wire = new VirtualWire();

@@ -12,6 +12,8 @@ export interface ByteStream {
   readonly host: string;
   /** Whether the remote machine has not answered the dial at all. Omitted if the stream cannot tell. */
   readonly isUnanswered?: boolean;
+  /** Whether the platform may delay other dials to the same server until this dial has finished. */
+  readonly isExclusive?: boolean;
   /** The step of a dial that is not finished, such as `the TLS handshake`. Omitted if the stream cannot tell. */
   readonly steps?: { readonly pending: string | undefined };
   /** The peer's certificate; `null` if none was requested. Read it only after data has arrived. */

@@ -10,7 +10,7 @@ import { reportDrain, type DropReason } from '../../../base/core/transport.js';
 import { inMicrotask } from '../../../base/core/microtask.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import { isChannelName } from '../port.js';
-import type { ByteStream, PeerCertificate } from './byte-stream.js';
+import type { ByteStream } from './byte-stream.js';
 import type { InboundChannel } from './channel-numbers.js';
 import { FrameParser, LENGTH_BYTES } from './frame.js';
 import { Handshake, type LocalIdentity } from './handshake.js';
@@ -118,7 +118,7 @@ export class Connection {
   lossCause: LossCause = 'closed';
   /** Resolves when the stream is closed, which may be later than the end of the connection. */
   readonly closed: Promise<void>;
-  readonly #stream: ByteStream;
+  readonly stream: ByteStream;
   readonly #owner: ConnectionOwner;
   readonly #limits: ConnectionLimits;
   readonly #parser: FrameParser;
@@ -144,7 +144,7 @@ export class Connection {
     localOptions: LocalIdentity & ConnectionLimits,
     owner: ConnectionOwner,
   ) {
-    this.#stream = stream;
+    this.stream = stream;
     this.dialedId = dialedId;
     this.handshake = new Handshake(localOptions, dialedId, () => stream.certificate, stream);
     this.#owner = owner;
@@ -179,21 +179,6 @@ export class Connection {
         },
       });
     });
-  }
-
-  /** The remote machine. */
-  get host(): string {
-    return this.#stream.host;
-  }
-
-  /** The peer's certificate. */
-  get certificate(): PeerCertificate | null {
-    return this.#stream.certificate;
-  }
-
-  /** Whether the remote machine is known not to have answered the dial. */
-  get isUnanswered(): boolean {
-    return this.#stream.isUnanswered === true;
   }
 
   /** Whether the remote machine is known to have accepted the dial. */
@@ -292,7 +277,7 @@ export class Connection {
   /** Says which step of the handshake has not finished. */
   describeWait(): string {
     if (this.wasConnected || this.dialedId === null) return 'no hello';
-    const step = this.#stream.steps?.pending;
+    const step = this.stream.steps?.pending;
     return step === undefined ? 'no answer' : `no answer to ${step}`;
   }
 
@@ -394,7 +379,7 @@ export class Connection {
     this.#fillingBuffer = this.#flushingBuffer;
     this.#flushingBuffer = buffer;
     this.#isWriting = true;
-    this.#stream.write(buffer.view(), this.#onWritten);
+    this.stream.write(buffer.view(), this.#onWritten);
   };
 
   readonly #onWritten = (): void => {
@@ -448,7 +433,7 @@ export class Connection {
   }
 
   #end(refusal: ConnectionRefusedError | null): void {
-    this.#stream.destroy();
+    this.stream.destroy();
     this.#markEnded(refusal);
   }
 
@@ -464,7 +449,7 @@ export class Connection {
 
   /** Flushes the queue even if a write is in flight, half-closes the stream, and destroys it after `graceMs`. */
   #closeGracefully(graceMs: number): void {
-    const stream = this.#stream;
+    const stream = this.stream;
     if (this.#fillingBuffer.used > 0) stream.write(this.#fillingBuffer.view(), () => {});
     this.#fillingBuffer = new SendBuffer();
     void this.closed.then(systemClock.after(graceMs, () => stream.destroy()));

@@ -16,6 +16,13 @@ import type { CheckedStreamOptions } from './options.js';
  */
 const NEARBY_MS = 250;
 
+/**
+ * A browser opens only one WebSocket to a server at a time (RFC 6455, section 4.1), so a lost patient attempt holds up
+ * the quick attempts. If the last connection opened within {@link FAST_LINK_MS}, this many quick attempts go first.
+ */
+const QUICK_ATTEMPTS_FIRST = 5;
+const FAST_LINK_MS = 1000;
+
 /** The owner of a {@link Dialer}. */
 export interface DialerOwner {
   readonly options: CheckedStreamOptions;
@@ -34,6 +41,7 @@ export class Dialer {
   /** Whether the peer has ever accepted a connection at its current address within {@link NEARBY_MS}. */
   isNearby = false;
   #quick: Connection | null = null;
+  #quickAttemptsFirst = 0;
   #loop: AbortController | null = null;
 
   /** Dials until `owner` needs no more attempts. Does nothing if it is already dialing. */
@@ -70,16 +78,20 @@ export class Dialer {
 
   /** Records that an attempt has become writable. */
   connected(attempt: Connection): void {
-    this.isNearby ||= performance.now() - attempt.startedAt < NEARBY_MS;
+    const elapsedMs = performance.now() - attempt.startedAt;
+    this.isNearby ||= elapsedMs < NEARBY_MS;
+    this.#quickAttemptsFirst = attempt.stream.isExclusive && elapsedMs < FAST_LINK_MS ? QUICK_ATTEMPTS_FIRST : 0;
   }
 
   /** One call of `keepDialing`: starts an attempt, and waits until it stalls or its connection closes. */
   async #dial(owner: DialerOwner, signal: AbortSignal): Promise<'again' | 'stop'> {
     const { quickTimeoutMs, reconnectMaxMs } = owner.options;
     if (this.patient !== null) await this.#untilStalled(this.patient, quickTimeoutMs, signal);
-    const attempt = signal.aborted ? null : owner.dial(this.patient === null);
+    if (signal.aborted) return 'stop';
+    const isPatient = this.patient === null && this.#quickAttemptsFirst-- <= 0;
+    const attempt = owner.dial(isPatient);
     if (attempt === null) return 'stop';
-    if (this.patient === null) this.patient = attempt;
+    if (isPatient) this.patient = attempt;
     else this.#quick = attempt;
     void attempt.closed.then(() => signal.aborted || owner.failed(attempt));
     const stalledMs = await this.#untilStalled(attempt, quickTimeoutMs, signal);
@@ -109,7 +121,8 @@ export class Dialer {
       void attempt.closed.then(() => finish(null));
       const check = (): void => {
         if (attempt.hello !== null || attempt.ended) return;
-        const timeoutMs = this.isNearby && attempt.isUnanswered ? Math.min(NEARBY_MS, quickTimeoutMs) : quickTimeoutMs;
+        const timeoutMs =
+          this.isNearby && attempt.stream.isUnanswered ? Math.min(NEARBY_MS, quickTimeoutMs) : quickTimeoutMs;
         const remainingMs = attempt.heardAt + timeoutMs - performance.now();
         if (remainingMs > 0) cancelTimer = onDeadline(systemClock, Math.ceil(remainingMs), check);
         else finish(timeoutMs);

@@ -145,7 +145,7 @@ export class PeerConnections implements ConnectionOwner {
     if (peer === undefined || connection.ended || connection.hasSentHello) return;
     const { dialer, connection: current } = peer;
     dialer.connected(connection);
-    const mismatch = findCertificateMismatch(peer.id, connection.certificate);
+    const mismatch = findCertificateMismatch(peer.id, connection.stream.certificate);
     const isProven = connection.pongCount >= PONGS_TO_REPLACE;
     if (mismatch !== null) {
       connection.refuse(mismatch.reason, mismatch.detail); // before sending any hello
@@ -187,7 +187,7 @@ export class PeerConnections implements ConnectionOwner {
     const isUnidentified = connection.dialedId === null && connection.hello === null;
     // Choose the key for log throttling. Use the host if the id is unverified, so that a flood of forged ids cannot
     // evict real peers from the throttle.
-    const source = connection.dialedId ?? connection.handshake.claimedId ?? connection.host;
+    const source = connection.dialedId ?? connection.handshake.claimedId ?? connection.stream.host;
     if (refusal !== null) this.#report(refusal, source, isUnidentified || !isMisconfiguration(problem));
     const peer = this.peers.get(connection.dialedId ?? '');
     if (peer !== undefined && isMisconfiguration(problem)) peer.waitingSince = null; // reported above
@@ -196,7 +196,8 @@ export class PeerConnections implements ConnectionOwner {
     else if (peer !== undefined) this.#onAttemptEnded(peer, connection);
     if (peer === undefined || refusal?.reason !== 'handshake-timeout') this.#recordProblem(connection, problem);
     // On a slow link, quick attempts always time out, and only the patient attempt finds the real problem.
-    else if (!isQuick) this.#recordProblem(connection, problemOfStall(refusal.detail, connection.wasAnswered));
+    else if (!isQuick || peer.problem === null)
+      this.#recordProblem(connection, problemOfStall(refusal.detail, connection.wasAnswered));
     if (peer !== undefined && problem === NOT_ADMITTED) {
       peer.notAdmitted = { error: refusal!, startedAt: connection.startedAt };
       this.#listener.notAdmitted();
@@ -374,7 +375,7 @@ export class PeerConnections implements ConnectionOwner {
     connection.open(hello, performance.now());
     if (connection.dialedId === null) connection.sendControl(connection.handshake.acceptance());
     this.#logThrottle.connected(hello.id);
-    this.#logThrottle.connected(connection.host);
+    this.#logThrottle.connected(connection.stream.host);
     this.#listener.notify(peer.id, true);
     this.#redialSilentPeers(peer);
     // Report two clients (peers without an address) that use the same id. A cluster node's `ready()` reports such a

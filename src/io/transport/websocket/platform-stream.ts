@@ -53,6 +53,7 @@ class PlatformStream implements ByteStream {
   readonly host: string;
   /** The platform does not expose the certificate, but has checked it against the URL. */
   readonly certificate = null;
+  readonly isExclusive = true;
   readonly #socket: PlatformWebSocket;
   #listener: ByteStreamListener | null = null;
   #stopPolling: Cancel | undefined;
