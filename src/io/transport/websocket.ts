@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
-import { StreamNode, type StreamTransport } from './stream/node.js';
+import { DialingNode, type StreamTransport } from './stream/node.js';
 import { checkStreamOptions, STREAM_KEYS, type StreamTransportOptions } from './stream/options.js';
 import { checkUrl, PING_INTERVAL_MS } from './websocket/address.js';
 import { dialPlatform, type WebSocketConstructor } from './websocket/platform-stream.js';
@@ -41,7 +41,7 @@ export async function openWebSocketTransport(
       'a WebSocket class, since this platform has no built-in one; on Node.js import from quorate/transport/websocket/node instead';
     throw new InvalidOptionError('WebSocket', options.WebSocket, remedy);
   }
-  return new StreamNode(checked, {
+  return new DialingNode(checked, {
     address: null,
     checkAddress: checkUrl,
     dial: (url) => dialPlatform(WebSocket, url),

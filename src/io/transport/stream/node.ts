@@ -15,6 +15,7 @@ import { Channels } from '../channels.js';
 import type { LocalChannel, ChannelHost } from '../port.js';
 import type { StreamConnector } from './byte-stream.js';
 import { ChannelNumbers, NumberedChannel, type InboundChannel } from './channel-numbers.js';
+import { ListeningConnections } from './listening-connections.js';
 import { PeerConnections, type PeerConnectionsListener } from './peer-connections.js';
 import type { CheckedStreamOptions } from './options.js';
 import type { Peer } from './peer.js';
@@ -33,8 +34,8 @@ export interface StreamTransport extends Transport {
   connected(id: NodeId, options?: { readonly signal?: AbortSignal }): Promise<void>;
 }
 
-/** A node's stream transport: routes messages between its channels and its peer connections. */
-export class StreamNode implements StreamTransport, ChannelHost, PeerConnectionsListener {
+/** A stream transport that only dials: routes messages between its channels and its peer connections. */
+export class DialingNode implements StreamTransport, ChannelHost, PeerConnectionsListener {
   readonly id: NodeId;
   readonly address: string | null;
   readonly channels: Channels<NumberedChannel>;
@@ -44,23 +45,15 @@ export class StreamNode implements StreamTransport, ChannelHost, PeerConnections
   readonly #waiters = new WaitingCalls();
   #closing: Promise<void> | null = null;
 
-  constructor(options: CheckedStreamOptions, connector: StreamConnector) {
+  constructor(options: CheckedStreamOptions, connector: StreamConnector, Connections = PeerConnections) {
     this.id = options.id;
     this.address = connector.address;
     this.#connector = connector;
-    this.#connections = new PeerConnections(options, connector, this);
+    this.#connections = new Connections(options, connector, this);
     const supports = { ordered: true, maxBytes: options.maxFrameBytes - 1 };
     this.channels = new Channels(
       this.#connections.refused,
       (name) => new NumberedChannel(name, supports, this, options),
-    );
-    connector.listen(
-      (stream) => this.#connections.accept(stream),
-      (error) => {
-        // The server keeps listening. Too many open files do not get here: libuv closes such connections silently.
-        this.#connections.refused.add('accept-failed');
-        options.report(error);
-      },
     );
     for (const [id, target] of options.addresses) this.#connections.setTarget(id, target);
   }
@@ -176,5 +169,12 @@ export class StreamNode implements StreamTransport, ChannelHost, PeerConnections
     await this.#connections.close();
     this.#waiters.rejectAll(new ClosedError('the transport'));
     await unbound;
+  }
+}
+
+/** A stream transport that dials and listens. */
+export class StreamNode extends DialingNode {
+  constructor(options: CheckedStreamOptions, connector: StreamConnector) {
+    super(options, connector, ListeningConnections);
   }
 }

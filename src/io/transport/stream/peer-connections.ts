@@ -1,7 +1,6 @@
 /**
- * Manages the connections of a TCP or WebSocket transport. It dials and redials peers, accepts incoming connections,
- * and picks one connection if both sides dial at once. If a peer stops responding (is silent), a second connection is
- * dialed, and replaces the first once it proves to work.
+ * Manages the connections of a TCP or WebSocket transport, and dials and redials its peers. If a peer stops responding
+ * (is silent), a second connection is dialed, and replaces the first once it proves to work.
  */
 import type { Cancel } from '../../../base/core/clock.js';
 import { QuorateError } from '../../../base/core/errors.js';
@@ -16,17 +15,10 @@ import { Connection, type ConnectionOwner } from './connection.js';
 import { findCertificateMismatch, type Verdict } from './handshake.js';
 import type { Hello } from './hello.js';
 import { PATIENT_TIMEOUT_MS, type CheckedStreamOptions } from './options.js';
-import { keepsCurrent, Peer, resolveDialRace } from './peer.js';
-import {
-  isMisconfiguration,
-  NOT_ADMITTED,
-  problemOfDial,
-  problemOfRefusal,
-  problemOfStall,
-  SAME_ID,
-} from './problem.js';
+import { Peer } from './peer.js';
+import { isMisconfiguration, NOT_ADMITTED, problemOfDial, problemOfRefusal, problemOfStall } from './problem.js';
 import { Ticker } from './ticker.js';
-import { ConnectionRefusedError } from './refusal.js';
+import type { ConnectionRefusedError } from './refusal.js';
 import { LogThrottle } from './log-throttle.js';
 
 /**
@@ -47,67 +39,29 @@ export interface PeerConnectionsListener {
   readonly channels: { notifyTimedOut(id: NodeId): void; notifyGone(id: NodeId): void };
 }
 
-/** Opens and maintains at most one connection per peer, dialed by either side. */
+/** Opens and maintains at most one connection per peer. `ListeningConnections` also accepts connections. */
 export class PeerConnections implements ConnectionOwner {
   readonly peers = new Map<NodeId, Peer>();
   readonly refused = new Counters();
   readonly ticker = new Ticker();
-  readonly #options: CheckedStreamOptions;
+  protected readonly options: CheckedStreamOptions;
   readonly #connector: StreamConnector;
   readonly #listener: PeerConnectionsListener;
   readonly #logThrottle = new LogThrottle();
   readonly #connections = new Set<Connection>();
-  /** Incoming connections that have not finished their handshake, the oldest first. */
-  readonly #unidentified = new Set<Connection>();
   /**
    * Peers that have stopped responding. They are redialed at once when any other peer connects, since that suggests
    * that the network has recovered.
    */
   readonly #silentPeers = new Set<Peer>();
-  #acceptedCount = 0;
-  #closed = false;
+  protected isClosed = false;
   #stopPinging: Cancel | undefined;
 
   constructor(options: CheckedStreamOptions, connector: StreamConnector, listener: PeerConnectionsListener) {
-    this.#options = options;
+    this.options = options;
     this.#connector = connector;
     this.#listener = listener;
     if (options.pingIntervalMs > 0) this.#pingRegularly(options.pingIntervalMs);
-  }
-
-  /** Accepts an incoming stream. */
-  accept(stream: ByteStream): void {
-    const isFull = this.#acceptedCount >= this.#options.maxConnections;
-    if (this.#closed || (isFull && !this.#evictUnidentified())) {
-      stream.destroy();
-      const detail = `${this.#acceptedCount} connections are open, which is the limit`;
-      this.#report(new ConnectionRefusedError('too-many-connections', stream.remote, detail), stream.host, true);
-      const describe = (): string => `${this.#options.id} refuses connections: ${detail}; raise maxConnections`;
-      if (!this.#closed) this.#options.warnOnce?.(describe(), 'connection-refused', describe);
-      return;
-    }
-    this.#acceptedCount++;
-    const connection = new Connection(stream, null, this.#options, this);
-    this.#connections.add(connection);
-    this.#unidentified.add(connection);
-    void connection.closed.then(() => {
-      this.#acceptedCount--;
-      this.#unidentified.delete(connection);
-    });
-  }
-
-  /**
-   * At the connection limit, evicts the oldest connection with an unfinished handshake, and returns whether there was
-   * one. Real peers identify themselves at once, so unidentified clients can lock a peer out only by opening
-   * `maxConnections` connections while its hello is in flight.
-   */
-  #evictUnidentified(): boolean {
-    const [oldest] = this.#unidentified;
-    if (oldest === undefined) return false;
-    this.#unidentified.delete(oldest);
-    oldest.refuse('too-many-connections', 'its handshake was unfinished, and a newer connection took its place');
-    oldest.destroy(); // even if it was already refused and is still closing
-    return true;
   }
 
   /** Sets a peer's address. An open connection is kept as long as the peer responds on it. */
@@ -130,10 +84,10 @@ export class PeerConnections implements ConnectionOwner {
 
   /** Ends all dialing and all connections, after trying to send what is queued. */
   async close(): Promise<void> {
-    this.#closed = true;
+    this.isClosed = true;
     this.#stopPinging?.();
     for (const peer of this.peers.values()) peer.dialer.stop();
-    const { closeGraceMs } = this.#options;
+    const { closeGraceMs } = this.options;
     await Promise.all(Array.from(this.#connections, (connection) => connection.close(closeGraceMs)));
     this.ticker.stop();
   }
@@ -188,12 +142,12 @@ export class PeerConnections implements ConnectionOwner {
     // Choose the key for log throttling. Use the host if the id is unverified, so that a flood of forged ids cannot
     // evict real peers from the throttle.
     const source = connection.dialedId ?? connection.handshake.claimedId ?? connection.stream.host;
-    if (refusal !== null) this.#report(refusal, source, isUnidentified || !isMisconfiguration(problem));
+    if (refusal !== null) this.report(refusal, source, isUnidentified || !isMisconfiguration(problem));
     const peer = this.peers.get(connection.dialedId ?? '');
     if (peer !== undefined && isMisconfiguration(problem)) peer.waitingSince = null; // reported above
     const isQuick = peer?.dialer.patient !== connection;
     if (connection.hello !== null) this.#onLost(connection, connection.hello.id);
-    else if (peer !== undefined) this.#onAttemptEnded(peer, connection);
+    else if (peer !== undefined) this.onAttemptEnded(peer, connection);
     if (peer === undefined || refusal?.reason !== 'handshake-timeout') this.#recordProblem(connection, problem);
     // On a slow link, quick attempts always time out, and only the patient attempt finds the real problem.
     else if (!isQuick || peer.problem === null)
@@ -213,13 +167,20 @@ export class PeerConnections implements ConnectionOwner {
   #pingRegularly(intervalMs: number): void {
     this.#stopPinging = systemClock.after(intervalMs, () => {
       for (const { connection } of this.peers.values()) {
-        if (connection?.dialedId || this.#options.pingsIncoming) connection?.ping();
+        if (connection?.dialedId || this.options.pingsIncoming) connection?.ping();
       }
       this.#pingRegularly(intervalMs);
     });
   }
 
   // Connection lifecycle.
+
+  /** @param dialedId - `null` for an incoming stream */
+  protected add(stream: ByteStream, dialedId: NodeId | null): Connection {
+    const connection = new Connection(stream, dialedId, this.options, this);
+    this.#connections.add(connection);
+    return connection;
+  }
 
   #onLost(connection: Connection, id: NodeId): void {
     const peer = this.peers.get(id);
@@ -244,12 +205,8 @@ export class PeerConnections implements ConnectionOwner {
     this.#listener.channels.notifyGone(peer.id);
   }
 
-  #onAttemptEnded(peer: Peer, attempt: Connection): void {
-    const { dialer, standby } = peer;
-    dialer.remove(attempt);
-    if (standby === null || dialer.patient?.handshake.hasSentLastFrame) return;
-    peer.standby = null;
-    if (!standby.connection.ended && !this.#closed) this.#adopt(peer, standby.connection, standby.hello);
+  protected onAttemptEnded(peer: Peer, attempt: Connection): void {
+    peer.dialer.remove(attempt);
   }
 
   #redial(peer: Peer): void {
@@ -259,13 +216,13 @@ export class PeerConnections implements ConnectionOwner {
 
   /** Dials a disconnected peer that has an address, and removes a peer that has neither an address nor a connection. */
   #reconcile(peer: Peer): void {
-    if (peer.isResponsive || this.#closed) return;
+    if (peer.isResponsive || this.isClosed) return;
     if (peer.address === null) {
       if (peer.connection === null && this.peers.get(peer.id) === peer) this.peers.delete(peer.id);
       return;
     }
     peer.dialer.start({
-      options: this.#options,
+      options: this.options,
       dial: (isPatient) =>
         peer.isResponsive || peer.address === null ? null : this.#dial(peer, peer.address, isPatient),
       failed: (attempt) => this.#onAttemptFailed(peer, attempt),
@@ -278,13 +235,11 @@ export class PeerConnections implements ConnectionOwner {
    * report it and retries will fail too.
    */
   #dial({ id, problem }: Peer, address: string, isPatient: boolean): Connection {
-    const { handshakeTimeoutMs, quickTimeoutMs } = this.#options;
+    const { handshakeTimeoutMs, quickTimeoutMs } = this.options;
     // The first attempt moves on quickly from a host's dead address; later patient attempts wait for a slow address.
     const timeoutMs = isPatient && problem !== null ? handshakeTimeoutMs : quickTimeoutMs;
     try {
-      const connection = new Connection(this.#connector.dial(address, id, timeoutMs), id, this.#options, this);
-      this.#connections.add(connection);
-      return connection;
+      return this.add(this.#connector.dial(address, id, timeoutMs), id);
     } catch (cause) {
       const error = new QuorateError('dial-failed', `cannot dial ${id} (${reasonOf(cause)}); retrying`, { cause });
       this.#reportOnce(error, id, error.code, false);
@@ -296,7 +251,7 @@ export class PeerConnections implements ConnectionOwner {
   #onAttemptFailed(peer: Peer, attempt: Connection): void {
     const { error: cause } = attempt;
     if (!peer.isResponsive && !attempt.wasConnected) this.#checkSilentPeerAfterFailedDial(peer, cause);
-    if (peer.isResponsive || peer.address === null || this.#closed) return;
+    if (peer.isResponsive || peer.address === null || this.isClosed) return;
     if (attempt.hello === null && attempt.handshake.peerRefusalReason === null) this.#confirmLoss(peer, cause);
     if (cause !== null) {
       const message = `cannot connect to ${attempt.remote} (${reasonOf(cause)}); retrying`;
@@ -306,9 +261,6 @@ export class PeerConnections implements ConnectionOwner {
       this.#recordProblem(attempt, problemOfStall(`${attempt.describeWait()} yet`, attempt.wasAnswered));
     }
     this.#warnIfNeverConnected(peer);
-    // The peer's own connection works, and ours would have been accepted by now.
-    if (peer.standby !== null && performance.now() - peer.standby.connection.heardAt >= this.#options.quickTimeoutMs)
-      peer.dialer.keepOnly(null);
   }
 
   /** Warns once if a peer has not connected for longer than slow links and the startup of a cluster usually take. */
@@ -316,8 +268,8 @@ export class PeerConnections implements ConnectionOwner {
     const { id, problem, waitingSince } = peer;
     if (problem === null || waitingSince === null || performance.now() - waitingSince < PATIENT_TIMEOUT_MS) return;
     peer.waitingSince = null;
-    const message = `${this.#options.id} cannot connect to ${id} and keeps trying: ${problem.message}; ${problem.remedy}`;
-    this.#options.warnOnce?.(message, 'dial-failed', () => message);
+    const message = `${this.options.id} cannot connect to ${id} and keeps trying: ${problem.message}; ${problem.remedy}`;
+    this.options.warnOnce?.(message, 'dial-failed', () => message);
   }
 
   /**
@@ -333,58 +285,38 @@ export class PeerConnections implements ConnectionOwner {
   #applyVerdict(connection: Connection, verdict: Verdict): void {
     if (connection.ended) return; // closed while a proof was being computed
     if (verdict.type === 'continue') for (const body of verdict.send) connection.sendControl(body);
-    else if (verdict.type === 'accepted') this.#onAuthenticated(connection, verdict.hello);
+    else if (verdict.type === 'accepted')
+      this.onAuthenticated(this.peers.get(verdict.hello.id) ?? new Peer(verdict.hello.id), connection, verdict.hello);
     else if (verdict.notifyPeer) connection.refuseAndNotify(verdict.reason, verdict.detail);
     else connection.refuse(verdict.reason, verdict.detail, verdict.cause);
   }
 
-  /**
-   * Handles an authenticated connection: adopts it, refuses it as a duplicate, or holds it until our own dial finishes.
-   */
-  #onAuthenticated(connection: Connection, hello: Hello): void {
-    const peer = this.peers.get(hello.id) ?? new Peer(hello.id);
-    const attempt = peer.dialer.patient;
-    if (peer.connection !== null && this.#keepsCurrent(peer.connection, connection, hello)) {
-      this.#refuseDuplicate(connection);
-    } else if (attempt === null || attempt === connection) {
-      this.#adopt(peer, connection, hello);
-    } else if (resolveDialRace(this.#options.id, peer.id, attempt.handshake.hasSentLastFrame) === 'take') {
-      this.#adopt(peer, connection, hello);
-    } else {
-      if (peer.standby !== null) this.#refuseDuplicate(peer.standby.connection);
-      peer.standby = { connection, hello };
-    }
+  protected onAuthenticated(peer: Peer, connection: Connection, hello: Hello): void {
+    this.adopt(peer, connection, hello);
   }
 
-  /** Makes this the peer's connection, and closes all other connections and attempts for that peer. */
-  #adopt(peer: Peer, connection: Connection, hello: Hello): void {
-    const { dialer, standby, connection: current } = peer;
-    peer.standby = null;
+  /**
+   * Makes this the peer's connection, and closes all other connections and attempts for that peer. Returns whether two
+   * processes have just begun to share the peer's id.
+   */
+  protected adopt(peer: Peer, connection: Connection, hello: Hello): boolean {
+    const { dialer, connection: current } = peer;
     peer.connection = null;
     dialer.remove(connection);
     dialer.keepOnly(null);
-    if (standby !== null && standby.connection !== connection) this.#refuseDuplicate(standby.connection);
     this.#reportReplaced(peer, current, hello);
     this.peers.set(peer.id, peer);
-    this.#unidentified.delete(connection);
     peer.connection = connection;
     peer.features = hello.features;
     const isNewClash = peer.recordIncarnation(hello.incarnation, performance.now());
     peer.hasNewAddress = false;
     peer.waitingSince = null;
     connection.open(hello, performance.now());
-    if (connection.dialedId === null) connection.sendControl(connection.handshake.acceptance());
     this.#logThrottle.connected(hello.id);
     this.#logThrottle.connected(connection.stream.host);
     this.#listener.notify(peer.id, true);
     this.#redialSilentPeers(peer);
-    // Report two clients (peers without an address) that use the same id. A cluster node's `ready()` reports such a
-    // clash between servers, but does not check clients.
-    if (isNewClash && peer.address === null)
-      this.#options.reportProblem(
-        new QuorateError('same-id', `${peer.id}: ${SAME_ID.message}; ${SAME_ID.remedy}`),
-        false,
-      );
+    return isNewClash;
   }
 
   /** Ends the connection that a new one replaces, if any. Its messages in flight are lost, so listeners are told. */
@@ -411,33 +343,13 @@ export class PeerConnections implements ConnectionOwner {
     }
   }
 
-  #keepsCurrent(current: Connection, next: Connection, hello: Hello): boolean {
-    const dialerOf = ({ dialedId }: Connection): NodeId => (dialedId === null ? hello.id : this.#options.id);
-    return keepsCurrent(
-      { dialer: dialerOf(current), incarnation: current.hello!.incarnation },
-      { dialer: dialerOf(next), incarnation: hello.incarnation },
-      performance.now() - current.openedAt,
-      this.#options.quickTimeoutMs,
-    );
-  }
-
-  /**
-   * Closes the redundant connection after both sides dialed at once. The reason is sent only if the peer dialed this
-   * connection; otherwise the peer has already finished its handshake.
-   */
-  #refuseDuplicate(connection: Connection): void {
-    const detail = 'both sides dialed at once, and the other connection is kept';
-    if (connection.dialedId === null) connection.refuseAndNotify('duplicate', detail);
-    else connection.refuse('duplicate', detail);
-  }
-
-  #report(refusal: ConnectionRefusedError, source: string, isExpected: boolean): void {
+  protected report(refusal: ConnectionRefusedError, source: string, isExpected: boolean): void {
     this.refused.add(refusal.reason);
     if (refusal.reason !== 'duplicate') this.#reportOnce(refusal, source, refusal.reason, isExpected);
   }
 
   /** Reports each problem once per peer, so that a peer that keeps redialing does not flood the log. */
   #reportOnce(error: QuorateError, source: string, reason: string, isExpected: boolean): void {
-    if (this.#logThrottle.shouldReport(source, reason)) this.#options.reportProblem(error, isExpected);
+    if (this.#logThrottle.shouldReport(source, reason)) this.options.reportProblem(error, isExpected);
   }
 }

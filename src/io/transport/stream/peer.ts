@@ -6,7 +6,6 @@ import type { NodeId } from '../../../base/core/node-id.js';
 import type { PeerProblem, PeerStatus } from '../../../base/core/transport.js';
 import type { Connection, LossCause } from './connection.js';
 import { Dialer } from './dialer.js';
-import type { Hello } from './hello.js';
 import { SAME_ID } from './problem.js';
 
 /**
@@ -28,8 +27,6 @@ export class Peer {
   readonly dialer = new Dialer();
   /** Since when the peer has had its address without connecting; `null` once it has connected or a warning was given. */
   waitingSince: number | null = null;
-  /** An incoming connection that waits for the outcome of the patient attempt. */
-  standby: { readonly connection: Connection; readonly hello: Hello } | null = null;
   /** The features that the peer announced when it last connected; `null` if it never connected. */
   features: readonly string[] | null = null;
   /** The latest problem while the peer was disconnected. */
