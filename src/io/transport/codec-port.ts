@@ -13,35 +13,22 @@ export interface Codecs {
 /** A transport channel with the codec of its messages. */
 export class CodecChannel extends LocalChannel {
   readonly #defaultCodec: Codec;
-  #channelCodec: Codec | null;
-  #hasWarned = false;
+  /** The codec of this channel alone, if it has one. */
+  ownCodec: Codec | null;
 
   constructor(name: string, supports: ChannelSupport, host: ChannelHost, { codec, codecs }: Codecs) {
     super(name, supports, host);
     this.#defaultCodec = codec;
-    this.#channelCodec = Object.hasOwn(codecs, name) ? codecs[name]! : null;
+    this.ownCodec = Object.hasOwn(codecs, name) ? codecs[name]! : null;
   }
 
   get codec(): Codec {
-    return this.#channelCodec ?? this.#defaultCodec;
+    return this.ownCodec ?? this.#defaultCodec;
   }
 
   /** Sets this channel's codec, unless it already has its own. */
   setCodecIfUnset(codec: Codec | undefined): void {
-    this.#channelCodec ??= codec ?? null;
-  }
-
-  /**
-   * Ignores the `codec` option of a channel, and warns unless that codec is only an optimization (`onlySavesTime`).
-   * Some transports ignored the option in earlier releases. They must keep ignoring it, or peers on those releases
-   * could not decode the messages.
-   */
-  ignoreCodec(codec: Codec | undefined, options: LogOptions): void {
-    if (this.#hasWarned || this.#channelCodec !== null || (codec ?? this.#defaultCodec) === this.#defaultCodec) return;
-    if ((codec as { readonly onlySavesTime?: boolean }).onlySavesTime === true) return;
-    this.#hasWarned = true;
-    const remedy = 'name it in the option codecs of the transport, on all nodes';
-    warn(options, 'unknown-option', `this transport ignores the option codec of channel ${this.name}; ${remedy}`);
+    this.ownCodec ??= codec ?? null;
   }
 
   /** The bytes of a message, valid until this codec encodes the next one. */
@@ -49,4 +36,20 @@ export class CodecChannel extends LocalChannel {
     const { codec } = this;
     return codec.encodeShared?.(message) ?? codec.encode(message);
   }
+}
+
+/** The channels for which {@link ignoreCodec} has warned. */
+const warned = /* @__PURE__ */ new WeakSet<CodecChannel>();
+
+/**
+ * Ignores the `codec` option of a channel, and warns unless that codec is only an optimization (`onlySavesTime`). Some
+ * transports ignored the option in earlier releases. They must keep ignoring it, or peers on those releases could not
+ * decode the messages.
+ */
+export function ignoreCodec(channel: CodecChannel, codec: Codec | undefined, options: LogOptions): void {
+  if (warned.has(channel) || channel.ownCodec !== null || (codec ?? channel.codec) === channel.codec) return;
+  if ((codec as { readonly onlySavesTime?: boolean }).onlySavesTime === true) return;
+  warned.add(channel);
+  const remedy = 'name it in the option codecs of the transport, on all nodes';
+  warn(options, 'unknown-option', `this transport ignores the option codec of channel ${channel.name}; ${remedy}`);
 }

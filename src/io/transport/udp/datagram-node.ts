@@ -11,7 +11,7 @@ import {
   type TransportStatus,
 } from '../../../base/core/transport.js';
 import { Channels } from '../channels.js';
-import type { CodecChannel } from '../codec-port.js';
+import { ignoreCodec, type CodecChannel } from '../codec-port.js';
 import { Counters } from '../counters.js';
 import type { LocalChannel, ChannelHost } from '../port.js';
 import type { AddressedMessage } from './datagram.js';
@@ -54,7 +54,7 @@ export abstract class DatagramNode<NodeChannel extends CodecChannel> implements 
 
   channel(name: string, options?: ChannelOptions): Channel {
     const channel = this.channels.open(name, options);
-    channel.ignoreCodec(options?.codec, this.#options);
+    ignoreCodec(channel, options?.codec, this.#options);
     return channel;
   }
 

@@ -12,7 +12,7 @@ import type {
 } from '../../../base/core/transport.js';
 import { checkSignal, WaitingCalls } from '../../../base/waiting/index.js';
 import { Channels } from '../channels.js';
-import { CodecChannel } from '../codec-port.js';
+import { CodecChannel, ignoreCodec } from '../codec-port.js';
 import { Counters } from '../counters.js';
 import type { LocalChannel, ChannelHost } from '../port.js';
 import type { ConnectionRefusedError } from '../stream/refusal.js';
@@ -75,7 +75,7 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
 
   channel(name: string, options?: ChannelOptions): Channel {
     const channel = this.channels.open(name, options);
-    channel.ignoreCodec(options?.codec, this.#options);
+    ignoreCodec(channel, options?.codec, this.#options);
     return channel;
   }
 

@@ -58,7 +58,7 @@ export interface RetryOptions extends RepeatRules {
 }
 
 const OPTION_KEYS = 'idempotent wasNotDone maxAttempts budget isRetryable backoffMs maxBackoffMs onRetry random clock';
-const EARLY_RETRY_WARNING = 'Retry tries again earlier than the server asks; raise maxBackoffMs, or set isRetryable';
+const EARLY_RETRY_WARNING = 'Retry waits less than the server asks; raise maxBackoffMs or set isRetryable';
 
 /** What {@link Retry.status} returns. */
 export interface RetryStatus {
