@@ -1,10 +1,11 @@
 import { ClosedError, QuorateError } from '../core/errors.js';
 import type { NodeId } from '../core/node-id.js';
+import { warnOnce } from '../core/report.js';
 import { systemClock } from '../core/system.js';
 import type { Channel, SendQueue } from '../core/transport.js';
-import { holdProcessUntil } from './process-hold.js';
+import { holdProcess } from './process-hold.js';
 import { checkSignal, onAbort } from './signals.js';
-import { sleep } from './sleep.js';
+import { sleepInBackground } from './sleep.js';
 
 /**
  * A queue can drain in microtasks, so a loop of sends could block timers and I/O. Every so many waits therefore end
@@ -28,17 +29,22 @@ export async function drained(
   to: NodeId,
   options: { readonly signal?: AbortSignal | undefined } = {},
 ): Promise<void> {
+  // `checkOptionKeysLite` does not fit the size limit of `quorate/core`.
+  for (const key of Object.keys(options))
+    if (key !== 'signal') warnOnce(key, 'unknown-option', () => `${key} is not an option of drained`);
   const signal = checkSignal(options.signal);
   const queue = channel.sendQueueTo?.(to);
   const clock = queue?.clock ?? systemClock;
   const isEmpty = !queue?.queuedBytes;
-  let isReachable = queue !== null;
-  if (queue === undefined && channel.maxBytesTo) isReachable = channel.maxBytesTo(to) !== undefined;
-  if (!isEmpty) isReachable = await holdProcessUntil(clock, watchQueue(queue, signal));
-  signal?.throwIfAborted();
+  let isReachable = queue === undefined && channel.maxBytesTo ? channel.maxBytesTo(to) !== undefined : queue !== null;
+  const release = holdProcess(clock);
+  if (!isEmpty) isReachable = await watchQueue(queue, signal);
+  if (isReachable && (isEmpty || (queue.waits = (queue.waits ?? 0) + 1) % WAITS_PER_TIMER === 0))
+    await sleepInBackground(clock, 1, signal);
+  release();
+  checkSignal(signal);
   if (channel.localEnd?.()?.isClosed) throw new ClosedError('the transport');
-  if (!isReachable) throw new QuorateError('unreachable', `${to} is not connected; queued messages may be lost`);
-  if (isEmpty || (queue.waits = (queue.waits ?? 0) + 1) % WAITS_PER_TIMER === 0) await sleep(clock, 1, signal);
+  if (!isReachable) throw new QuorateError('unreachable', `${to} is unreachable`);
 }
 
 /** Resolves to true once the bytes that are queued now have left, and to false if they are lost or the signal aborts. */

@@ -23,7 +23,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     TransactionOperator.get TransactionOperator.list TransactionTable.count TransactionTable.get TransactionTable.list
     TransactionTable.overdueNames TransactionTable.woken WaitingQueue.wait XaBranches.prepared XaBranches.settled
     backOff capacity checkSeed inspectFileJournal listAt load optimalStrategy pendingCheckpoint readKeyFile
-    sleepInBackground storeStatus`,
+    drained sleepInBackground storeStatus`,
   'a tool for tests': `
     ConformanceCase.run DatabaseTestApp.runOn HistoryRecorder.record RecordingTransport.close TestApp.close
     TestApp.crash TestApp.freeze TestApp.restart TestApp.runOn TestApp.stop TestApp.withFaults TestClient.close

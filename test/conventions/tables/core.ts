@@ -17,7 +17,7 @@ export default {
       httpStatusOf isFinal meaningOf wasNotSent`,
     rows: {
       drained: {
-        make: 'its only option is the signal, and a check for unknown options does not fit the size limit of core',
+        make: (extra, { keep }) => drained(keep(createTransport({ id: 'a', send() {} })).channel('c'), 'b', extra),
         waits: {
           call: {
             prepare({ keep }) {
