@@ -1,4 +1,3 @@
-import { LinkedMap } from '../../base/collections/linked-map.js';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
 import type { NodeId } from '../../base/core/node-id.js';
 import { checkOptionKeys } from '../../base/core/options.js';
@@ -20,7 +19,8 @@ export class Channels<Channel extends LocalChannel> {
   readonly #create: (name: string) => Channel;
   readonly #refused: Counters;
   readonly #activeChannels = new Map<string, Channel>();
-  readonly #idle = new LinkedMap<string, Channel>();
+  /** The oldest first. */
+  readonly #idle = new Map<string, Channel>();
 
   /** @param refused - counts messages for channels without a listener */
   constructor(refused: Counters, create: (name: string) => Channel) {
@@ -99,6 +99,6 @@ export class Channels<Channel extends LocalChannel> {
 
   #markIdle(channel: Channel): void {
     this.#idle.set(channel.name, channel);
-    if (this.#idle.size > MAX_IDLE) this.#idle.delete(this.#idle.first!.name);
+    if (this.#idle.size > MAX_IDLE) this.#idle.delete(this.#idle.keys().next().value!);
   }
 }

@@ -33,7 +33,13 @@ function connect(stream: ByteStream): Connection {
     livenessChanged: ignore,
     ended: ignore,
   };
-  const limits = { maxFrameBytes: 1000, maxQueuedBytes: 1000, handshakeTimeoutMs: 1000, closeGraceMs: 0 };
+  const limits = {
+    maxFrameBytes: 1000,
+    maxQueuedBytes: 1000,
+    handshakeTimeoutMs: 1000,
+    answeredTimeoutMs: 1000,
+    closeGraceMs: 0,
+  };
   const self = { id: 'a', cluster: 'c', incarnation: 'i', prover: null, silenceTimeoutMs: 1000, ...limits };
   return new Connection(stream, null, self, owner);
 }

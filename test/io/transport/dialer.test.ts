@@ -197,15 +197,30 @@ describe('a hello without an answer', () => {
     expect([isConnected(a), isConnected(b)]).toEqual([true, true]);
   });
 
-  it('is closed by the dialer after 12 s', async () => {
+  it('is closed by the dialer after 30 s', async () => {
     const wire = new VirtualWire();
     wire.listen('b', (stream) => stream.begin({ connected() {}, data() {}, closed() {} }));
     dialerOn(wire);
-    await pass(11_990);
+    await pass(29_990);
     expect(wire.flows[0]!.isOver).toBe(false);
     await pass(20);
     expect(wire.flows[0]!.isOver).toBe(true);
   });
+});
+
+it('keeps the attempt that a busy server has queued, and drops the attempt that it has not answered', async () => {
+  const wire = new VirtualWire();
+  const dial = wire.dial.bind(wire);
+  wire.cut('lost');
+  vi.spyOn(wire, 'dial').mockImplementation((_from, to) => {
+    const stream = dial('lost', to);
+    const flow = wire.flows.at(-1)!;
+    if (wire.flows.length === 2) setTimeout(() => flow.ends[0].listener!.progressed!(), 1); // TCP, but not TLS
+    return stream;
+  });
+  dialerOn(wire);
+  await pass(20_000);
+  expect(wire.flows.slice(0, 3).map(({ isOver }) => isOver)).toEqual([true, false, true]);
 });
 
 it('closes an incoming connection that sends nothing for 12 s', async () => {
@@ -225,7 +240,7 @@ describe('a peer that never connects', () => {
     [
       'it accepts connections and stays silent',
       (wire) => (wire.node('b'), wire.pause('b')),
-      'no hello within 12000 ms; check its load',
+      'no hello within 2000 ms; check its load',
     ],
   ];
 

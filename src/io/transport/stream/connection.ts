@@ -82,6 +82,7 @@ export interface ConnectionLimits {
   readonly maxFrameBytes: number;
   readonly maxQueuedBytes: number;
   readonly handshakeTimeoutMs: number;
+  readonly answeredTimeoutMs: number;
   readonly closeGraceMs: number;
   readonly silenceTimeoutMs: number;
 }
@@ -97,6 +98,8 @@ export class Connection {
   hello: Hello | null = null;
   /** The handshake, until the connection is open. */
   readonly handshake: Handshake;
+  /** Whether the remote machine is known to have accepted this side's dial. */
+  wasAnswered = false;
   /** Whether the stream ever became writable, even if the handshake did not finish. */
   wasConnected = false;
   /** Whether this side has dialed and sent its hello. */
@@ -104,9 +107,9 @@ export class Connection {
   /** The number of pongs received before the connection was open. */
   pongCount = 0;
   /** When the connection was dialed or accepted, in monotonic milliseconds. */
-  readonly startedAt: number;
+  readonly startedAt = performance.now();
   /** When the handshake last made progress or a pong arrived, in monotonic milliseconds. */
-  heardAt = 0;
+  heardAt = this.startedAt;
   /** When the connection opened, in monotonic milliseconds. */
   openedAt = 0;
   /** The peer's address and, if known, its id. For logs and error messages. */
@@ -154,8 +157,7 @@ export class Connection {
       frame: (bytes) => this.#onFrame(bytes),
       badLength: (length) => this.#badLength(length),
     });
-    this.#onProgress();
-    this.startedAt = this.heardAt;
+    this.#setDeadline();
     this.closed = new Promise((resolve) => {
       stream.begin({
         connected: () => {
@@ -179,11 +181,6 @@ export class Connection {
         },
       });
     });
-  }
-
-  /** Whether the remote machine is known to have accepted the dial. */
-  get wasAnswered(): boolean {
-    return this.heardAt > this.startedAt;
   }
 
   /** Bytes that were accepted for sending and have not been handed to the system. */
@@ -322,10 +319,15 @@ export class Connection {
   /** Restarts the handshake's deadline. Only whole steps count, so that a peer cannot extend it byte by byte. */
   #onProgress(): void {
     if (this.ended) return;
-    const { handshakeTimeoutMs } = this.#limits;
+    this.wasAnswered = this.dialedId !== null;
     this.heardAt = performance.now();
+    this.#setDeadline();
+  }
+
+  #setDeadline(): void {
+    const ms = this.wasAnswered ? this.#limits.answeredTimeoutMs : this.#limits.handshakeTimeoutMs;
     this.#cancelDeadline?.();
-    this.#cancelDeadline = onDeadline(systemClock, handshakeTimeoutMs, () => this.timeOut(handshakeTimeoutMs));
+    this.#cancelDeadline = onDeadline(systemClock, ms, () => this.timeOut(ms));
   }
 
   #refusal(reason: RefusalReason, detail: string, cause?: unknown): ConnectionRefusedError {

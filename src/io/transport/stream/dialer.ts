@@ -96,6 +96,8 @@ export class Dialer {
     void attempt.closed.then(() => signal.aborted || owner.failed(attempt));
     const stalledMs = await this.#untilStalled(attempt, quickTimeoutMs, signal);
     if (stalledMs !== null) {
+      // A busy server drops some connects. The attempt that got into its backlog is the one worth waiting for.
+      if (attempt.wasAnswered && !this.patient?.wasAnswered) this.keepOnly(attempt);
       if (attempt === this.patient) owner.failed(attempt);
       else attempt.timeOut(stalledMs);
       return 'again';

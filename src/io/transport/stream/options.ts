@@ -57,7 +57,8 @@ export interface StreamTransportOptions extends ReportOptions {
    * message of the handshake. Browsers do not show their steps, so there it covers all steps up to the upgrade.
    *
    * @defaultValue 2000 before a second attempt starts, which allows for one lost packet. The first attempt continues
-   * beside it, and is closed after 12,000 without progress, as is an incoming connection
+   * beside it, and is closed after 12,000 without progress, as is an incoming connection. Once the peer's machine has
+   * accepted the attempt, the limit is 30,000, because it may be waiting in the backlog of a busy server
    */
   readonly handshakeTimeoutMs?: number;
   /**
@@ -135,6 +136,8 @@ export interface CheckedStreamOptions
   readonly prover: Prover | null;
   /** How long an attempt to connect may make no progress before it counts as stalled. */
   readonly quickTimeoutMs: number;
+  /** Replaces `handshakeTimeoutMs` for an attempt that the remote machine has accepted. */
+  readonly answeredTimeoutMs: number;
   /** Whether `pingIntervalMs` also applies to incoming connections. */
   readonly pingsIncoming: boolean;
   /** Warns of a lasting problem, unless the user receives all problems through `onConnectionProblem`. */
@@ -182,6 +185,7 @@ export function checkStreamOptions(
     maxConnections: checkNumber('maxConnections', options.maxConnections ?? 1024, { min: 1 }),
     handshakeTimeoutMs: checkMilliseconds('handshakeTimeoutMs', options.handshakeTimeoutMs ?? PATIENT_TIMEOUT_MS, 1),
     quickTimeoutMs: options.handshakeTimeoutMs ?? 2000,
+    answeredTimeoutMs: options.handshakeTimeoutMs ?? 30_000,
     reconnectMinMs: checkMilliseconds('reconnectMinMs', reconnectMinMs, 1),
     reconnectMaxMs: checkMilliseconds('reconnectMaxMs', reconnectMaxMs, reconnectMinMs),
     silenceTimeoutMs: checkMilliseconds('silenceTimeoutMs', options.silenceTimeoutMs ?? 5000, 1000),

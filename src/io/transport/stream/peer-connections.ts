@@ -27,6 +27,9 @@ import { LogThrottle } from './log-throttle.js';
  */
 const PONGS_TO_REPLACE = 2;
 
+/** How long a problem outweighs a stall: the five round trips of the longest handshake, at 2 s each. */
+const RECENT_PROBLEM_MS = 10_000;
+
 /** Receives the events of {@link PeerConnections}. */
 export interface PeerConnectionsListener {
   /** Called with each incoming message. */
@@ -149,8 +152,7 @@ export class PeerConnections implements ConnectionOwner {
     if (connection.hello !== null) this.#onLost(connection, connection.hello.id);
     else if (peer !== undefined) this.onAttemptEnded(peer, connection);
     if (peer === undefined || refusal?.reason !== 'handshake-timeout') this.#recordProblem(connection, problem);
-    // On a slow link, quick attempts always time out, and only the patient attempt finds the real problem.
-    else if (!isQuick || peer.problem === null)
+    else if (!isQuick || hasNoRecentProblem(peer))
       this.#recordProblem(connection, problemOfStall(refusal.detail, connection.wasAnswered));
     if (peer !== undefined && problem === NOT_ADMITTED) {
       peer.notAdmitted = { error: refusal!, startedAt: connection.startedAt };
@@ -161,7 +163,9 @@ export class PeerConnections implements ConnectionOwner {
   /** Records a disconnected peer's latest problem, whichever side dialed. */
   #recordProblem({ hello, dialedId, handshake }: Connection, problem: PeerProblem | null): void {
     const peer = this.peers.get(hello?.id ?? dialedId ?? handshake.claimedId ?? '');
-    if (peer?.connection === null && problem !== null) peer.problem = problem;
+    if (peer?.connection !== null || problem === null) return;
+    peer.problem = problem;
+    peer.problemAt = performance.now();
   }
 
   #pingRegularly(intervalMs: number): void {
@@ -257,7 +261,7 @@ export class PeerConnections implements ConnectionOwner {
       const message = `cannot connect to ${attempt.remote} (${reasonOf(cause)}); retrying`;
       this.#recordProblem(attempt, problemOfDial(cause, peer.address));
       this.#reportOnce(new QuorateError('dial-failed', message, { cause }), peer.id, 'dial-failed', true);
-    } else if (!attempt.ended && peer.problem === null) {
+    } else if (!attempt.ended && hasNoRecentProblem(peer)) {
       this.#recordProblem(attempt, problemOfStall(`${attempt.describeWait()} yet`, attempt.wasAnswered));
     }
     this.#warnIfNeverConnected(peer);
@@ -352,4 +356,12 @@ export class PeerConnections implements ConnectionOwner {
   #reportOnce(error: QuorateError, source: string, reason: string, isExpected: boolean): void {
     if (this.#logThrottle.shouldReport(source, reason)) this.options.reportProblem(error, isExpected);
   }
+}
+
+/**
+ * Whether a stall or the timeout of a quick attempt may count as the peer's problem. On a slow link they always occur,
+ * and would hide the problem that the patient attempt finds.
+ */
+function hasNoRecentProblem({ problem, problemAt }: Peer): boolean {
+  return problem === null || performance.now() - problemAt > RECENT_PROBLEM_MS;
 }

@@ -31,6 +31,8 @@ export class Peer {
   features: readonly string[] | null = null;
   /** The latest problem while the peer was disconnected. */
   problem: PeerProblem | null = null;
+  /** When `problem` was recorded, in monotonic milliseconds. */
+  problemAt = 0;
   /** The peer's latest refusal to admit this node, and when the refused attempt began, in monotonic milliseconds. */
   notAdmitted: { readonly error: Error; readonly startedAt: number } | null = null;
   /** The cause of the last disconnect, until a dial or a new connection shows whether the peer's process survived. */

@@ -40,9 +40,11 @@ export function listenError(cause: unknown, { host, port }: HostPort): QuorateEr
 /**
  * Resolves when the server listens. The port is exclusive, or workers of `node:cluster` would share it.
  *
+ * @param maxConnections - how many clients may dial at once. A busy server keeps them waiting in the order of arrival,
+ *   unless they overflow its backlog
  * @throws QuorateError with code `address-in-use` or `address-unavailable`
  */
-export async function listen(server: Server, { host, port }: HostPort): Promise<void> {
-  server.listen({ host, port, exclusive: true });
+export async function listen(server: Server, { host, port }: HostPort, maxConnections = 0): Promise<void> {
+  server.listen({ host, port, exclusive: true, backlog: Math.min(Math.max(maxConnections, 511), 65_535) });
   await once(server, 'listening').catch((error: unknown) => Promise.reject(listenError(error, { host, port })));
 }

@@ -40,7 +40,7 @@ export class TcpConnector implements SecureConnector {
     // handshake refuses a peer without a valid certificate before trusting any of its data.
     const clientAuthOptions = { requestCert: tls?.clientCertificates === true, rejectUnauthorized: false };
     const server = tls === null ? createServer() : createSecureServer({ ...tls.context, ...clientAuthOptions });
-    await listen(server, endpoint);
+    await listen(server, endpoint, this.#options.stream.maxConnections);
     this.#server = server;
   }
 

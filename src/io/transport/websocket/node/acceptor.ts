@@ -58,7 +58,7 @@ export class Acceptor {
     if (listenOption === null) return null;
     if ('server' in listenOption) return new Acceptor(options, ws, listenOption.server);
     const acceptor = new Acceptor(options, ws, null);
-    await listen(acceptor.#server, listenOption);
+    await listen(acceptor.#server, listenOption, options.stream.maxConnections);
     return acceptor;
   }
 
