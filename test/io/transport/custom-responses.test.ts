@@ -24,17 +24,23 @@ const postWith = (agent: Agent) => (url: string) =>
     request(url, { method: 'POST', agent }, resolve).on('error', reject).end(),
   );
 
-it.each([200, 204])(
-  'a custom transport frees the socket of an empty `node:http` response with status %i',
-  async (status) => {
-    const post = postWith(new Agent({ keepAlive: true, maxSockets: 2 }));
-    expect(await sendPackets(10, (_, response) => response.writeHead(status).end(), post)).toHaveLength(10);
-  },
-);
+it.each([
+  [204, ''],
+  [200, ''],
+  [200, 'OK'],
+])('a custom transport frees the socket of an unread `node:http` response: %i %j', async (status, body) => {
+  const post = postWith(new Agent({ keepAlive: true, maxSockets: 2 }));
+  expect(await sendPackets(10, (_, response) => response.writeHead(status).end(body), post)).toHaveLength(10);
+});
 
-it('a program can read the body of a successful response after `send` has returned it', async () => {
+it('a program can read the body of a successful response that `send` has returned', async () => {
   const respond: RequestListener = (_, response) => response.end('reply');
-  const [incoming] = await sendPackets(1, respond, postWith(new Agent()));
+  const bodies: Promise<string>[] = [];
+  await sendPackets(1, respond, (url) => {
+    const response = postWith(new Agent())(url);
+    bodies.push(response.then(text));
+    return response;
+  });
   const [fetched] = await sendPackets(1, respond, (url) => fetch(url, { method: 'POST' }));
-  expect([await text(incoming!), await fetched!.text()]).toEqual(['reply', 'reply']);
+  expect([await bodies[0], await fetched!.text()]).toEqual(['reply', 'reply']);
 });

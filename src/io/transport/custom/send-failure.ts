@@ -4,6 +4,7 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { responseStatusOf } from '../../../base/core/http-status.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { reasonWithCauses } from '../../../base/core/reason.js';
+import { systemClock } from '../../../base/core/system.js';
 import type { PeerProblem } from '../../../base/core/transport.js';
 
 /** Why the user's `send` did not deliver a packet. */
@@ -19,8 +20,8 @@ export interface SendFailure {
 interface HttpResponse {
   readonly body?: { readonly cancel?: () => unknown; readonly dump?: () => unknown } | null;
   readonly resume?: () => unknown;
-  readonly complete?: boolean;
-  readonly readableLength?: number;
+  /** `null` while nothing reads a `node:http` response. */
+  readonly readableFlowing?: boolean | null;
 }
 
 const TOO_LARGE = 413;
@@ -54,7 +55,7 @@ export function failureOfResult(result: unknown, to: NodeId, packetBytes: number
   const status = responseStatusOf(result);
   if (typeof status !== 'number') return null;
   if (!(status >= 300 && status < 600)) {
-    releaseIfEmpty(result as HttpResponse);
+    releaseIfUnread(result as HttpResponse);
     return null;
   }
   discardBody(result as HttpResponse).catch(() => {}); // rejects if `send` has already read the body
@@ -73,11 +74,12 @@ export function failureOfResult(result: unknown, to: NodeId, packetBytes: number
 }
 
 /**
- * Frees the socket of a `node:http` response without a body, which is otherwise held until the response is read. The
- * body of a successful response is never discarded, because the program may read it later.
+ * Frees the socket of a `node:http` response, which is otherwise held until the response is read. A program that wants
+ * the body has started to read it by the next timer. Other clients buffer a small body, and need no release.
  */
-function releaseIfEmpty(response: HttpResponse): void {
-  if (response.complete === true && response.readableLength === 0) response.resume?.();
+function releaseIfUnread(response: HttpResponse): void {
+  const release = (): unknown => response.readableFlowing === null && response.resume?.();
+  if (response.readableFlowing === null) systemClock.after(0, release);
 }
 
 /** Discards the response body, because an unread body keeps its connection busy. */

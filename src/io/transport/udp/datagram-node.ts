@@ -74,7 +74,6 @@ export abstract class DatagramNode<NodeChannel extends CodecChannel> implements 
   }
 
   close(): Promise<void> {
-    this.#resolver.close?.();
     for (const peer of this.#peers) reportDrain(peer, null);
     return (this.#closing ??= this.release());
   }

@@ -42,11 +42,11 @@ export async function bindSocket(options: Omit<CheckedOptions, 'secrets'>): Prom
   });
   const { address, port } = socket.address();
   const lookups = new SharedLookups<string[]>();
+  socket.once('close', () => lookups.close());
   const resolver = {
     ipv6,
     mapped: address === '::',
     lookup: (name: string) => lookups.lookUp(name, () => addressesOf(name)),
-    close: () => lookups.close(),
     now: () => performance.now(),
     resolveEveryMs,
     failed: onLookupFailed,

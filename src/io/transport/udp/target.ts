@@ -17,8 +17,6 @@ export interface AddressResolver {
   readonly mapped: boolean;
   /** Resolves a host name to its addresses, best first. */
   readonly lookup: (host: string) => Promise<readonly string[]>;
-  /** Rejects the pending lookups, and all later ones, with a `ClosedError`. */
-  readonly close?: () => void;
   /** Monotonic milliseconds. */
   readonly now: () => number;
   /** How long a lookup result is cached. */
