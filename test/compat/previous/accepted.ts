@@ -159,6 +159,22 @@ export const ACCEPTED: readonly Accepted[] = [
   },
   {
     reason: 'internal or wording',
+    change: 'One patient attempt to connect replaces the learned connect timeout and its probe.',
+    tests: [
+      {
+        file: 'io/transport/connect-probe.test.ts',
+        name: 'with a handshake timeout of 500 ms, 2 dials to an unreachable peer stay open',
+        failsWith: 'to have a length of 2',
+      },
+      {
+        file: 'io/transport/connect-probe.test.ts',
+        name: 'a long-running probe dial closes once connected, and sets the dial timeout to four times its duration',
+        failsWith: 'expected false to be true',
+      },
+    ],
+  },
+  {
+    reason: 'internal or wording',
     change:
       'A transport runs one DNS lookup per name, because two took all the threads that the process has for lookups.',
     tests: [

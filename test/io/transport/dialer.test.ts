@@ -89,6 +89,13 @@ describe('on a slow link', () => {
     expect(isConnected(a)).toBe(true);
   });
 
+  it("gives a host's addresses more time after the first attempt has failed", async () => {
+    const wire = new VirtualWire();
+    dialerOn(wire);
+    await pass(1000);
+    expect(wire.dialTimeoutsMs.slice(0, 3)).toEqual([2000, 12_000, 12_000]);
+  });
+
   it("shows the patient attempt's problem, although quick attempts keep timing out", async () => {
     const wire = Object.assign(new VirtualWire(), { delayMs: 1500 });
     const { a } = dialerOn(wire);

@@ -60,3 +60,11 @@ it('a WebSocket stream reports an error when its socket closes after an `error` 
   emit('close');
   expect(listener.closed.mock.calls).toEqual([[expect.any(Error), undefined]]);
 });
+
+it('a WebSocket stream ends on an error, even if the platform emits no `close`', () => {
+  const { listener, emit } = dial();
+  emit('error');
+  expect(listener.closed.mock.calls).toEqual([[expect.any(Error), undefined]]);
+  emit('close');
+  expect(listener.closed).toHaveBeenCalledOnce();
+});

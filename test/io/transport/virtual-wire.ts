@@ -21,6 +21,8 @@ export class VirtualWire {
   delayMs = 0;
   /** The connections that were made, in order. */
   readonly flows: VirtualConnection[] = [];
+  /** The timeout that each dial was given. */
+  readonly dialTimeoutsMs: number[] = [];
   readonly #partitioned = new Set<string>();
   readonly #pausedEvents = new Map<string, (() => void)[]>();
   readonly #listening = new Map<string, (stream: ByteStream) => void>();
@@ -30,7 +32,7 @@ export class VirtualWire {
     const connector: StreamConnector = {
       address: machine,
       checkAddress: (_option, address) => String(address),
-      dial: (to) => this.dial(machine, to),
+      dial: (to, _id, timeoutMs) => (this.dialTimeoutsMs.push(timeoutMs), this.dial(machine, to)),
       listen: (accept) => this.listen(machine, accept),
       close: async () => void this.#listening.delete(machine),
     };
