@@ -1,3 +1,4 @@
+import type { WarnOnce } from '../../base/core/report.js';
 import { TcpConnector } from './tcp/connector.js';
 import { checkTcpOptions, type TcpTransportOptions } from './tcp/options.js';
 import { SecureNode, type SecureTransport } from './tcp/secure-node.js';
@@ -41,4 +42,19 @@ export async function openTcpTransportInDomain(
   const connector = new TcpConnector(checked);
   if (checked.listen !== null) await connector.bind(checked.listen);
   return new SecureNode({ ...checked, stream: { ...checked.stream, domain } }, connector);
+}
+
+/**
+ * Opens the transport of a client that needs only one of its peers. It warns of a peer that never connects only if no
+ * other peer is connected.
+ */
+export function openClusterClientTransport(
+  options: Omit<TcpTransportOptions, 'id'> & { readonly listen: null },
+): TcpTransport {
+  const checked = checkTcpOptions(withClientId(options));
+  const warnOnce: WarnOnce = (...warning) => {
+    if (!transport.status().peers.some(({ connected }) => connected)) checked.stream.warnOnce?.(...warning);
+  };
+  const transport = new SecureNode({ ...checked, stream: { ...checked.stream, warnOnce } }, new TcpConnector(checked));
+  return transport;
 }

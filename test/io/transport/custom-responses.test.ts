@@ -33,14 +33,9 @@ it.each([
   expect(await sendPackets(10, (_, response) => response.writeHead(status).end(body), post)).toHaveLength(10);
 });
 
-it('a program can read the body of a successful response that `send` has returned', async () => {
+it('a program can read the body of a successful response after its socket has been freed', async () => {
   const respond: RequestListener = (_, response) => response.end('reply');
-  const bodies: Promise<string>[] = [];
-  await sendPackets(1, respond, (url) => {
-    const response = postWith(new Agent())(url);
-    bodies.push(response.then(text));
-    return response;
-  });
+  const [incoming] = await sendPackets(2, respond, postWith(new Agent({ keepAlive: true, maxSockets: 1 })));
   const [fetched] = await sendPackets(1, respond, (url) => fetch(url, { method: 'POST' }));
-  expect([await bodies[0], await fetched!.text()]).toEqual(['reply', 'reply']);
+  expect([await text(incoming!), await fetched!.text()]).toEqual(['reply', 'reply']);
 });

@@ -6,6 +6,7 @@ import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
 import type { ByteStream } from '../../../src/io/transport/stream/byte-stream.js';
+import { problemOfDial } from '../../../src/io/transport/stream/problem.js';
 import { TcpConnector } from '../../../src/io/transport/tcp/connector.js';
 import { checkTcpOptions } from '../../../src/io/transport/tcp/options.js';
 import { PendingStream } from '../../../src/io/transport/tcp/pending-stream.js';
@@ -56,8 +57,8 @@ it('a dial that times out during its lookup says so', async () => {
   const addresses = { a: 'slow.test:1' };
   await using b = await openTcpTransport({ id: 'b', cluster: 'test', listen: null, addresses, handshakeTimeoutMs: 20 });
   await expect
-    .poll(() => b.status().peers[0]!.problem?.message, { interval: 5, timeout: 10_000 })
-    .toBe('no answer to the DNS lookup within 20 ms');
+    .poll(() => b.status().peers[0]!.problem, { interval: 5, timeout: 10_000 })
+    .toMatchObject({ message: 'no answer to the DNS lookup within 20 ms', remedy: expect.stringContaining('DNS') });
 });
 
 it("a dial gives each of a host's addresses a quarter of its timeout", async () => {
@@ -83,4 +84,10 @@ it.each([
   const listen = vi.spyOn(net.Server.prototype, 'listen');
   await (await open({ id: 'a', cluster: 'test', listen: LOOPBACK, maxConnections: 3000 })).close();
   expect(listen.mock.lastCall![0]).toMatchObject({ backlog: 3000 });
+});
+
+it('a host with an unreachable address and a closed port has the problem `not-listening`', () => {
+  const errors = ['ENETUNREACH', 'ECONNREFUSED'].map((code) => Object.assign(new Error(code), { code }));
+  const error = Object.assign(new AggregateError(errors), { code: 'ENETUNREACH' });
+  expect(problemOfDial(error, 'a.test:1').reason).toBe('not-listening');
 });

@@ -222,7 +222,7 @@ it('keeps the attempt that a busy server has queued, and drops the attempt that 
   vi.spyOn(wire, 'dial').mockImplementation((_from, to) => {
     const stream = dial('lost', to);
     const flow = wire.flows.at(-1)!;
-    if (wire.flows.length === 2) setTimeout(() => flow.ends[0].listener!.progressed!(), 1); // TCP, but not TLS
+    if (wire.flows.length === 2) queueMicrotask(() => flow.ends[0].listener!.progressed!()); // TCP, but not TLS
     return stream;
   });
   dialerOn(wire);
@@ -300,14 +300,14 @@ it('warns once when `maxConnections` turns clients away', async () => {
 });
 
 it.each([
-  ['notices a vanished client if it sets `pingIntervalMs`', { pingIntervalMs: 1000 }, false],
-  ['does not ping its clients by default', {}, true],
-])('a server %s', async (_name, options, staysConnected) => {
+  ['notices a vanished client with `pingIncoming`', true],
+  ['keeps a frozen client without `pingIncoming`', false],
+])('a server %s', async (_name, pingIncoming) => {
   const wire = new VirtualWire();
-  const b = wire.node('b', options);
+  const b = wire.node('b', { pingIntervalMs: 1000, pingIncoming });
   dialerOn(wire);
   await pass(100);
   wire.cut('a');
   await pass(60_000);
-  expect(isConnected(b)).toBe(staysConnected);
+  expect(isConnected(b)).toBe(!pingIncoming);
 });

@@ -150,6 +150,14 @@ describe('the lookups of all transports', () => {
     expect(running()).toHaveLength(4);
   });
 
+  it('use all threads but one for dead names', async () => {
+    const { open, kill, running } = standInResolver();
+    await kill('v', 'w', 'x', 'y', 'z');
+    vi.stubEnv('UV_THREADPOOL_SIZE', '8');
+    void open().askAll('v', 'w', 'x', 'y', 'z');
+    expect(running()).toEqual(['v', 'w', 'x']);
+  });
+
   it('refuse callers and names beyond the limit', async () => {
     const { open } = standInResolver();
     const { ask, close } = open();

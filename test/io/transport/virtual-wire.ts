@@ -28,7 +28,11 @@ export class VirtualWire {
   readonly #listening = new Map<string, (stream: ByteStream) => void>();
 
   /** Creates a node's transport on a machine. The machine's name is its address. */
-  node(id: string, options: Partial<StreamTransportOptions> = {}, machine = id): StreamNode {
+  node(
+    id: string,
+    options: Partial<StreamTransportOptions & { pingIncoming: boolean }> = {},
+    machine = id,
+  ): StreamNode {
     const connector: StreamConnector = {
       address: machine,
       checkAddress: (_option, address) => String(address),
@@ -36,7 +40,8 @@ export class VirtualWire {
       listen: (accept) => this.listen(machine, accept),
       close: async () => void this.#listening.delete(machine),
     };
-    return new StreamNode(checkStreamOptions({ id, cluster: 'test', ...options }, connector.checkAddress), connector);
+    const checked = checkStreamOptions({ id, cluster: 'test', ...options }, connector.checkAddress);
+    return new StreamNode({ ...checked, pingIncoming: options.pingIncoming === true }, connector);
   }
 
   /** Starts accepting connections on a machine. */

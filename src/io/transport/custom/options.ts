@@ -37,10 +37,10 @@ export interface CustomTransportOptions extends ReportOptions {
    * them. If it returns a promise, the packet counts as queued until that settles, so give it a timeout.
    *
    * A send fails if it throws, rejects, or returns an HTTP response with a status of 300 or more, whose body is then
-   * released. A successful `node:http` response is released too, unless you start to read it at once. Other results are
-   * ignored. A failure shows in `dropped` and `problem` of the peer in `status()`. The first of consecutive failures
-   * also goes to `onError` or `log`, unless it is temporary: a network error, or the status 408, 429, 502, 503 or 504.
-   * After three 413s in a row, replicated logs send that peer smaller batches.
+   * released. Other results are ignored, except that the socket of an unread `node:http` response is freed. A failure
+   * shows in `dropped` and `problem` of the peer in `status()`. The first of consecutive failures also goes to `onError`
+   * or `log`, unless it is temporary: a network error, or the status 408, 429, 502, 503 or 504. After three 413s in a
+   * row, replicated logs send that peer smaller batches.
    */
   readonly send: (packet: Uint8Array<ArrayBuffer>, to: Destination) => unknown;
   /**

@@ -22,7 +22,14 @@ interface HttpResponse {
   readonly resume?: () => unknown;
   /** `null` while nothing reads a `node:http` response. */
   readonly readableFlowing?: boolean | null;
+  readonly readableLength?: number;
+  readonly complete?: boolean;
+  readonly socket?: { readonly destroyed: boolean; destroy(): unknown } | null;
 }
+
+/** How often, and how many times, an unread response is checked for its end. */
+const CHECK_INTERVAL_MS = 20;
+const MAX_CHECKS = 100;
 
 const TOO_LARGE = 413;
 
@@ -74,12 +81,16 @@ export function failureOfResult(result: unknown, to: NodeId, packetBytes: number
 }
 
 /**
- * Frees the socket of a `node:http` response, which is otherwise held until the response is read. A program that wants
- * the body has started to read it by the next timer. Other clients buffer a small body, and need no release.
+ * Frees the socket of a `node:http` response, which is otherwise held until the response is read. The program may still
+ * read a body later, so it stays in the response's buffer, and the socket is closed once all of it has arrived. Other
+ * clients buffer a small body, and need no release.
  */
-function releaseIfUnread(response: HttpResponse): void {
-  const release = (): unknown => response.readableFlowing === null && response.resume?.();
-  if (response.readableFlowing === null) systemClock.after(0, release);
+function releaseIfUnread(response: HttpResponse, checkCount = 0): void {
+  if (response.readableFlowing !== null || response.socket?.destroyed !== false) return;
+  if (response.complete && response.readableLength === 0) response.resume?.();
+  else if (response.complete && checkCount > 0) response.socket.destroy();
+  else if (checkCount < MAX_CHECKS)
+    systemClock.after(CHECK_INTERVAL_MS, () => releaseIfUnread(response, checkCount + 1));
 }
 
 /** Discards the response body, because an unread body keeps its connection busy. */

@@ -15,7 +15,7 @@ export interface ByteStream {
   /** Whether the platform may delay other dials to the same server until this dial has finished. */
   readonly isExclusive?: boolean;
   /** The step of a dial that is not finished, such as `the TLS handshake`. Omitted if the stream cannot tell. */
-  readonly steps?: { readonly pending: string | undefined };
+  readonly steps?: { readonly pending: string | undefined; readonly remedy: string | undefined };
   /** The peer's certificate; `null` if none was requested. Read it only after data has arrived. */
   readonly certificate: PeerCertificate | null;
   /**

@@ -174,7 +174,8 @@ export class Connection {
         partialData: () => this.#liveness?.received(true),
         closed: (error, refusal) => {
           this.#streamClosed = true;
-          if (refusal === undefined) this.error = error ?? this.#hangUpError();
+          // If this side ended the connection, the error only describes the abort.
+          if (refusal === undefined && !this.ended) this.error = error ?? this.#hangUpError();
           if (this.lossCause === 'closed') this.lossCause = this.#causeOfClose(error);
           this.#markEnded(refusal === undefined ? null : this.#refusal(refusal.reason, refusal.detail, error));
           resolve();
@@ -342,7 +343,7 @@ export class Connection {
 
   /** Explains a connection that the peer closed before it sent any data. */
   #hangUpError(): Error | null {
-    if (this.ended || this.hello !== null) return null;
+    if (this.hello !== null) return null;
     return Object.assign(new Error('the other side hung up before its hello'), { code: 'ECONNRESET' });
   }
 

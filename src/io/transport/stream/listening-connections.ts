@@ -13,12 +13,19 @@ import { keepsCurrent, resolveDialRace, type Peer } from './peer.js';
 import { SAME_ID } from './problem.js';
 import { ConnectionRefusedError } from './refusal.js';
 
+interface Standby {
+  readonly connection: Connection;
+  readonly hello: Hello;
+  /** When it began to wait, in monotonic milliseconds. */
+  readonly since: number;
+}
+
 /** Opens and maintains at most one connection per peer, dialed by either side. */
 export class ListeningConnections extends PeerConnections {
   /** Incoming connections that have not finished their handshake, the oldest first. */
   readonly #unidentified = new Set<Connection>();
   /** Incoming connections that wait for the outcome of this side's patient attempt. */
-  readonly #standbys = new WeakMap<Peer, { readonly connection: Connection; readonly hello: Hello }>();
+  readonly #standbys = new WeakMap<Peer, Standby>();
   #acceptedCount = 0;
 
   constructor(options: CheckedStreamOptions, connector: StreamConnector, listener: PeerConnectionsListener) {
@@ -41,7 +48,7 @@ export class ListeningConnections extends PeerConnections {
       refuseDuplicate(connection);
     } else if (isRace && resolveDialRace(this.options.id, peer.id, attempt.handshake.hasSentLastFrame) === 'wait') {
       this.#dropStandby(peer);
-      this.#standbys.set(peer, { connection, hello });
+      this.#standbys.set(peer, { connection, hello, since: performance.now() });
     } else {
       this.#dropStandby(peer);
       this.#adopt(peer, connection, hello);
@@ -54,7 +61,7 @@ export class ListeningConnections extends PeerConnections {
     if (standby === undefined) return;
     if (peer.dialer.patient?.handshake.hasSentLastFrame) {
       // A quick attempt has ended. The peer's own connection works, and ours would have been accepted by now.
-      if (performance.now() - standby.connection.heardAt >= this.options.quickTimeoutMs) peer.dialer.keepOnly(null);
+      if (performance.now() - standby.since >= this.options.quickTimeoutMs) peer.dialer.keepOnly(null);
       return;
     }
     this.#standbys.delete(peer);

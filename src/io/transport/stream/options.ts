@@ -72,8 +72,7 @@ export interface StreamTransportOptions extends ReportOptions {
   readonly silenceTimeoutMs?: number;
   /**
    * How often to ping the peers that this node has dialed, in milliseconds; 0 for never. Pings of a few bytes keep
-   * proxies from closing idle connections, and detect lost connections so that they are reopened. If you set this
-   * option, the node also pings the peers that have dialed it, and so notices clients that vanish behind a proxy.
+   * proxies from closing idle connections, and detect lost connections so that they are reopened.
    *
    * @defaultValue 25,000 over WebSockets, because proxies usually allow 30 s or more of idle time. 0 over TCP, where
    * the operating system probes idle connections (see `keepAliveMs`)
@@ -139,7 +138,7 @@ export interface CheckedStreamOptions
   /** Replaces `handshakeTimeoutMs` for an attempt that the remote machine has accepted. */
   readonly answeredTimeoutMs: number;
   /** Whether `pingIntervalMs` also applies to incoming connections. */
-  readonly pingsIncoming: boolean;
+  readonly pingIncoming?: boolean;
   /** Warns of a lasting problem, unless the user receives all problems through `onConnectionProblem`. */
   readonly warnOnce: WarnOnce | null;
   /** The DNS domain, if this node is a pod of a StatefulSet. */
@@ -190,7 +189,6 @@ export function checkStreamOptions(
     reconnectMaxMs: checkMilliseconds('reconnectMaxMs', reconnectMaxMs, reconnectMinMs),
     silenceTimeoutMs: checkMilliseconds('silenceTimeoutMs', options.silenceTimeoutMs ?? 5000, 1000),
     pingIntervalMs: checkMilliseconds('pingIntervalMs', options.pingIntervalMs ?? pingIntervalMs, 0),
-    pingsIncoming: options.pingIntervalMs !== undefined,
     closeGraceMs: checkMilliseconds('closeGraceMs', options.closeGraceMs ?? 200, 0),
     prover: createProver(options.secret),
     ...checkConnectionReports(options),

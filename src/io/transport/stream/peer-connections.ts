@@ -153,7 +153,7 @@ export class PeerConnections implements ConnectionOwner {
     else if (peer !== undefined) this.onAttemptEnded(peer, connection);
     if (peer === undefined || refusal?.reason !== 'handshake-timeout') this.#recordProblem(connection, problem);
     else if (!isQuick || hasNoRecentProblem(peer))
-      this.#recordProblem(connection, problemOfStall(refusal.detail, connection.wasAnswered));
+      this.#recordProblem(connection, problemOfStall(refusal.detail, connection));
     if (peer !== undefined && problem === NOT_ADMITTED) {
       peer.notAdmitted = { error: refusal!, startedAt: connection.startedAt };
       this.#listener.notAdmitted();
@@ -171,7 +171,7 @@ export class PeerConnections implements ConnectionOwner {
   #pingRegularly(intervalMs: number): void {
     this.#stopPinging = systemClock.after(intervalMs, () => {
       for (const { connection } of this.peers.values()) {
-        if (connection?.dialedId || this.options.pingsIncoming) connection?.ping();
+        if (connection?.dialedId || this.options.pingIncoming) connection?.ping();
       }
       this.#pingRegularly(intervalMs);
     });
@@ -262,7 +262,7 @@ export class PeerConnections implements ConnectionOwner {
       this.#recordProblem(attempt, problemOfDial(cause, peer.address));
       this.#reportOnce(new QuorateError('dial-failed', message, { cause }), peer.id, 'dial-failed', true);
     } else if (!attempt.ended && hasNoRecentProblem(peer)) {
-      this.#recordProblem(attempt, problemOfStall(`${attempt.describeWait()} yet`, attempt.wasAnswered));
+      this.#recordProblem(attempt, problemOfStall(`${attempt.describeWait()} yet`, attempt));
     }
     this.#warnIfNeverConnected(peer);
   }

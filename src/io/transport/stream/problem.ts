@@ -3,6 +3,7 @@
  */
 import { reasonOf } from '../../../base/core/reason.js';
 import type { PeerProblem, PeerProblemReason } from '../../../base/core/transport.js';
+import type { Connection } from './connection.js';
 import type { ConnectionRefusedError, RefusalReason } from './refusal.js';
 
 /** What to do about each problem. */
@@ -50,22 +51,24 @@ const SYSTEM_CODES: Readonly<Record<string, PeerProblemReason>> = {
   ENETUNREACH: 'no-answer',
 };
 
+type DialError = Error & { readonly code?: string; readonly errors?: readonly DialError[] };
+
 /** Why a dial failed. */
-export function problemOfDial(error: Error & { readonly code?: string }, address: string): PeerProblem {
-  const reason = SYSTEM_CODES[error.code ?? ''] ?? 'unreachable';
+export function problemOfDial(error: DialError, address: string): PeerProblem {
+  // Of a host's several addresses, one that answers tells more than one that cannot be reached.
+  const isRefused = error.errors?.some(({ code }) => code === 'ECONNREFUSED');
+  const reason = isRefused ? 'not-listening' : (SYSTEM_CODES[error.code ?? ''] ?? 'unreachable');
   const [shown] = address.split('?'); // the query of a URL may hold a token
   const message = reason === 'not-listening' ? `nothing listens at ${shown}` : `${shown}: ${reasonOf(error)}`;
   return problem(reason, message);
 }
 
-/**
- * The problem of an attempt that has stalled or timed out.
- *
- * @param isAnswered - whether the remote machine has accepted the connection, so that no firewall is to blame
- */
-export function problemOfStall(message: string, isAnswered: boolean): PeerProblem {
-  const remedy = 'check its load and any proxy in front of it; on a slow link, raise handshakeTimeoutMs';
-  return { ...problem('no-answer', message), ...(isAnswered && { remedy }) };
+/** The problem of an attempt that has stalled or timed out. A firewall is to blame only for an unanswered connect. */
+export function problemOfStall(message: string, { wasAnswered, stream }: Connection): PeerProblem {
+  const remedy = wasAnswered
+    ? 'check its load and any proxy in front of it; on a slow link, raise handshakeTimeoutMs'
+    : stream.steps?.remedy;
+  return { ...problem('no-answer', message), ...(remedy && { remedy }) };
 }
 
 /**

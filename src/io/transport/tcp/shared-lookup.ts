@@ -2,8 +2,8 @@
  * Schedules the DNS lookups of all transports in a thread, so that dead peers do not delay the program's own lookups.
  *
  * A lookup cannot be cancelled, and Node.js runs only two at once for the whole process. The name of a stopped peer can
- * take many seconds to fail, and is looked up again and again. Such a name is suspect: it is looked up only while no
- * other lookup of a transport runs, which leaves a thread free for the program and for healthy peers.
+ * take many seconds to fail, and is looked up again and again. Such a name is suspect: it is looked up only if that
+ * leaves a thread free for the program and for healthy peers.
  */
 import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
@@ -113,12 +113,13 @@ function startLookups(): void {
 function nextLookup(): Lookup | undefined {
   // The lookups of closed transports delay only suspect names.
   const activeHosts = [...running].filter(({ owner }) => owner.isOpen).map(({ host }) => host);
-  if (!hasFreeThread(activeHosts.length)) return undefined;
-  const lookups = [...queued];
-  const healthy = lookups.find((lookup) => !isSuspect(lookup) && !activeHosts.includes(lookup.host));
+  const threads = lookupThreads();
+  if (activeHosts.length >= threads) return undefined;
+  const lookups = [...queued].filter(({ host }) => !activeHosts.includes(host));
+  const healthy = lookups.find((lookup) => !isSuspect(lookup));
   const suspect = lookups.find((lookup) => lookup.mayBeDead && !deadNames.has(lookup.host)) ?? lookups.find(isSuspect);
-  if (suspect === undefined || [...running].some(isSuspect)) return healthy;
-  if (healthy === undefined) return running.size === 0 ? suspect : undefined;
+  if (suspect === undefined || [...running].filter(isSuspect).length >= threads - 1) return healthy;
+  if (healthy === undefined) return running.size < threads - 1 ? suspect : undefined;
   return suspect.skips++ < MAX_SKIPS ? healthy : suspect;
 }
 
@@ -126,12 +127,12 @@ function isSuspect({ host, mayBeDead }: Lookup): boolean {
   return mayBeDead || deadNames.has(host);
 }
 
-/** Whether libuv would start another lookup at once. It gives lookups half of its threads. */
-function hasFreeThread(runningCount: number): boolean {
+/** How many lookups libuv runs at once. It gives them half of its threads. */
+function lookupThreads(): number {
   try {
-    return runningCount < 2 || runningCount < Number(process.env['UV_THREADPOOL_SIZE']) / 2;
+    return Math.max(2, Math.ceil(Number(process.env['UV_THREADPOOL_SIZE']) / 2) || 0);
   } catch {
-    return false; // Deno without the permission to read variables
+    return 2; // Deno without the permission to read variables
   }
 }
 

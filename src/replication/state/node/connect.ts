@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptions, checkOptionKeysStrict, checkRecord, pickOptions } from '../../../base/core/options.js';
-import { openTcpTransport, type TcpTransport } from '../../../io/transport/tcp.js';
+import { openClusterClientTransport, type TcpTransport } from '../../../io/transport/tcp.js';
 import type { TcpTransportOptions } from '../../../io/transport/tcp/options.js';
 import { CLIENT_KEYS, openClientWith, type ClientSettings, type StateClient } from '../client.js';
 import type { AnyState } from '../define.js';
@@ -68,5 +68,5 @@ export async function connect<State extends AnyState>(options: ConnectOptions<St
 export async function openClientTransport(options: Omit<ConnectOptions, 'state'>): Promise<TcpTransport> {
   const { members, cluster = DEFAULT_CLUSTER } = options;
   const connection = { ...pickOptions(options, TRANSPORT_KEYS), cluster, listen: null, addresses: members };
-  return reloadingTls(await openTcpTransport(connection), options);
+  return reloadingTls(openClusterClientTransport(connection), options);
 }

@@ -40,7 +40,12 @@ export class Admission {
 
   async #ask(request: IncomingMessage, id: NodeId, remote: string): Promise<StreamRefusal | null> {
     const admit = this.#admit;
-    const limit = { clock: systemClock, timeoutMs: this.#options.handshakeTimeoutMs, letsProcessExit: true };
+    // Shorter than the handshake's own timeout, so that the peer learns why it is refused.
+    const limit = {
+      clock: systemClock,
+      timeoutMs: Math.ceil(0.9 * this.#options.handshakeTimeoutMs),
+      letsProcessExit: true,
+    };
     try {
       const answer: unknown = await withTimeout({ ...limit, what: 'admit' }, () => admit(request, id));
       if (answer !== true) return { reason: 'not-admitted', detail: `admit did not return true for ${id}` };

@@ -3,7 +3,13 @@ import { Server as HttpsServer } from 'node:https';
 import type { HostPort } from '../../../../base/core/address.js';
 import { InvalidOptionError } from '../../../../base/core/errors.js';
 import type { NodeId } from '../../../../base/core/node-id.js';
-import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
+import {
+  checkBoolean,
+  checkFunction,
+  checkList,
+  checkOptionKeys,
+  checkOptions,
+} from '../../../../base/core/options.js';
 import { hasUnsetSecret, warnOfUnsetSecret } from '../../secrets.js';
 import { checkStreamOptions, checkMilliseconds, STREAM_KEYS, type CheckedStreamOptions } from '../../stream/options.js';
 import { checkListen } from '../../tcp/address.js';
@@ -47,11 +53,18 @@ export interface WebSocketNodeTransportOptions extends WebSocketTransportOptions
    *
    * It is called once for each incoming connection, including those of other servers, after `origins`, `cluster`, `tls`
    * and `secret` have been checked. A refused peer gets the reason `not-admitted`, and keeps redialing. If the function
-   * throws, or takes longer than `handshakeTimeoutMs`, the connection is refused too, and the failure goes to `onError`.
+   * throws, or takes 90 % of `handshakeTimeoutMs`, the connection is refused too, and the failure goes to `onError`.
    *
    * @defaultValue none: a peer that passes the other checks is admitted
    */
   readonly admit?: (request: IncomingMessage, id: NodeId) => boolean | Promise<boolean>;
+  /**
+   * Also pings the peers that have dialed this node, every `pingIntervalMs`. The node then notices a page that has
+   * vanished behind a proxy, but also disconnects a client that is frozen for longer than `silenceTimeoutMs`.
+   *
+   * @defaultValue `false`
+   */
+  readonly pingIncoming?: boolean;
   /**
    * Encrypts all connections, and identifies peers by their certificates; see {@link TlsOptions}. Addresses are then
    * `wss://...`. If you pass your own server, it uses its own certificates, and must request client certificates and
@@ -90,7 +103,11 @@ export interface CheckedWebSocketOptions {
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): CheckedWebSocketOptions {
   const { id, listen, tls, WebSocket } = checkOptions('options', options, 'an object with an id and a cluster');
-  checkOptionKeys('openWebSocketTransport', options, `${STREAM_KEYS} WebSocket listen origins admit tls keepAliveMs`);
+  checkOptionKeys(
+    'openWebSocketTransport',
+    options,
+    `${STREAM_KEYS} WebSocket listen origins admit pingIncoming tls keepAliveMs`,
+  );
   const checkAddress = tls === undefined ? checkUrl : checkSecureUrl;
   if (tls !== undefined && WebSocket !== undefined) {
     throw new InvalidOptionError('WebSocket', WebSocket, 'left out when the option tls is set');
@@ -99,7 +116,10 @@ export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): C
   const { server } = Object(listen) as { readonly server?: unknown };
   if (isServer(server) && hasUnsetSecret(options)) warnWhenListening(server, options);
   return {
-    stream: checkStreamOptions(options, checkAddress, PING_INTERVAL_MS),
+    stream: {
+      ...checkStreamOptions(options, checkAddress, PING_INTERVAL_MS),
+      pingIncoming: checkBoolean('pingIncoming', options.pingIncoming ?? false),
+    },
     ...checkListenOption(listen),
     origins: checkOrigins(options.origins ?? []),
     admit: options.admit === undefined ? undefined : checkFunction('admit', options.admit),
