@@ -90,6 +90,16 @@ describe('after a change of encryption', () => {
     }
   });
 
+  it('erases nothing until the copy of a segment would leave free space for appends', async () => {
+    let freeBytes = 8 << 20;
+    const fileLayer = { ...nodeFileLayer, freeBytes: async () => freeBytes };
+    const file = await openForTest(await temporaryDirectory(), { fileLayer });
+    const journal = await overwritePlainEntry(file);
+    expect(await journal.keysInUse()).toContain('plain');
+    freeBytes = 9 << 20;
+    expect(await journal.keysInUse()).toEqual([keyId(NEW)]);
+  });
+
   it.each([
     ['the disk is full', systemError('ENOSPC')],
     ['the segment is in use', new FileInUseError('segment', undefined)],

@@ -16,6 +16,9 @@ import { RecordScanner } from './record-scanner.js';
 import { encodeSegmentHeader, Segment } from './segment.js';
 import type { JournalState } from './store.js';
 
+/** The free space that a copy must leave for the appends that run meanwhile. */
+const SPARE_BYTES = 8 << 20;
+
 /** A range without live records. It has its own `end`, because an append may extend `source` meanwhile. */
 export interface DeadRange extends Readonly<ProtectedRange> {
   readonly group: GroupState;
@@ -66,20 +69,32 @@ export async function findRetired(journal: JournalState): Promise<DeadRange[]> {
 async function erase(journal: JournalState, batches: BatchWriter, ranges: readonly DeadRange[]): Promise<boolean> {
   const { fileLayer, directory, failure } = journal;
   if (failure !== undefined) return false;
-  const rangesByGroup = new Map<string, DeadRange[]>(ranges.map(({ group }) => [group.name, []]));
-  for (const range of ranges) rangesByGroup.get(range.group.name)!.push(range);
-  const isErased = ({ group, position }: Frame): boolean =>
-    rangesByGroup.get(group)?.some(({ base, end }) => base <= position && position < end) === true;
   const segments = journal.segments.filter((segment) => ranges.some((range) => overlap(segment, range)));
+  const files = segments.filter(({ stub }) => !stub);
+  // A copy must not take the last free space, because a failed append stops the journal.
+  const neededBytes = files.reduce((most, { fileBytes }) => Math.max(most, fileBytes + SPARE_BYTES), 0);
+  if (((await fileLayer.freeBytes?.(directory)) ?? Infinity) < neededBytes) return false;
+  const isErased = matchFrames(ranges);
   // A new metadata file makes a backup that is opening the files start again. Otherwise the backup could have an erased
   // entry, but lack the newer segment with the entry that replaced it.
   await writeMetadata(fileLayer, join(directory, METADATA_NAME), journal.currentMetadata());
-  for (const segment of segments.filter(({ stub }) => !stub)) {
+  for (const segment of files) {
     if (segment === journal.segments.at(-1)) await batches.endSegment(segment);
     await replaceByCopy(journal, segment, isErased);
   }
   await journal.changeFiles(() => fileLayer.syncDirectory(directory, 'stub-directory'));
   return segments.every(({ pendingPaths }) => pendingPaths === undefined);
+}
+
+/** Creates a test for whether a frame lies in one of the ranges. It must be given the frames in their order on disk. */
+function matchFrames(ranges: readonly DeadRange[]): (frame: Frame) => boolean {
+  const remainingByGroup = new Map<string, DeadRange[]>(ranges.map(({ group }) => [group.name, []]));
+  for (const range of [...ranges].reverse()) remainingByGroup.get(range.group.name)!.push(range);
+  return ({ group, position }) => {
+    const remaining = remainingByGroup.get(group) ?? [];
+    while (remaining.length > 0 && remaining.at(-1)!.end <= position) remaining.pop();
+    return remaining.length > 0 && remaining.at(-1)!.base <= position;
+  };
 }
 
 /** Replaces a segment that receives no more frames. Both files have the same live records, so either may survive. */

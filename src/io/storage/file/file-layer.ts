@@ -66,6 +66,8 @@ export interface FileLayer {
   remove(path: string): Promise<void>;
   /** Resolves when the names in the directory (created, renamed, removed) are durable. */
   syncDirectory(path: string, purpose: SyncPurpose): Promise<void>;
+  /** The free space of the directory's disk in bytes; `Infinity` if it is not known. */
+  freeBytes?(directory: string): Promise<number>;
   /**
    * Locks the directory for this journal, and resolves to a function that unlocks it. The lock is also released when
    * the process ends, even by a crash.

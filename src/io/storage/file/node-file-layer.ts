@@ -1,6 +1,7 @@
 /** The real file system, behind the `FileLayer` interface that the file journal uses. */
 import { constants, fstatSync, readlinkSync, write } from 'node:fs';
-import { mkdir, open, readdir, rename, rm, type FileHandle } from 'node:fs/promises';
+import { mkdir, open, readdir, rename, rm, statfs, type FileHandle } from 'node:fs/promises';
+import { blockSizeOf } from './block-size.js';
 import type { FileLayer, OpenFile, OpenMode } from './file-layer.js';
 import { lockDirectory } from './lock.js';
 import { adaptToWindows, lockByHandle } from './windows.js';
@@ -49,6 +50,10 @@ const systemLayer: FileLayer = {
     } finally {
       await handle.close();
     }
+  },
+  async freeBytes(directory) {
+    const stats = await statfs(directory).catch(() => null);
+    return stats?.blocks ? stats.bavail * blockSizeOf(stats) : Infinity;
   },
   lock: (directory) => (IS_WINDOWS ? lockByHandle(directory) : lockDirectory(directory)),
 };
