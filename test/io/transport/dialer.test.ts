@@ -1,4 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { deferred } from '../../../src/base/waiting/index.js';
+import type { StreamRefusal } from '../../../src/io/transport/stream/byte-stream.js';
 import type { StreamNode } from '../../../src/io/transport/stream/node.js';
 import type { StreamTransportOptions } from '../../../src/io/transport/stream/options.js';
 import { VirtualWire } from './virtual-wire.js';
@@ -212,6 +214,49 @@ describe('a hello without an answer', () => {
     expect(wire.flows[0]!.isOver).toBe(false);
     await pass(20);
     expect(wire.flows[0]!.isOver).toBe(true);
+  });
+});
+
+describe("while the peer's `admit` is slow, the peer's own connection", () => {
+  /** `b` is still deciding about the connection of `a`, which has the smaller id, and dials `a` itself. */
+  async function standingBy() {
+    const wire = new VirtualWire();
+    const answer = deferred<StreamRefusal | null>();
+    const b = wire.node('b', { onConnectionProblem() {} });
+    const { a } = dialerOn(wire, { onConnectionProblem() {} });
+    const events = [eventsOf(a), eventsOf(b)];
+    await pass(0);
+    Object.assign(wire.flows[0]!.ends[1], { admit: () => answer.promise });
+    await pass(100);
+    b.setAddress('a', 'a');
+    await pass(1000);
+    expect(events).toEqual([[], []]);
+    return { wire, answer, events };
+  }
+
+  it.each([
+    ['is closed if `admit` accepts', null, 0],
+    ['is used at once if `admit` refuses', { reason: 'not-admitted', detail: '' }, 1],
+  ] as const)('%s', async (_name, refusal, keptIndex) => {
+    const { wire, answer, events } = await standingBy();
+    answer.resolve(refusal);
+    for (const ms of [20, 30_000]) {
+      await pass(ms);
+      expect(events).toEqual([[true], [true]]);
+      expect(openFlows(wire).map((flow) => wire.flows.indexOf(flow))).toEqual([keptIndex]);
+    }
+  });
+
+  it('is used after two quick attempts, and stays in use if `admit` accepts later', async () => {
+    const { wire, answer, events } = await standingBy();
+    await pass(2000);
+    expect(events).toEqual([[], []]);
+    await pass(1000);
+    expect(events).toEqual([[true], [true]]);
+    answer.resolve(null);
+    await pass(30_000);
+    expect(events).toEqual([[true], [true]]);
+    expect(openFlows(wire).map((flow) => wire.flows.indexOf(flow))).toEqual([1]);
   });
 });
 

@@ -203,6 +203,13 @@ describe('`admit`', () => {
     expect(onError.mock.calls).toMatchObject([[{ reason: 'admit-failed', cause: { code: 'timeout' } }]]);
   });
 
+  it('that never answers makes the dialer learn `admit-failed` before the handshake times out', async () => {
+    const a = await bench.node('a', wsOptions({ admit: manualAdmit().admit, onError() {}, handshakeTimeoutMs: 50 }));
+    const page = await openPage('x', a, 'x');
+    await spinUntil(() => page.status().peers[0]!.problem?.message === 'the reason it gave is: admit-failed');
+    expect(a.status().peers).toEqual([]);
+  });
+
   it.each([
     ['sends a message', frame(1, Uint8Array.of(1))],
     ['sends another hello', helloFrame({ id: 'y' })],
