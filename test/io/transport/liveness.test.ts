@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { Liveness } from '../../../src/io/transport/stream/liveness.js';
 import { TICK_MS, type Ticker } from '../../../src/io/transport/stream/ticker.js';
 
@@ -25,4 +25,17 @@ it('`Liveness` does not ping a peer that does not support pings', () => {
   const user = { sendKeepAlive: vi.fn(), changed() {}, lost() {} };
   new Liveness({ add: () => {} } as unknown as Ticker, false, 1000, user).ping();
   expect(user.sendKeepAlive).not.toHaveBeenCalled();
+});
+
+it('`Liveness` sends a keep-alive for data that is read after a pause of the process, before the next tick', () => {
+  const now = vi.spyOn(performance, 'now');
+  onTestFinished(() => now.mockRestore());
+  const user = { sendKeepAlive: vi.fn(), changed() {}, lost() {} };
+  const liveness = new Liveness({ add: () => {} } as unknown as Ticker, true, 5000, user);
+  const counts = [0, TICK_MS - 1, 1500, 1501].map((ms) => {
+    now.mockReturnValue(ms);
+    liveness.received(true);
+    return user.sendKeepAlive.mock.calls.length;
+  });
+  expect(counts).toEqual([1, 1, 2, 2]);
 });

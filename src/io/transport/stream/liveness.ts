@@ -30,8 +30,8 @@ export class Liveness implements TickListener {
   readonly #listener: LivenessListener;
   /** The ticks since the oldest unanswered send; `null` if data has arrived since the last send. */
   #unansweredTicks: number | null = null;
-  /** Whether a keep-alive was sent since the last tick. */
-  #sentKeepAlive = false;
+  /** When the next unasked keep-alive may be sent. Not counted in ticks, which lag after the process was busy. */
+  #nextKeepAliveAt = 0;
 
   constructor(ticker: Ticker, supportsPing: boolean, timeoutMs: number, listener: LivenessListener) {
     this.#ticker = ticker;
@@ -60,10 +60,9 @@ export class Liveness implements TickListener {
   received(expectsMore: boolean): void {
     const wasSilent = this.isSilent;
     this.#unansweredTicks = null;
-    if (expectsMore && !this.#sentKeepAlive && this.#supportsPing) {
-      this.#sentKeepAlive = true;
+    if (expectsMore && this.#supportsPing && performance.now() >= this.#nextKeepAliveAt) {
+      this.#nextKeepAliveAt = performance.now() + TICK_MS;
       this.#listener.sendKeepAlive(false);
-      this.#ticker.add(this);
     }
     if (wasSilent) this.#listener.changed();
   }
@@ -81,7 +80,6 @@ export class Liveness implements TickListener {
   }
 
   tick(): boolean {
-    this.#sentKeepAlive = false;
     if (this.#unansweredTicks === null) return false;
     this.#unansweredTicks++;
     if (this.#unansweredTicks === PING_TICKS && this.#supportsPing) this.#listener.sendKeepAlive(true);

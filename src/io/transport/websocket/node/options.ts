@@ -60,7 +60,8 @@ export interface WebSocketNodeTransportOptions extends WebSocketTransportOptions
   readonly admit?: (request: IncomingMessage, id: NodeId) => boolean | Promise<boolean>;
   /**
    * Also pings the peers that have dialed this node, every `pingIntervalMs`. The node then notices a page that has
-   * vanished behind a proxy, but also disconnects a client that is frozen for longer than `silenceTimeoutMs`.
+   * vanished behind a proxy, but also disconnects a client that is frozen for longer than `silenceTimeoutMs`, as a
+   * page is while it shows `alert()`.
    *
    * @defaultValue `false`
    */
