@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import fs from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Journal } from '../../../src/base/core/journal.js';
 import { seededRandom } from '../../../src/base/core/random.js';
 import { deferred } from '../../../src/base/waiting/index.js';
@@ -12,12 +12,17 @@ import { FileInUseError, type FileLayer } from '../../../src/io/storage/file/fil
 import { freeze } from '../../../src/io/storage/file/frozen-files.js';
 import { load } from '../../../src/io/storage/file/inspect.js';
 import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.js';
+import { addToRanges, type ProtectedRange } from '../../../src/io/storage/file/protection.js';
 import { replay } from '../../../src/io/storage/file/replay.js';
+import { segmentPath } from '../../../src/io/storage/file/segment.js';
 import { seedsFor } from '../../support/budget.js';
-import { systemError } from './faulty-layer.js';
+import { nextTurn } from '../../support/next-turn.js';
+import { faultyLayer, systemError, trackingLayer, type Faults } from './faulty-layer.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, replayed, source } from './records.js';
 import { journalOptions, openForTest, temporaryDirectory } from './temporary-journal.js';
+
+type MutableFaults = { -readonly [Name in keyof Faults]: Faults[Name] };
 
 const OLD = new Uint8Array(32).fill(1);
 const NEW = new Uint8Array(32).fill(2);
@@ -180,7 +185,248 @@ describe('after a change of encryption', () => {
   });
 });
 
+describe('erasing', () => {
+  const openInMemory = (fileLayer: FileLayer) => openForTest('/journal', { fileLayer, segmentBytes: 4096 });
+  const LARGE = SECRET.repeat(1000);
+
+  it('keeps the live entries before and between the retired entries of a group', async () => {
+    const file = await openForTest(await temporaryDirectory());
+    const journal = encrypt(file);
+    for (const index of [1, 2, 3]) {
+      if (index > 1) await file.append([entry('g', index, SECRET)]);
+      await journal.append([entry('g', index)]);
+    }
+    expect([await journal.keysInUse(), search(file.directory)]).toEqual([[keyId(NEW)], [keyId(NEW)]]);
+    expect(await replayed(journal)).toEqual(['g1:g1', 'g2:g2', 'g3:g3']);
+  });
+
+  it('keeps a live entry that follows freed segments with two retired protections', async () => {
+    const file = await openInMemory(new ForgetfulFileLayer(seededRandom(1)));
+    const journal = encrypt(file);
+    for (const writer of [file, encrypt(file, [OLD])]) await writer.append([entry('g', 1, LARGE)]);
+    await journal.append([entry('g', 1)]);
+    await file.append([loose('h', SECRET)]);
+    await journal.checkpoint('h', source('state'), DROP_ALL);
+    expect((await replayed(journal)).sort()).toEqual(['g1:g1', 'h=state']);
+  });
+
+  it('keeps a plain entry that is appended meanwhile, and erases it once it is dropped', async () => {
+    const layer = new ForgetfulFileLayer(seededRandom(1));
+    const freeBytes = vi.fn(async () => Infinity);
+    const file = await openInMemory(Object.assign(layer, { freeBytes }));
+    const journal = encrypt(file);
+    await file.append([loose('g', SECRET)]);
+    freeBytes.mockImplementationOnce(() => file.append([entry('g', 1, SECRET)]).then(() => Infinity));
+    await journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [] });
+    expect(await replayed(journal)).toEqual(['g=state', `g1:${SECRET}`]);
+    await journal.checkpoint('g', source('state'), DROP_ALL);
+    expect(await searchLayer(layer, '/journal')).toEqual([keyId(NEW)]);
+  });
+
+  it('keeps an append whose write was in flight', async () => {
+    const faults: MutableFaults = {};
+    const fileLayer = faultyLayer(new ForgetfulFileLayer(seededRandom(1)), faults);
+    const journal = await overwritePlainEntry(await openInMemory(fileLayer));
+    const mayWrite = deferred();
+    faults.write = (bytes, put) => (delete faults.write, mayWrite.promise.then(() => put(bytes)));
+    const calls = [journal.append([entry('g', 2)]), journal.keysInUse()];
+    await nextTurn();
+    mayWrite.resolve();
+    await Promise.all(calls);
+    await journal.close();
+    expect(await replayed(encrypt(await openInMemory(fileLayer)))).toEqual(['g1:g1', 'g2:g2']);
+  });
+
+  it.each(seedsFor(12, 100))('keeps acknowledged appends if the power fails during it (seed %i)', async (seed) => {
+    for (let step = 1; step < 20; step++) {
+      const layer = new ForgetfulFileLayer(seededRandom(100 * seed + step));
+      const journal = await overwritePlainEntry(
+        await openFileJournal(journalOptions('/journal', { fileLayer: layer })),
+      );
+      layer.fault = { kind: 'crash', at: layer.operations + step };
+      const acknowledged = ['g1:g1'];
+      const appendUntilCrash = async (): Promise<void> => {
+        for (let index = 2; ; index++) {
+          await journal.append([entry('g', index)]);
+          acknowledged.push(`g${index}:g${index}`);
+        }
+      };
+      await Promise.allSettled([journal.keysInUse(), appendUntilCrash()]);
+      layer.powerLoss();
+      const recovered = await replayed(encrypt(await openInMemory(layer)));
+      expect(recovered.slice(0, acknowledged.length)).toEqual(acknowledged);
+    }
+  });
+
+  it('delays an append until the segment that it ends is durable without its padding', async () => {
+    const faults: MutableFaults = {};
+    const layer = new ForgetfulFileLayer(seededRandom(1));
+    const journal = await overwritePlainEntry(await openInMemory(faultyLayer(layer, faults)));
+    const [isSyncing, maySync] = [deferred(), deferred()];
+    faults.truncate = () => {
+      faults.sync = (sync) => (delete faults.sync, isSyncing.resolve(), maySync.promise.then(sync));
+    };
+    const listed = journal.keysInUse();
+    await isSyncing.promise;
+    const appended = journal.append([entry('g', 2)]);
+    await nextTurn();
+    const segments = (await layer.list('/journal')).filter((name) => name.startsWith('segment-'));
+    delete faults.truncate;
+    maySync.resolve();
+    await Promise.all([listed, appended]);
+    expect(segments).toHaveLength(1);
+  });
+
+  it.each(['an entry', 'a checkpoint'])('of %s survives a power loss once keysInUse() has resolved', async (kind) => {
+    for (let seed = 1; seed <= 10; seed++) {
+      const layer = new ForgetfulFileLayer(seededRandom(seed));
+      const file = await openFileJournal(journalOptions('/journal', { fileLayer: layer }));
+      if (kind === 'an entry') await overwritePlainEntry(file);
+      else for (const writer of [file, encrypt(file)]) await writer.checkpoint('g', source(SECRET), DROP_ALL);
+      await encrypt(file).keysInUse();
+      layer.powerLoss();
+      expect(await searchLayer(layer, '/journal')).toEqual([keyId(NEW)]);
+    }
+  });
+
+  it('copies a segment once if keysInUse() is called twice at once, and again later', async () => {
+    const layer = new ForgetfulFileLayer(seededRandom(1));
+    const journal = await overwritePlainEntry(await openInMemory(layer));
+    const lists = [...(await Promise.all([journal.keysInUse(), journal.keysInUse()])), await journal.keysInUse()];
+    expect(lists).toEqual([[keyId(NEW)], [keyId(NEW)], [keyId(NEW)]]);
+    expect(layer.syncs.filter((purpose) => purpose === 'stub-file')).toHaveLength(1);
+  });
+
+  it('delays `close` until the copy is finished', async () => {
+    const layer = new ForgetfulFileLayer(seededRandom(1));
+    const [isErasing, mayContinue] = [deferred(), deferred<number>()];
+    const freeBytes = (): Promise<number> => (isErasing.resolve(), mayContinue.promise);
+    const journal = await overwritePlainEntry(await openInMemory(Object.assign(layer, { freeBytes })));
+    const listed = journal.keysInUse();
+    await isErasing.promise;
+    const foundAtClose = journal.close().then(() => searchLayer(layer, '/journal'));
+    await nextTurn();
+    mayContinue.resolve(Infinity);
+    expect([await foundAtClose, await listed]).toEqual([[keyId(NEW)], [keyId(NEW)]]);
+  });
+
+  it('leaves no file open after a copy has failed and another has succeeded', async () => {
+    const openPaths: string[] = [];
+    let isFull = false;
+    const write: Faults['write'] = (bytes, put) =>
+      isFull && Buffer.from(bytes).includes('QJSG') ? Promise.reject(systemError('ENOSPC')) : put(bytes);
+    const fileLayer = faultyLayer(trackingLayer(openPaths), { write });
+    const journal = await overwritePlainEntry(await openForTest(await temporaryDirectory(), { fileLayer }));
+    isFull = true;
+    expect(await journal.keysInUse()).toContain('plain');
+    isFull = false;
+    expect(await journal.keysInUse()).toEqual([keyId(NEW)]);
+    await journal.close();
+    expect(openPaths).toEqual([]);
+  });
+
+  it('fails `openFileJournal`, and leaves no file open, if the directory cannot be synced', async () => {
+    const directory = await temporaryDirectory();
+    await (await overwritePlainEntry(await openForTest(directory))).close();
+    const openPaths: string[] = [];
+    const syncDirectory: FileLayer['syncDirectory'] = (path, purpose) =>
+      purpose === 'stub-directory' ? Promise.reject(systemError('EIO')) : nodeFileLayer.syncDirectory(path, purpose);
+    const fileLayer = { ...trackingLayer(openPaths), syncDirectory };
+    await expect(openForTest(directory, { fileLayer })).rejects.toThrow('EIO');
+    expect(openPaths).toEqual([]);
+  });
+
+  it('changes no file, and a checkpoint leaves none open, once the journal has failed', async () => {
+    const openPaths: string[] = [];
+    const rename = vi.fn(nodeFileLayer.rename);
+    const file = await openForTest(await temporaryDirectory(), { fileLayer: { ...trackingLayer(openPaths), rename } });
+    const journal = await overwritePlainEntry(file);
+    rename.mockClear().mockRejectedValueOnce(systemError('EIO'));
+    await expect(journal.checkpoint('h', source(), DROP_ALL)).rejects.toThrow('EIO');
+    expect(await file.eraseRetired()).toEqual(['plain']);
+    await journal.close();
+    expect([rename.mock.calls.length, openPaths]).toEqual([1, []]);
+  });
+
+  it('does not replace a segment that has a damaged record', async () => {
+    const layer = new ForgetfulFileLayer(seededRandom(1));
+    const file = await openInMemory(layer);
+    const journal = await overwritePlainEntry(file);
+    const content = layer.content(segmentPath('/journal', 0));
+    content[content.indexOf(SECRET)] = 0;
+    await journal.checkpoint('h', source(), DROP_ALL);
+    expect(layer.content(segmentPath('/journal', 0)).includes(MARKS.get(keyId(NEW))!)).toBe(true);
+  });
+
+  it('does not fail a checkpoint if the checkpoint of another group is unreadable', async () => {
+    const layer = new ForgetfulFileLayer(seededRandom(1));
+    const read = vi.fn();
+    const file = await openInMemory(faultyLayer(layer, { read }));
+    await encrypt(file).checkpoint('h', source(), DROP_ALL);
+    const journal = await overwritePlainEntry(file);
+    read.mockImplementationOnce(() => {
+      throw systemError('EIO');
+    });
+    await journal.checkpoint('i', source(), DROP_ALL);
+    expect(await searchLayer(layer, '/journal')).toEqual([keyId(NEW)]);
+  });
+
+  it('is pending, and keysInUse() lists plain, while a freed segment is in use', async () => {
+    let isInUse = true;
+    const rename: FileLayer['rename'] = (from, to) =>
+      isInUse && to.includes('segment-')
+        ? Promise.reject(new FileInUseError(to, undefined))
+        : nodeFileLayer.rename(from, to);
+    const fileLayer = { ...nodeFileLayer, rename };
+    const file = await openForTest(await temporaryDirectory(), { fileLayer, segmentBytes: 4096 });
+    const journal = encrypt(file);
+    await file.append([entry('g', 1, LARGE)]);
+    await journal.append([entry('h', 1)]);
+    for (const writer of [file, journal]) await writer.checkpoint('g', source(SECRET), DROP_ALL);
+    expect(await journal.keysInUse()).toEqual([keyId(NEW), 'plain'].sort());
+    isInUse = false;
+    await journal.checkpoint('g', source(SECRET), DROP_ALL);
+    expect([await journal.keysInUse(), search(file.directory)]).toEqual([[keyId(NEW)], [keyId(NEW)]]);
+  });
+
+  it.each(['0', 'f'])(
+    'is pending on a full disk, and keysInUse() lists a key id that begins with %s',
+    async (digit) => {
+      const keys = Array.from({ length: 256 }, (_, byte) => new Uint8Array(32).fill(7).fill(byte, 0, 1));
+      const key = keys.find((candidate) => keyId(candidate).startsWith(digit))!;
+      const layer = Object.assign(new ForgetfulFileLayer(seededRandom(1)), { freeBytes: async () => 0 });
+      const file = await openInMemory(layer);
+      for (const used of [key, NEW]) await encrypt(file, [used]).append([entry('g', 1)]);
+      expect(await encrypt(file).keysInUse()).toEqual([keyId(key), keyId(NEW)].sort());
+    },
+  );
+});
+
+it('`useKeys` causes no unhandled rejection if the last append has failed', async () => {
+  const layer = new ForgetfulFileLayer(seededRandom(1));
+  const journal = encrypt(await openForTest('/journal', { fileLayer: layer }), [OLD]);
+  layer.fault = { kind: 'fail', at: layer.operations + 1 };
+  await expect(journal.append([entry('g', 1)])).rejects.toThrow();
+  journal.useKeys({ keys: [NEW, OLD] });
+  await nextTurn();
+});
+
 describe('without a change of encryption', () => {
+  it('consecutive records share one range in memory', () => {
+    const ranges: ProtectedRange[] = [];
+    for (const position of [0, 10, 30]) addToRanges(ranges, 7, position, 10);
+    expect(ranges).toEqual([{ protection: 7, base: 0, end: 40 }]);
+  });
+
+  it('keysInUse() rewrites no segment for dead records whose key has live records in another group', async () => {
+    const fileLayer = new ForgetfulFileLayer(seededRandom(1));
+    const file = await openForTest('/journal', { fileLayer });
+    const journal = await overwritePlainEntry(file);
+    await file.append([entry('h', 1)]);
+    await journal.keysInUse();
+    expect(fileLayer.syncs).not.toContain('stub-file');
+  });
+
   it.each(['plain', 'encrypted', 'shared by both'])(
     'checkpoints rewrite no segment of a journal that is %s',
     async (kind) => {
