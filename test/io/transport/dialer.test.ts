@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { deferred } from '../../../src/base/waiting/index.js';
 import type { StreamRefusal } from '../../../src/io/transport/stream/byte-stream.js';
@@ -75,6 +77,17 @@ describe('on a slow link', () => {
     }
   });
 
+  it('starts no attempt after `close`, whichever step the patient attempt has reached', async () => {
+    for (let ms = 500; ms < 10_000; ms += 1000) {
+      const wire = Object.assign(new VirtualWire(), { delayMs: 2500 });
+      const [b, { a }] = [wire.node('b'), dialerOn(wire)];
+      await pass(ms);
+      const dials = wire.flows.length;
+      await Promise.all([a.close(), b.close(), pass(10_000)]);
+      expect([ms, wire.flows.length]).toEqual([ms, dials]);
+    }
+  });
+
   it('reconnects to a peer that was nearby before', async () => {
     const { wire, a } = await partitioned();
     wire.delayMs = 1000;
@@ -129,6 +142,16 @@ describe('during a partition', () => {
     const before = wire.flows.length;
     await pass(10_100);
     expect(wire.flows.length - before).toBe(5);
+  });
+
+  it('keeps no reference to an attempt that has ended', async () => {
+    const { wire } = await partitioned();
+    const quick = new WeakRef(wire.flows.at(-1)!);
+    await pass(30_000);
+    wire.flows.length = 0;
+    setFlagsFromString('--expose-gc');
+    (runInNewContext('gc') as () => void)();
+    expect(quick.deref() === undefined).toBe(true);
   });
 
   it.each(['the address is removed', 'the node closes'])('ends both attempts when %s', async (event) => {
@@ -231,7 +254,7 @@ describe("while the peer's `admit` is slow, the peer's own connection", () => {
     b.setAddress('a', 'a');
     await pass(1000);
     expect(events).toEqual([[], []]);
-    return { wire, answer, events };
+    return { wire, a, b, answer, events };
   }
 
   it.each([
@@ -245,6 +268,33 @@ describe("while the peer's `admit` is slow, the peer's own connection", () => {
       expect(events).toEqual([[true], [true]]);
       expect(openFlows(wire).map((flow) => wire.flows.indexOf(flow))).toEqual([keptIndex]);
     }
+  });
+
+  it('is not used if the peer has closed it meanwhile', async () => {
+    const { wire, b, answer, events } = await standingBy();
+    b.setAddress('a', null);
+    await pass(10);
+    answer.resolve({ reason: 'not-admitted', detail: '' });
+    await pass(30_000);
+    expect([events, openFlows(wire).length]).toEqual([[[true], [true]], 1]);
+  });
+
+  it('is not used if the node closes', async () => {
+    const { a, events } = await standingBy();
+    await Promise.all([a.close(), pass(10_000)]);
+    expect(events).toEqual([[], []]);
+  });
+
+  it('stays in use after a later dial has failed', async () => {
+    const { wire, a, answer, events } = await standingBy();
+    answer.resolve({ reason: 'not-admitted', detail: '' });
+    await pass(100);
+    wire.cut('b');
+    a.channel('c').send('b', 1);
+    await pass(4000);
+    wire.heal();
+    await pass(30_000);
+    expect([events[0]!.at(-1), events[1]!.at(-1), openFlows(wire).length]).toEqual([true, true, 1]);
   });
 
   it('is used after two quick attempts, and stays in use if `admit` accepts later', async () => {
@@ -273,6 +323,48 @@ it('keeps the attempt that a busy server has queued, and drops the attempt that 
   dialerOn(wire);
   await pass(20_000);
   expect(wire.flows.slice(0, 3).map(({ isOver }) => isOver)).toEqual([true, false, true]);
+});
+
+it('dials again after losing a connection that the peer had dialed', async () => {
+  const wire = new VirtualWire();
+  const { a } = dialerOn(wire);
+  const b = wire.node('b', { addresses: { a: 'a' } }, 'elsewhere');
+  await pass(10_000);
+  expect(isConnected(a)).toBe(true);
+  await Promise.all([b.close(), pass(100)]);
+  wire.node('b');
+  await pass(10_000);
+  expect(isConnected(a)).toBe(true);
+});
+
+it("accepts the peer's redial at once if only the peer has lost a connection that is 3 s old", async () => {
+  const wire = new VirtualWire();
+  const b = wire.node('b');
+  dialerOn(wire);
+  await pass(100);
+  b.setAddress('a', 'a');
+  await pass(3000);
+  wire.flows[0]!.isForgotten = true;
+  wire.flows[0]!.ends[1].listener!.closed(null);
+  await pass(100);
+  expect(isConnected(b)).toBe(true);
+});
+
+it('does not report a peer as gone because a new address has cancelled the dial to it', async () => {
+  const wire = new VirtualWire();
+  wire.node('b');
+  const { a } = dialerOn(wire);
+  const peer = vi.fn();
+  await pass(100);
+  a.channel('c').listen({ message() {}, timedOut() {}, peer });
+  wire.cut('b');
+  wire.flows[0]!.end(Object.assign(new Error('broken pipe'), { code: 'EPIPE' }));
+  await pass(150);
+  expect(openFlows(wire)).toHaveLength(1);
+  a.setAddress('b', 'c');
+  wire.cut('c');
+  await pass(10);
+  expect(peer).not.toHaveBeenCalledWith('b', false);
 });
 
 it('closes an incoming connection that sends nothing for 12 s', async () => {
@@ -329,6 +421,20 @@ describe('a peer that never connects', () => {
     await pass(60_000);
     expect(warnings).toEqual([]);
   });
+});
+
+it('enforces `maxConnections` after clients have left during their handshake', async () => {
+  const wire = new VirtualWire();
+  const b = wire.node('b', { maxConnections: 1, log() {} });
+  const silent = wire.dial('x', 'b');
+  await pass(10);
+  silent.destroy();
+  await pass(10);
+  for (const id of ['y', 'z']) {
+    wire.node(id, { addresses: { b: 'b' }, log() {} });
+    await pass(100);
+  }
+  expect(b.status().peers.map(({ id }) => id)).toEqual(['y']);
 });
 
 it('warns once when `maxConnections` turns clients away', async () => {

@@ -1,4 +1,6 @@
+import { getEventListeners } from 'node:events';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { reportDrain, type SendQueue } from '../../../src/base/core/transport.js';
 import { processHolds } from '../../../src/base/waiting/process-hold.js';
 import { drained, systemClock, trySend, type Channel, type Transport } from '../../../src/entries/core.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
@@ -176,6 +178,37 @@ describe('`drained` rejects with `unreachable`', () => {
     await expect(drained(channel, 'b')).rejects.toMatchObject({ code: 'unreachable' });
     channel.send('b', 2);
     await drained(channel, 'b');
+  });
+});
+
+describe('`drained` on a queue that does not move', () => {
+  function waitOnStuckQueue() {
+    const queue: SendQueue = { queuedBytes: 10 };
+    const channel: Channel = {
+      name: 'c',
+      supports: { ordered: true, maxBytes: 1 },
+      send: () => false,
+      listen: () => () => {},
+      sendQueueTo: () => queue,
+    };
+    const stop = new AbortController();
+    return { queue, stop, waiting: drained(channel, 'b', { signal: stop.signal }) };
+  }
+
+  it('keeps the process alive until the signal aborts, and then rejects with its reason', async () => {
+    const holds = processHolds();
+    const { queue, stop, waiting } = waitOnStuckQueue();
+    expect(processHolds()).toBe(holds + 1);
+    stop.abort('stopped');
+    await expect(waiting).rejects.toBe('stopped');
+    expect([processHolds(), queue.watchers?.size]).toEqual([holds, 0]);
+  });
+
+  it('leaves no watcher and no abort listener once the queue has drained', async () => {
+    const { queue, stop, waiting } = waitOnStuckQueue();
+    reportDrain(queue, 10);
+    await waiting;
+    expect([queue.watchers?.size, getEventListeners(stop.signal, 'abort')]).toEqual([0, []]);
   });
 });
 

@@ -7,7 +7,7 @@ import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
 import { openUdpTransport } from '../../../src/entries/transport/udp.js';
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
 import { shared } from '../../../src/base/core/copies.js';
-import { MAX_ENTRIES, SharedLookups } from '../../../src/io/transport/tcp/shared-lookup.js';
+import { MAX_ENTRIES, sharedLookup, SharedLookups } from '../../../src/io/transport/tcp/shared-lookup.js';
 import { nextTurn } from '../../support/next-turn.js';
 
 type Answer = (error: null, addresses: LookupAddress[]) => void;
@@ -141,6 +141,81 @@ describe('the lookups of all transports', () => {
       void ask(host);
     }
     expect(running()).toContain('x');
+  });
+
+  it('pass a slow failure of `dns.lookup` to each caller, and then treat the name as dead', async () => {
+    const { start, open, kill, end, running } = standInResolver();
+    const hold = (host: string, _options: unknown, done: () => void): void => void start(host).catch(done);
+    const spy = vi.spyOn(dns, 'lookup').mockImplementation(hold as never);
+    onTestFinished(() => spy.mockRestore());
+    await kill('y');
+    const [lookup, done] = [sharedLookup(), vi.fn()];
+    for (let caller = 0; caller < 2; caller++) lookup('x', {}, done);
+    await end('x', false, 5000);
+    expect(done.mock.calls.map(([error]) => String(error))).toEqual(['Error: not found', 'Error: not found']);
+    void open().askAll('y', 'x');
+    expect(running()).toEqual(['y']);
+  });
+
+  it("start another transport's queued lookup when the transport that fills the threads closes", () => {
+    const { open, running } = standInResolver();
+    const [a, b] = [open(), open()];
+    void [a.askAll('p', 'q', 'r'), b.ask('s')];
+    a.close();
+    expect(running()).toEqual(['p', 'q', 's']);
+  });
+
+  it('give a name only one thread, however many transports ask for it', () => {
+    const { open, running } = standInResolver();
+    void [open().ask('x'), open().ask('x'), open().ask('healthy')];
+    expect(running()).toEqual(['x', 'healthy']);
+  });
+
+  it('do not treat a name as dead if it is found slowly', async () => {
+    const { open, kill, end, running } = standInResolver();
+    await kill('x');
+    const { ask, askAll } = open();
+    void askAll('x', 'slow');
+    await end('slow', true, 5000);
+    void ask('slow');
+    expect(running()).toEqual(['x', 'slow']);
+  });
+
+  it('do not hold back a healthy name because a dead name has failed again', async () => {
+    const { open, kill, end, running } = standInResolver();
+    await kill('x');
+    void open().askAll('x', 'p', 'q');
+    await end('x', false, 5000);
+    expect(running()).toEqual(['p', 'q']);
+  });
+
+  it('stop holding back a name once another transport has found it', async () => {
+    const { open, end, running } = standInResolver();
+    void [open().askAll('x', 'healthy', 'y'), open().ask('healthy')];
+    await end('x', false, 5000);
+    await end('healthy', true);
+    expect(running()).toContain('healthy');
+  });
+
+  it('never give dead names the last thread while other lookups never pause', async () => {
+    const { open, kill, end, running } = standInResolver();
+    await kill('x', 'y');
+    const { ask, askAll } = open();
+    void askAll('x', 'y', 'p', 'q');
+    for (let round = 0; round < 40; round++) {
+      const host = round % 2 === 0 ? 'p' : 'q';
+      expect(running()).toEqual(['x', host]);
+      await end(host, true);
+      void ask(host);
+    }
+  });
+
+  it('look up a dead name if the pool has only one thread', async () => {
+    const { open, kill, running } = standInResolver();
+    await kill('x');
+    vi.stubEnv('UV_THREADPOOL_SIZE', '1');
+    void open().ask('x');
+    expect(running()).toEqual(['x']);
   });
 
   it('use more threads if the pool has more', () => {

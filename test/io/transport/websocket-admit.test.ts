@@ -5,6 +5,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { deferred, type Deferred } from '../../../src/base/waiting/index.js';
+import { processHolds } from '../../../src/base/waiting/process-hold.js';
 import type { StreamTransport } from '../../../src/entries/transport/websocket/node.js';
 import { nextTurn } from '../../support/next-turn.js';
 import { spinUntil } from '../../support/until.js';
@@ -244,6 +245,16 @@ describe('`admit`', () => {
     pending[settle](true);
     await nextTurn();
     expect([a.status().peers, onError.mock.calls]).toEqual([[], []]);
+  });
+
+  it('does not keep the process alive while it is pending', async () => {
+    const { admit, call } = manualAdmit();
+    const a = await bench.node('a', wsOptions({ admit }));
+    const bare = await bench.dial(a);
+    const holds = processHolds();
+    bare.write(helloFrame());
+    await call(0);
+    expect(processHolds()).toBeLessThanOrEqual(holds);
   });
 
   it('leaves no reference to the request of an open connection', async () => {
