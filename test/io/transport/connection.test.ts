@@ -152,3 +152,17 @@ it('a connection sends no keep-alive for bytes that arrived before its last writ
   for (let i = 0; i < 500; i++) listener.data(Uint8Array.of(0, 0, 0, 2, 1, 7));
   expect(connection.queuedBytes).toBe(0);
 });
+
+it.each([true, false])(
+  'a connection monitors its peer after a keep-alive only if `drained` waits: %s',
+  async (waits) => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const { connection, listener } = openWithPing();
+    connection.send(1, 'c', new Uint8Array(100));
+    if (waits) connection.watchers = new Set([() => {}]);
+    listener.data(Uint8Array.of(0, 0, 0, 2, 0, 0));
+    await vi.advanceTimersByTimeAsync(2000);
+    expect(connection.ended).toBe(waits);
+  },
+);

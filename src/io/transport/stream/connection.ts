@@ -6,7 +6,7 @@
 import type { Cancel } from '../../../base/core/clock.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { systemClock } from '../../../base/core/system.js';
-import { reportDrain, type DropReason } from '../../../base/core/transport.js';
+import { reportDrain, type DropReason, type SendQueue } from '../../../base/core/transport.js';
 import { inMicrotask } from '../../../base/core/microtask.js';
 import { onDeadline } from '../../../base/waiting/index.js';
 import { isChannelName } from '../port.js';
@@ -122,6 +122,7 @@ export class Connection {
   /** Resolves when the stream is closed, which may be later than the end of the connection. */
   readonly closed: Promise<void>;
   readonly stream: ByteStream;
+  declare watchers?: NonNullable<SendQueue['watchers']>;
   readonly #owner: ConnectionOwner;
   readonly #limits: ConnectionLimits;
   readonly #parser: FrameParser;
@@ -170,6 +171,8 @@ export class Connection {
           this.#parser.push(chunk, isBorrowed);
           this.#liveness?.received(this.#parser.bufferedBytes > 0 || this.#unansweredBytes > MAX_UNANSWERED_BYTES);
           this.#unansweredBytes += chunk.length;
+          // A sender that waits in `drained` sends nothing more, but still depends on the peer.
+          if (this.watchers?.size) this.#liveness?.sent();
         },
         partialData: () => this.#liveness?.received(true),
         closed: (error, refusal) => {
