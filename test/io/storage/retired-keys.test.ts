@@ -124,6 +124,23 @@ describe('after a change of encryption', () => {
     expect(await replayed(encrypt(await openForTest(file.directory)))).toEqual(['g1:g1', 'g2:g2']);
   });
 
+  it('keysInUse() lists the key of a replaced checkpoint until that file can be removed', async () => {
+    let isBlocked = true;
+    const remove: FileLayer['remove'] = (path) =>
+      isBlocked && /checkpoint-\d+-g$/.test(path)
+        ? Promise.reject(new FileInUseError(path, undefined))
+        : nodeFileLayer.remove(path);
+    const file = await openForTest(await temporaryDirectory(), { fileLayer: { ...nodeFileLayer, remove } });
+    const journal = encrypt(file, [OLD]);
+    await journal.checkpoint('g', source(SECRET), DROP_ALL);
+    journal.useKeys({ keys: [NEW, OLD] });
+    await journal.checkpoint('g', source(SECRET), DROP_ALL);
+    expect(await journal.keysInUse()).toEqual([keyId(NEW), keyId(OLD)].sort());
+    isBlocked = false;
+    expect(await journal.keysInUse()).toEqual([keyId(NEW)]);
+    expect(search(file.directory)).toEqual([keyId(NEW)]);
+  });
+
   it('keysInUse() lists records that it cannot erase because the journal closed during the call', async () => {
     const journal = await overwritePlainEntry(await openForTest(await temporaryDirectory()));
     const listed = journal.keysInUse();

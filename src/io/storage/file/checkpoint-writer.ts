@@ -8,7 +8,7 @@ import type { CheckpointOptions } from '../../../base/core/journal.js';
 import { Interruptible } from '../../../base/waiting/index.js';
 import type { BatchWriter } from './batch-writer.js';
 import { CheckpointDataWriter, CheckpointFile, checkpointPath, type CheckpointFooter } from './checkpoint-file.js';
-import { eraseRetired, type DeadRange } from './erase.js';
+import { eraseRetired, protectionOfFile } from './erase.js';
 import { FileInUseError, type OpenFile } from './file-layer.js';
 import type { GroupState } from './group-state.js';
 import { METADATA_NAME, TEMPORARY_SUFFIX, writeMetadata } from './metadata.js';
@@ -63,18 +63,21 @@ export class CheckpointWriter {
   }
 
   /**
-   * Durably removes the files and the records of retired protections; see erase.ts. Resolves to the ranges that
-   * remain. Never rejects.
+   * Durably removes the files and the records of retired protections; see erase.ts. Resolves to the protections
+   * that remain. Never rejects.
    */
-  eraseRetired(): Promise<DeadRange[]> {
+  eraseRetired(): Promise<number[]> {
     const journal = this.#journal;
-    const run = async (): Promise<DeadRange[]> => {
+    const run = async (): Promise<number[]> => {
+      if (this.#supersededPaths.size > 0) await this.#removeUnneeded().catch(() => undefined);
       if (this.#hasUnsyncedRemovals) {
         this.#hasUnsyncedRemovals = false;
         const sync = (): Promise<void> => journal.fileLayer.syncDirectory(journal.directory, 'stub-directory');
         await journal.changeFiles(sync).catch(() => undefined); // the next call of the journal reports the failure
       }
-      return eraseRetired(journal, this.#batches);
+      const ranges = await eraseRetired(journal, this.#batches);
+      const files = await Promise.all([...this.#supersededPaths].map((path) => protectionOfFile(journal, path)));
+      return [...files, ...ranges.map(({ protection }) => protection)];
     };
     return track(
       this.#running,
@@ -169,15 +172,23 @@ export class CheckpointWriter {
     return old;
   }
 
+  /** Frees the space of a replaced checkpoint, and of the records that the new one covers. */
+  #reclaim(old: CheckpointFile | undefined): Promise<void> {
+    return this.#enqueue(async () => {
+      if (old !== undefined) this.#supersededPaths.add(old.path);
+      await this.#removeUnneeded();
+      await eraseRetired(this.#journal, this.#batches);
+    });
+  }
+
   /**
    * Records the new checkpoint in the metadata, and only then removes the files that it replaces. If a file is in
-   * use, the remaining steps wait for the next checkpoint. That is safe, because a crash could leave the same files.
+   * use, the remaining steps wait for the next call. That is safe, because a crash could leave the same files.
    */
-  #reclaim(old: CheckpointFile | undefined): Promise<void> {
+  #removeUnneeded(): Promise<void> {
     const journal = this.#journal;
     const run = async (): Promise<void> => {
       this.#hasUnsyncedRemovals = true;
-      if (old !== undefined) this.#supersededPaths.add(old.path);
       await writeMetadata(journal.fileLayer, join(journal.directory, METADATA_NAME), journal.currentMetadata());
       for (const path of this.#supersededPaths) {
         await journal.fileLayer.remove(path);
@@ -188,10 +199,7 @@ export class CheckpointWriter {
     const postponeIfInUse = (error: unknown): void => {
       if (!(error instanceof FileInUseError)) throw error;
     };
-    return this.#enqueue(async () => {
-      await journal.changeFiles(() => run().catch(postponeIfInUse));
-      await eraseRetired(journal, this.#batches);
-    });
+    return journal.changeFiles(() => run().catch(postponeIfInUse));
   }
 
   #enqueue<T>(job: () => Promise<T>): Promise<T> {

@@ -9,7 +9,7 @@ import { corruption } from './errors.js';
 import type { OpenFile } from './file-layer.js';
 import type { GroupState } from './group-state.js';
 import { METADATA_NAME, TEMPORARY_SUFFIX, writeMetadata } from './metadata.js';
-import { ERASED_BYTE, type ProtectedRange } from './protection.js';
+import { ERASED_BYTE, KEY_PREFIX_BYTES, protectionAt, type ProtectedRange } from './protection.js';
 import { isNeeded } from './reclaim.js';
 import { encodeFrame, type Frame } from './record-format.js';
 import { RecordScanner } from './record-scanner.js';
@@ -63,6 +63,14 @@ export async function findRetired(journal: JournalState): Promise<DeadRange[]> {
     );
   }
   return dead.filter(({ protection }) => retired.has(protection));
+}
+
+/** The protection of a checkpoint that could not be removed. A file that cannot be read counts as unencrypted. */
+export async function protectionOfFile({ fileLayer }: JournalState, path: string): Promise<number> {
+  const prefix = new Uint8Array(KEY_PREFIX_BYTES);
+  const read = (file: OpenFile): Promise<number> => file.read(prefix, 0).finally(() => file.close());
+  await Promise.allSettled([fileLayer.open(path, 'read').then(read)]);
+  return protectionAt(prefix, 0);
 }
 
 /** Resolves to whether all records in the ranges are gone. */

@@ -175,8 +175,8 @@ export class FileJournal implements Journal {
    * @internal
    */
   async eraseRetired(): Promise<string[]> {
-    const remaining = await (this.#closing === undefined ? this.#checkpoints.eraseRetired() : findRetired(this.#state));
-    return remaining.map(({ protection }) => nameOfProtection(protection));
+    if (this.#closing === undefined) return (await this.#checkpoints.eraseRetired()).map(nameOfProtection);
+    return (await findRetired(this.#state)).map(({ protection }) => nameOfProtection(protection));
   }
 
   /** A verified chunk of the current checkpoint; null when there is none. */
