@@ -10,6 +10,7 @@ export { HealthGate, type HealthGateOptions } from '../../traffic/balancer/layer
 export { OutlierEjection } from '../../traffic/balancer/layers/outlier-ejection.js';
 export type { OutlierEjectionOptions } from '../../traffic/balancer/layers/outlier-ejection.js';
 export { Backups, type BackupsOptions } from '../../traffic/balancer/layers/backups.js';
+export type { FailureRule } from '../../traffic/balancer/layers/attempts.js';
 export type { GroupedOptions } from '../../traffic/balancer/layers/grouped.js';
 export { PreferLocal, type PreferLocalOptions } from '../../traffic/balancer/layers/prefer-local.js';
 export { PriorityLevels } from '../../traffic/balancer/layers/priority-levels.js';

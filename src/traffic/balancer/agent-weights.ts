@@ -6,7 +6,7 @@ import { evictOldest } from '../../base/collections/evict.js';
 import { MalformedError } from '../../base/core/errors.js';
 import type { Balancer, NodeState } from './balancer.js';
 import { checkAvailable, checkBalancer, checkNode } from './checks.js';
-import { useDerivedWeights } from './reasons.js';
+import { DOWN, MAINTENANCE, setReasons, useDerivedWeights, type Reasons } from './reasons.js';
 
 /** A parsed agent report. Fields that the agent did not mention are absent. */
 export interface AgentReport {
@@ -108,7 +108,7 @@ const MAX_REMOVED = 10_000;
 /**
  * Lets an agent on each server set its weight or drain it, like HAProxy's agent-check. `75%` is relative to the
  * configured weight. After `drain`, a server keeps its sessions and gets no new ones. After `maint` or `down`, it gets
- * no requests until `ready` or `up`.
+ * no requests until `ready` or `up`. The panic mode of `PriorityLevels` overrides `down`, but not `maint`.
  *
  * Add servers to this object, not to the balancer, or the agents' settings are overwritten: use
  * `followEndpoints(agents, source)`, `replaceNodes` or `setAvailable`. Poll the agents yourself every few seconds.
@@ -146,7 +146,7 @@ export class AgentWeights {
     this.#balancer.add(node, server.appliedWeight);
     this.#servers.set(node, server);
     this.#removedSettings.delete(node);
-    if (!isAvailable(server)) this.#balancer.setAvailable(node, false);
+    if (reasonsOf(server)) setReasons(this.#balancer, node, reasonsOf(server));
   }
 
   /** Removes a server, from the balancer too. */
@@ -200,8 +200,7 @@ export class AgentWeights {
     this.#servers.set(node, server);
     // Do not re-add a server that the user removed directly from the balancer.
     if (this.#balancer.stateOf !== undefined && !this.#balancer.stateOf(node)) return;
-    const available = isAvailable(server);
-    if (!available || !isAvailable(before)) this.#balancer.setAvailable(node, available);
+    if (reasonsOf(server) || reasonsOf(before)) setReasons(this.#balancer, node, reasonsOf(server));
     this.#balancer.add(node, server.appliedWeight);
   }
 }
@@ -218,6 +217,6 @@ function withEffectiveWeight(server: Omit<ServerWithAgent, 'appliedWeight'>): Se
   return { ...server, appliedWeight: drains ? 0 : absoluteWeight };
 }
 
-function isAvailable({ available, admitted, keepsSessions, up }: ServerWithAgent): boolean {
-  return available && up && (admitted || keepsSessions);
+function reasonsOf({ available, admitted, keepsSessions, up }: ServerWithAgent): Reasons {
+  return admitted || keepsSessions ? (available && up ? 0 : DOWN) : MAINTENANCE;
 }

@@ -33,6 +33,13 @@ export interface ConsistentHashingOptions<Context> {
    */
   readonly maxInFlight?: number;
   /**
+   * Bounds the loads: a key skips a server that would get more than 1 + `epsilon` times its share of the open requests.
+   * 0.25 equals `hash-balance-factor 125` in HAProxy. Call `done` on every lease. A pick then takes O(servers).
+   *
+   * @defaultValue none: a popular key stays on one server
+   */
+  readonly epsilon?: number;
+  /**
    * Picks the server for requests without a key. Pass an empty balancer; the servers are added to it for you.
    *
    * @defaultValue a weighted round robin, as in nginx and HAProxy
@@ -47,8 +54,8 @@ export interface ConsistentHashingOptions<Context> {
  * While a key's server is down, full or has weight 0, the key goes to its next preferred server. Other keys do not
  * move. If all available servers are full, `pick` throws an `OverloadedError`.
  *
- * It does not even out load: a popular key stays on one server, up to `maxInFlight`. To cap each server's share, use
- * `BoundedLoads` from `quorate/hashing`.
+ * By default it does not even out load: a popular key stays on one server, up to `maxInFlight`. To cap each server's share, set
+ * `epsilon`.
  *
  * A pick costs one hash lookup, or more while servers are down.
  *
@@ -65,6 +72,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   readonly #key: (context: Context) => KeyLike | null | undefined;
   readonly #hash: ConsistentHash;
   readonly #maxInFlight: number;
+  readonly #epsilon: number | undefined;
   readonly #fallback: Balancer<Context>;
   /** The weight of each server in the hash. It differs from the server's own weight only while that is 0. */
   readonly #hashWeights = new Map<string, number>();
@@ -72,20 +80,22 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike, options: ConsistentHashingOptions<Context>) {
     super();
-    checkOptionKeysLite('ConsistentHashing', options, 'key hash maxInFlight fallback');
+    checkOptionKeysLite('ConsistentHashing', options, 'key hash maxInFlight epsilon fallback');
     checkOptions('options', options, 'an object with a key');
-    const { key, hash = (list) => new HashRing(list), maxInFlight, fallback = new WeightedRoundRobin() } = options;
+    const { key, hash = (list) => new HashRing(list), maxInFlight, epsilon } = options;
+    const { fallback = new WeightedRoundRobin() } = options;
     this.#key = checkFunction('key', key, 'a function that returns the key of a request');
     this.#maxInFlight = maxInFlight === undefined ? Infinity : checkNumber('maxInFlight', maxInFlight, { min: 1 });
+    this.#epsilon =
+      epsilon === undefined ? epsilon : checkNumber('epsilon', epsilon, { min: 0, max: 1000, integer: false });
     this.#fallback = checkEmpty('fallback', fallback, 'an empty balancer; servers are added to it for you');
     const list = checkNodes(nodes);
     // Pass all nodes at once, since placement in some algorithms depends on insertion order.
     this.#hash = checkFunction('hash', hash)(list.map(([node, weight]) => [node, weight || 1]));
     const allowed = 'a ConsistentHash with the given nodes, such as new HashRing(nodes)';
-    if (typeof (this.#hash as Partial<ConsistentHash> | undefined)?.add !== 'function')
-      throw new InvalidOptionError('the result of hash()', this.#hash, allowed);
-    for (const [node, weight] of list) this.add(node, weight);
-    if (this.#hash.nodes.length !== this.nodes.length)
+    const isHash = typeof (this.#hash as Partial<ConsistentHash> | undefined)?.add === 'function';
+    if (isHash) for (const [node, weight] of list) this.add(node, weight);
+    if (!isHash || this.#hash.nodes.length !== this.size)
       throw new InvalidOptionError('the result of hash()', this.#hash, allowed);
   }
 
@@ -191,10 +201,23 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     }
   }
 
-  /** The server, if it is usable and not draining. */
+  /** The server, if it is usable, not draining, and within its bounded load. */
   #acceptingMember(node = ''): UncountedMember | undefined {
     const member = this.memberOf(node);
-    return member !== undefined && member.weight > 0 && this.#isUsable(member) ? member : undefined;
+    return member?.weight && this.#isUsable(member) && this.#isWithinBound(member) ? member : undefined;
+  }
+
+  /** Whether a server is below its bounded load. Only usable servers share the load, so one of them always is. */
+  #isWithinBound({ inFlight, weight }: UncountedMember): boolean {
+    if (this.#epsilon === undefined || inFlight === 0) return true;
+    let totalLoad = 1;
+    let totalWeight = 0;
+    for (const member of this.active()) {
+      if (!this.#isUsable(member)) continue;
+      totalLoad += member.inFlight;
+      totalWeight += member.weight;
+    }
+    return inFlight < ((1 + this.#epsilon) * totalLoad * weight) / totalWeight;
   }
 
   #isUsable(member: UncountedMember): boolean {
@@ -206,11 +229,11 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   }
 
   /**
-   * Returns a lease. If `maxInFlight` is set, it also counts the request as in flight, which the base class does not
+   * Returns a lease. If `maxInFlight` or `epsilon` is set, it also counts the request as in flight, which the base class does not
    * do.
    */
   #trackLease(member: UncountedMember, lease = member.lease()): Lease {
-    if (this.#maxInFlight === Infinity) return lease;
+    if (this.#maxInFlight === Infinity && this.#epsilon === undefined) return lease;
     if (++member.inFlight === this.#maxInFlight) this.#syncFallback(member);
     return observeLease(lease, () => {
       member.ended();

@@ -155,12 +155,17 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
     const result = readResult(reportedResult);
     const now = this.now();
     let latency = Math.max(now - startedAt, MIN_LATENCY_MS);
-    if (result?.aborted === true) {
-      if (latency <= Math.max(member.latency, MIN_LATENCY_MS)) return this.#discardSample(member);
-    } else if (result?.failed === true)
-      latency = Math.max(latency, this.failurePenaltyMs(member, startedAt, now), member.latency);
-    if (result?.failed !== true) member.peak = Math.max(latency, member.peak * PEAK_RETENTION);
     const growth = this.#growthAt(now);
+    if (result?.aborted) {
+      if (latency <= Math.max(member.latency, MIN_LATENCY_MS)) {
+        // The time is only a lower bound, so the estimate stays. But a server that always loses to a hedge must not
+        // become cheaper than that bound. Without an estimate, the server counts as untried again.
+        member.cost = member.latency ? Math.max(member.cost, latency * growth) : UNTRIED;
+        return;
+      }
+    } else if (result?.failed)
+      latency = Math.max(latency, this.failurePenaltyMs(member, startedAt, now), member.latency);
+    if (!result?.failed) member.peak = Math.max(latency, member.peak * PEAK_RETENTION);
     this.learn(member, latency, Math.min(1, member.growth / growth));
     member.growth = growth;
     member.cost = member.latency * growth;
@@ -169,14 +174,6 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
   /** The minimum latency that is recorded for a failed request. @internal */
   protected failurePenaltyMs(_member: M, _startedAt: number, _now: number): number {
     return this.#failureLatencyMs;
-  }
-
-  /**
-   * Ignores a request that was aborted sooner than the server's estimated latency, since it reveals nothing. If there
-   * is no estimate yet, the server counts as untried again.
-   */
-  #discardSample(member: M): void {
-    if (member.latency === 0) member.cost = UNTRIED;
   }
 
   /** The factor by which a cost measured now is scaled. */

@@ -17,6 +17,10 @@ export const EJECTED = 4;
 export const DOWN = 8;
 /** The server is out of service. It is never used, and counts as neither healthy nor unhealthy. */
 export const DRAINED = 16;
+/** Accompanies `DOWN` if the server joined a running fleet and was never healthy. It does not lower a group's health. */
+export const STARTING = 32;
+/** An operator has stopped the server. Its load moves to other groups, but it causes no panic and is not used in one. */
+export const MAINTENANCE = 64;
 
 /** A server's weight and reasons. */
 export interface ServerState {
@@ -52,7 +56,7 @@ export function pendingReasons(node: string): Reasons {
  * variables during the call, because a subclass or wrapper that overrides `setAvailable` would not forward a third
  * argument.
  */
-export function setReasons(balancer: Balancer<never>, node: string, reasons: Reasons): void {
+export function setReasons(balancer: Pick<Balancer, 'setAvailable'>, node: string, reasons: Reasons): void {
   const outerNode = currentNode;
   const outerReasons = currentReasons;
   currentNode = node;

@@ -112,7 +112,8 @@ export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
   readonly unhealthyThreshold?: number;
   /**
    * Whether servers get requests before their checks have passed. With `false`, your program has no servers at first;
-   * `firstDecides` and a short `firstCheckWithinMs` shorten that wait.
+   * `firstDecides` and a short `firstCheckWithinMs` shorten that wait. A server that is added later does not count
+   * against the health of its priority level or zone until it has been healthy.
    *
    * @defaultValue true
    */
@@ -226,6 +227,9 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #failureFromResult: (checkResult: unknown) => Error | null;
   /** When the next check of each server is due, if checks start on demand. */
   #dueAt: WeakMap<ServerState, number> | undefined;
+  /** The servers that were added after some server had become healthy, until they are healthy themselves. */
+  readonly #starting = new Set<string>();
+  #hasHadHealthy = false;
   #runningChecks = 0;
   #closed = false;
 
@@ -263,7 +267,9 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     const server: ServerState = { node, ...counts, checkedAt: null, error: null, cancel: () => {} };
     this.#nodes.set(node, server);
     this.#schedule(server, this.#random() * this.#settings.firstCheckWithinMs);
-    if (!healthy) this.#listeners.emit(node, false);
+    if (healthy) return;
+    if (this.#hasHadHealthy) this.#starting.add(node);
+    this.#listeners.emit(node, false);
   }
 
   /**
@@ -274,6 +280,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     const server = this.#nodes.get(node);
     if (server === undefined) return false;
     this.#nodes.delete(node);
+    this.#starting.delete(node);
     this.#dueServers.delete(server);
     server.cancel();
     if (!server.healthy) this.#listeners.emit(node, true);
@@ -283,6 +290,11 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   /** Whether a server is healthy. Unknown servers count as healthy. After `close`, the last state stays. */
   isHealthy(node: string): boolean {
     return this.#nodes.get(node)?.healthy ?? true;
+  }
+
+  /** @internal */
+  isStarting(node: string): boolean {
+    return this.#starting.has(node);
   }
 
   /** {@inheritDoc HealthSource.subscribe} */
@@ -405,6 +417,8 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       countResult(server, success, this.#settings);
       if (first && this.#settings.firstDecides) server.healthy = success;
     }
+    if (server.healthy) this.#starting.delete(server.node);
+    this.#hasHadHealthy ||= server.healthy;
     const interval = this.#intervalOf(server) * (1 + this.#settings.jitter * (2 * this.#random() - 1));
     this.#schedule(server, Math.max(0, startedAt + interval - this.#clock.now()));
     this.#reportIfDown(server, wasHealthy);

@@ -30,6 +30,8 @@ export interface HealthSource {
    * @internal
    */
   isMemberDown?(name: string): boolean;
+  /** Whether a server has joined a running fleet, and has not been healthy yet. @internal */
+  isStarting?(node: string): boolean;
   /** Calls the listener after each health check that a server passes. @internal */
   onPassedCheck?(listener: (node: string) => void): () => void;
 }
@@ -60,6 +62,7 @@ export function allOf(...sources: readonly HealthSource[]): HealthSource {
   return {
     isHealthy,
     isMemberDown: (name) => sources.some((source) => source.isMemberDown?.(name)),
+    isStarting: (node) => sources.some((source) => source.isStarting?.(node)),
     subscribe(listener) {
       const unsubscribe = sources.map((source) => source.subscribe((node) => listener(node, isHealthy(node))));
       return () => {

@@ -93,8 +93,7 @@ interface ServerStats {
  * Finds servers whose requests fail more often than others, and ejects them for a time that grows with each ejection,
  * as Envoy and gRPC do (proposal A50). For a balancer, use `OutlierEjection` from `quorate/balancer/layers`.
  *
- * Count a request as failed only if the server is at fault. If the other servers never fail, a single failure may eject
- * a healthy server. If most servers fail, `maxEjected` limits how many are ejected.
+ * Count a request as failed only if the server is at fault. If most servers fail, `maxEjected` limits how many are ejected.
  *
  * Results of requests that began before an ejection are ignored. Unlike in Envoy, an ejection ends on time, not at the
  * next interval. There is no timer: each call does any pending work.
@@ -107,6 +106,8 @@ export class OutlierDetector {
   readonly #maxEjectionMs: number;
   /** @internal */
   maxEjected: number;
+  /** The time of the last call. @internal */
+  updatedAt = 0;
   readonly #consecutiveFailures: number;
   readonly #rules: (readonly [EjectionReason, OutlierRule])[] = [];
   readonly #options: OutlierDetectorOptions;
@@ -221,7 +222,7 @@ export class OutlierDetector {
 
   /** Runs any due work, and returns the current time. */
   #update(): number {
-    const now = this.#now();
+    const now = (this.updatedAt = this.#now());
     if (now >= this.#dueAt) this.#catchUp(now);
     return now;
   }
@@ -335,8 +336,10 @@ export interface OutlierCounts {
  */
 export interface SuccessRateOptions {
   /**
-   * A server is ejected if its success rate is more than this many standard deviations below the mean. @defaultValue
-   * 1.9
+   * A server is ejected if its success rate is more than this many standard deviations below the mean.
+   *
+   * @defaultValue 1.9. Unless you set this option or `minRequests`, the server must also have more failures than chance
+   * explains, given the failure rate of the other servers or 1 %, whichever is higher: 10 of 100, or 31 of 1000
    */
   readonly stdevFactor?: number;
   /**
@@ -371,6 +374,11 @@ export type OutlierRule = <Node extends OutlierCounts>(nodes: readonly Node[]) =
 /** A tolerance, so that rounding cannot put equal success rates below their mean. */
 const ROUNDING = 1e-12;
 
+/** The failure rate that any healthy server may have. */
+const BACKGROUND_FAILURE_RATE = 0.01;
+/** The highest probability that a healthy server counts as an outlier in one interval. */
+const CHANCE = 1e-6;
+
 /** Finds servers whose success rate is more than `stdevFactor` standard deviations below the mean. */
 function successRateRule(options: SuccessRateOptions = {}): OutlierRule {
   const { stdevFactor = 1.9, minNodes = 5, minRequests = 100 } = checkOptions('successRate', options);
@@ -383,9 +391,19 @@ function successRateRule(options: SuccessRateOptions = {}): OutlierRule {
     if (candidates.length < minNodes) return [];
     const rates = candidates.map(successRate);
     const mean = average(rates);
-    const deviation = Math.sqrt(average(rates.map((rate) => (rate - mean) ** 2)));
-    return candidates.filter((node) => successRate(node) < mean - stdevFactor * deviation - ROUNDING);
+    const threshold = mean - stdevFactor * Math.sqrt(average(rates.map((rate) => (rate - mean) ** 2))) - ROUNDING;
+    const outliers = candidates.filter((node) => successRate(node) < threshold);
+    if (options.stdevFactor !== undefined || options.minRequests !== undefined) return outliers;
+    // In a healthy fleet the deviation is almost 0, so that one stray error would make an outlier.
+    const othersRate = 1 - average(rates.filter((rate) => rate >= threshold));
+    return outliers.filter((node) => exceedsChance(node, Math.max(othersRate, BACKGROUND_FAILURE_RATE)));
   };
+}
+
+/** Whether a server with this true failure rate would almost never fail so often, by the Chernoff bound. */
+function exceedsChance({ requests, failures }: OutlierCounts, rate: number): boolean {
+  const expected = requests * rate;
+  return failures > expected && failures * Math.log(failures / expected) - failures + expected > -Math.log(CHANCE);
 }
 
 /** Finds servers whose fraction of failed requests is above `threshold`. */

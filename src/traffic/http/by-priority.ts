@@ -1,5 +1,6 @@
 import type { Balancer, Lease } from '../balancer/balancer.js';
-import { Grouped, type Group } from '../balancer/layers/grouped.js';
+import type { Group } from '../balancer/layers/group.js';
+import { Grouped, isLease } from '../balancer/layers/grouped.js';
 
 /**
  * A balancer that groups servers by priority, and prefers the lowest number. It uses a level only if all preferred
@@ -16,7 +17,8 @@ export class ByPriority<Context> extends Grouped<number, Context> {
 
   pick(context: Context): Lease {
     this.#levels ??= [...this.groups].sort((a, b) => a.key - b.key);
-    return this.pickFromFirst(this.#levels, context);
+    const found = this.attempt(this.#levels[0], context);
+    return isLease(found) ? found : this.pickFromFirst(this.#levels, context);
   }
 
   protected keyOf(node: string): number {

@@ -324,4 +324,35 @@ export const ACCEPTED: readonly Accepted[] = [
     change: "The private classes `SendWindow` and `ReorderBuffer` are now functions on the machines' state.",
     tests: FLOW_CONTROL_CLASS_TESTS,
   },
+  {
+    reason: 'removes a pitfall',
+    change: 'By default, a stray error no longer makes a server an outlier.',
+    pitfall: {
+      file: 'docs/guide/layers.md',
+      sentence:
+        'If four of five servers never fail, `successRate` ejects the fifth for just one failure in 100 requests.',
+    },
+    tests: [
+      {
+        file: 'traffic/health/outlier-detector.test.ts',
+        name: "OutlierDetector: success rate with [ +0, +0, +0, +0, 1 ] failures per 100 requests, ejects [ 'n4' ]: '0.998 - 1.9 * 0.004 = 0.9904, and 0.9…'",
+        failsWith: "expected [] to deeply equal [ 'n4' ]",
+      },
+    ],
+  },
+  {
+    reason: 'removes a pitfall',
+    change: 'A key of more than 1024 characters has a session.',
+    pitfall: {
+      file: 'src/traffic/balancer/layers/sessions/session-table.ts',
+      sentence: 'Requests without a key, or with one of more than 1024 characters, have no session.',
+    },
+    tests: [
+      {
+        file: 'traffic/balancer/layers/sessions/session-table.test.ts',
+        name: `SessionTable creates no session for the key "${'k'.repeat(1025)}"`,
+        failsWith: "expected 'aaa' to be 'aba'",
+      },
+    ],
+  },
 ];

@@ -26,6 +26,7 @@ export const RENAMES: readonly Rename[] = [
   },
   { file: 'replication/paxos/register/value.ts', movedTo: 'base/codec/plain-size.ts' },
   { file: 'traffic/balancer/endpoints/follow-endpoints.ts', movedTo: 'traffic/members/follow-source.ts' },
+  { file: 'traffic/balancer/layers/grouped.ts', movedTo: 'traffic/balancer/layers/group.ts' },
   { file: 'base/core/json-loss.ts', removed: ['warnOfJsonLoss'] },
   { file: 'replication/consensus/send-window.ts', removed: ['SendWindow', 'createWindows'] },
   {

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { seededRandom } from 'quorate/core';
 import { InvalidOptionError } from 'quorate/core';
 import { OutlierDetector, type OutlierDetectorOptions } from 'quorate/health';
 import { budget } from '../../support/budget.js';
@@ -101,7 +102,31 @@ describe('OutlierDetector: success rate', () => {
     { failures: [0, 0, 0, 5, 10], found: [], why: '0.97 - 1.9 * 0.04 = 0.894' },
     { failures: [100, 100, 100, 100, 90], found: [], why: 'who is better than the others is none' },
   ])('with $failures failures per 100 requests, ejects $found: $why', ({ failures, found }) => {
-    expect(ejectedAfter(failures)).toEqual(found);
+    expect(ejectedAfter(failures, 100, { successRate: { stdevFactor: 1.9 } })).toEqual(found);
+  });
+
+  it.each([
+    [100, 9, 10],
+    [1000, 30, 31],
+  ])('by default, with %i requests each, tolerates %i failures and ejects for %i', (requests, tolerated, tooMany) => {
+    expect(ejectedAfter([0, 0, 0, 0, tolerated], requests)).toEqual([]);
+    expect(ejectedAfter([0, 0, 0, 0, tooMany], requests)).toEqual(['n4']);
+  });
+
+  it('by default, tolerates more failures if the other nodes fail too', () => {
+    expect(ejectedAfter([5, 5, 5, 5, 12])).toEqual([]);
+    expect(ejectedAfter([5, 5, 5, 5, 30])).toEqual(['n4']);
+  });
+
+  it('ejects for a single failure if `minRequests` is set', () => {
+    expect(ejectedAfter([0, 0, 0, 0, 1], 10, { successRate: { minRequests: 10 } })).toEqual(['n4']);
+  });
+
+  it.each([0.0001, 0.001, 0.01])('ejects no node in an hour in which all fail with the probability %f', (rate) => {
+    const random = seededRandom(1);
+    const failures = () => Array.from({ length: 100 }).filter(() => random() < rate).length;
+    const ejected = Array.from({ length: 360 }, () => ejectedAfter(Array.from({ length: 10 }, failures)));
+    expect(ejected.flat()).toEqual([]);
   });
 
   it('uses the population standard deviation, so that one outlier in five is detected', () => {

@@ -2,6 +2,7 @@
  * The logic that retries and hedged requests share: limits on attempts, the retry budget, and the choice of a server
  * for each attempt.
  */
+import { ignoreRejection } from '../../../base/core/callback-results.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { sharedWeakMap } from '../../../base/core/copies.js';
 import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.js';
@@ -73,12 +74,23 @@ export function resolveBudget(balancer: object, clock: Clock, budget?: RetryBudg
   return found;
 }
 
+/** The option that `retrying` and `hedged` share for errors that are not the server's fault. */
+export interface FailureRule {
+  /**
+   * Returns whether an error counts against the server, for example towards its ejection. Return false for a valid
+   * response, such as "not found". This does not decide whether the request is retried.
+   *
+   * @defaultValue every error counts, except local errors and those of the kind `not-yet`, which never do
+   */
+  readonly isFailure?: (error: unknown) => boolean;
+}
+
 /** Validates the arguments that `retrying` and `hedged` share, and deposits the request into the retry budget. */
 export function beginAttempts<Context>(
   balancer: object,
   context: Context,
   send: Send<unknown>,
-  options: Partial<AttemptRules>,
+  options: Partial<AttemptRules> & FailureRule,
   defaultAttempts: number,
   mayBeDone?: AttemptRules['mayBeDone'],
 ): AttemptTracker<Context> {
@@ -88,14 +100,18 @@ export function beginAttempts<Context>(
   checkFunction('send', send);
   const budget = resolveBudget(balancer, clock, options.budget);
   const signal = checkSignal(options.signal);
+  const isFailure = options.isFailure && checkFunction('isFailure', options.isFailure);
+  const isAnswer = isFailure && ((error: unknown) => !ignoreRejection(isFailure(error)));
   budget.deposit();
-  const rules = { budget, maxAttempts, clock, signal, mayBeDone, defaults: defaultLimits(options) };
+  const rules = { budget, maxAttempts, clock, signal, mayBeDone, isAnswer, defaults: defaultLimits(options) };
   return new AttemptTracker(balancer as Balancer<Context>, context, rules);
 }
 
 export const ANSWERED: RequestResult = { failed: false, aborted: false };
 export const FAILED: RequestResult = { failed: true, aborted: false };
 export const ABORTED: RequestResult = { failed: false, aborted: true };
+/** An attempt that was aborted because a hedge answered first. Only `OutlierEjection` tells it from `ABORTED`. */
+export const OUTRUN: RequestResult = { failed: false, aborted: true };
 
 /**
  * Converts the error of an attempt into a result for the balancer. An abort by the caller does not count against the
@@ -135,7 +151,7 @@ export interface AttemptRules {
   /** The request's time in the queue, if it has waited before the tracker was created. */
   readonly queueTime?: QueueTime | undefined;
   /** Whether an error is a valid response from a healthy server, such as "sold out". @defaultValue always false */
-  readonly isAnswer?: (error: unknown) => boolean;
+  readonly isAnswer?: ((error: unknown) => boolean) | undefined;
   /**
    * Whether an error proves that no server began the work. Such an attempt is not counted, and its retry costs no
    * budget.

@@ -4,7 +4,8 @@ import { readFlag } from '../../../base/core/callback-results.js';
 import type { Lease } from '../balancer.js';
 import { checkFunction } from '../checks.js';
 import { withView } from '../pick-view.js';
-import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js';
+import type { Group } from './group.js';
+import { Grouped, isLease, type GroupedOptions } from './grouped.js';
 
 /** Options of {@link Backups}. */
 export interface BackupsOptions<Context = void> extends GroupedOptions<Context> {
@@ -23,7 +24,7 @@ export interface BackupsOptions<Context = void> extends GroupedOptions<Context> 
  * available backup, in the order in which they were added.
  *
  * A session that moved to a backup can stay there until it ends. Backups get no requests until all other servers are
- * down or full; to spill over earlier, use `PriorityLevels`.
+ * down or full. With `waitWhenFull`, full is not enough. To spill over earlier, use `PriorityLevels`.
  *
  * A pick costs the same as in the inner balancer.
  */
@@ -38,9 +39,9 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: BackupsOptions<Context>) {
-    checkOptionKeys('Backups', options, 'make isBackup all');
+    checkOptionKeys('Backups', options, 'make isBackup all waitWhenFull');
     const { make, isBackup, all = false } = checkOptions('options', options, 'an object with make and isBackup');
-    super(make);
+    super(make, options.waitWhenFull);
     this.#isBackup = checkFunction('isBackup', isBackup);
     this.#all = readFlag(all);
   }
@@ -55,7 +56,7 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
     if (isLease(found)) return found;
     const backups = this.group(true);
     const lease =
-      backups && !this.#all ? withView(backups.balancer, this.pickView, () => firstLease(backups)) : undefined;
+      backups && !this.#all ? withView(backups.balancer, this.pickView, () => this.#pickFirst(backups)) : undefined;
     return lease ?? this.pickFromFirst([backups, this.group(false)], context);
   }
 
@@ -68,13 +69,14 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
 
   /** Called when a group changes. This layer has no cached state to update. @internal */
   protected changed(): void {}
-}
 
-/** Leases the first server of the group that can take a request. */
-function firstLease<Context>(group: Group<boolean, Context>): Lease | undefined {
-  for (const node of group.pickable()) {
-    const lease = group.balancer.pickNode(node);
-    if (lease !== undefined) return lease;
+  /** Leases the first backup that can take the request. For falling back, each backup counts as a group of its own. */
+  #pickFirst(backups: Group<boolean, Context>): Lease | undefined {
+    for (const node of backups.healthy()) {
+      const lease = backups.stateOf(node)!.available ? backups.balancer.pickNode(node) : undefined;
+      if (lease !== undefined) return lease;
+      this.checkMayLeave(backups, [node]);
+    }
+    return undefined;
   }
-  return undefined;
 }

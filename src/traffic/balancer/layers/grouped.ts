@@ -1,18 +1,19 @@
 /**
  * The shared base of the layers that split servers into groups, such as zones, priority levels or backups. Such a layer
- * first chooses a group, and then lets that group's own balancer pick the server.
+ * first chooses a group, and then lets that group's own balancer pick the server. A layer only orders the groups;
+ * `checkMayLeave` decides whether a request may fall back from one to the next.
  */
-import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.js';
+import { InvalidOptionError, isQuorateError, OverloadedError, type QuorateError } from '../../../base/core/errors.js';
+import { checkBoolean } from '../../../base/core/options.js';
 import { hashKey32, type Key as HashKey } from '../../../base/hashing/key.js';
 import { derive32 } from '../../../base/hashing/mix.js';
 import { NoNodeError, type Balancer, type Lease, type NodeState } from '../balancer.js';
-import { checkAvailable, checkFunction, checkNode, isEmpty, MAX_WEIGHT } from '../checks.js';
+import { checkAvailable, checkFunction, checkNode, isEmpty } from '../checks.js';
 import { withView, type PickView } from '../pick-view.js';
-import { DOWN, DRAINED, EJECTED, isUp, pendingReasons, setReasons, useDerivedWeights } from '../reasons.js';
-import type { Reasons, ServerState } from '../reasons.js';
-import { effectiveState } from './effective-state.js';
+import { pendingReasons, useDerivedWeights, type ServerState } from '../reasons.js';
+import { Group } from './group.js';
 import { isRescaling, LayerOrderError, walkLayers, type Layer } from './layer.js';
-import { shareQueue } from './server-queue.js';
+import { shareQueue, tagWithWaitKey } from './server-queue.js';
 
 /**
  * The maximum number of groups that a layer chooses by weight or load for one request, since each choice is O(groups).
@@ -27,7 +28,18 @@ export interface GroupedOptions<Context> {
    * as a test. The balancer must not need to be closed.
    */
   readonly make: () => Balancer<Context>;
+  /**
+   * Whether a request waits for its group while the group's healthy servers are full, as in HAProxy. `acquire` then
+   * queues the request, and `pick` throws an `OverloadedError`. A hedge stays in the group too. A retry moves on to the
+   * next group once it has tried all healthy servers of its own.
+   *
+   * @defaultValue false: a full group overflows into the next group, as in nginx
+   */
+  readonly waitWhenFull?: boolean;
 }
+
+/** A lease, the `overloaded` error of a group's balancer, or undefined if no server of the group is available. */
+export type GroupResult = Lease | QuorateError | undefined;
 
 /** A strategy that picks by a key. */
 interface HasAffinity<Context> {
@@ -71,12 +83,14 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   /** The restrictions on the pick in progress, such as servers to exclude. @internal */
   pickView: PickView | undefined;
   #hasDerivedWeights = false;
+  readonly #waitsWhenFull: boolean;
   /** The outermost strategy in `#sampleBalancer` that routes by a request's key, if any. */
   readonly #keyedStrategy: HasAffinity<Context> | undefined;
   /** The seed for the hash of a request's key. It differs between nested layers, so that they choose independently. */
   readonly #seed: number;
 
-  constructor(make: () => Balancer<Context>) {
+  constructor(make: () => Balancer<Context>, waitWhenFull = false) {
+    this.#waitsWhenFull = checkBoolean('waitWhenFull', waitWhenFull);
     this.#balancerFactory = make;
     this.#sampleBalancer = this.#createBalancer();
     const layers = [...walkLayers(this.#sampleBalancer)];
@@ -139,33 +153,56 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   }
 
   /**
-   * Tries to pick a server from one group. Returns the lease, the `overloaded` error if the group's servers are full,
-   * or undefined if none is available.
+   * Tries to pick a server from one group. If the result is not a lease, the caller may try another group.
    *
+   * @throws if the request must not leave the group; see {@link Grouped.checkMayLeave}
    * @internal
    */
-  protected attempt(group: Group<Key, Context> | undefined, context: Context): Lease | QuorateError | undefined {
+  protected attempt(group: Group<Key, Context> | undefined, context: Context): GroupResult {
+    if (group === undefined) return undefined;
     // Skip a group without free servers. Its `pick` would throw, and creating an error is slow.
-    if (group === undefined || (group.free === 0 && !group.panics)) return undefined;
-    try {
-      return this.pickView === undefined ? group.balancer.pick(context) : this.#pickWithView(group.balancer, context);
-    } catch (error) {
-      if (isQuorateError(error, 'no-node')) return undefined;
-      if (isQuorateError(error, 'overloaded')) return error;
-      throw error;
+    const found = group.free === 0 && !group.panics ? undefined : this.#tryPick(group.balancer, context);
+    if (!isLease(found)) this.checkMayLeave(group, group.healthy(), found);
+    return found;
+  }
+
+  /**
+   * The rule for falling back, when none of these healthy servers of a group could be picked. With `waitWhenFull`, a
+   * request may go elsewhere only if there are none, or if it is a retry that has tried them all.
+   *
+   * @param overload - the error of a balancer that has a limit of its own
+   * @throws OverloadedError if a server is only full; NoNodeError for a hedge
+   * @internal
+   */
+  protected checkMayLeave(group: Group<Key, Context>, nodes: Iterable<string>, overload?: QuorateError): void {
+    if (!this.#waitsWhenFull) return;
+    const { excluded, allowsLastResort } = this.pickView ?? {};
+    for (const node of nodes) {
+      if (allowsLastResort === false) throw new NoNodeError(this.#groupOf.size);
+      if (excluded?.has(node) || !(overload ?? group.isFull(node))) continue;
+      const error = new OverloadedError(`the group of ${node}`, 'concurrent requests', { cause: overload });
+      throw tagWithWaitKey(error, { groupOf: node, except: excluded });
     }
   }
 
   /**
-   * Picks from the first group that has a free server.
+   * Picks from the first group that has a free server, as far as `checkMayLeave` allows.
    *
    * @throws OverloadedError if a group is full, or else NoNodeError
    * @internal
    */
   protected pickFromFirst(groups: Iterable<Group<Key, Context> | undefined>, context: Context): Lease {
+    return this.firstLease(this.#attemptEach(groups, context));
+  }
+
+  *#attemptEach(groups: Iterable<Group<Key, Context> | undefined>, context: Context): Generator<GroupResult> {
+    for (const group of groups) yield this.attempt(group, context);
+  }
+
+  /** Returns the first lease of lazily made attempts. @throws OverloadedError if a group is full, or else NoNodeError @internal */
+  protected firstLease(results: Iterable<GroupResult>): Lease {
     let overloadError: QuorateError | undefined;
-    for (const group of groups) {
-      const found = this.attempt(group, context);
+    for (const found of results) {
       if (isLease(found)) return found;
       overloadError ??= found;
     }
@@ -242,6 +279,16 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
     return withView(group.balancer, this.pickView, () => group.balancer.pickNode(node));
   }
 
+  #tryPick(balancer: Balancer<Context>, context: Context): GroupResult {
+    try {
+      return this.pickView === undefined ? balancer.pick(context) : this.#pickWithView(balancer, context);
+    } catch (error) {
+      if (isQuorateError(error, 'no-node')) return undefined;
+      if (isQuorateError(error, 'overloaded')) return error;
+      throw error;
+    }
+  }
+
   #pickWithView(balancer: Balancer<Context>, context: Context): Lease {
     return withView(balancer, this.pickView, () => balancer.pick(context));
   }
@@ -267,160 +314,4 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
 /** Whether the result of `attempt` is a lease. */
 export function isLease(found: Lease | Error | undefined): found is Lease {
   return found !== undefined && 'done' in found;
-}
-
-/** A server's weight and availability as set by the user or by an enclosing layer. */
-interface GroupServer {
-  weight: number;
-  available: boolean;
-  reasons: Reasons;
-  /**
-   * The fraction of its full weight that the server has during slow start. Rounded up to a multiple of 1/128, so that
-   * the group's running total has no floating-point error.
-   */
-  slowStartFraction: number;
-  /** Whether the server has ever been down. In slow start, this tells a recovering server from a new server. */
-  wasDown: boolean;
-}
-
-/** A group of servers, with the balancer that picks among them and counts of how many can be picked. */
-export class Group<Key, Context> {
-  readonly key: Key;
-  readonly balancer: Balancer<Context>;
-  /** The number of servers in service: they have a weight above 0, and are not drained. */
-  hosts = 0;
-  /** How many of the hosts are healthy, including full ones. */
-  available = 0;
-  /** How many of the hosts are healthy and not full. */
-  free = 0;
-  /** The sum of `slowStartFraction` over the healthy hosts. */
-  #slowStartFractionSum = 0;
-  /** How many of the hosts are new servers in slow start. */
-  #newServerCount = 0;
-  #panics = false;
-  readonly #servers = new Map<string, GroupServer>();
-
-  constructor(key: Key, balancer: Balancer<Context>) {
-    this.key = key;
-    this.balancer = balancer;
-  }
-
-  /**
-   * The group's effective number of healthy servers, in which a server in slow start counts as a fraction.
-   *
-   * Callers use `ready / hosts` as the group's health. Adding a new server must not lower that ratio, so the result is
-   * scaled as if new servers were not counted in `hosts`.
-   */
-  get ready(): number {
-    // If all healthy servers are new, do not scale the result, so that load moves to the group gradually.
-    if (this.#newServerCount === this.available) return this.#slowStartFractionSum;
-    return Math.min(this.available, this.#slowStartFractionSum * (this.hosts / (this.hosts - this.#newServerCount)));
-  }
-
-  /** Whether the group is in panic mode, in which unhealthy servers may be picked too. */
-  get panics(): boolean {
-    return this.#panics;
-  }
-
-  set panics(panics: boolean) {
-    if (this.#panics === panics) return;
-    this.#panics = panics;
-    for (const [node, { reasons }] of this.#servers) setReasons(this.balancer, node, this.#innerReasons(reasons));
-  }
-
-  /** Whether the group has no servers, not even with weight 0. */
-  get empty(): boolean {
-    return this.#servers.size === 0;
-  }
-
-  /** The available servers with a weight above 0, in the order in which they were added. */
-  *pickable(): Generator<string> {
-    for (const [node, { weight, available }] of this.#servers) if (available && weight > 0) yield node;
-  }
-
-  /** Whether the group is draining: its only available servers have weight 0. O(servers). */
-  get isDraining(): boolean {
-    return this.available === 0 && [...this.#servers.values()].some(({ reasons }) => isUp(reasons));
-  }
-
-  /** The total weight of the healthy servers. O(servers), because a running sum would drift. */
-  get availableWeight(): number {
-    return this.#weightOf(isUp);
-  }
-
-  /** The total weight of all servers, whatever their state. */
-  get totalWeight(): number {
-    return this.#weightOf(() => true);
-  }
-
-  #weightOf(isIncluded: (reasons: Reasons) => boolean): number {
-    let sum = 0;
-    for (const { weight, reasons } of this.#servers.values()) if (isIncluded(reasons)) sum += weight;
-    return Math.min(sum, MAX_WEIGHT);
-  }
-
-  /** A server's state after panic mode and all inner layers have been applied. */
-  innerStateOf(node: string): ServerState {
-    const { weight, reasons } = this.#servers.get(node)!;
-    const state = effectiveState(this.balancer, node) ?? { weight, reasons: this.#innerReasons(reasons) };
-    // A group without healthy servers is skipped, even if a layer inside it panics.
-    return this.available > 0 || this.#panics ? state : { weight: state.weight, reasons: state.reasons | reasons };
-  }
-
-  /** The reasons to pass to the group's balancer. In panic mode, being down or ejected does not block a server. */
-  #innerReasons(reasons: Reasons): Reasons {
-    return this.#panics ? reasons & ~(DOWN | EJECTED) : reasons;
-  }
-
-  stateOf(node: string): (NodeState & ServerState) | undefined {
-    return this.#servers.get(node);
-  }
-
-  /** Adds a server, or changes its weight. If this throws, nothing has changed. @throws InvalidOptionError */
-  add(node: string, weight: number, available: boolean, slowStartFraction = 1, reasons = available ? 0 : DOWN): void {
-    this.balancer.add(node, weight);
-    const before = this.#servers.get(node);
-    if (before !== undefined) this.#adjustCounts(before, -1);
-    const wasDown = before?.wasDown ?? !isUp(reasons);
-    const state = { weight, available, reasons, wasDown, slowStartFraction: Math.ceil(128 * slowStartFraction) / 128 };
-    this.#servers.set(node, state);
-    this.#adjustCounts(state, 1);
-    setReasons(this.balancer, node, this.#innerReasons(reasons));
-  }
-
-  remove(node: string): void {
-    const state = this.#servers.get(node);
-    if (state === undefined) return;
-    this.#adjustCounts(state, -1);
-    this.#servers.delete(node);
-    this.balancer.remove(node);
-  }
-
-  /**
-   * Marks a server as available or down. Returns whether its state changed, ignoring whether it is full or excluded
-   * from one request.
-   */
-  setAvailable(node: string, available: boolean, cause = DOWN): boolean {
-    const state = this.#servers.get(node);
-    const reasons = available ? 0 : cause;
-    if (state === undefined || state.reasons === reasons) return false;
-    const changedReasons = state.reasons ^ reasons;
-    this.#adjustCounts(state, -1);
-    state.available = available;
-    state.reasons = reasons;
-    state.wasDown ||= !isUp(reasons);
-    this.#adjustCounts(state, 1);
-    setReasons(this.balancer, node, this.#innerReasons(reasons));
-    return !isUp(changedReasons);
-  }
-
-  #adjustCounts({ weight, reasons, wasDown, slowStartFraction }: GroupServer, delta: 1 | -1): void {
-    if (weight === 0 || (reasons & DRAINED) !== 0) return;
-    this.hosts += delta;
-    if (!isUp(reasons)) return;
-    this.available += delta;
-    if (reasons === 0) this.free += delta;
-    this.#slowStartFractionSum += delta * slowStartFraction;
-    if (slowStartFraction < 1 && !wasDown) this.#newServerCount += delta;
-  }
 }

@@ -6,6 +6,7 @@ import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/
 import { ignoreRejection, readFlag } from '../../../base/core/callback-results.js';
 import type { HealthSource } from '../../health/health-source.js';
 import type { Balancer } from '../balancer.js';
+import { DOWN, STARTING, type Reasons } from '../reasons.js';
 import { Layer, walkLayers } from './layer.js';
 import type { OutlierEjection } from './outlier-ejection.js';
 
@@ -124,5 +125,11 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
 
   protected override allows(node: string): boolean {
     return !this.#unhealthy.has(node);
+  }
+
+  /** @internal */
+  protected override ownReasonBit(node: string): Reasons {
+    const names = [...(this.#unhealthy.get(node) ?? [])];
+    return names.some((name) => this.#source?.isStarting?.(name)) ? DOWN | STARTING : DOWN;
   }
 }

@@ -15,15 +15,17 @@ import {
   ANSWERED,
   createAttempt,
   beginAttempts,
+  OUTRUN,
   withContext,
   type AttemptTracker,
   type CookieSend,
+  type FailureRule,
   type Send,
 } from './attempts.js';
 import type { CookieSessions } from './sessions/cookie-sessions.js';
 
 /** Options of {@link hedged}. */
-export interface HedgeOptions {
+export interface HedgeOptions extends FailureRule {
   /** Confirms that the request is safe to send twice. */
   readonly idempotent: true;
   /**
@@ -80,7 +82,7 @@ export async function hedged<Context, T>(
 ): Promise<T> {
   const [context, send, options] = withContext(args) as [Context, Send<T>, HedgeOptions];
   checkOptions('options', options, 'an object with a delayMs');
-  checkOptionKeys('hedged', options, 'idempotent budget delayMs maxAttempts signal clock');
+  checkOptionKeys('hedged', options, 'idempotent budget delayMs maxAttempts isFailure signal clock');
   const delayMs = checkNumber('delayMs', options.delayMs, { min: 0, integer: false });
   const tracker = beginAttempts(balancer, context, send, options, 2);
   const maxAttempts = readFlag(options.idempotent ?? true) ? Infinity : 1; // the tracker enforces `options.maxAttempts`
@@ -167,7 +169,7 @@ export class Hedge<Context, T> {
 
   #onAttemptError(lease: Lease, error: unknown, isFirst: boolean): void {
     const { signal, isAnswer } = this.#tracker.rules;
-    if (this.#ended && signal?.aborted !== true) return lease.done(ABORTED); // another attempt was quicker
+    if (this.#ended && signal?.aborted !== true) return lease.done(OUTRUN); // another attempt was quicker
     this.#tracker.recordFailure(lease, error, isFirst);
     if (this.#ended) return;
     const mayRetry = this.#plan.mayRetry(error);

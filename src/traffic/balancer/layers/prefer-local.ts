@@ -3,7 +3,8 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { systemRandom } from '../../../base/core/system.js';
 import type { Lease } from '../balancer.js';
 import { checkFunction, drawRandom } from '../checks.js';
-import { Grouped, isLease, MAX_CHOICES, type Group, type GroupedOptions } from './grouped.js';
+import type { Group } from './group.js';
+import { Grouped, isLease, MAX_CHOICES, type GroupedOptions } from './grouped.js';
 import { checkOverprovisioning, maxWarmth } from './priority-loads.js';
 
 /** Options of {@link PreferLocal}. */
@@ -40,7 +41,7 @@ export interface PreferLocalOptions<Context = void> extends GroupedOptions<Conte
  * With 4 local servers, the zone keeps all requests while 3 are available, 70 % with 2, and 35 % with 1.
  *
  * Avoid it for very small zones, where one failed server moves much of the load. If the chosen zone has no free server,
- * other zones are tried.
+ * other zones are tried, unless `waitWhenFull` is set.
  *
  * A pick takes one random number and O(zones), or O(servers) at the first pick after a change.
  */
@@ -62,10 +63,14 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: PreferLocalOptions<Context>) {
-    checkOptionKeys('PreferLocal', options, 'make zone zoneOf overprovisioning localShareOfClients random');
+    checkOptionKeys(
+      'PreferLocal',
+      options,
+      'make zone zoneOf overprovisioning localShareOfClients random waitWhenFull',
+    );
     checkOptions('options', options, 'an object with make, zone and zoneOf');
     const { make, zone, zoneOf, overprovisioning, localShareOfClients = 0, random = systemRandom } = options;
-    super(make);
+    super(make, options.waitWhenFull);
     if (typeof zone !== 'string') throw new InvalidOptionError('zone', zone, 'a name');
     this.#zone = zone;
     this.#zoneOf = checkFunction('zoneOf', zoneOf);
@@ -133,7 +138,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
     const weight = local.availableWeight;
     let total = weight;
     for (const other of this.#otherZones.values()) total += other;
-    const healthy = (this.#overprovisioning * local.ready) / maxWarmth(this.groups) / local.hosts;
+    const healthy = (this.#overprovisioning * local.ready) / maxWarmth(this.groups) / local.expected;
     // Without `localShareOfClients`, the last term is Infinity and has no effect.
     return Math.min(1, healthy, weight / total / this.#localShareOfClients);
   }

@@ -2,7 +2,8 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { systemRandom } from '../../../base/core/system.js';
 import type { Lease } from '../balancer.js';
 import { checkFunction, drawRandom } from '../checks.js';
-import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js';
+import type { Group } from './group.js';
+import { Grouped, isLease, type GroupedOptions } from './grouped.js';
 import { forbidInside } from './layer.js';
 import { checkOverprovisioning, divideLoad, type LoadDivision, type PriorityLoadsOptions } from './priority-loads.js';
 
@@ -64,14 +65,16 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
   readonly #random: () => number;
   /** The levels that have hosts, in order of priority. */
   #levels: readonly Group<number, Context>[] = [];
+  /** The levels to which a request may fall back. A level without load is not used for the sake of its panic. */
+  #fallbacks: readonly Group<number, Context>[] = [];
   #loadDivision: LoadDivision = { loads: [], panics: [] };
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: PriorityLevelsOptions<Context>) {
-    checkOptionKeys('PriorityLevels', options, 'make priorityOf overprovisioning panicThreshold random');
+    checkOptionKeys('PriorityLevels', options, 'make priorityOf overprovisioning panicThreshold random waitWhenFull');
     checkOptions('options', options, 'an object with make and priorityOf');
     const { make, priorityOf, overprovisioning, panicThreshold = 0.5, random = systemRandom } = options;
-    super(make);
+    super(make, options.waitWhenFull);
     this.#priorityOf = checkFunction('priorityOf', priorityOf);
     this.#overprovisioning = checkOverprovisioning(overprovisioning);
     this.#panicThreshold = checkNumber('panicThreshold', panicThreshold, { min: 0, max: 1, integer: false });
@@ -94,7 +97,12 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
    */
   pick(context: Context): Lease {
     const found = this.attempt(this.#drawLevel(context), context);
-    return isLease(found) ? found : this.pickFromFirst(this.#levels, context);
+    return isLease(found) ? found : this.pickFromFirst(this.#fallbacks, context);
+  }
+
+  /** Whether this layer has the server, and no healthy server at all. @internal */
+  hasOnlyUnhealthy(node: string): boolean {
+    return this.groupOfNode(node) !== undefined && this.#levels.every(({ available }) => available === 0);
   }
 
   /** Groups servers by priority. @internal */
@@ -109,6 +117,9 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
       .sort((a, b) => a.key - b.key);
     this.#loadDivision = divideLoad(this.#levels, this.#overprovisioning, this.#panicThreshold);
     this.#levels.forEach((level, i) => (level.panics = this.#loadDivision.panics[i]!));
+    const { loads, panics } = this.#loadDivision;
+    const hasLoad = loads.some((load) => load > 0);
+    this.#fallbacks = this.#levels.filter((_, i) => !(hasLoad && panics[i] && loads[i] === 0));
   }
 
   #drawLevel(context: Context): Group<number, Context> | undefined {

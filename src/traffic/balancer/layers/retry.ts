@@ -9,11 +9,11 @@ import { canRepeat, isSafeToRepeat, mayHaveBeenDone, type RepeatRules } from '..
 import type { RetryBudget } from '../../resilience/retry-budget.js';
 import type { Balancer } from '../balancer.js';
 import type { HttpRequest } from '../keys/http-request.js';
-import { createAttempt, beginAttempts, withContext, type CookieSend, type Send } from './attempts.js';
+import { createAttempt, beginAttempts, withContext, type CookieSend, type FailureRule, type Send } from './attempts.js';
 import type { CookieSessions } from './sessions/cookie-sessions.js';
 
 /** Options of {@link retrying}. */
-export interface RetryOptions extends RepeatRules {
+export interface RetryOptions extends RepeatRules, FailureRule {
   /**
    * Limits retries, for all requests to the same servers together.
    *
@@ -28,7 +28,8 @@ export interface RetryOptions extends RepeatRules {
    */
   readonly maxAttempts?: number;
   /**
-   * Returns whether to retry after an error. Return false if other servers would give the same error.
+   * Returns whether to retry after an error. Return false if other servers would give the same error. The error still
+   * counts against the server, unless `isFailure` says otherwise.
    *
    * @defaultValue a function that returns true unless the call is invalid, as with `invalid-input`
    */
@@ -55,7 +56,7 @@ export interface RetryOptions extends RepeatRules {
 }
 
 const OPTION_KEYS =
-  'idempotent wasNotDone budget maxAttempts isRetryable backoffMs maxBackoffMs onRetry signal random clock';
+  'idempotent wasNotDone budget maxAttempts isRetryable isFailure backoffMs maxBackoffMs onRetry signal random clock';
 
 const NOT_RETRIED_WARNING =
   'retrying did not retry a failed connection, since it cannot tell whether that is safe. If send makes one ' +

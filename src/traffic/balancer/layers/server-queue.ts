@@ -43,10 +43,18 @@ const ANY_SERVER = '';
 const waitKeys = /* @__PURE__ */ sharedWeakMap<object, string>('waitKeys');
 
 /** Records which servers the request rejected by this `overloaded` error can use, and returns the error. */
-export function tagWithWaitKey(error: Error, servers: { only?: string; except?: Iterable<string> | undefined }): Error {
-  const { only, except = [] } = servers;
-  waitKeys.set(error, only === undefined ? [...except].sort().join(' ') : `=${only}`);
+export function tagWithWaitKey(error: Error, { only, groupOf, except = [] }: UsableServers): Error {
+  const others = [...except].sort().join(' ');
+  waitKeys.set(error, only !== undefined ? `=${only}` : groupOf !== undefined ? `~${groupOf} ${others}` : others);
   return error;
+}
+
+/** The servers that a request can use: `only` one, or all apart from `except`, which may be limited to one group. */
+interface UsableServers {
+  readonly only?: string;
+  /** A server that stands for its group. */
+  readonly groupOf?: string;
+  readonly except?: Iterable<string> | undefined;
 }
 
 interface QueuedPick {
@@ -64,6 +72,7 @@ export class ServerQueue {
   readonly timeoutMs: number;
   /** The queue that the enclosing layers use, which may be this one; undefined if there are no enclosing layers. */
   outer: ServerQueue | undefined;
+  readonly #limit: number;
   readonly #clock: Clock;
   readonly #waiting: WaitingQueue<QueuedPick, object>;
   #isServeScheduled = false;
@@ -74,6 +83,7 @@ export class ServerQueue {
 
   constructor(limit: number, timeoutMs: number, clock: Clock) {
     this.timeoutMs = timeoutMs;
+    this.#limit = limit;
     this.#clock = clock;
     this.#waiting = new WaitingQueue('the queue of the balancer', limit, timeoutMs, clock);
   }
@@ -85,6 +95,8 @@ export class ServerQueue {
   /** Resolves with the result of `pick`, as soon as that finds a free server and no other request is ahead. */
   async acquire<T extends object>(pick: () => T, options: WaitOptions = {}): Promise<T> {
     checkSignal(checkOptionKeys('acquire', options, 'signal timeoutMs priority').signal);
+    // Do not refuse the request before it is known whether a server is free for it.
+    if (this.#isServeScheduled && this.length >= this.#limit) await Promise.resolve();
     this.checkOpen();
     if (this.length === 0) this.#isSaturated = false;
     const request = { pick };

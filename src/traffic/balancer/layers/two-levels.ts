@@ -1,10 +1,11 @@
-import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.js';
+import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { observeLease, NoNodeError, type Balancer, type Lease } from '../balancer.js';
 import { checkEmpty, checkFunction } from '../checks.js';
 import { withView } from '../pick-view.js';
 import { useDerivedWeights, type ServerState } from '../reasons.js';
-import { Grouped, isLease, MAX_CHOICES, type Group, type GroupedOptions } from './grouped.js';
+import type { Group } from './group.js';
+import { Grouped, isLease, MAX_CHOICES, type GroupedOptions, type GroupResult } from './grouped.js';
 import { forbidInside, walkLayers } from './layer.js';
 import { PriorityLevels } from './priority-levels.js';
 import { shareQueue } from './server-queue.js';
@@ -16,7 +17,7 @@ export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context
   /** Returns the group of a server. Called when the server is added. */
   readonly groupOf: (node: string) => string;
   /**
-   * The weight of a group, from 0. Called when the group has changed.
+   * The weight of a group, from 0. Called when the group's servers have changed, and after `updateWeights`.
    *
    * @defaultValue the total weight of its available servers; of all its servers if `groups` picks by a key, so that a
    * failed server does not move the keys of others. Draining and slow start change that total, and do move keys
@@ -29,7 +30,7 @@ export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context
  * or version by weight, and then a server by requests in flight.
  *
  * To prefer one group over another, use `PriorityLevels`, `PreferLocal` or `Backups`. If the chosen group has no free
- * server, other groups are tried.
+ * server, other groups are tried, unless `waitWhenFull` is set.
  *
  * A pick costs one pick of a group and one of a server, plus O(servers in the group) after the group has changed.
  */
@@ -52,10 +53,10 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: TwoLevelsOptions<Context>) {
-    checkOptionKeys('TwoLevels', options, 'make groups groupOf weightOf');
+    checkOptionKeys('TwoLevels', options, 'make groups groupOf weightOf waitWhenFull');
     checkOptions('options', options, 'an object with make, groups and groupOf');
     const { make, groups, groupOf, weightOf } = options;
-    super(make);
+    super(make, options.waitWhenFull);
     checkEmpty('groups', groups, 'an empty balancer; groups are added to it for you');
     checkFunction('groupOf', groupOf);
     const reason =
@@ -77,19 +78,15 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
    */
   pick(context: Context): Lease {
     this.#refresh();
-    let overloadError: QuorateError | undefined;
-    let exhausted: Set<string> | undefined;
-    // `group` is a lease from the group balancer, so `group.node` is the name of a group.
-    for (let group = this.#pickGroup(context); group !== undefined; group = this.#pickGroup(context, exhausted)) {
-      const found = this.attempt(this.group(group.node), context);
-      if (isLease(found)) return observeLease(found, group.done);
-      overloadError ??= found;
-      group.done(NOT_SENT);
-      if (exhausted?.has(group.node)) break; // a custom group balancer ignores `setAvailable`
-      (exhausted ??= new Set()).add(group.node);
-      if (exhausted.size === MAX_CHOICES) return this.#scanGroupsAfter(group.node, exhausted, context, overloadError);
-    }
-    throw overloadError ?? new NoNodeError(this.nodes.length);
+    const groupLease = this.#pickGroup(context);
+    if (groupLease === undefined) throw new NoNodeError(this.nodes.length);
+    const found = this.#attemptWith(groupLease, context);
+    return isLease(found) ? found : this.firstLease(this.#fallbacks(groupLease.node, found, context));
+  }
+
+  /** Calls `weightOf` for all groups again before the next pick. Call it when its results have changed. */
+  updateWeights(): void {
+    for (const group of this.groups) this.changed(group);
   }
 
   /** Picks this server if it is available and its group can be picked. */
@@ -134,20 +131,36 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     this.#staleGroups.add(key);
   }
 
-  /** Tries the remaining groups in order, starting after `last`. */
-  #scanGroupsAfter(last: string, tried: ReadonlySet<string>, context: Context, overloadError?: QuorateError): Lease {
-    const groups = Array.from(this.groups);
-    const next = groups.findIndex(({ key }) => key === last) + 1;
-    for (const group of [...groups.slice(next), ...groups.slice(0, next)]) {
-      if (tried.has(group.key)) continue;
-      const lease =
-        this.#groupBalancer.stateOf?.(group.key)?.weight === 0 ? undefined : this.#groupBalancer.pickNode(group.key);
-      const found = lease && this.attempt(group, context);
-      if (isLease(found)) return observeLease(found, lease!.done);
-      overloadError ??= found;
-      lease?.done(NOT_SENT);
+  /** Tries the group that a lease of the group balancer names. That lease ends with the request. */
+  #attemptWith(groupLease: Lease, context: Context): GroupResult {
+    let found: GroupResult;
+    try {
+      found = this.attempt(this.group(groupLease.node), context);
+    } finally {
+      if (!isLease(found)) groupLease.done(NOT_SENT);
     }
-    throw overloadError ?? new NoNodeError(this.nodes.length);
+    return isLease(found) ? observeLease(found, groupLease.done) : found;
+  }
+
+  /** Yields the result of the first group, then tries a few more choices of the group balancer, then the rest in order. */
+  *#fallbacks(first: string, firstResult: GroupResult, context: Context): Generator<GroupResult> {
+    yield firstResult;
+    const tried = new Set([first]);
+    let last = first;
+    while (tried.size < MAX_CHOICES) {
+      const groupLease = this.#pickGroup(context, tried);
+      if (groupLease === undefined) return;
+      yield this.#attemptWith(groupLease, context);
+      if (tried.has(groupLease.node)) return; // a custom group balancer ignores `setAvailable`
+      tried.add((last = groupLease.node));
+    }
+    const keys = Array.from(this.groups, ({ key }) => key);
+    const next = keys.indexOf(last) + 1;
+    for (const key of [...keys.slice(next), ...keys.slice(0, next)]) {
+      if (tried.has(key) || this.#groupBalancer.stateOf?.(key)?.weight === 0) continue;
+      const groupLease = this.#groupBalancer.pickNode(key);
+      yield groupLease && this.#attemptWith(groupLease, context);
+    }
   }
 
   #pickGroup(context: Context, excluded?: ReadonlySet<string>): Lease | undefined {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Group } from '../../../../src/traffic/balancer/layers/grouped.js';
+import { Group } from '../../../../src/traffic/balancer/layers/group.js';
 import { DOWN, DRAINED, EJECTED, FULL } from '../../../../src/traffic/balancer/reasons.js';
 import { RoundRobin } from '../../../../src/traffic/balancer/round-robin.js';
 

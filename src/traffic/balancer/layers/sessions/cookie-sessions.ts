@@ -17,7 +17,7 @@ import {
   type CookieSessionsOptions,
 } from './cookie-sessions-options.js';
 import { CookieTokens, nameAsId, ServerIdMap, splitPrefix, withPrefix, type CookieToken } from './cookie-token.js';
-import { SessionUnavailableError, throwIfFull } from './when-unavailable.js';
+import { pickInPanic, SessionUnavailableError, throwIfFull } from './when-unavailable.js';
 
 /** The server picked for a request, and the cookies to pass on. */
 export interface CookiePick extends Lease {
@@ -238,7 +238,7 @@ export class CookieSessions<Context = void> {
     if (lease === undefined && this.#waitsWhenFull) throwIfFull(this.#balancer, session.node, this.pickView);
     if (lease === undefined && this.#throwsIfUnavailable && hasNode(this.#balancer, session.node))
       throw new SessionUnavailableError(session.node);
-    return lease;
+    return lease ?? pickInPanic(this.#balancer, session.node, this.pickView);
   }
 
   /**

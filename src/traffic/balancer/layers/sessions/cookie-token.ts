@@ -6,6 +6,7 @@ import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { warnOnce } from '../../../../base/core/report.js';
 import { ignoreRejection } from '../../../../base/core/callback-results.js';
 import type { Balancer } from '../../balancer.js';
+import { hasNode } from '../../checks.js';
 import type { Member, Members } from '../../members.js';
 
 /** The decoded contents of a sticky-session cookie. */
@@ -145,14 +146,14 @@ export interface Signer {
 
 /** Maps servers to their ids in cookies, and back. */
 export class ServerIdMap {
-  readonly #balancer: Pick<Balancer<never>, 'nodes'>;
+  readonly #balancer: Pick<Balancer<never>, 'nodes' | 'stateOf'>;
   readonly #createId: (node: string) => string;
   #ids = new Map<string, string>();
   #byId = new Map<string, string>();
   /** The balancer's revision when the maps were built. */
   #revision: number | undefined;
 
-  constructor(balancer: Pick<Balancer<never>, 'nodes'>, createId: (node: string) => string) {
+  constructor(balancer: Pick<Balancer<never>, 'nodes' | 'stateOf'>, createId: (node: string) => string) {
     this.#balancer = balancer;
     this.#createId = createId;
   }
@@ -169,8 +170,10 @@ export class ServerIdMap {
 
   /** The server with this id. O(1), or O(servers) after the server list changes. @throws InvalidOptionError */
   nodeOf(id: string): string | undefined {
-    if (!this.#byId.has(id)) this.#refresh();
-    return this.#byId.get(id);
+    // A known id may have passed to another address.
+    const node = this.#byId.get(id);
+    if (node === undefined || !hasNode(this.#balancer, node)) this.#refresh();
+    return this.#byId.get(id) ?? node;
   }
 
   /**

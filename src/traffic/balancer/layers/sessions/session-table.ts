@@ -3,11 +3,13 @@ import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
 import { checkSync, numberSource } from '../../../../base/core/callback-results.js';
 import { systemNow } from '../../../../base/core/system.js';
+import { hashKey32 } from '../../../../base/hashing/key.js';
 import { observeLease, type Balancer, type Lease, type RequestResult } from '../../balancer.js';
 import { checkFunction } from '../../checks.js';
 import { Layer, forbidInside } from '../layer.js';
 import {
   checkWhenUnavailable,
+  pickInPanic,
   SessionUnavailableError,
   throwIfFull,
   type WhenUnavailable,
@@ -17,7 +19,7 @@ import {
 export interface SessionTableOptions<Context> {
   /**
    * Returns the key of a request's session. Use `cookieKey`, `headerKey`, `urlParameter`, `clientAddress`, or any
-   * function. Requests without a key, or with one of more than 1024 characters, have no session.
+   * function. Requests without a key have no session. If the server issues the key, call {@link SessionTable.bind}.
    */
   readonly key: (context: Context) => string | number | null | undefined;
   /**
@@ -89,7 +91,7 @@ interface StickySession {
   open: number;
 }
 
-/** The longest session key that is stored. Keys come from clients, so this bounds the memory per session. */
+/** A longer session key is stored as its hash. Keys come from clients, so this bounds the memory per session. */
 const MAX_KEY_LENGTH = 1024;
 
 /**
@@ -159,8 +161,8 @@ export class SessionTable<Context> extends Layer<Context> {
   override pick(context: Context): Lease {
     const now = this.#now();
     this.#expire(now, MAX_EXPIRED_PER_PICK);
-    const key = keyOf(this.#key(context));
-    if (key === '' || key.length > MAX_KEY_LENGTH) return super.pick(context);
+    const key = storedKey(keyOf(this.#key(context)));
+    if (key === '') return super.pick(context);
     const session = this.#findLive(key, now);
     const lease = (session && this.#pickSticky(session)) ?? super.pick(context);
     if (session === undefined) return this.#pinUntilDone(this.#start(key, lease.node, now), lease);
@@ -168,15 +170,32 @@ export class SessionTable<Context> extends Layer<Context> {
     return this.#pinUntilDone(session, lease.node === session.node ? lease : this.#failOver(session, lease));
   }
 
+  /**
+   * Binds a session to a server, like `stick store-response` in HAProxy. Call it when a response issues a session id,
+   * before the client gets that response. An existing session moves. An empty key or an unknown server is ignored. O(1).
+   *
+   * @throws InvalidOptionError if the key is neither a string nor a number
+   */
+  bind(key: string | number | null | undefined, node: string): void {
+    const stored = storedKey(keyOf(key, 'key'));
+    if (stored === '' || !this.has(node)) return;
+    const now = this.#now();
+    this.#expire(now, MAX_EXPIRED_PER_PICK);
+    const session = this.#findLive(stored, now) ?? this.#start(stored, node, now);
+    if (session.node !== node) this.#move(session, node);
+    session.moveToken = undefined;
+    this.#touch(session, now);
+  }
+
   /** The server of a session; undefined when there is none. O(1). */
   nodeOf(key: string | number): string | undefined {
-    const session = this.#find(String(key));
+    const session = this.#find(storedKey(key));
     return session === undefined || this.#isExpired(session, this.#now()) ? undefined : session.node;
   }
 
   /** Ends a session, for instance when a user logs out. Returns whether there was one. O(1). */
   forget(key: string | number): boolean {
-    const session = this.#findLive(String(key), this.#now());
+    const session = this.#findLive(storedKey(key), this.#now());
     if (session !== undefined) this.#delete(session);
     return session !== undefined;
   }
@@ -249,7 +268,7 @@ export class SessionTable<Context> extends Layer<Context> {
     if (lease === undefined && this.#waitsWhenFull) throwIfFull(this, node, this.pickView);
     if (lease !== undefined) session.moveToken = undefined;
     else if (this.#throwsIfUnavailable && this.has(node)) throw new SessionUnavailableError(node);
-    return lease;
+    return lease ?? pickInPanic(this.inner, node, this.pickView);
   };
 
   /**
@@ -301,12 +320,18 @@ export class SessionTable<Context> extends Layer<Context> {
   }
 }
 
-/** The result of the option `key` as a string, which is empty for no key. @throws InvalidOptionError */
-function keyOf(key: unknown): string {
+/** A key as a string, which is empty for no key. @throws InvalidOptionError */
+function keyOf(key: unknown, name = 'the result of key'): string {
   if (typeof key === 'string') return key;
   if (key === undefined || key === null) return '';
   if (typeof key === 'bigint' || (typeof key === 'number' && !Number.isNaN(key))) return String(key);
-  throw new InvalidOptionError('the result of key', checkSync('key', key), 'a string, a number or undefined');
+  throw new InvalidOptionError(name, checkSync('key', key), 'a string, a number or undefined');
+}
+
+/** The form in which a key is stored. If two hashes collide, their sessions only share a server. */
+function storedKey(key: string | number): string {
+  const text = String(key);
+  return text.length > MAX_KEY_LENGTH ? `#${hashKey32(text, 1)} ${hashKey32(text, 2)} ${text.length}` : text;
 }
 
 function isSuccess(result: RequestResult | undefined): boolean {

@@ -1,7 +1,10 @@
 import { InvalidOptionError, OverloadedError, QuorateError } from '../../../../base/core/errors.js';
-import type { PickView } from '../../pick-view.js';
+import type { Balancer, Lease } from '../../balancer.js';
+import { withView, type PickView } from '../../pick-view.js';
 import { FULL } from '../../reasons.js';
 import { effectiveState } from '../effective-state.js';
+import { walkLayers } from '../layer.js';
+import type { PriorityLevels } from '../priority-levels.js';
 import { tagWithWaitKey } from '../server-queue.js';
 
 /** What happens to a session whose server is down or full. */
@@ -43,4 +46,15 @@ export function throwIfFull(balancer: object, node: string, view: PickView | und
   throw tagWithWaitKey(new OverloadedError(`the server of this session, ${node},`, 'concurrent requests'), {
     only: node,
   });
+}
+
+/**
+ * Picks a session's unhealthy server if panic mode allows it and no server is healthy. The session would gain nothing
+ * by moving, and would move again with each request.
+ */
+export function pickInPanic(balancer: Balancer<never>, node: string, view: PickView | undefined): Lease | undefined {
+  if (effectiveState(balancer, node)?.reasons !== 0 || view?.excluded.has(node)) return undefined;
+  const layers = [...walkLayers(balancer)] as Partial<PriorityLevels<never>>[];
+  if (!layers.some((layer) => layer.hasOnlyUnhealthy?.(node))) return undefined;
+  return withView(balancer, { excluded: new Set(), ...view, lastResort: node }, () => balancer.pickNode(node));
 }

@@ -557,3 +557,13 @@ it('a __Host- cookie is allowed only without a domain', () => {
   expect(sessionsOf(options).cookieOf()).toBe('__Host-s=a');
   expect(() => sessionsOf({ ...options, domain: 'shop.test' })).toThrow('without __Host-');
 });
+
+it('a cookie follows its server to a new address if `idOf` is stable', () => {
+  const balancer = new RoundRobin(['a:1', 'b:1', 'c:1']);
+  const sessions = new CookieSessions(balancer, { name: 'SRV', idOf: (node) => node[0]! });
+  const nodeOfSession = () => sessions.pick({ headers: { cookie: 'SRV=b' } }).node;
+  expect(nodeOfSession()).toBe('b:1');
+  balancer.remove('b:1');
+  balancer.add('b:2');
+  expect(nodeOfSession()).toBe('b:2');
+});

@@ -33,10 +33,49 @@ describe('SessionTable', () => {
     expect(pick('x', 'y', 'x', 'z', 'y', 'x')).toBe('abacba');
   });
 
-  it.each([undefined, '', 'k'.repeat(1025)])('creates no session for the key %j', (key) => {
+  it.each([undefined, ''])('creates no session for the key %j', (key) => {
     const { table, pick } = tableOf(['a', 'b']);
     expect(pick(key, key, key)).toBe('aba');
     expect(table.status().sessions).toBe(0);
+  });
+
+  it('keeps a session for each key of more than 1024 characters', () => {
+    const { table, pick } = tableOf(['a', 'b']);
+    const [x, y] = [`${'k'.repeat(2000)}x`, `${'k'.repeat(2000)}y`];
+    expect(pick(x, x, y, y, x)).toBe('aabba');
+    table.bind(x, 'b');
+    expect([table.nodeOf(x), table.forget(y), table.nodeOf(y)]).toEqual(['b', true, undefined]);
+  });
+
+  it('`bind` sends the next request of a session to the node that issued its id', () => {
+    const { table, pick } = tableOf(['a', 'b', 'c']);
+    table.bind('x', 'c');
+    table.bind(7, 'b');
+    expect(pick('x', '7', 'x')).toBe('cbc');
+    table.bind('x', 'b');
+    expect([pick('x'), table.activeSessions('b'), table.activeSessions('c')]).toEqual(['b', 2, 0]);
+    expect(table.status()).toMatchObject({ started: 2, moved: 1 });
+  });
+
+  it('`bind` ignores an empty key and an unknown node, and respects `maxSessions`', () => {
+    const { table } = tableOf(['a'], { maxSessions: 2 });
+    for (const key of ['', null, undefined]) table.bind(key, 'a');
+    table.bind('x', 'gone');
+    expect(table.status().sessions).toBe(0);
+    for (const key of 'xyz') table.bind(key, 'a');
+    expect([table.nodeOf('x'), table.status().sessions]).toEqual([undefined, 2]);
+  });
+
+  it('`bind` renews a session, and keeps it from moving back after a failure', () => {
+    const { table, time, pick } = tableOf(['a', 'b'], { idleMs: 100 });
+    pick('x');
+    table.setAvailable('a', false);
+    const moved = table.pick('x');
+    time.now = 99;
+    table.bind('x', moved.node);
+    moved.done({ failed: true });
+    time.now = 150;
+    expect(table.nodeOf('x')).toBe('b');
   });
 
   it('accepts a key of 1024 characters', () => {

@@ -1,0 +1,276 @@
+import { describe, expect, it } from 'vitest';
+import {
+  AgentWeights,
+  ConsistentHashing,
+  LeastConnections,
+  RoundRobin,
+  SmoothWeightedRoundRobin,
+} from 'quorate/balancer';
+import type { Balancer } from 'quorate/balancer';
+import { Backups, ConnectionLimits, CookieSessions, HealthGate, hedged, PreferLocal } from 'quorate/balancer/layers';
+import { PriorityLevels, retrying, SessionTable, SlowStart, TwoLevels } from 'quorate/balancer/layers';
+import { allOf, HealthChecks } from 'quorate/health';
+import { VirtualClock } from 'quorate/testing';
+import { addNodes, onlyAvailable, shares, sweep } from './groups.js';
+
+type Options = { make: () => Balancer; waitWhenFull?: boolean };
+
+const roundRobin = () => new RoundRobin();
+const levelsOf = (options: Options = { make: roundRobin }) =>
+  new PriorityLevels({ priorityOf: (node) => (node[0] === 'a' ? 0 : 1), random: sweep(100), ...options });
+
+const tableOf = (inner: Balancer) =>
+  new SessionTable(inner as Balancer<never> as Balancer<string>, { key: (key) => key });
+
+/** Each layer prefers the servers whose names begin with `a`. */
+const LAYERS: Record<string, (options: Options) => Balancer> = {
+  PriorityLevels: levelsOf,
+  Backups: (options) => new Backups({ isBackup: (node) => node[0] !== 'a', ...options }),
+  PreferLocal: (options) => new PreferLocal({ zone: 'a', zoneOf: (node) => node[0]!, ...options }),
+  TwoLevels: (options) =>
+    new TwoLevels({
+      groups: new SmoothWeightedRoundRobin(),
+      groupOf: (node) => node[0]!,
+      weightOf: (group) => (group === 'a' ? 1e6 : 1),
+      ...options,
+    }),
+};
+
+describe.each(Object.entries(LAYERS))('%s', (_, create) => {
+  describe.each(['around the groups', 'in each group'])('with a limit %s', (where) => {
+    function setUp(waitWhenFull: boolean) {
+      const clock = new VirtualClock();
+      const limit = (inner: Balancer) => new ConnectionLimits(inner, { maxPerNode: 1, clock });
+      const balancer =
+        where === 'in each group'
+          ? create({ make: () => limit(roundRobin()), waitWhenFull })
+          : limit(create({ make: roundRobin, waitWhenFull }));
+      for (const node of ['a0', 'b0']) balancer.add(node);
+      return { balancer, clock };
+    }
+
+    it('overflows from a full group by default', () => {
+      const { balancer } = setUp(false);
+      expect([balancer.pick().node, balancer.pick().node]).toEqual(['a0', 'b0']);
+    });
+
+    it('queues for a full group with `waitWhenFull`', async () => {
+      const { balancer } = setUp(true);
+      const first = balancer.pick();
+      expect(() => balancer.pick()).toThrow(expect.objectContaining({ code: 'overloaded' }));
+      const second = balancer.acquire!();
+      first.done();
+      expect((await second).node).toBe('a0');
+    });
+
+    it('moves queued requests on when their full group goes down', async () => {
+      const { balancer, clock } = setUp(true);
+      balancer.pick();
+      const second = balancer.acquire!();
+      balancer.setAvailable('a0', false);
+      await clock.run(100);
+      expect((await second).node).toBe('b0');
+    });
+
+    it('lets a retry leave a group whose servers it has tried', async () => {
+      const { balancer, clock } = setUp(true);
+      const send = (node: string) => (node === 'a0' ? Promise.reject(new Error('refused')) : node);
+      expect(await retrying(balancer, send, { idempotent: true, clock })).toBe('b0');
+    });
+
+    it.each([
+      [true, ['a0']],
+      [false, ['a0', 'b0']],
+    ])('with `waitWhenFull` %s, sends a slow request and its hedge to %j', async (waitWhenFull, expected) => {
+      const { balancer, clock } = setUp(waitWhenFull);
+      const nodes: string[] = [];
+      const send = (node: string) => new Promise<void>((resolve) => clock.after(50 * nodes.push(node), resolve));
+      await Promise.all([hedged(balancer, send, { idempotent: true, delayMs: 10, clock }), clock.run(100)]);
+      expect(nodes).toEqual(expected);
+    });
+  });
+
+  it("waits for a group that is at its strategy's own limit", () => {
+    const make = () => new ConsistentHashing<void>([], { key: () => 'k', maxInFlight: 1 });
+    const balancer = create({ make, waitWhenFull: true });
+    for (const node of ['a0', 'b0']) balancer.add(node);
+    const { node } = balancer.pick();
+    expect(() => balancer.pick()).toThrow(`the group of ${node} reached its limit`);
+  });
+});
+
+describe('with `waitWhenFull`', () => {
+  it('`Backups` waits for its first healthy backup', () => {
+    const balancer = new ConnectionLimits(LAYERS['Backups']!({ make: roundRobin, waitWhenFull: true }), {
+      maxPerNode: 1,
+    });
+    addNodes(balancer, 'b', 2);
+    expect(balancer.pick().node).toBe('b0');
+    expect(() => balancer.pick()).toThrow(expect.objectContaining({ code: 'overloaded' }));
+  });
+
+  it('a request that waits for one group does not hold up the requests of another', async () => {
+    const groups = new ConsistentHashing<string>([], { key: (key) => key });
+    const inner = new TwoLevels<string>({ make: roundRobin, groups, groupOf: (node) => node, waitWhenFull: true });
+    await using balancer = new ConnectionLimits(inner, { maxPerNode: 1, clock: new VirtualClock() });
+    for (const node of 'ab') balancer.add(node);
+    const keyOf = (node: string) => [...'0123456789'].find((key) => inner.pick(key).node === node)!;
+    const [a, b] = [keyOf('a'), keyOf('b')];
+    const [, onB] = [balancer.pick(a), balancer.pick(b)];
+    balancer.acquire(a).catch(() => {});
+    const waiting = balancer.acquire(b);
+    onB.done();
+    expect([(await waiting).node, balancer.queued]).toEqual(['b', 1]);
+  });
+
+  it('a free server is not refused because requests for another server fill the queue', async () => {
+    const limits = new ConnectionLimits<string>(roundRobin(), {
+      maxPerNode: 1,
+      maxQueued: 1,
+      clock: new VirtualClock(),
+    });
+    const table = new SessionTable(limits, { key: (key) => key, waitWhenFull: true });
+    for (const node of 'ab') table.add(node);
+    table.pick('stuck');
+    const acquire = (key: string) => (table as Balancer<string>).acquire!(key);
+    void acquire('stuck');
+    for (let i = 0; i < 4; i++) (await acquire('free')).done();
+    expect([table.nodeOf('free'), limits.queued]).toEqual(['b', 1]);
+  });
+});
+
+describe('panic mode', () => {
+  it('gives no overflow to an unhealthy level without load', () => {
+    const balancer = new ConnectionLimits(levelsOf(), { maxPerNode: 1 });
+    addNodes(balancer, 'a', 3);
+    balancer.add('b0');
+    for (const node of ['a2', 'b0']) balancer.setAvailable(node, false);
+    expect([balancer.pick().node, balancer.pick().node].sort()).toEqual(['a0', 'a1']);
+    expect(() => balancer.pick()).toThrow(expect.objectContaining({ code: 'overloaded' }));
+  });
+
+  describe('with servers in maintenance', () => {
+    function setUp(...inMaintenance: string[]) {
+      const levels = levelsOf();
+      const agents = new AgentWeights(levels);
+      for (let i = 0; i < 5; i++) agents.add(`a${i}`);
+      for (const node of inMaintenance) agents.report(node, 'maint');
+      return { levels, agents, picked: () => new Set(Array.from({ length: 100 }, () => levels.pick().node)) };
+    }
+
+    it('does not begin because of them', () => {
+      const { agents, picked } = setUp('a0', 'a1');
+      agents.report('a2', 'down');
+      expect(picked()).toEqual(new Set(['a3', 'a4']));
+    });
+
+    it('does not use them', () => {
+      const { agents, picked } = setUp('a0', 'a1', 'a2');
+      for (const node of ['a3', 'a4']) agents.report(node, 'down');
+      expect(picked()).toEqual(new Set(['a3', 'a4']));
+    });
+
+    it('uses an unhealthy level if the first level is wholly in maintenance', () => {
+      const { agents, picked } = setUp('a0', 'a1', 'a2', 'a3', 'a4');
+      agents.add('b0');
+      agents.report('b0', 'down');
+      expect(picked()).toEqual(new Set(['b0']));
+    });
+
+    it('their load still moves to the next level', () => {
+      const { agents, levels } = setUp('a0', 'a1', 'a2');
+      agents.add('b0');
+      expect(shares(levels, 100)).toEqual({ a: 0.56, b: 0.44 });
+    });
+  });
+
+  describe('with sticky sessions', () => {
+    it('leaves sessions on their servers while no server is healthy, and moves them once one is', () => {
+      const table = tableOf(levelsOf());
+      addNodes(table as never, 'a', 3);
+      const before = [...'xyz'].map((key) => table.pick(key).node);
+      onlyAvailable(table as never, 'a', 0);
+      expect([...'zyx'].map((key) => table.pick(key).node).reverse()).toEqual(before);
+      table.add('b0');
+      expect(table.pick('x').node).toBe('b0');
+    });
+
+    it('lets a retry leave the server of a session', async () => {
+      const table = tableOf(levelsOf());
+      addNodes(table as never, 'a', 2);
+      table.bind('x', 'a0');
+      onlyAvailable(table as never, 'a', 0);
+      const send = (node: string) => (node === 'a0' ? Promise.reject(new Error('down')) : node);
+      expect(await retrying(table, 'x', send, { idempotent: true })).toBe('a1');
+    });
+
+    it('follows a cookie while no server is healthy', () => {
+      const levels = levelsOf();
+      addNodes(levels, 'a', 3);
+      onlyAvailable(levels, 'a', 0);
+      const sessions = new CookieSessions(levels, { name: 'SRV' });
+      const nodes = [1, 2].map(() => sessions.pick({ headers: { cookie: 'SRV=a1' } }).node);
+      expect(nodes).toEqual(['a1', 'a1']);
+    });
+  });
+});
+
+describe.each(['PriorityLevels', 'PreferLocal'])('%s with `initiallyHealthy: false`', (name) => {
+  async function start(down: Set<string>) {
+    const clock = new VirtualClock();
+    const checks = new HealthChecks({
+      isHealthy: (node) => !down.has(node),
+      initiallyHealthy: false,
+      clock,
+      onError() {},
+    });
+    const balancer = new HealthGate(LAYERS[name]!({ make: roundRobin }), { source: allOf(checks) });
+    const add = (...nodes: string[]) => nodes.forEach((node) => (checks.add(node), balancer.add(node)));
+    add('a0', 'a1', 'b0');
+    await clock.run(10_000);
+    return { balancer, clock, add };
+  }
+
+  it('keeps the load on the running servers while added servers boot, but not once those have failed', async () => {
+    const down = new Set(['a2', 'a3', 'a4']);
+    const { balancer, clock, add } = await start(down);
+    add(...down);
+    await clock.run(20_000);
+    expect(new Set(Array.from({ length: 100 }, () => balancer.pick().node))).toEqual(new Set(['a0', 'a1']));
+    down.clear();
+    await clock.run(20_000);
+    for (const node of ['a1', 'a2', 'a3', 'a4']) down.add(node);
+    await clock.run(20_000);
+    expect(shares(balancer, 100)).toHaveProperty('b');
+  });
+
+  it('counts a server that is down when the client starts', async () => {
+    expect(shares((await start(new Set(['a1']))).balancer, 100)).toHaveProperty('b');
+  });
+});
+
+it('a deploy that replaces all servers of a level with servers in slow start moves no load to the next level', () => {
+  const levels = levelsOf({ make: () => new LeastConnections() });
+  const balancer = new SlowStart(levels, { windowMs: 30_000, now: () => 0 });
+  for (const node of ['a-old', 'b0']) balancer.add(node);
+  balancer.pick().done();
+  addNodes(balancer, 'a', 2);
+  balancer.remove('a-old');
+  expect(levels.levels.map(({ load }) => load)).toEqual([100, 0]);
+});
+
+it('`TwoLevels.updateWeights` applies new results of `weightOf`', () => {
+  const weights: Record<string, number> = { a: 3, b: 1 };
+  const groups = new SmoothWeightedRoundRobin();
+  const balancer = new TwoLevels({
+    make: roundRobin,
+    groups,
+    groupOf: (node) => node,
+    weightOf: (key) => weights[key]!,
+  });
+  for (const node of 'ab') balancer.add(node);
+  expect(shares(balancer, 4)).toEqual({ a: 0.75, b: 0.25 });
+  weights['a'] = 0;
+  balancer.updateWeights();
+  expect(shares(balancer, 4)).toEqual({ b: 1 });
+});
