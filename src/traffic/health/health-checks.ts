@@ -67,6 +67,9 @@ export type HealthCheck = (node: string, options: { readonly signal: AbortSignal
 /** One day, well below the limit of timers (24 days). */
 const MAX_DELAY_MS = 86_400_000;
 
+/** After this time, a check no longer counts towards the default of `maxConcurrent`. */
+const SLOW_CHECK_MS = 250;
+
 /** Options of {@link HealthChecks}. */
 export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
   /** Checks one server, and throws if it is unhealthy: `httpCheck()` or `tcpCheck()` from `quorate/health/node`. */
@@ -127,7 +130,11 @@ export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
    * @defaultValue 0.1
    */
   readonly jitter?: number;
-  /** How many checks run at a time; others wait. @defaultValue 100 */
+  /**
+   * How many checks run at a time; others wait.
+   *
+   * @defaultValue 100, not counting checks that have run for 250 ms, so that hung servers do not delay the other checks
+   */
   readonly maxConcurrent?: number;
   /** The maximum number of servers. @defaultValue 10000 */
   readonly maxNodes?: number;
@@ -230,7 +237,9 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   /** The servers that were added after some server had become healthy, until they are healthy themselves. */
   readonly #starting = new Set<string>();
   #hasHadHealthy = false;
-  #runningChecks = 0;
+  /** The checks that count towards `maxConcurrent`. */
+  readonly #runningChecks = new Set<AbortController>();
+  readonly #exemptsSlowChecks: boolean;
   #closed = false;
 
   /** @throws InvalidOptionError */
@@ -241,6 +250,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     this.#check = combineChecks(options);
     this.#report = reporter(options, 'a health check failed', (node: string) => ({ node }));
     this.#settings = resolveSettings(options);
+    this.#exemptsSlowChecks = options.maxConcurrent === undefined;
     this.#random = checkRandom(options.random);
     this.#clock = checkClock(options.clock);
   }
@@ -369,9 +379,8 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   #startDueChecks(): void {
     if (this.#closed) return;
     for (const server of this.#dueServers) {
-      if (this.#runningChecks >= this.#settings.maxConcurrent) return;
+      if (this.#runningChecks.size >= this.#settings.maxConcurrent) return;
       this.#dueServers.delete(server);
-      this.#runningChecks++;
       this.#run(server);
     }
   }
@@ -381,13 +390,14 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     const controller = new AbortController();
     const description = `the check of ${server.node}`;
     const release = holdRequest();
+    const stopCounting = this.#countAsRunning(controller);
     let open = true;
     const end = (result?: { readonly error: unknown }): void => {
       if (!open) return;
       open = false;
       stopTimer();
       release();
-      this.#runningChecks--;
+      stopCounting();
       if (result !== undefined) this.#recordResult(server, startedAt, result.error);
       this.#startDueChecks();
     };
@@ -404,6 +414,21 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       (checkResult) => end({ error: this.#failureFromResult(checkResult) }),
       (error: unknown) => end({ error: error ?? new Error('the check failed without a reason') }),
     );
+  }
+
+  /** Counts a check towards `maxConcurrent`, until it is slow or the returned function is called. */
+  #countAsRunning(check: AbortController): Cancel {
+    this.#runningChecks.add(check);
+    const exempt = (): void => {
+      this.#runningChecks.delete(check);
+      this.#startDueChecks();
+    };
+    const mayExempt = this.#exemptsSlowChecks && this.#nodes.size > this.#settings.maxConcurrent;
+    const cancel = mayExempt ? this.#clock.after(SLOW_CHECK_MS, exempt) : undefined;
+    return () => {
+      cancel?.();
+      this.#runningChecks.delete(check);
+    };
   }
 
   #recordResult(server: ServerState, startedAt: number, error: unknown): void {

@@ -22,7 +22,10 @@ export interface RestartActions {
   stop(node: string): unknown;
   /** Starts the server. It need not wait until the server is healthy. */
   start(node: string): unknown;
-  /** Whether the server is healthy. An error or a timeout counts as unhealthy. */
+  /**
+   * Whether the server is healthy. An error or a timeout counts as unhealthy. If a call takes a quarter of the time that
+   * is left, another call starts beside it.
+   */
   isHealthy(node: string): boolean | Promise<boolean>;
   /** Lets the server get requests again, undoing `drain`. @defaultValue none: the restart is assumed to undo `drain` */
   admit?(node: string): unknown;
@@ -51,9 +54,9 @@ export interface RestartProgress {
 export interface RollingRestartOptions extends ReportOptions {
   /**
    * How long to wait after `drain` for clients to notice it, in milliseconds. Use the interval of their health checks
-   * times the number of failed checks that they require.
+   * times the number of failed checks that they require, plus a tenth for jitter.
    *
-   * @defaultValue 5000
+   * @defaultValue 7000, which covers the defaults of `HealthChecks`
    */
   readonly noticeMs?: number;
   /**

@@ -1,5 +1,5 @@
 /** Takes one server at a time through the steps of a restart or a rollback. */
-import type { Clock } from '../../base/core/clock.js';
+import type { Cancel, Clock } from '../../base/core/clock.js';
 import { TimeoutError } from '../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../base/core/options.js';
 import { reporter, createWarnOnce, type Report, type WarnOnce } from '../../base/core/report.js';
@@ -11,6 +11,10 @@ import type { RestartActions, RestartProgress, RestartStep, RollingRestartOption
 
 /** How long a drained server waits for the others to be healthy. Draining a leader can disturb them briefly. */
 const RECHECK_MS = 5000;
+
+/** A health request that gets no answer is repeated this often within its timeout, but at most once a second. */
+const CALLS_PER_CHECK = 4;
+const MIN_REPEAT_MS = 1000;
 
 /** The step at which a server's restart failed. */
 export class StepError extends Error {
@@ -64,7 +68,7 @@ export class RestartRunner {
     this.#report = reporter<[string, string]>(options, 'a call in a rolling restart failed', fieldsOf);
     this.#warnOnce = createWarnOnce(options);
     this.#durations = {
-      noticeMs: checkNumber('noticeMs', options.noticeMs ?? 5000, { min: 0 }),
+      noticeMs: checkNumber('noticeMs', options.noticeMs ?? 7000, { min: 0 }),
       idleDeadlineMs: checkNumber('idleDeadlineMs', options.idleDeadlineMs ?? 30_000, { min: 0 }),
       healthyDeadlineMs: checkNumber('healthyDeadlineMs', options.healthyDeadlineMs ?? 60_000, { min: 1 }),
       stepDeadlineMs: checkNumber('stepDeadlineMs', options.stepDeadlineMs ?? 60_000, { min: 1 }),
@@ -237,15 +241,26 @@ export class RestartRunner {
     return (await this.#checkHealth(node, this.#durations.stepDeadlineMs)).healthy;
   }
 
-  /** Calls `isHealthy` once. An error or a timeout counts as unhealthy. */
+  /** Returns the first answer of `isHealthy`. An error or a timeout counts as unhealthy. */
   async #checkHealth(node: string, withinMs: number): Promise<Health> {
+    let cancelRepeat: Cancel | undefined;
+    // The earlier calls stay in the race, since they may only be slow.
+    const ask = (callsLeft: number): Promise<boolean> =>
+      new Promise((resolve, reject) => {
+        const repeat = (): void => void ask(callsLeft - 1).then(resolve, reject);
+        if (callsLeft > 1)
+          cancelRepeat = this.#clock.after(Math.max(withinMs / CALLS_PER_CHECK, MIN_REPEAT_MS), repeat);
+        Promise.resolve(this.#actions.isHealthy(node)).then(resolve, reject);
+      });
     try {
-      const answer = await this.#withTimeout(withinMs, node, () => this.#actions.isHealthy(node));
+      const answer = await this.#withTimeout(withinMs, node, () => ask(CALLS_PER_CHECK));
       if (!answer) return { healthy: false };
       const cause = failureFromResult('isHealthy', answer, this.#warnOnce) ?? undefined;
       return { healthy: cause === undefined, cause };
     } catch (cause) {
       return { healthy: false, cause };
+    } finally {
+      cancelRepeat?.();
     }
   }
 

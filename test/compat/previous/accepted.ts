@@ -325,12 +325,15 @@ export const ACCEPTED: readonly Accepted[] = [
     tests: FLOW_CONTROL_CLASS_TESTS,
   },
   {
-    reason: 'removes a pitfall',
+    reason: 'corrected wrong result',
     change: 'By default, a stray error no longer makes a server an outlier.',
-    pitfall: {
+    promise: {
       file: 'docs/guide/layers.md',
-      sentence:
-        'If four of five servers never fail, `successRate` ejects the fifth for just one failure in 100 requests.',
+      sentence: 'a failure rate above 85 %, or a success rate far below that of the other servers.',
+    },
+    provenBy: {
+      file: 'traffic/health/outlier-detector.test.ts',
+      name: 'OutlierDetector: success rate ejects no node in an hour in which all fail with the probability 0.001',
     },
     tests: [
       {
@@ -341,11 +344,15 @@ export const ACCEPTED: readonly Accepted[] = [
     ],
   },
   {
-    reason: 'removes a pitfall',
+    reason: 'corrected wrong result',
     change: 'A key of more than 1024 characters has a session.',
-    pitfall: {
+    promise: {
       file: 'src/traffic/balancer/layers/sessions/session-table.ts',
-      sentence: 'Requests without a key, or with one of more than 1024 characters, have no session.',
+      sentence: 'Remembers the server of each key, like a stick table in HAProxy.',
+    },
+    provenBy: {
+      file: 'traffic/balancer/layers/sessions/session-table.test.ts',
+      name: 'SessionTable keeps a session for each key of more than 1024 characters',
     },
     tests: [
       {

@@ -56,7 +56,8 @@ export interface DnsEndpointsOptions extends LogOptions {
   readonly maxIntervalMs?: number;
   /**
    * How long to wait before retrying a failed query, until DNS has answered once. The wait doubles each time, up to
-   * `maxIntervalMs`. After the first answer, retries start at `minIntervalMs`.
+   * `maxIntervalMs`. After the first answer, retries start at `minIntervalMs`. While DNS answers that there are no
+   * records, the wait grows only up to `minIntervalMs`.
    *
    * @defaultValue 1000, as in gRPC
    */
@@ -247,13 +248,24 @@ export class DnsEndpoints implements EndpointSource {
       this.#scheduleQuery(now + delayAfterAnswer(ttlMs, this.#intervals, this.#random));
       this.#publish(outcomes);
     } else {
-      this.#failures++;
-      const hasAnswer = this.#latestEndpoints !== undefined;
-      this.#notBefore = now + delayAfterFailure(this.#failures, hasAnswer, this.#intervals, this.#random);
-      this.#scheduleQuery(this.#notBefore);
+      this.#scheduleRetry(
+        now,
+        outcomes.some((outcome) => 'error' in outcome),
+      );
     }
     const errors = outcomes.map((outcome) => ('error' in outcome ? outcome.error : outcome.fault)).filter(Boolean);
     if (errors.length > 0 || answers.length === 0) this.#report(new DnsError(this.#name, errors, answers.length > 0));
+  }
+
+  /** Backs off after a round without servers. The backoff grows beyond `minIntervalMs` only if DNS itself has failed. */
+  #scheduleRetry(now: number, hasDnsFailed: boolean): void {
+    const { minIntervalMs, retryMs } = this.#intervals;
+    const firstMs = this.#latestEndpoints === undefined ? retryMs : minIntervalMs;
+    const backoffMs = delayAfterFailure(++this.#failures, firstMs, this.#intervals, this.#random);
+    const usualMs = Math.max(firstMs, minIntervalMs);
+    this.#notBefore = now + Math.min(backoffMs, usualMs);
+    const maxMs = hasDnsFailed ? Infinity : delayAfterAnswer(usualMs, this.#intervals, this.#random);
+    this.#scheduleQuery(now + Math.min(backoffMs, maxMs));
   }
 
   #publish(outcomes: readonly DnsOutcome[]): void {
@@ -280,7 +292,7 @@ function dnsReporter({ onError, ...options }: DnsEndpointsOptions): Report {
 }
 
 /**
- * Discovers servers through DNS, as a source for `followEndpoints` from `quorate/balancer/layers`. It queries again
+ * Discovers servers through DNS, as a source for `followEndpoints` from `quorate/balancer`. It queries again
  * when the answer's time to live ends, within the bounds `minIntervalMs` and `maxIntervalMs`.
  *
  * It yields a list whenever the list changes. If a query fails or finds nothing, the last good list stays.
@@ -353,13 +365,7 @@ function delayAfterAnswer(ttlMs: number, intervals: QueryIntervals, random: () =
   return Math.min(ms * (1 + random() / 10), intervals.maxIntervalMs);
 }
 
-/** Exponential backoff with jitter. It starts at `minIntervalMs` if there is an earlier answer, else at `retryMs`. */
-function delayAfterFailure(
-  failures: number,
-  hasAnswer: boolean,
-  intervals: QueryIntervals,
-  random: () => number,
-): number {
-  const minMs = hasAnswer ? intervals.minIntervalMs : intervals.retryMs;
+/** Exponential backoff with jitter, from `minMs` to `maxIntervalMs`. */
+function delayAfterFailure(failures: number, minMs: number, intervals: QueryIntervals, random: () => number): number {
   return Math.max(minMs, backOffMs({ backoffMs: 2 * minMs, maxBackoffMs: intervals.maxIntervalMs }, failures, random));
 }

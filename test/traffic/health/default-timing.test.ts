@@ -1,0 +1,111 @@
+import { describe, expect, it } from 'vitest';
+import { seededRandom } from 'quorate/core';
+import { HealthChecks, rollingRestart } from 'quorate/health';
+import { dnsEndpoints } from 'quorate/health/node';
+import { VirtualClock } from 'quorate/testing';
+
+const never = () => new Promise<never>(() => {});
+
+describe('`dnsEndpoints` in an outage of ten minutes', () => {
+  async function countQueries(code: string, refreshes: boolean): Promise<number> {
+    const clock = new VirtualClock();
+    let queries = 0;
+    const resolve4 = () =>
+      queries++ === 0
+        ? Promise.resolve([{ address: '10.0.0.1', ttl: 5 }])
+        : Promise.reject(Object.assign(new Error(code), { code }));
+    const resolver = { resolve4, resolve6: resolve4, resolveSrv: never };
+    await using source = dnsEndpoints({
+      name: 'api.example',
+      port: 80,
+      resolver,
+      clock,
+      random: seededRandom(1),
+      onError() {},
+    });
+    await source.next();
+    for (let second = 0; second < 600; second++) {
+      if (refreshes) source.refresh();
+      await clock.run(1000);
+    }
+    return queries;
+  }
+
+  it.each([
+    ['ENOTFOUND', false],
+    ['ESERVFAIL', true],
+  ])('queries about every `minIntervalMs` after %s, with `refresh`: %s', async (code, refreshes) => {
+    expect([19, 20, 21]).toContain(await countQueries(code, refreshes));
+  });
+
+  it('backs off further while DNS fails', async () => {
+    expect(await countQueries('ESERVFAIL', false)).toBeLessThan(10);
+  });
+});
+
+describe('`HealthChecks` with 500 hung servers', () => {
+  async function run(options: { maxConcurrent?: number }) {
+    const clock = new VirtualClock();
+    let [open, mostOpen] = [0, 0];
+    const check = (_: string, { signal }: { signal: AbortSignal }) => {
+      mostOpen = Math.max(mostOpen, ++open);
+      signal.addEventListener('abort', () => open--);
+      return never();
+    };
+    await using checks = new HealthChecks({ check, clock, random: seededRandom(1), onError() {}, ...options });
+    for (let i = 0; i < 500; i++) checks.add(`n${i}`);
+    await clock.run(18_000);
+    return { down: checks.status().filter(({ healthy }) => !healthy).length, mostOpen };
+  }
+
+  it('marks them all down as quickly as one', async () => {
+    expect((await run({})).down).toBe(500);
+  });
+
+  it('keeps to a `maxConcurrent` that is set', async () => {
+    expect((await run({ maxConcurrent: 100 })).mostOpen).toBeLessThanOrEqual(101); // one is being aborted
+  });
+});
+
+describe('`rollingRestart` with its defaults', () => {
+  it('stops a server only after default checks have marked it down', async () => {
+    const clock = new VirtualClock();
+    const drained = new Set<string>();
+    const isHealthy = (node: string) => !drained.has(node);
+    await using checks = new HealthChecks({ isHealthy, clock, random: seededRandom(1), onError() {} });
+    const nodes = Array.from({ length: 20 }, (_, i) => `n${i}`);
+    for (const node of nodes) checks.add(node);
+    const wasInUse: boolean[] = [];
+    const actions = {
+      drain: (node: string) => drained.add(node),
+      inFlight: () => 0,
+      stop: (node: string) => wasInUse.push(checks.isHealthy(node)),
+      start: (node: string) => drained.delete(node),
+      isHealthy,
+    };
+    await Promise.all([rollingRestart(nodes, actions, { clock }), clock.run(200_000)]);
+    expect(wasInUse).toEqual(nodes.map(() => false));
+  });
+
+  async function restart(isHealthy: (call: number, clock: VirtualClock) => boolean | Promise<boolean>) {
+    const clock = new VirtualClock();
+    let calls = 0;
+    const actions = {
+      drain() {},
+      inFlight: () => 0,
+      stop() {},
+      start() {},
+      isHealthy: () => isHealthy(++calls, clock),
+    };
+    await Promise.all([rollingRestart(['a'], actions, { clock }), clock.run(200_000)]);
+    return calls;
+  }
+
+  it('asks again if a health request is lost', async () => {
+    expect(await restart((call) => call > 1 || never())).toBe(2);
+  });
+
+  it('accepts a slow answer to an earlier health request', async () => {
+    expect(await restart((_, clock) => new Promise((resolve) => clock.after(50_000, () => resolve(true))))).toBe(4);
+  });
+});
