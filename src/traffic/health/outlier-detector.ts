@@ -106,8 +106,6 @@ export class OutlierDetector {
   readonly #maxEjectionMs: number;
   /** @internal */
   maxEjected: number;
-  /** The time of the last call. @internal */
-  updatedAt = 0;
   readonly #consecutiveFailures: number;
   readonly #rules: (readonly [EjectionReason, OutlierRule])[] = [];
   readonly #options: OutlierDetectorOptions;
@@ -222,7 +220,7 @@ export class OutlierDetector {
 
   /** Runs any due work, and returns the current time. */
   #update(): number {
-    const now = (this.updatedAt = this.#now());
+    const now = this.#now();
     if (now >= this.#dueAt) this.#catchUp(now);
     return now;
   }

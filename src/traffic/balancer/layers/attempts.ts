@@ -110,8 +110,6 @@ export function beginAttempts<Context>(
 export const ANSWERED: RequestResult = { failed: false, aborted: false };
 export const FAILED: RequestResult = { failed: true, aborted: false };
 export const ABORTED: RequestResult = { failed: false, aborted: true };
-/** An attempt that was aborted because a hedge answered first. Only `OutlierEjection` tells it from `ABORTED`. */
-export const OUTRUN: RequestResult = { failed: false, aborted: true };
 
 /**
  * Converts the error of an attempt into a result for the balancer. An abort by the caller does not count against the
@@ -188,7 +186,7 @@ export class AttemptTracker<Context> {
   readonly rules: AttemptRules;
   /** The servers that an attempt did not reach. */
   readonly unreachable = new Set<string>();
-  readonly #balancer: Balancer<Context>;
+  readonly balancer: Balancer<Context>;
   readonly #context: Context;
   readonly #triedNodes = new Set<string>();
   /** The servers that have answered `not-leader`. They are healthy, so every request may meet them again. */
@@ -209,7 +207,7 @@ export class AttemptTracker<Context> {
   #uncertainAttempts = 0;
 
   constructor(balancer: Balancer<Context>, context: Context, rules: AttemptRules) {
-    this.#balancer = balancer;
+    this.balancer = balancer;
     this.#context = context;
     this.rules = rules;
     this.#startedAt = rules.clock.now();
@@ -338,7 +336,7 @@ export class AttemptTracker<Context> {
 
   /** Returns whether a retry may wait in the balancer's queue, and if so charges the budget. */
   reserveQueuedRetry(): boolean {
-    return queues.has(this.#balancer) && this.#mayTryAgain() && (!this.#needsBudget() || this.rules.budget.withdraw());
+    return queues.has(this.balancer) && this.#mayTryAgain() && (!this.#needsBudget() || this.rules.budget.withdraw());
   }
 
   #mayTryAgain(): boolean {
@@ -351,7 +349,7 @@ export class AttemptTracker<Context> {
   /** A default limit ignores the search for a leader, as long as an untried server may lead. */
   #ignoredFollowers(limit: keyof DefaultLimits): ReadonlySet<string> | undefined {
     const isIgnored = this.#followers && this.rules.defaults?.[limit];
-    return isIgnored && hasUntried(this.#balancer, this.#triedNodes) ? this.#followers : undefined;
+    return isIgnored && hasUntried(this.balancer, this.#triedNodes) ? this.#followers : undefined;
   }
 
   #needsBudget(): boolean {
@@ -363,7 +361,7 @@ export class AttemptTracker<Context> {
   #ignoresUnreachable(limit: keyof DefaultLimits): boolean {
     if (this.unreachable.size === 0 || this.#mayBeOtherHost || this.rules.defaults?.[limit] !== true) return false;
     const search = { tried: this.#triedNodes, unreachable: this.unreachable, startedAt: this.#startedAt };
-    return mayReachAnother(this.#balancer, search, this.rules.clock.now());
+    return mayReachAnother(this.balancer, search, this.rules.clock.now());
   }
 
   /** Picks an untried server if possible, or else any server. Waits if the balancer has a queue. */
@@ -372,10 +370,10 @@ export class AttemptTracker<Context> {
     if (other !== undefined) return other;
     const { signal, deadline } = this.rules;
     const limit = { signal, ...(deadline !== undefined && { timeoutMs: Math.max(1, Math.ceil(this.remainingMs)) }) };
-    const queue = this.unreachable.size === 0 ? undefined : queues.get(this.#balancer);
+    const queue = this.unreachable.size === 0 ? undefined : queues.get(this.balancer);
     if (queue !== undefined) return this.#queueTime.measure(queue.acquire(() => this.pickReachable(), limit));
-    const waiting = this.#balancer.acquire?.(this.#context, limit);
-    const lease = await (waiting ? this.#queueTime.measure(waiting) : this.#balancer.pick(this.#context));
+    const waiting = this.balancer.acquire?.(this.#context, limit);
+    const lease = await (waiting ? this.#queueTime.measure(waiting) : this.balancer.pick(this.#context));
     this.recordAttempt(lease.node);
     return lease;
   }
@@ -420,7 +418,7 @@ export class AttemptTracker<Context> {
 
   /** Picks the server for a retry or hedge, and records the attempt. */
   #pick(view: PickView): Lease {
-    const lease = withView(this.#balancer, { ...view, isRetry: true }, () => this.#balancer.pick(this.#context));
+    const lease = withView(this.balancer, { ...view, isRetry: true }, () => this.balancer.pick(this.#context));
     this.recordAttempt(lease.node);
     return lease;
   }

@@ -15,13 +15,13 @@ import {
   ANSWERED,
   createAttempt,
   beginAttempts,
-  OUTRUN,
   withContext,
   type AttemptTracker,
   type CookieSend,
   type FailureRule,
   type Send,
 } from './attempts.js';
+import { OUTRUN_WHILE_HUNG, watchAttempt } from './hang-watch.js';
 import type { CookieSessions } from './sessions/cookie-sessions.js';
 
 /** Options of {@link hedged}. */
@@ -153,13 +153,19 @@ export class Hedge<Context, T> {
   async #attempt(lease: Lease, attempt: number): Promise<void> {
     const controller = new AbortController();
     this.#inFlight.add(controller);
+    const { balancer, rules } = this.#tracker;
+    const endWatch = watchAttempt(balancer, lease.node, rules.clock);
     let value: T;
     try {
       value = await this.#plan.send(lease.node, createAttempt(lease, attempt, controller.signal));
     } catch (error) {
       this.#inFlight.delete(controller);
+      const seemsToHang = endWatch(false);
+      const wasOutrun = this.#ended && rules.signal?.aborted !== true;
+      if (wasOutrun) return lease.done(seemsToHang ? OUTRUN_WHILE_HUNG : ABORTED);
       return this.#onAttemptError(lease, error, attempt === 1);
     }
+    endWatch(true);
     this.#inFlight.delete(controller);
     lease.done(this.#ended ? ABORTED : ANSWERED);
     linkAbortToBody(value, controller, this.#tracker.rules.signal);
@@ -168,8 +174,7 @@ export class Hedge<Context, T> {
   }
 
   #onAttemptError(lease: Lease, error: unknown, isFirst: boolean): void {
-    const { signal, isAnswer } = this.#tracker.rules;
-    if (this.#ended && signal?.aborted !== true) return lease.done(OUTRUN); // another attempt was quicker
+    const { isAnswer } = this.#tracker.rules;
     this.#tracker.recordFailure(lease, error, isFirst);
     if (this.#ended) return;
     const mayRetry = this.#plan.mayRetry(error);

@@ -9,24 +9,12 @@ import { OutlierDetector, type OutlierDetectorOptions, type OutlierStatus } from
 import { observeLease, type Balancer, type Lease } from '../balancer.js';
 import { withView, type PickView } from '../pick-view.js';
 import { DOWN, EJECTED, type Reasons } from '../reasons.js';
-import { OUTRUN } from './attempts.js';
 import { isUsable } from './effective-state.js';
+import { OUTRUN_WHILE_HUNG } from './hang-watch.js';
 import { Layer, forbidInside, walkLayers } from './layer.js';
 
 /** How many last-resort requests must succeed in a row to end an ejection. */
 const SUCCESSES_TO_RETURN = 5;
-
-/**
- * An attempt that lost to a hedge shows only that its server was slower. It counts as a failure if the server seems to
- * hang: another request has been open for this long, and for this many times the attempt's duration.
- */
-const MIN_SILENCE_MS = 1000;
-const MIN_SILENCE_FACTOR = 10;
-
-/** One of a server's open requests, which began after its last success. If the server hangs, one such request stays. */
-interface Watch {
-  startedAt: number | undefined;
-}
 
 /** Options of {@link OutlierEjection}. */
 export interface OutlierEjectionOptions extends OutlierDetectorOptions {
@@ -76,7 +64,6 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
   readonly outlierDetector: OutlierDetector;
   /** The ejected servers, in the order in which they become the last resort. */
   readonly #ejected = new Map<string, Probation>();
-  readonly #watches = new Map<string, Watch>();
   readonly #offersLastResort: boolean;
   #ignoresEjections = false;
 
@@ -183,12 +170,10 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
 
   protected override added(node: string): void {
     this.outlierDetector.add(node);
-    this.#watches.set(node, { startedAt: undefined });
   }
 
   protected override removed(node: string): void {
     this.outlierDetector.remove(node);
-    this.#watches.delete(node);
     this.#ejected.delete(node);
   }
 
@@ -205,24 +190,14 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
     const { node } = lease;
     const recordResult = this.outlierDetector.begin(node);
     const probation = this.#ejected.get(node);
-    const startedAt = this.outlierDetector.updatedAt;
-    const watch = this.#watches.get(node) ?? { startedAt };
-    watch.startedAt ??= startedAt;
     return observeLease(lease, (result) => {
-      if (watch.startedAt === startedAt || !(result?.aborted || result?.failed)) watch.startedAt = undefined;
-      if (result === OUTRUN && this.#seemsToHang(watch, startedAt)) return recordResult(true);
+      if (result === OUTRUN_WHILE_HUNG) recordResult(true);
       if (result?.aborted === true) return;
       recordResult(result?.failed === true);
       if (probation === undefined || probation !== this.#ejected.get(node)) return;
       probation.successes = result?.failed === true ? 0 : probation.successes + 1;
       if (probation.successes === SUCCESSES_TO_RETURN) this.endEjection(node);
     });
-  }
-
-  #seemsToHang(watch: Watch, startedAt: number): boolean {
-    this.outlierDetector.update();
-    const now = this.outlierDetector.updatedAt;
-    return now - (watch.startedAt ?? now) >= Math.max(MIN_SILENCE_MS, MIN_SILENCE_FACTOR * (now - startedAt));
   }
 }
 
