@@ -3,6 +3,8 @@ import { InvalidOptionError, QuorateError } from './errors.js';
 import { isObject } from './is-object.js';
 import { warn, createWarnOnce, warnerOf, warnOnce, type LogOptions, type WarningOwner } from './report.js';
 
+const MAX_SAFE_INTEGER = 2 ** 53 - 1;
+
 /** The range that {@link checkNumber} accepts. @group Inner */
 export interface NumberRange {
   /** The smallest value allowed. */
@@ -19,15 +21,18 @@ export interface NumberRange {
  * @throws {@link InvalidOptionError} naming the option, the value and what is allowed
  */
 export function checkNumber(name: string, value: unknown, range: NumberRange): number {
-  const { min, max = Number.MAX_SAFE_INTEGER, integer = true } = range;
-  const fits = typeof value === 'number' && value >= min && value <= max && (!integer || Number.isInteger(value));
-  if (fits) return value;
-  const isTooLarge = typeof value === 'number' && value > max;
+  const { min, max = MAX_SAFE_INTEGER, integer = true } = range;
+  const isNumber = typeof value === 'number';
+  if (isNumber && value >= min && value <= max && (!integer || Number.isInteger(value))) return value;
   const isFiniteOnly = max === Number.MAX_VALUE;
-  const isUnbounded = isFiniteOnly || (max === Number.MAX_SAFE_INTEGER && !isTooLarge);
+  const isUnbounded = isFiniteOnly || (max === MAX_SAFE_INTEGER && !(isNumber && value > max));
   const limit = isUnbounded ? `at least ${min}` : `from ${min} to ${max}`;
-  const numberDescription = isFiniteOnly ? 'a finite number' : 'a number';
-  throw new InvalidOptionError(name, value, `${integer ? 'a whole number' : numberDescription} ${limit}`);
+  throw new InvalidOptionError(name, value, `a ${integer ? 'whole ' : isFiniteOnly ? 'finite ' : ''}number ${limit}`);
+}
+
+/** Checks a duration or a rate, which may be a fraction, and returns it. @throws {@link InvalidOptionError} */
+export function checkAtLeast(name: string, value: unknown, min: number): number {
+  return checkNumber(name, value, { min, integer: false });
 }
 
 /**

@@ -37,6 +37,12 @@ const SUMMARY_AFTER_MS = 10_000;
 /** The maximum number of distinct warning kinds that a throttle tracks. The oldest is evicted first. */
 const MAX_KINDS = 100;
 
+type ReporterOptions<Details extends readonly unknown[]> = LogOptions & {
+  readonly onError?: ((error: never, ...details: Details) => void) | undefined;
+  readonly clock?: Clock | undefined;
+};
+type FieldsOf<Details extends readonly unknown[]> = (...details: Details) => Readonly<Record<string, unknown>>;
+
 /**
  * Creates the function with which an object reports background failures.
  *
@@ -45,19 +51,13 @@ const MAX_KINDS = 100;
  *   `isDead: true` marks work that failed permanently. Such failures are counted even while warnings are throttled.
  */
 export function reporter<Details extends readonly unknown[] = []>(
-  options: LogOptions & {
-    readonly onError?: ((error: never, ...details: Details) => void) | undefined;
-    readonly clock?: Clock | undefined;
-  },
+  options: ReporterOptions<Details>,
   event: string,
-  fieldsOf?: (...details: Details) => Readonly<Record<string, unknown>>,
+  fieldsOf?: FieldsOf<Details>,
 ): Report<Details> {
   const { clock = systemClock } = options;
-  const onError = resolveOnError(options);
-  const log = resolveLogOption(options);
-  if (onError) return (error, ...details) => callListeners(() => onError(error as never, ...details));
-  if (log !== undefined)
-    return (error, ...details) => callListeners(() => log('error', event, { ...fieldsOf?.(...details), error }));
+  const toListener = listenerReporter(options, event, fieldsOf);
+  if (toListener) return toListener;
   const shouldWarn = createThrottle(REPEAT_AFTER_MS);
   let deadCount = 0;
   const printSummary = (): void => {
@@ -65,8 +65,7 @@ export function reporter<Details extends readonly unknown[] = []>(
     deadCount = 0;
   };
   return (error, ...details) => {
-    const { code, stack } = Object(error) as { readonly code?: unknown; readonly stack?: string };
-    const kind = typeof code === 'string' ? code : reasonOf(error).replace(/\d+/g, '');
+    const kind = kindOf(error);
     const logFields = fieldsOf?.(...details) ?? {};
     const isDead = logFields['isDead'] === true;
     if (!shouldWarn(isDead ? `dead ${kind}` : kind, clock.now())) {
@@ -74,9 +73,44 @@ export function reporter<Details extends readonly unknown[] = []>(
       return;
     }
     const fields = Object.entries(logFields).map(([name, value]) => `${name}: ${reasonOf(value)}`);
-    const message = `${event}${fields.length === 0 ? '' : ` (${fields.join(', ')})`}: ${reasonOf(error)}`;
-    warnProcess(message, typeof code === 'string' ? { code } : { ...(stack !== undefined && { detail: stack }) });
+    warnOfFailure(fields.length === 0 ? event : `${event} (${fields.join(', ')})`, error);
   };
+}
+
+/** A {@link reporter} for failures without details, which adds less to a small bundle. */
+export function reporterLite(options: ReporterOptions<[]>, event: string): Report {
+  const { clock = systemClock } = options;
+  const shouldWarn = createThrottle(REPEAT_AFTER_MS);
+  return (
+    listenerReporter(options, event) ??
+    ((error) => {
+      if (shouldWarn(kindOf(error), clock.now())) warnOfFailure(event, error);
+    })
+  );
+}
+
+/** Reports to `onError`, or else to `log`. Returns undefined if neither is set. */
+function listenerReporter<Details extends readonly unknown[]>(
+  options: ReporterOptions<Details>,
+  event: string,
+  fieldsOf?: FieldsOf<Details>,
+): Report<Details> | undefined {
+  const onError = resolveOnError(options);
+  const log = resolveLogOption(options);
+  if (onError) return (error, ...details) => callListeners(() => onError(error as never, ...details));
+  return log && ((error, ...details) => callListeners(() => log('error', event, { ...fieldsOf?.(...details), error })));
+}
+
+/** Failures of the same kind share a throttle. */
+function kindOf(error: unknown): string {
+  const { code } = Object(error) as { readonly code?: unknown };
+  return typeof code === 'string' ? code : reasonOf(error).replace(/\d+/g, '');
+}
+
+function warnOfFailure(event: string, error: unknown): void {
+  const { code, stack } = Object(error) as { readonly code?: unknown; readonly stack?: string };
+  const details = typeof code === 'string' ? { code } : { ...(stack !== undefined && { detail: stack }) };
+  warnProcess(`${event}: ${reasonOf(error)}`, details);
 }
 
 /** Creates a throttle that returns true at most once every `ms` milliseconds for each kind. */

@@ -16,7 +16,7 @@ export function canonicalIp(text: string): string | null {
 }
 
 /** Parses an IPv6 address into its eight 16-bit groups. Returns `null` if it is invalid. */
-function parseIpv6(text: string): number[] | null {
+export function parseIpv6(text: string): number[] | null {
   const halves = expandIpv4Suffix(text)?.split('::');
   if (halves === undefined || halves.length > 2) return null;
   const [head, tail] = [parseGroups(halves[0]!), parseGroups(halves[1] ?? '')];
@@ -46,19 +46,9 @@ function formatIpv6(groups: readonly number[]): string {
     const [high, low] = [groups[6]!, groups[7]!];
     return `${high >> 8}.${high & 255}.${low >> 8}.${low & 255}`;
   }
-  const zeros = longestZeros(groups);
-  const hex = groups.map((group) => group.toString(16));
-  if (zeros.length < 2) return hex.join(':');
-  return `${hex.slice(0, zeros.start).join(':')}::${hex.slice(zeros.start + zeros.length).join(':')}`;
-}
-
-/** The longest run of zero groups. On a tie, the first run wins. */
-function longestZeros(groups: readonly number[]): { start: number; length: number } {
-  let best = { start: 0, length: 0 };
-  let start = 0;
-  for (let i = 0; i < groups.length; i++) {
-    if (groups[i] !== 0) start = i + 1;
-    else if (i + 1 - start > best.length) best = { start, length: i + 1 - start };
-  }
-  return best;
+  // The outer colons make the first and last groups look like the others.
+  const text = `:${groups.map((group) => group.toString(16)).join(':')}:`;
+  // The sort is stable, so the first of the longest runs of zeros wins.
+  const zeros = text.match(/(:0){2,}:/g)?.sort((a, b) => b.length - a.length)[0];
+  return (zeros ? text.replace(zeros, '::') : text).replace(/^:(\w)|(\w):$/g, '$1$2');
 }

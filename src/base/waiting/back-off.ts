@@ -69,10 +69,19 @@ export async function backOffUntilWoken(options: RetryOptions, failures: number,
  * @param mayRetry - whether to retry after this error
  * @throws the first error that is not retried; `signal.reason`
  */
-export async function retryTemporary<Result>(
+export function retryTemporary<Result>(
   options: RetryOptions,
   attempt: () => Promise<Result>,
   mayRetry: (error: unknown, failures: number) => boolean = isTemporary,
+): Promise<Result> {
+  return retryWhile(options, attempt, mayRetry);
+}
+
+/** Like {@link retryTemporary}, but without the default rule, which adds the error table to a bundle. */
+export async function retryWhile<Result>(
+  options: RetryOptions,
+  attempt: () => Promise<Result>,
+  mayRetry: (error: unknown, failures: number) => boolean,
 ): Promise<Result> {
   const { clock, signal, random } = options;
   for (let failures = 1, backoffStep = 1; ; failures++, backoffStep++) {

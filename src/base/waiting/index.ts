@@ -2,7 +2,7 @@
  * All waiting goes through these helpers. Each wait keeps the process alive, honours its abort signal, and handles
  * responses that arrived in time before it times out. Background work explicitly opts out of keeping the process alive.
  */
-export { backOffMs, exponentialMs, backOffUntilWoken, retryForever, retryTemporary } from './back-off.js';
+export { backOffMs, exponentialMs, backOffUntilWoken, retryForever, retryTemporary, retryWhile } from './back-off.js';
 export type { BackOff, RetryOptions } from './back-off.js';
 export { Batch } from './batch.js';
 export { Deadlines } from './deadlines.js';

@@ -4,7 +4,7 @@
  */
 import { reporter } from '../../base/core/report.js';
 import { systemRandom } from '../../base/core/system.js';
-import { retryTemporary } from '../../base/waiting/index.js';
+import { retryWhile } from '../../base/waiting/index.js';
 import type { Database, SqlDialect } from './database.js';
 import { classifySqlError } from './errors.js';
 import type { Query } from './query.js';
@@ -112,7 +112,7 @@ export async function createMissing(
   };
   const isRace = (error: unknown, failures: number): boolean =>
     failures <= MAX_RETRIES && ['duplicate', 'conflict'].includes(classifySqlError(error));
-  return retryTemporary({ ...RETRIES, clock, random: systemRandom }, () => database.connection(attempt), isRace);
+  return retryWhile({ ...RETRIES, clock, random: systemRandom }, () => database.connection(attempt), isRace);
 }
 
 /** Whether a table exists. The check neither aborts a PostgreSQL transaction nor starts a MySQL snapshot. */

@@ -1,7 +1,7 @@
 /** Reads a source of members: validates each list, and hands the good ones to the part that follows the source. */
 import { describeValue, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { reasonOf } from '../../base/core/reason.js';
-import { resolveOnError, reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { resolveOnError, reporterLite, type Report, type ReportOptions } from '../../base/core/report.js';
 import type { Follower } from '../../base/waiting/feed.js';
 import { checkSignal, unlessAborted, type Feed } from '../../base/waiting/index.js';
 import type { Endpoint } from './endpoint.js';
@@ -54,7 +54,7 @@ export async function followSource<List>(
  * `onError` but are not logged.
  */
 export function sourceReporter(options: ReportOptions, source: object): Report {
-  const report = reporter(options, 'the list of servers was not updated');
+  const report = reporterLite(options, 'the list of servers was not updated');
   if (resolveOnError(options)) return report;
   return (error) => {
     const isClosed = isQuorateError(error, 'closed') || (Object(error) as Partial<Error>).name === 'AbortError';

@@ -24,8 +24,8 @@ interface HttpError extends Error {
  * Wraps a failed `Response` that a task returned, so that policies can classify it like an error. It is never thrown.
  */
 export class ReturnedFailure extends Error {
-  readonly status: number;
-  readonly response: unknown;
+  declare readonly status: number;
+  declare readonly response: unknown;
 
   constructor(status: number, response: unknown) {
     super(`the server answered with status ${status}`);
@@ -73,7 +73,8 @@ export function statusOf(error: unknown): number | undefined {
 /** How long an error asks its caller to wait, by `retryAfterMs` or by the header `Retry-After`; 0 if it does not. */
 export function requestedWaitOf(error: unknown, clock: Clock): number {
   const header = (causesOf(error) as HttpError[])
-    .map(({ response }) => response?.headers?.get?.('retry-after') ?? response?.headers?.['retry-after'])
+    .map(({ response }) => response?.headers)
+    .map((headers) => headers?.get?.('retry-after') ?? headers?.['retry-after'])
     .find((text) => typeof text === 'string');
   return retryAfterOf(error) ?? parseRetryAfter(header ?? '', clock) ?? 0;
 }

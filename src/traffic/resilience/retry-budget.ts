@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
+import { checkAtLeast, checkNumber, checkOptionKeysLite, checkOptions } from '../../base/core/options.js';
 import { numberSource } from '../../base/core/callback-results.js';
 import { systemNow } from '../../base/core/system.js';
 import { TimeWindow } from './breaker/outcome-window.js';
@@ -38,8 +38,8 @@ export class RetryBudget {
     checkOptionKeysLite('RetryBudget', options, 'ratio minPerSecond windowMs now');
     const { ratio = 0.2, minPerSecond = 10, windowMs = 10_000, now } = options;
     this.#ratio = checkNumber('ratio', ratio, { min: 0, max: 1000, integer: false });
-    checkNumber('minPerSecond', minPerSecond, { min: 0, integer: false });
-    checkNumber('windowMs', windowMs, { min: 1, integer: false });
+    checkAtLeast('minPerSecond', minPerSecond, 0);
+    checkAtLeast('windowMs', windowMs, 1);
     this.#reserve = (minPerSecond * windowMs) / 1000;
     this.#window = new TimeWindow(windowMs);
     this.#now = numberSource('now', now, systemNow);

@@ -77,13 +77,16 @@ export function isSameEverywhere(error: unknown): boolean {
   return (isDefiniteRefusal(quorateError) && isWrongCall(quorateError!)) || isBadArgument(error);
 }
 
+/** Whether a policy or a queue of this process refused the call. A server's refusal has the same code, but no brand. */
+export function isOwnLimit(quorateError: QuorateError): boolean {
+  return hasBrand(quorateError, 'OverloadedError') || hasBrand(quorateError, 'RefusedError');
+}
+
 /** Whether the error says nothing about the server: the call is wrong, or this process is at one of its limits. */
 export function isOwnFault(error: unknown): boolean {
   const quorateError = quorateCauseOf(error);
-  const isOwnLimit = quorateError
-    ? hasBrand(quorateError, 'OverloadedError') || hasBrand(quorateError, 'RefusedError')
-    : isResourceExhausted(error);
-  return isOwnLimit || isSameEverywhere(error) || isQuorateError(error, 'too-large');
+  const isAtLimit = quorateError ? isOwnLimit(quorateError) : isResourceExhausted(error);
+  return isAtLimit || isSameEverywhere(error) || isQuorateError(error, 'too-large');
 }
 
 /**

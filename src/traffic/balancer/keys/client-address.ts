@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkList, checkOptionKeysLite, checkOptions } from '../../../base/core/options.js';
 import { checkSync } from '../../../base/core/callback-results.js';
-import { canonicalIp } from '../../../base/id/ip.js';
+import { canonicalIp, parseIpv6 } from '../../../base/id/ip.js';
 import { checkFunction } from '../checks.js';
 import { fieldValue, type HeaderFields } from './http-request.js';
 import type { ProxyHeader } from './proxy-header.js';
@@ -218,10 +218,5 @@ export function ipBytes(text: string): Uint8Array | undefined {
   const canonical = canonicalIp(text);
   if (canonical === null) return undefined;
   if (!canonical.includes(':')) return Uint8Array.from(canonical.split('.'), Number);
-  const [head = [], tail = []] = canonical.split('::').map((half) => (half === '' ? [] : half.split(':')));
-  const bytes = new Uint8Array(16);
-  const view = new DataView(bytes.buffer);
-  head.forEach((group, i) => view.setUint16(2 * i, parseInt(group, 16)));
-  tail.forEach((group, i) => view.setUint16(16 - 2 * (tail.length - i), parseInt(group, 16)));
-  return bytes;
+  return Uint8Array.from(parseIpv6(canonical)!.flatMap((group) => [group >> 8, group & 255]));
 }

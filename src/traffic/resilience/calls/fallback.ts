@@ -1,9 +1,8 @@
-import { meaningOf } from '../../../base/core/error-meaning.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { afterUserCode, hadNoEffect, isDefiniteRefusal } from '../../../base/core/outcome.js';
 import { ignoreRejection, isPromise } from '../../../base/core/callback-results.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { isSameEverywhere, quorateCauseOf } from '../verdict.js';
+import { isOwnLimit, isSameEverywhere, quorateCauseOf } from '../verdict.js';
 
 /** Computes the result to return in place of an error. */
 export type FallbackTask<T> = (error: unknown, signal: AbortSignal | undefined) => T | Promise<T>;
@@ -76,8 +75,8 @@ export class Fallback<Result> implements Policy {
     } catch (error) {
       if (signal?.aborted === true || this.#inFlight >= this.#maxConcurrent || !ignoreRejection(this.#applies(error)))
         throw error;
-      const { fault, duration } = meaningOf(error);
-      const isRefused = fault === 'caller' && duration === 'temporary' && isDefiniteRefusal(quorateCauseOf(error));
+      const cause = quorateCauseOf(error);
+      const isRefused = isDefiniteRefusal(cause) && isOwnLimit(cause!);
       this.#inFlight++;
       try {
         // The cast is unchecked: a policy runs tasks of any type, so only the user knows that the types match.

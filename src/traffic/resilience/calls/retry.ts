@@ -1,6 +1,12 @@
 import { callListeners } from '../../../base/core/call-listener.js';
 import type { Clock } from '../../../base/core/clock.js';
-import { checkFunction, checkNumber, checkOptionKeysLite, checkOptions } from '../../../base/core/options.js';
+import {
+  checkAtLeast,
+  checkFunction,
+  checkNumber,
+  checkOptionKeysLite,
+  checkOptions,
+} from '../../../base/core/options.js';
 import { causesOf } from '../../../base/core/reason.js';
 import { warnOnce } from '../../../base/core/report.js';
 import { ignoreRejection, numberSource } from '../../../base/core/callback-results.js';
@@ -104,9 +110,9 @@ export class Retry implements Policy {
       'isRetryable',
       options.isRetryable ?? ((error) => isWorthRepeating(error, options)),
     );
-    const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 100, { min: 0, integer: false });
+    const backoffMs = checkAtLeast('backoffMs', options.backoffMs ?? 100, 0);
     const maxBackoffMs = options.maxBackoffMs ?? Math.max(2000, backoffMs);
-    this.#backOff = { backoffMs, maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 0, integer: false }) };
+    this.#backOff = { backoffMs, maxBackoffMs: checkAtLeast('maxBackoffMs', maxBackoffMs, 0) };
     this.#random = numberSource('random', options.random, systemRandom);
   }
 

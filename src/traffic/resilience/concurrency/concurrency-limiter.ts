@@ -1,14 +1,14 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { meaningOf } from '../../../base/core/error-meaning.js';
 import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
+import { failedBeforeSending } from '../../../base/core/network-errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { isResourceExhausted } from '../../../base/core/reason.js';
+import { causesOf, isResourceExhausted } from '../../../base/core/reason.js';
 import { ignoreRejection } from '../../../base/core/callback-results.js';
 import { checkClock } from '../../../base/core/system.js';
 import { holdRequest } from '../../../base/waiting/index.js';
 import { responseFailureOf, statusOf, tryClassify } from '../http-answers.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { isOutOfTime } from '../verdict.js';
+import { isOutOfTime, quorateCauseOf } from '../verdict.js';
 import { gradient2, type ConcurrencyAlgorithm } from './algorithm.js';
 
 /** Options of {@link ConcurrencyLimiter}. */
@@ -151,13 +151,13 @@ export class ConcurrencyLimiter implements Policy {
   }
 }
 
-/** gRPC status codes. */
-const [DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED] = [4, 8];
-
 /** The default `isDrop`: whether an error is a timeout, or shows that the server is overloaded. */
 function isOverload(error: unknown, signal: AbortSignal | undefined): boolean {
   if (signal?.aborted === true) return isOutOfTime(signal);
-  const { kind, grpc } = meaningOf(error);
-  if (kind === 'other' && [503, 504].includes(statusOf(error) ?? 0)) return true;
-  return grpc === DEADLINE_EXCEEDED || (kind === 'busy' && grpc === RESOURCE_EXHAUSTED && !isResourceExhausted(error));
+  if (isResourceExhausted(error)) return false;
+  if ([503, 504].includes(statusOf(error) ?? 0)) return true;
+  const code = quorateCauseOf(error)?.code;
+  if (code !== undefined) return ['timeout', 'time-limit', 'overloaded'].includes(code);
+  const causes = causesOf(error);
+  return causes.some(({ name }) => name === 'TimeoutError') && !causes.some(failedBeforeSending);
 }
